@@ -1,6 +1,6 @@
 // Reads files as `kv import` does, and generates .properties files.
 import { Buffer } from "node:buffer";
-import { anyFormat, type Format, readAs } from "../../src/client/backup/import/formats.ts";
+import { anyFormat, type Format, type FormatOptions, readAs } from "../../src/client/backup/import/formats.ts";
 import type { Random } from "../../src/machine/random.ts";
 import { ConfigurationError } from "../../src/system/platform/errors.ts";
 
@@ -11,11 +11,16 @@ export interface Imported {
   readonly notes: string[];
 }
 
-export function readFile(source: string, content: string | Uint8Array, format?: Format): Imported {
+export function readFile(
+  source: string,
+  content: string | Uint8Array,
+  format?: Format,
+  options?: FormatOptions,
+): Imported {
   const notes: string[] = [];
   const input = { source, size: null, chunks: [Buffer.from(content)] };
   try {
-    using keys = readAs(input, format ?? anyFormat, { warn: (note) => notes.push(note) });
+    using keys = readAs(input, format ?? anyFormat, { warn: (note) => notes.push(note) }, options);
     return { values: Object.fromEntries(Array.from(keys.items(), ({ key, value }) => [key, value])), notes };
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;

@@ -65,7 +65,8 @@ export function selectItems(file: Backup, selection: Selection, { warn }: ReadOp
   }
   const rename = (item: Item): Item => ({ ...item, key: renamed(item.key, selection) });
   const items = () => Iterator.from(file.items()).filter((item) => isSelected(item) && !isLeftOut(item)).map(rename);
-  return { count, items };
+  const lists = (file.lists ?? []).filter((key) => key.startsWith(only)).map((key) => renamed(key, selection));
+  return { count, items, lists };
 }
 
 /** etcd's keys usually begin with a slash, which Consul's clients remove from the keys that they ask for. */

@@ -7,8 +7,7 @@ import type { Backup, ReadOptions } from "../../client/backup/item.ts";
 import { LOAD_EXIT_CODES, LOAD_OPTIONS, LoadCommand } from "../backup/load_command.ts";
 import { Collector } from "../../client/backup/import/collector.ts";
 import { isDirectory, readDirectory } from "../../client/backup/import/directory.ts";
-import type { EnvOptions } from "../../client/backup/import/env_file.ts";
-import { anyFormat, FORMATS, readAs } from "../../client/backup/import/formats.ts";
+import { anyFormat, type FormatOptions, FORMATS, readAs } from "../../client/backup/import/formats.ts";
 import { refuseGarbled } from "../shared/arguments.ts";
 import { type Command, command } from "../shared/command.ts";
 import { STANDARD_INPUT } from "../shared/requests.ts";
@@ -22,6 +21,8 @@ export const kvImport: Command = command({
     "prefix PREFIX": "put this before every key, such as app/",
     "strip-prefix OLD": "import only the keys that begin with OLD, and remove OLD before adding PREFIX",
     "format NAME": `${FORMATS.join(", ")} (default: detected from the name and contents)`,
+    "numbered-lists": "store JSON and YAML lists as KEY/0, KEY/1 and {} as an empty value, as Traefik needs",
+    "document LIST": "import only these documents of YAML or .properties: numbers or Spring profiles, such as 1,prod",
     literal: "store ambiguous .env values, such as $VAR, exactly as they are written",
     delete: "also delete the keys under PREFIX that FILE lacks",
     ...LOAD_OPTIONS,
@@ -47,7 +48,8 @@ export const kvImport: Command = command({
     if (given.delete) throw new UsageError(`${problem}, so --delete could reach other keys: use --prefix ${prefix}/`);
     load.warn(`warning: ${problem}: did you mean ${prefix}/?`);
   }
-  using contents = await read(given.FILE, given.format, terminal, load, given);
+  const formatOptions = { ...given, numberedLists: given["numbered-lists"] };
+  using contents = await read(given.FILE, given.format, terminal, load, formatOptions);
   if (prefix !== "" && strip === "") checkNesting(contents, prefix, load);
   const selection = { only: strip, strip, add: prefix };
   const source = selectItems(contents, selection, load);
@@ -76,16 +78,18 @@ async function read(
   name: string | undefined,
   terminal: Terminal,
   options: ReadOptions,
-  env: EnvOptions,
+  formatOptions: FormatOptions,
 ): Promise<Backup> {
   const format = FORMATS.find((known) => known === name);
   if (format !== name) throw new UsageError(`--format is ${JSON.stringify(name)}: use one of ${FORMATS.join(", ")}`);
   if (!STANDARD_INPUT.includes(file) && isDirectory(file)) {
-    if (format !== undefined) throw new UsageError(`${file} is a directory, which takes no --format`);
+    if (format !== undefined || formatOptions.document !== undefined) {
+      throw new UsageError(`${file} is a directory, which takes no --format or --document`);
+    }
     return Collector.collect(file, options, (keys) => readDirectory(file, keys, options.onProgress));
   }
   const input = await inputOf(terminal, file, "the input", "Name a file or a directory");
-  return readAs(input, format ?? anyFormat, options, env);
+  return readAs(input, format ?? anyFormat, options, formatOptions);
 }
 
 /**

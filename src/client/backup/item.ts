@@ -35,6 +35,8 @@ export interface Origin {
 /** Items that can be read more than once. */
 export interface Items {
   readonly count: number;
+  /** The keys of the lists whose elements are items, as in `KEY/0`. Each replaces the stored list as a whole. */
+  readonly lists?: readonly string[];
   items(): Iterable<Item>;
 }
 

@@ -19,6 +19,7 @@ import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
 import { LAYOUT_KEY } from "../../node/state/keyed/layout.ts";
 import { Spool } from "./spool.ts";
 import {
+  commonPrefix,
   describeStore,
   KeyLookup,
   lookUp,
@@ -157,17 +158,19 @@ export async function planWrites(
     plan.add(["delete", { key: old.key, value: "" }, old.revision], old.value);
     bytes -= sizeOf(old);
   }
-  if (deletePrefix !== undefined && !first.hasTransactions) {
-    plan.problem =
-      "--delete needs protocol version 3 to tell elections from data: start all members, and give running elections one ttl to notice";
-  } else if (deletePrefix !== undefined) {
-    for await (const [old, item] of pairedWith(source, client, { ...options, prefix: deletePrefix }, onProgress)) {
-      if (item !== undefined) continue;
+  const lists = new Set(source.lists);
+  const prefix = deletePrefix ?? commonPrefix(lists);
+  if (prefix !== undefined && !first.hasTransactions) {
+    plan.problem = `${deletePrefix === undefined ? "--numbered-lists" : "--delete"} needs protocol version 3 ` +
+      "to tell elections from data: start all members, and give running elections one ttl to notice";
+  } else if (prefix !== undefined) {
+    for await (const [old, item] of pairedWith(source, client, { ...options, prefix }, onProgress)) {
+      if (item !== undefined || (deletePrefix === undefined && !isPartOfList(old.key, lists))) continue;
       if (machine && !header && old.key.startsWith(MACHINE_PREFIX)) {
         plan.spared++;
         continue;
       }
-      const action = actionForMissing(old);
+      const action = overwrite || deletePrefix !== undefined ? actionForMissing(old) : "conflict";
       plan.add([action, { key: old.key, value: "" }, old.revision], old.value);
       if (action === "delete") bytes -= sizeOf(old);
     }
@@ -179,6 +182,11 @@ export async function planWrites(
   }
   owned.move();
   return plan;
+}
+
+/** Whether a key belongs to an element of one of the lists, or holds that list as one value. */
+function isPartOfList(key: string, lists: ReadonlySet<string>): boolean {
+  return key.matchAll(/\/\d+(?=\/|$)|$/g).some(({ index }) => lists.has(key.slice(0, index)));
 }
 
 function actionFor(item: Item, old: StoredItem | undefined, overwrite: boolean): Action {

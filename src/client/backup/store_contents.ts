@@ -111,15 +111,19 @@ export async function lookUp(
   call: CallOptions,
   prefix?: string,
 ): Promise<{ first: StorePage; lookup: KeyLookup }> {
-  if (client.isScoped) {
-    for (const { key } of items) {
-      prefix ??= key;
-      while (!key.startsWith(prefix)) prefix = [...prefix].slice(0, -1).join("");
-    }
-  }
+  if (client.isScoped) prefix = commonPrefix(Iterator.from(items).map(({ key }) => key), prefix);
   const options = client.isScoped ? { ...call, prefix: prefix ?? client.probeKey } : call;
   const first = await readPage(client, options);
   return { first, lookup: new KeyLookup(client, options, first) };
+}
+
+/** Returns the longest start that the keys and `prefix` share; `undefined` if there are neither. */
+export function commonPrefix(keys: Iterable<string>, prefix?: string): string | undefined {
+  for (const key of keys) {
+    prefix ??= key;
+    while (!key.startsWith(prefix)) prefix = [...prefix].slice(0, -1).join("");
+  }
+  return prefix;
 }
 
 /** Looks up keys in ascending order, and skips the pages between them. */

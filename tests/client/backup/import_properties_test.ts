@@ -53,3 +53,15 @@ Deno.test("a random .properties file is refused, or gives values that survive be
   }
   assert(accepted.length > 200, `only ${accepted.length} files were accepted`);
 });
+
+Deno.test("a random .properties file has the same values as one document among others", () => {
+  const random = new Random(63);
+  for (let round = 0; round < 100; round++) {
+    const texts = Array.from({ length: 4 }, () => randomProperties(random)).filter((text) => read(text).values);
+    const file = texts.join(random.pick(["\n\n\n#---\n", "\r\n\r\n!--- \r\n"]));
+    for (const [at, text] of texts.entries()) {
+      assertEquals(readFile("in", file, "properties", { document: `${at + 1}` }).values, read(text).values, file);
+    }
+    if (texts.length > 0) assertEquals(read(file).values, Object.assign({}, ...texts.map((text) => read(text).values)));
+  }
+});

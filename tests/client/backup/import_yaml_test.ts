@@ -160,7 +160,9 @@ scaledTest("damaged YAML is read or refused, and the marks do not change what th
     const at = random.below(SETTINGS.length);
     const inserted = SETTINGS.substr(random.below(SETTINGS.length), random.below(4));
     const text = SETTINGS.slice(0, at) + inserted + SETTINGS.slice(at + random.below(3));
+    const numbered = readFile("in.yaml", text, "yaml", { numberedLists: true, document: "1" });
     if (read(text).values === null) continue;
+    assert(numbered.values !== null, `${numbered.notes}\n${text}`);
     using _ = Collector.collect("in", { warn: () => {} }, (keys) => {
       assertEquals<unknown>(withoutMarks(parseYaml(text, keys)), parseAll(text, { schema: "failsafe" }), text);
     });

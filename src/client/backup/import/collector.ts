@@ -14,6 +14,10 @@ const MAX_WARNINGS = 20;
 
 /** Receives the keys of one input. Line 0 stands for an input without lines. */
 export class Collector {
+  /** What to do about a key with two values. */
+  conflictAdvice = "remove one of them";
+  /** The line of each list whose elements have their own keys. */
+  readonly #lists = new Map<string, number>();
   #size = 0;
   #warnings = 0;
   #hasLostText = false;
@@ -40,7 +44,8 @@ export class Collector {
     const kept = owned.move();
     const hasLostText = keys.#hasLostText;
     const items = () => keys.#items();
-    return { source, origin: {}, count, hasLostText, items, [Symbol.dispose]: () => kept.dispose() };
+    const lists = [...keys.#lists.keys()];
+    return { source, origin: {}, count, hasLostText, lists, items, [Symbol.dispose]: () => kept.dispose() };
   }
 
   add(line: number, key: string, content: string | Uint8Array, flags = "0"): void {
@@ -51,6 +56,13 @@ export class Collector {
     if (tooLarge !== null) this.refuse(line, `${tooLarge}: shorten or remove it`);
     this.entries.add([key, line, value, binary, flags]);
     this.#size++;
+  }
+
+  /** Records a list whose elements follow. A second list with the same key is refused, because the two would mix. */
+  addList(line: number, key: string): void {
+    const earlier = this.#lists.get(key);
+    if (earlier !== undefined) this.refuse(line, `the list ${key} is also on line ${earlier}: ${this.conflictAdvice}`);
+    this.#lists.set(key, line);
   }
 
   warn(line: number, text: string): void {
@@ -95,7 +107,7 @@ export class Collector {
       if (key !== last?.[0]) {
         if (value !== null) yield { key, value, ...(binary && { binary }), ...(flags !== "0" && { flags }) };
       } else if (value !== last[2] || binary !== last[3] || flags !== last[4]) {
-        this.refuse(line, `the key ${key} has another value on line ${last[1]}: remove one of them`);
+        this.refuse(line, `the key ${key} has another value on line ${last[1]}: ${this.conflictAdvice}`);
       }
       last = entry;
     }

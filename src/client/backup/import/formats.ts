@@ -11,12 +11,14 @@ import { looksGarbled, MAY_BE_GARBLED } from "./code_pages.ts";
 import { Collector } from "./collector.ts";
 import { type EnvOptions, MAX_ENV_UNITS, readEnvFile } from "./env_file.ts";
 import { readConsul, readEtcd } from "./exports.ts";
-import { readNestedJson } from "./nested_json.ts";
+import { type NestedOptions, readNestedJson } from "./nested_json.ts";
 import { readProperties } from "./properties_file.ts";
 import { MAX_YAML_UNITS, readYaml } from "./yaml_file.ts";
 
 export const FORMATS = ["paxos", "consul", "etcd", "json", "yaml", "env", "properties"] as const;
 export type Format = typeof FORMATS[number];
+
+export type FormatOptions = EnvOptions & NestedOptions;
 
 /** Returns the format of an input that begins with `head`. */
 export type Recognizer = (head: string, source: string) => Format;
@@ -32,7 +34,7 @@ export function readAs(
   input: Input,
   expected: Format | Recognizer,
   options: ReadOptions,
-  env: EnvOptions = {},
+  formatOptions: FormatOptions = {},
 ): Backup {
   const { source } = input;
   let isUtf16 = false;
@@ -45,6 +47,9 @@ export function readAs(
   if (head.length <= HEAD_UNITS && head.trim() === "") throw new ConfigurationError(isEmpty(source));
   const isGuess = typeof expected !== "string";
   const format = isGuess ? expected(head, source) : expected;
+  if (formatOptions.document !== undefined && format !== "yaml" && format !== "properties") {
+    throw new ConfigurationError(`${source} is read as ${format}, but --document needs --format yaml or properties.`);
+  }
   function* chunks(): Generator<string, void> {
     for (let chunk: string | void = head; chunk !== undefined; chunk = rest.next().value) {
       if (isUtf16 && !isGarbled && looksGarbled(chunk)) {
@@ -62,7 +67,7 @@ export function readAs(
       if (format === "etcd") return readEtcd(scanner, keys);
       if (format === "json") {
         const outline = new Outline();
-        readNestedJson(scanner, keys, (name, first) => outline.add(name, first));
+        readNestedJson(scanner, keys, formatOptions, (name, first) => outline.add(name, first));
         scanner.end();
         // The fields that identify an export may come after the head, from which the format was guessed.
         if (isGuess && outline.format !== "json") throw ambiguousFormatError(source, outline.format ?? "paxos");
@@ -71,7 +76,7 @@ export function readAs(
       const limit = format === "yaml" ? MAX_YAML_UNITS : MAX_ENV_UNITS;
       const text = joinChunks(chunks(), limit, source);
       if (text.length > limit) keys.refuse(0, `a .${format} file may have ${limit} characters: split it`);
-      ({ yaml: readYaml, env: readEnvFile, properties: readProperties })[format](text, keys, env);
+      ({ yaml: readYaml, env: readEnvFile, properties: readProperties })[format](text, keys, formatOptions);
     });
   const hasLostText = contents.hasLostText ||
     (isGarbled && Iterator.from(contents.items()).some(({ key }) => looksGarbled(key)));

@@ -1,7 +1,8 @@
 // Reads YAML by rewriting it as JSON with the same line numbers, so that both formats give the same keys and warnings.
 import { JsonScanner } from "../json_scanner.ts";
 import type { Collector } from "./collector.ts";
-import { readNestedJson } from "./nested_json.ts";
+import { PROFILE_KEY, selectDocuments } from "./documents.ts";
+import { type NestedOptions, readNestedJson } from "./nested_json.ts";
 import { aliasOf, COLLECTION_NAME, isPlain, markedLine, parseYaml, unmarked, type YamlNode } from "./yaml_parser.ts";
 
 /** The size of a file, and roughly that of all its aliases' values together. */
@@ -12,10 +13,10 @@ const JSON_WORD = /^(true|false|-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?)$/;
 
 type Members = Map<string, { readonly line: number; readonly value: YamlNode }>;
 
-export function readYaml(text: string, keys: Collector): void {
-  const json = new YamlFile(text.split(/\r\n|\r|\n/), keys).toJson();
+export function readYaml(text: string, keys: Collector, options: NestedOptions): void {
+  const json = new YamlFile(text.split(/\r\n|\r|\n/), keys).toJson(options);
   const scanner = new JsonScanner([json].values(), keys.source);
-  while (scanner.peek() !== "") readNestedJson(scanner, keys);
+  while (scanner.peek() !== "") readNestedJson(scanner, keys, options);
 }
 
 class YamlFile {
@@ -27,14 +28,15 @@ class YamlFile {
 
   constructor(private readonly lines: readonly string[], private readonly keys: Collector) {}
 
-  /** Returns an object for each document. */
-  toJson(): string {
+  /** Returns an object for each selected document. */
+  toJson(options: NestedOptions): string {
     try {
       const documents = parseYaml(this.lines.join("\n"), this.keys).filter((document) => document !== null);
-      if (documents.length > 1) {
-        this.keys.warn(0, `its ${documents.length} documents are merged: split it if they are profiles or resources`);
-      }
+      // Check all documents, because a tab would hide the profile of one.
+      for (const name of documents.filter(isMap).flatMap(Object.keys)) this.#checkIndentation(markedLine(name));
+      const selected = selectDocuments(documents.map((document) => profilesOf(document)), this.keys, options);
       for (const [index, document] of documents.entries()) {
+        if (!selected[index]) continue;
         if (!isMap(document)) this.keys.refuse(0, `document ${index + 1} is a list or text: use lines of NAME: VALUE`);
         this.#write(document, "");
       }
@@ -76,10 +78,7 @@ class YamlFile {
     for (const [marked, value] of Object.entries(map)) {
       const name = unmarked(marked);
       const line = markedLine(marked) || this.#line;
-      // The parser would take such a line for one that is not indented.
-      if (/^ {0,200}[^\S ]/.test(this.lines[line - 1]!)) {
-        this.keys.refuse(line, "this line is indented with a tab or an invisible character: use spaces");
-      }
+      this.#checkIndentation(line);
       if (COLLECTION_NAME.test(marked)) this.keys.refuse(line, "a name is a map or list, as in {{ x }}: quote it");
       if (lines.has(name)) this.keys.refuse(line, `${name} is also on line ${lines.get(name)}: keep one of them`);
       lines.set(name, line);
@@ -92,6 +91,13 @@ class YamlFile {
       this.#members(other, all);
     }
     return all;
+  }
+
+  /** The parser takes a line that begins with a tab for one that is not indented. */
+  #checkIndentation(line: number): void {
+    if (/^ {0,200}[^\S ]/.test(this.lines[line - 1] ?? "")) {
+      this.keys.refuse(line, "this line is indented with a tab or an invisible character: use spaces");
+    }
   }
 
   #resolve(node: YamlNode): YamlNode {
@@ -110,6 +116,15 @@ class YamlFile {
     }
     return alias.target;
   }
+}
+
+/** Returns the values of the profile keys in a node, whose names may be nested or joined with dots. */
+function profilesOf(node: YamlNode, key = ""): string[] {
+  if (isMap(node) && /^(spring|$)/i.test(key)) {
+    return Object.entries(node).flatMap(([name, value]) => profilesOf(value, (key && `${key}.`) + unmarked(name)));
+  }
+  if (!PROFILE_KEY.test(key)) return [];
+  return [aliasOf(node)?.target ?? node].flat().filter((value) => typeof value === "string").map(unmarked);
 }
 
 function isMap(node: YamlNode): node is Record<string, YamlNode> {
