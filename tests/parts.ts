@@ -57,6 +57,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/server/consul/tenants_test.ts",
     "tests/server/consul/clients_test.ts",
     "tests/server/consul/migration_test.ts",
+    "tests/server/consul/traefik_import_test.ts",
     "tests/long/third_party_test.ts",
     "tests/long/env_tools_test.ts",
     "tests/long/properties_test.ts",
