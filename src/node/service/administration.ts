@@ -89,7 +89,7 @@ export class Administration {
     if (!isListed && (task.isProposed || members.seatOf(member) === `removed ${memory}`)) {
       return chosen(members.changedAt(member));
     }
-    if (task.isProposed) return null;
+    if (task.isProposed) return this.#handOver(change);
     const cannot = (reason: string) => refused(`node ${member} cannot be removed: ${reason}`);
     if (isListed && !members.allows(change)) {
       return cannot(members.names.length === 1 ? "it is the only member" : "it has another storage ID by now");
@@ -115,6 +115,19 @@ export class Administration {
     task.isProposed = true;
     memberChanges.add(change, task.deadlineMs, force);
     return null;
+  }
+
+  /**
+   * Redirects a waiting removal to a master that has been elected meanwhile. The master may refuse it, so this node
+   * withdraws its own copy, and waits while an accept of the current instance may carry one.
+   */
+  #handOver(change: MemberChange): ClientResult | null {
+    const { node, node: { delegate, paxos: { proposer } } } = this;
+    if (delegate === null || delegate !== node.leaseStatus().master) return null;
+    const hasPrepared = proposer.proposalId !== null && !node.promisedEarlier;
+    if (hasPrepared || proposer.accept !== null) return null;
+    node.memberChanges.withdraw(change);
+    return redirection(node, delegate);
   }
 
   #whyNoQuorum(member: string, votes: (name: string) => boolean): string {

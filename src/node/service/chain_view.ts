@@ -35,4 +35,4 @@ export type ChainView =
     | "decisionWanted"
     | FormerName
   >
-  & Partial<Pick<Chain, "time">>;
+  & Partial<Pick<Chain, "time" | "promisedEarlier">>;

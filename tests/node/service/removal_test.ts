@@ -114,3 +114,27 @@ for (const nodeClass of [PlainNode, MasterNode]) {
     assertEquals(cluster.node(follower).state.members.names.length, nodeClass === MasterNode ? 3 : 2);
   });
 }
+
+Deno.test("an operator's request that meets a master's election is chosen or redirected", () => {
+  for (const kind of ["remove", "force", "advance", "quota"]) {
+    const cluster = new VirtualCluster({ nodeClass: MasterNode, nodes: [..."ABCDE"] });
+    // Node A can poll its peers, but cannot win the election.
+    cluster.isLost = (from, _to, { type }) => from === "A" && type === "prepare";
+    const { memory } = cluster.node("A").state.members.find("E")!;
+    const send = (name: string): Answers => {
+      const common = { requestId: `+${name}`, timeoutMs: 30_000 };
+      if (kind === "quota") return cluster.propose(name, null, { steps: [{ op: "check", key: "" }], quota: 1e6 });
+      if (kind === "advance") return cluster.request(name, { operation: kind, instanceNumber: 1e6, ...common });
+      const force = kind === "force" && { force: true } as const;
+      return cluster.request(name, { operation: "remove", member: "E", memory, ...force, ...common });
+    };
+    const first = send("A");
+    assert(cluster.runUntil(() => cluster.masters.length > 0, 20_000));
+    assert(cluster.runUntil(() => first.length > 0, 100), kind);
+    assert(first[0]!.result === "redirected", `${kind}: ${formatResult(first[0]!)}`);
+    assertEquals(cluster.node("A").memberChanges.addTo(null), null, "a refusal by the master would be final");
+    const second = send(first[0]!.master);
+    cluster.run(100);
+    assert(formatResult(second[0]!).startsWith("chosen"), kind);
+  }
+});

@@ -74,6 +74,11 @@ export class MemberChanges {
     this.#review();
   }
 
+  /** Stops proposing the change, with or without force. */
+  withdraw(change: MemberChange): void {
+    for (const isForced of [false, true]) this.#drop(keyOf(change, isForced));
+  }
+
   /** Adds one safe change to the entry. Two might be safe each, but not together. */
   addTo(entry: Entry | null): Entry | null {
     if (this.#waiting.size === 0) return entry;
