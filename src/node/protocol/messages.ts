@@ -44,6 +44,8 @@ export interface SyncMessage extends Typed<"sync">, Place {
   readonly removal?: { readonly name: string; readonly instead: string; readonly force: boolean };
   /** With `updates`: a skip that the sender asks the receiver to propose. Since protocol version 4. */
   readonly skipTo?: number;
+  /** With `updates`: asks a follower to pass the message on to its leader. Releases before 0.7 ignore this field. */
+  readonly relay?: boolean;
   /**
    * Commands that took the sender long to run. Since protocol version 5.
    *

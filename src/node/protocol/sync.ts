@@ -31,7 +31,7 @@ const MARKS = {
 type OtherField =
   | ("type" | "instanceNumber")
   // Part of a `forward`.
-  | keyof ForwardedChange
+  | (keyof ForwardedChange | "relay")
   // Flow control adds it to a `fetch` or a `heartbeat`.
   | "has"
   // Only release 0.4 sends it. The decoder removes it, which leaves a `position`.

@@ -20,12 +20,16 @@
 // - Following or waiting to proposing: the node sends an accept of its own, or `forwardsTo` stops naming the peer for
 //   another reason. The timer may then still run.
 //
+// A node that is cut off from a busy leader in either direction cannot take over, because its prepares reach the others
+// after they have left the instance. So a node that keeps losing instances also asks its peers, in turn, to relay its
+// updates to their leader.
+//
 // Invariants:
 //
 // - Safety does not depend on who leads. Nodes may disagree about that, and none of this state is saved.
 // - A node never follows itself.
 // - Forwarding leaves an update in its sender's queue, so a lost message or a dead leader only delays it.
-// - An update is forwarded only by a node that got it from a client, so it cannot circle among followers.
+// - An update is forwarded only by a node that got it from a client, and relayed at most once, so it cannot circle.
 // - `#forwardedAt` and `#changeForwardedAt` refer to the current `#leader`. A new one is sent everything again.
 import { invariant } from "../../paxos/chain/invariant.ts";
 import type { AcceptMessage, PaxosMessage } from "../../paxos/instance/messages.ts";
@@ -60,6 +64,8 @@ const LOAD_WINDOW_MS = 400;
 const ROUND_TRIPS_PER_ENTRY = 3;
 /** A forwarded update that is still pending after this many instances was probably lost. */
 const RESEND_INSTANCES = 4;
+/** A node asks for a relay once it has prepared in this many instances in vain. Losing one is an ordinary duel. */
+const LOST_INSTANCES = 2;
 /**
  * How long a follower waits for the leader's decision before it finishes the instance itself, in retransmission
  * timeouts.
@@ -107,6 +113,8 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     #waitsSinceInstance = 0;
     /** Whether a wait for the leader has timed out, and no update of this node has been chosen since. */
     #hasTimedOut = false;
+    /** In how many instances this node has prepared since its last success, and the latest of them. */
+    readonly #attempts = { count: 0, instanceNumber: -1 };
     /** The longest recent wait for the leader. It depends on disks and load, so no constant fits. */
     #usualWaitMs = 0;
     /** Whether a peer's client waits for the latest decision. */
@@ -209,8 +217,26 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const entry = this.nextEntry();
       // An applicant asks the leader too, unless it cannot reach it.
       const isOwn = (entry?.members ?? entry?.skipTo) !== undefined && this.#changeToForward(entry) === null;
-      if (this.forwardsTo() === null || isOwn) return super.drive();
-      this.#wait();
+      if (this.forwardsTo() !== null && !isOwn) return this.#wait();
+      if (entry !== null && this.state.rules.forwardsUpdates && this.mayVoteFor(this.name)) {
+        this.#askForRelayIfStarved();
+      }
+      super.drive();
+    }
+
+    #askForRelayIfStarved(): void {
+      const { instanceNumber, peers } = this;
+      if (this.#attempts.instanceNumber === instanceNumber) return;
+      this.#attempts.instanceNumber = instanceNumber;
+      // A node that lags may see too few entries to notice the load.
+      const tolerated = this.#mayHaveLeader ? LOST_INSTANCES : LOAD_ENTRIES;
+      if (++this.#attempts.count <= tolerated || peers.length === 0) return;
+      this.proposals.dropForwarded();
+      const entry = this.nextEntry();
+      const change = this.#changeIn(entry);
+      if (entry?.updates === undefined && change === null) return;
+      const message = forwardSync(instanceNumber, entry?.updates ?? [], change);
+      this.out.send(peers[this.#attempts.count % peers.length]!, { ...message, relay: true });
     }
 
     /**
@@ -218,7 +244,11 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
      * come too late.
      */
     #changeToForward(entry: Entry | null): ForwardedChange | null {
-      if (!this.state.rules.forwardsChanges || !this.isUnderLoad()) return null;
+      return this.isUnderLoad() ? this.#changeIn(entry) : null;
+    }
+
+    #changeIn(entry: Entry | null): ForwardedChange | null {
+      if (!this.state.rules.forwardsChanges) return null;
       if (entry?.skipTo !== undefined) return { skipTo: entry.skipTo };
       const change = entry?.members?.find(({ kind }) => kind === "remove");
       if (change === undefined) return null;
@@ -301,7 +331,12 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       }
     }
 
-    #receiveForwarded(from: string, { updates, removal, skipTo }: Sync<"forward">): void {
+    #receiveForwarded(from: string, { updates, removal, skipTo, relay }: Sync<"forward">): void {
+      if (relay && this.#leader !== null) {
+        const change = removal ? { removal } : skipTo === undefined ? null : { skipTo };
+        if (this.#leader !== from) this.out.send(this.#leader, forwardSync(this.instanceNumber, updates, change));
+        return;
+      }
       const untilMs = this.env.now() + this.settings.takeoverMs;
       this.#forwardedUntilMs = this.env.now() + FORWARD_RESENDS * this.resendMs;
       if (this.voters.includes(from)) this.#forwarders.add(from);
@@ -328,6 +363,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       // Without load, no next accept will carry the decision to the watchers.
       this.#wasAwaited ||= proposals.forwarded < forwarded || (promisedEarlier && !this.isUnderLoad());
       if (proposals.size < size || size === 0) this.#hasTimedOut = false;
+      this.#reviewAttempts(size);
       // Decisions that contain nothing of this node's are no progress: its messages may not reach the leader.
       if (proposals.size < size || (size === 0 && this.#changeForwardedAt === null)) this.#stopWaiting();
     }
@@ -338,6 +374,12 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (message.instanceNumber > this.instanceNumber) this.#countEntry();
       super.catchUp(from, message);
       if (this.proposals.size < size) this.#stopWaiting();
+      this.#reviewAttempts(size);
+    }
+
+    #reviewAttempts(sizeBefore: number): void {
+      if (this.#attempts.count === 0) return;
+      if (this.proposals.size < sizeBefore || this.nextEntry() === null) this.#attempts.count = 0;
     }
 
     #countEntry(): void {

@@ -200,6 +200,7 @@ export const peerMessage: Shape = unionOf<PeerMessage, "type", Unchecked>("type"
     updates,
     run: recordOf<CommandRun>("remove", { ...instance, now: whole(), updates, outputs }),
     overlong: recordOf<Overlong>("remove", { id: text(), name: text(), text: text() }),
+    relay: flag,
     removal: openRecord({ name, instead: text(100), force: flag }),
     skipTo: whole(0, MAX_SKIP_TO),
     hello,

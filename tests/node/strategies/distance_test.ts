@@ -4,7 +4,7 @@ import { Random } from "../../../src/machine/random.ts";
 import { runStorm } from "../../../src/sim/storms/storm.ts";
 import { LEAVE } from "../../../src/node/strategies/lease/leadership_transfer.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { longTest } from "../../permissions.ts";
+import { longTest, repeatedTest } from "../../permissions.ts";
 import { ClosedLoop } from "../../support/closed_loop.ts";
 import Counter from "../../support/counter.ts";
 import { formatResult } from "../../support/story.ts";
@@ -203,6 +203,33 @@ Deno.test("a leader with steady writes does not starve a follower whose messages
     cluster.run(6000);
     cluster.isLost = (from, to) => from === "B" && to === "A";
     assert(write(cluster, "B", 0) < 2500);
+  }
+});
+
+function checkOneWayCuts(nodes: string, saveMs: number, keepsLeader: boolean): void {
+  for (const cut of ["BA", "AB"]) {
+    const { cluster } = apart({ nodes: [...nodes], settings: { keepsLeader } }, (cluster) => cluster.saveMs = saveMs);
+    for (let ms = 0; ms < 20_000; ms += saveMs) cluster.schedule(ms, () => cluster.propose("A", "x"));
+    cluster.run(1000);
+    cluster.isLost = (from, to) => from + to === cut;
+    for (let count = 0; count < 2; count++) write(cluster, "B", 333);
+    const answers = cluster.request("B", {
+      operation: "advance",
+      instanceNumber: 1e6,
+      requestId: "+",
+      timeoutMs: 5000,
+    });
+    assert(cluster.runUntil(() => answers.length > 0, 5000), `${nodes}, ${cut}, saves of ${saveMs} ms`);
+  }
+}
+
+Deno.test("a leader that never pauses does not starve a follower behind a one-way cut", () => {
+  checkOneWayCuts("ABC", 50, true);
+});
+
+repeatedTest("a one-way cut starves no follower with other disks, five nodes, or without keepsLeader", () => {
+  for (const nodes of ["ABC", "ABCDE"]) {
+    for (const saveMs of [20, 50, 100]) for (const keeps of [true, false]) checkOneWayCuts(nodes, saveMs, keeps);
   }
 });
 
