@@ -3,14 +3,13 @@
 // is what the cluster adds.
 //
 //   deno task bench distance [--rtt 2,20] [--nodes 3,5] [--rounds 2] [--only REGEXP] [--systems etcd,default,master]
-//                            [--against VERSION|CHECKOUT] [--etcd PATH]
+//                            [--against VERSION|CHECKOUT]... [--etcd PATH]
 //
 // It prints a table for each number of nodes and each round trip in milliseconds, in about four minutes each. `--only`
-// selects rows by their title, and `--systems` columns. `--against` adds the selected modes of the other version. More
-// `--rounds` give more samples: a round has 20 writes in the rows "now and then", three kills in the last row, and 1.5
-// seconds in the others. `--rtt 0` joins the hosts without a delay.
+// selects rows by their title, and `--systems` columns. Each `--against` adds the selected modes of another version.
+// More `--rounds` give more samples: a round has 20 writes in the rows "now and then", three kills in the last row, and
+// 1.5 seconds in the others. `--rtt 0` joins the hosts without a delay.
 import { parseArgs } from "node:util";
-import { selfCommand } from "../../src/cli/shared/self.ts";
 import { Random } from "../../src/machine/random.ts";
 import { Hosts } from "../network/hosts.ts";
 import { calibrateDelay, measureRoundTrip } from "../network/round_trip.ts";
@@ -26,9 +25,8 @@ import {
 import { measureOutages } from "./distant_outages.ts";
 import { etcdVersion } from "./etcd_cluster.ts";
 import { percentile, takeTurns } from "./rounds.ts";
-import { hasProgram } from "./systems.ts";
+import { parseCount, parseSystems, selectRows, variantsOf } from "./selection.ts";
 import { formatTable, withBestInBold } from "./table.ts";
-import { serverOf } from "./versions.ts";
 
 const SEED = 1;
 const ROUND_MS = 1500;
@@ -42,11 +40,6 @@ const WARM_UP = { clientsPerNode: 8, put: 3000, get: 500 };
 const SETTLE_MS = 3000;
 /** On shorter links, disks and CPUs take so much of the time that milliseconds say more than round trips. */
 const MIN_UNIT_MS = 10;
-
-const MODES = [
-  { name: "default", heading: "Default", flags: [] },
-  { name: "master", heading: "`--master`", flags: ["--master"] },
-];
 
 type Operation = "put" | "get";
 
@@ -71,6 +64,9 @@ const WORKLOADS: readonly Workload[] = [
   { title: "put, 16 clients, at the leader", operation: "put", at: "leader", clients: 16, pause: 1 },
   { title: "put, 1 client per node", operation: "put", at: "all nodes", clients: 1, pause: 5 },
   { title: "put, 8 clients per node", operation: "put", at: "all nodes", clients: 8, pause: 1 },
+  { title: "put, 16 clients without pauses, at the leader", operation: "put", at: "leader", clients: 16, pause: 0 },
+  { title: "put, 16 clients without pauses, at a follower", operation: "put", at: "follower", clients: 16, pause: 0 },
+  { title: "put, 8 clients per node, without pauses", operation: "put", at: "all nodes", clients: 8, pause: 0 },
   { title: "get, 1 client, at a follower", operation: "get", at: "follower", clients: 1, pause: 0 },
   // This comes last, because a restarted node is cold.
   { title: "put, after `kill -9` of the leader", operation: "put", at: "follower", clients: 1, pause: "outage" },
@@ -101,7 +97,7 @@ function parseOptions() {
         rounds: { type: "string", default: "2" },
         only: { type: "string", default: "" },
         systems: { type: "string", default: "etcd,default,master" },
-        against: { type: "string" },
+        against: { type: "string", multiple: true },
         etcd: { type: "string", default: "etcd" },
       },
     });
@@ -113,27 +109,14 @@ function parseOptions() {
     if (!nodeCounts.every((count) => [3, 5, 7].includes(count))) {
       throw new Error("--nodes takes 3, 5 or 7, as in --nodes 3,5");
     }
-    if (!/^[1-9]\d*$/.test(values.rounds)) throw new Error("--rounds takes a positive whole number");
-    const workloads = WORKLOADS.filter(({ title }) => new RegExp(values.only).test(title));
-    if (workloads.length === 0) {
-      throw new Error(`--only matches none of: ${WORKLOADS.map(({ title }) => title).join("; ")}`);
-    }
-    const systems = values.systems.split(",");
-    const modes = MODES.filter(({ name }) => systems.includes(name));
-    const withEtcd = systems.includes("etcd");
-    if (!systems.every((system) => system === "etcd" || modes.some(({ name }) => name === system))) {
-      throw new Error("--systems takes etcd, default or master, as in --systems etcd,default");
-    }
-    if (values.against !== undefined && modes.length === 0) {
-      throw new Error("--against needs default or master among --systems");
-    }
-    if (withEtcd && !hasProgram(values.etcd)) {
-      throw new Error(
-        `${values.etcd} is not installed: apt-get install etcd-server, give --etcd PATH, or use --systems default,master`,
-      );
-    }
     const layouts = nodeCounts.flatMap((nodes) => roundTripsMs.map((roundTripMs): Layout => ({ nodes, roundTripMs })));
-    return { ...values, rounds: Number(values.rounds), layouts, workloads, modes, withEtcd };
+    return {
+      ...values,
+      layouts,
+      rounds: parseCount("rounds", values.rounds),
+      workloads: selectRows(WORKLOADS, values.only),
+      ...parseSystems(values, "etcd", values.etcd),
+    };
   } catch (error) {
     console.error(`error: ${(error as Error).message}\nThe options are at the top of tests/bench/distance.ts.`);
     Deno.exit(2);
@@ -142,16 +125,12 @@ function parseOptions() {
 
 /** etcd comes first, if it takes part. */
 async function selectSystems(stack: AsyncDisposableStack): Promise<System[]> {
-  const { against, etcd, modes, withEtcd } = options;
-  const versions = [{ prefix: "", program: selfCommand([]).args }];
-  if (against !== undefined) versions.push({ prefix: `${against}, `, program: [...await serverOf(against, stack)] });
-  const paxos = versions.flatMap(({ prefix, program }) =>
-    modes.map(({ heading, flags }): System => ({
-      heading: prefix ? prefix + heading.toLowerCase() : heading,
-      start: (placement) => startDistantPaxos(placement, program, flags),
-    }))
-  );
-  if (!withEtcd) return paxos;
+  const { etcd, withPeer } = options;
+  const paxos = (await variantsOf(options, stack)).map(({ heading, program, flags }): System => ({
+    heading,
+    start: (placement) => startDistantPaxos(placement, program, flags),
+  }));
+  if (!withPeer) return paxos;
   return [{ heading: etcdVersion(etcd), start: (placement) => startDistantEtcd(placement, etcd) }, ...paxos];
 }
 

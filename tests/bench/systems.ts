@@ -14,7 +14,7 @@ export interface PaxosSystem extends AsyncDisposable {
   readonly token: string | undefined;
 }
 
-export interface PaxosOptions extends Pick<ClusterOptions, "printed"> {
+export interface PaxosOptions extends Pick<ClusterOptions, "printed" | "host"> {
   readonly serveArgs: readonly string[];
   /** Number of 200-byte values to preload, in addition to the key being written. */
   readonly keys?: number;
@@ -47,6 +47,7 @@ export async function startPaxos(options: PaxosOptions): Promise<PaxosSystem> {
     names,
     secret,
     ...options.program === undefined ? {} : { program: options.program },
+    ...options.host && { host: options.host },
     ...options.printed && { printed: options.printed },
     serveArgs: (name) => [...serveArgs, ...machine ? ["--node", machine] : [], ...http ? httpArgs(name) : []],
   });
@@ -83,6 +84,11 @@ export async function leaderOf({ names, running, client }: Cluster): Promise<num
 /** Returns the CPU time that the processes have used together. */
 export async function cpuMsOf(pids: readonly number[]): Promise<number> {
   return (await resourceUsage(pids))!.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
+}
+
+/** Returns the resident memory of the largest process. */
+export async function largestMemoryMbOf(pids: readonly number[]): Promise<number> {
+  return Math.max(...(await resourceUsage(pids))!.map(({ memoryBytes }) => memoryBytes / 1e6));
 }
 
 export function hasProgram(program: string): boolean {

@@ -3,14 +3,14 @@
 //
 //   deno task bench workloads [--rounds 5] [--seconds 1] [--etcd PATH] [--write]
 //   deno task bench workloads [--rounds 5] [--seconds 1] [--only REGEXP] [--warm-up OPERATIONS]
-//                             [--etcd PATH] [--profile | --against VERSION|CHECKOUT]
+//                             [--systems etcd,default,master] [--etcd PATH] [--profile | --against VERSION|CHECKOUT]
 //
 // `--write` puts the tables, the chart and the README's summary into the documents. `--only` selects rows by their
 // title, or `idle` or `failover`. `--warm-up` replaces the count of each warm row. `--profile` prints where the nodes
-// spend their time in each workload, which slows them down. `--against` needs no etcd.
+// spend their time in each workload, which slows them down. `--against` adds the selected modes of another version,
+// and leaves etcd out unless `--systems` names it.
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { resourceUsage } from "../../src/cli/bench/processes.ts";
 import { drawRatios } from "../pictures/ratios.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
 import { etcdVersion } from "./etcd_cluster.ts";
@@ -27,8 +27,9 @@ import {
   takeTurns,
   UNITS,
 } from "./rounds.ts";
-import { cpuMsOf } from "./systems.ts";
-import { formatTable, median, ratioCell, withBestInBold, writeTables } from "./table.ts";
+import { type CostRow, formatCosts, parseSystems } from "./selection.ts";
+import { cpuMsOf, largestMemoryMbOf } from "./systems.ts";
+import { median, writeTables } from "./table.ts";
 import { passV8FlagsToPrograms, printComparisons, serverOf } from "./versions.ts";
 
 function parseOptions() {
@@ -40,6 +41,7 @@ function parseOptions() {
         seconds: { type: "string", default: "1" },
         only: { type: "string", default: "" },
         "warm-up": { type: "string" },
+        systems: { type: "string" },
         etcd: { type: "string", default: "etcd" },
         against: { type: "string" },
         write: { type: "boolean" },
@@ -49,13 +51,15 @@ function parseOptions() {
     if (![rounds, seconds, warmUp ?? 1].every((text) => Number(text) > 0)) {
       throw new Error("--rounds, --seconds and --warm-up take positive numbers");
     }
-    if (others.write && (only || warmUp)) {
-      throw new Error("--write needs the whole run: leave out --only and --warm-up");
+    if (others.write && (only || warmUp || others.systems)) {
+      throw new Error("--write needs the whole run: leave out --only, --systems and --warm-up");
     }
     if ([others.against, others.write, others.profile].filter((given) => given !== undefined).length > 1) {
       throw new Error("--against, --write and --profile exclude each other");
     }
-    return { rounds: Number(rounds), seconds: Number(seconds), warmUp, only: new RegExp(only), ...others };
+    const { against, systems = against === undefined ? "etcd,default,master" : "default,master" } = others;
+    const selected = parseSystems({ systems, against }, "etcd", others.etcd);
+    return { rounds: Number(rounds), seconds: Number(seconds), warmUp, only: new RegExp(only), ...others, ...selected };
   } catch (error) {
     console.error(`error: ${(error as Error).message}\nThe options are at the top of tests/bench/workloads.ts.`);
     Deno.exit(2);
@@ -63,7 +67,6 @@ function parseOptions() {
 }
 
 const options = parseOptions();
-const MODES = [{ name: "default", flags: [] }, { name: "--master", flags: ["--master"] }];
 const DOCS = new URL("../../src/docs/", import.meta.url);
 
 type Operation = "put" | "compareAndSet" | "get";
@@ -155,27 +158,23 @@ async function idle(system: Contestant, stored: string): Promise<Figures> {
   await sleep(IDLE_MS);
   return {
     [`${stored}idle disk writes, kB/s`]: (written() - before) / IDLE_MS,
-    "memory of the largest node, MB": Math.max(
-      ...(await resourceUsage(system.pids()))!.map((use) => use.memoryBytes / 1e6),
-    ),
+    "memory of the largest node, MB": await largestMemoryMbOf(system.pids()),
   };
 }
 
-/** Starts the modes of this checkout, followed by etcd or the modes of the other version. */
+/** Starts the modes of this checkout, followed by those of the other version, and by etcd. */
 async function startSystems(stack: AsyncDisposableStack): Promise<{ systems: Contestant[]; isVersion1: boolean }> {
   const startModes = async (nodeOptions: Parameters<typeof paxosContestant>[1]) => {
     const started = [];
-    for (const { flags } of MODES) started.push(stack.use(await paxosContestant(flags, nodeOptions)));
+    for (const { flags } of options.modes) started.push(stack.use(await paxosContestant(flags, nodeOptions)));
     return started;
   };
-  if (options.against === undefined) {
-    const ours = await startModes(options.profile ? { program: import.meta.resolve("./profiled_node.ts") } : {});
-    return { systems: [...ours, stack.use(etcdContestant(options.etcd))], isVersion1: false };
-  }
-  const theirs = await startModes({ program: await serverOf(options.against, stack) });
-  const { isVersion1 } = theirs[0]!;
+  const { against, profile, withPeer } = options;
+  const theirs = against === undefined ? [] : await startModes({ program: await serverOf(against, stack) });
+  const isVersion1 = theirs[0]?.isVersion1 ?? false;
   // Both versions get the same transport.
-  return { systems: [...await startModes({ udp: isVersion1 }), ...theirs], isVersion1 };
+  const ours = await startModes(profile ? { program: import.meta.resolve("./profiled_node.ts") } : { udp: isVersion1 });
+  return { systems: [...ours, ...theirs, ...withPeer ? [stack.use(etcdContestant(options.etcd))] : []], isVersion1 };
 }
 
 /** The figures of the loads and of the other measurements, by row, system and round. */
@@ -190,14 +189,14 @@ function record(figures: readonly Figures[][]): void {
 
 async function compete(systems: readonly Contestant[], title: string, workload: Workload, limit: Limit): Promise<void> {
   console.error(title);
-  const profiled = options.profile ? systems.slice(0, MODES.length) : [];
+  const profiled = options.profile ? systems.slice(0, options.modes.length) : [];
   const profiles = new Map(profiled.map((system) => [system, new Profile()]));
   const results = await takeTurns(systems, options.rounds, (system) => {
     const measure = () => load(system, workload, limit);
     return profiles.get(system)?.record(system.pids(), measure) ?? measure();
   });
   loadRows.set(title, results);
-  [...profiles.values()].forEach((profile, i) => console.error(`  ${MODES[i]!.name}\n${profile}`));
+  [...profiles.values()].forEach((profile, i) => console.error(`  ${options.modes[i]!.name}\n${profile}`));
 }
 
 async function measureCold(title: string, workload: Workload): Promise<void> {
@@ -249,39 +248,36 @@ function reportVersions(other: string): void {
     )
   );
   const comparisons = [...loads, ...otherRows].flatMap(([title, figures]) =>
-    MODES.map(({ name }, i) => ({ title, mode: name, ours: figures[i]!, theirs: figures[MODES.length + i]! }))
+    options.modes.map(({ name }, i) => ({
+      title,
+      mode: name,
+      ours: figures[i]!,
+      theirs: figures[options.modes.length + i]!,
+    }))
   );
   printComparisons(other, comparisons);
 }
 
-function reportEtcd(): void {
-  const etcd = etcdVersion(options.etcd);
-  const columns = [etcd, "Default", "`--master`"];
-  const loads = formatLoads(
-    columns,
-    [...loadRows].map(([title, [plain, master, peer]]) => [title, [peer!, plain!, master!]]),
-    "etcd",
-  );
-  const others = formatTable([
-    ["Measurement", ...columns, ...columns.slice(1).map((column) => `${column} ÷ etcd`)],
-    ...[...otherRows].map(([title, figures]) => {
-      const [plain, master, peer] = figures.map(median) as [number, number, number];
-      return [
-        title,
-        ...withBestInBold([peer, plain, master], "lower"),
-        ratioCell(plain, peer),
-        ratioCell(master, peer),
-      ];
-    }),
-  ]);
-  console.log([...loads, others].join("\n\n"));
+/** Prints this checkout's figures, beside etcd's if it took part. */
+function reportCheckout(): void {
+  const { modes, withPeer } = options;
+  const peer = withPeer ? "etcd" : undefined;
+  const columns = [...withPeer ? [etcdVersion(options.etcd)] : [], ...modes.map(({ heading }) => heading)];
+  const byColumn = <T>(bySystem: T[]) => [...withPeer ? bySystem.slice(-1) : [], ...bySystem.slice(0, modes.length)];
+  const loads = formatLoads(columns, [...loadRows].map(([title, results]) => [title, byColumn(results)]), peer);
+  const costs = [...otherRows].map(([title, figures]): CostRow => [title, byColumn(figures).map(median)]);
+  const others = formatCosts("Measurement", columns, costs, peer);
+  console.log([...loads, others].join("\n\n") + "\n");
   if (!options.write) return;
 
   const ratios = [...loadRows].map(([title, results]) => {
     const [plain, master, peer] = results.map((rounds) => medianOf(rounds, "perSecond"));
     return [title, [plain! / peer!, master! / peer!]] as const;
   });
-  Deno.writeTextFileSync(new URL("pictures/workloads.svg", DOCS), drawRatios(etcd, ["default", "--master"], ratios));
+  Deno.writeTextFileSync(
+    new URL("pictures/workloads.svg", DOCS),
+    drawRatios(columns[0]!, ["default", "--master"], ratios),
+  );
   writeTables("## Writes and reads", loads);
   writeTables("## Idle cost and failover", [others]);
   writeSpeedSummary();
@@ -291,5 +287,5 @@ if (options.profile) passV8FlagsToPrograms();
 await measureCold("put, 1 client, cold", ONE_WRITER);
 await measureCold("put, 64 clients, cold", MANY_WRITERS);
 await measureWarm();
-if (options.against === undefined) reportEtcd();
-else reportVersions(options.against);
+if (options.against === undefined || options.withPeer) reportCheckout();
+if (options.against !== undefined) reportVersions(options.against);
