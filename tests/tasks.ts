@@ -10,6 +10,11 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
   bench: {
     "workloads": ["tests/bench/workloads.ts", "Writes, locks, reads and failover, beside etcd or another commit"],
     "http": ["tests/bench/http.ts", "PUT and GET over HTTP, beside Consul or another commit"],
+    "coordination": [
+      "tests/bench/coordination.ts",
+      "Locks, sessions, listings and watches, beside Consul (needs root)",
+    ],
+    "quiet": ["tests/bench/quiet.ts", "A quiet cluster's latency, CPU time and memory, beside etcd (needs root)"],
     "capacity": ["tests/bench/capacity.ts", "A million keys beside etcd: memory, writes, pauses, restarts and disk"],
     "commands": ["tests/bench/commands.ts", "A state machine's transfers, beside etcd and plain puts (needs root)"],
     "backlog": ["tests/bench/backlog.ts", "Commands and leases after a restart with overdue timers, beside a release"],

@@ -31,6 +31,8 @@ export async function startConsulCluster(): Promise<ConsulCluster> {
       retry_join: ports.map(({ serf_lan }) => `127.0.0.1:${serf_lan}`),
       retry_interval: "1s",
       disable_update_check: true,
+      // All clients of a benchmark have the same address.
+      limits: { http_max_conns_per_client: 10_000 },
       log_level: "error",
     };
     programs.write(`${name}.json`, JSON.stringify(settings));

@@ -1,4 +1,4 @@
-// How `workloads`, `http` and `disturbances` take turns, and what they report about a load.
+// How the systems in a benchmark take turns, and what it reports about a load.
 import { formatTable, median, ratioCell, withBestInBold } from "./table.ts";
 
 /** A cluster is measured as cold after this many writes by one client. */
@@ -24,6 +24,12 @@ export function coldRound(clients: number): Limit {
 
 export function percentile(values: readonly number[], percent: number): number {
   return Float64Array.from(values).sort()[Math.ceil(values.length * percent / 100) - 1] ?? NaN;
+}
+
+export async function timed<Result>(work: () => Promise<Result>): Promise<{ ms: number; result: Result }> {
+  const beganMs = performance.now();
+  const result = await work();
+  return { ms: performance.now() - beganMs, result };
 }
 
 /** Returns the results by system and round. The order of the systems rotates. */
