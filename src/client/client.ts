@@ -139,7 +139,8 @@ export class PaxosClient extends ComposedCalls {
     super((giveUp) => outages.limit(undefined, giveUp), compoundWrite);
     this.#router = router;
     const answers = async (node: string, timeoutMs: number) => await this.status(node, { timeoutMs }) !== null;
-    this.#rollCall = new RollCall(router.exchange.timers, answers);
+    const isSilent = (node: string) => router.exchange.link.hasSilentConnection?.(node) ?? false;
+    this.#rollCall = new RollCall(router.exchange.timers, answers, isSilent);
     this.outages = outages;
     this.kv = createKvClient({
       ask: (request, options, judge) => this.#read(request, options, judge),

@@ -9,6 +9,7 @@ export class RollCall {
   constructor(
     private readonly timers: CallTimers,
     private readonly answers: (node: string, timeoutMs: number) => Promise<boolean>,
+    private readonly hasSilentConnection: (node: string) => boolean = () => false,
   ) {}
 
   /** Waits for a read. If it resolves with `null`, returns the reason for the timeout. */
@@ -22,6 +23,10 @@ export class RollCall {
     const stopTimer = this.timers.start(timeoutMs / 2, () => present = this.#askWhoIsUp(nodes, timeoutMs / 2));
     const found = await read.finally(stopTimer);
     if (found !== null) return found;
+    const stuck = nodes.filter(this.hasSilentConnection);
+    if (stuck.length > 0 && nodes.every((node) => stuck.includes(node) || !present.has(node))) {
+      return `${noAnswer(stuck, waitedMs())} over TCP, although small datagrams pass: run paxos doctor on this host`;
+    }
     const silent = nodes.filter((node) => !present.has(node));
     if (silent.length === nodes.length) return noAnswer(nodes, waitedMs());
     return `no quorum has answered in time${silent.length === 0 ? "" : `; ${noAnswer(silent, waitedMs())}`}`;

@@ -5,6 +5,11 @@ import type { ClientRequest, ClientResponse } from "../../node/protocol/requests
 import type { AuthFailure } from "../../system/security/auth_failures.ts";
 import type { LocalNode } from "../api/local_node.ts";
 
+/**
+ * A request that nodes of every release answer at once, in one small packet, without a quorum. No chain is this long.
+ */
+export const PING = { operation: "explain", instanceNumber: 2 ** 40 } as const;
+
 export interface ExchangeOptions {
   readonly book: AddressBook;
   /** Distinguishes the cluster that the client follows from others with the same name. */
@@ -22,6 +27,8 @@ export interface Link {
   ended?(pending: Pending): void;
   /** Returns why this node has recently not answered, if that is known. */
   authFailureOf(node: string): AuthFailure | null;
+  /** Returns whether the node has recently answered a datagram, while its connection stayed silent. */
+  hasSilentConnection?(node: string): boolean;
   /** A key that the client may read, if it may not read all. */
   readonly readableKey?: string | undefined;
   close(): void;

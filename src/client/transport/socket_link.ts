@@ -1,5 +1,6 @@
 import { legacyCauseOf } from "../../node/protocol/legacy_wording.ts";
 import type { Connection } from "../../system/net/connection.ts";
+import { IDLE_TIMEOUT_MS } from "../../system/net/connections.ts";
 import { receiveAll } from "../../system/net/datagram_socket.ts";
 import { platform } from "../../system/platform/platform.ts";
 import { type AuthFailure, parseAuthFailure, parsePlaintextRefusal } from "../../system/security/auth_failures.ts";
@@ -9,11 +10,19 @@ import { decodeDatagram } from "../../node/wire/datagram.ts";
 import { TCP_ID_SUFFIX } from "../../node/protocol/requests.ts";
 import { noTcp } from "../../system/net/addresses.ts";
 import type { Exchange } from "./exchange.ts";
-import type { Link, Pending } from "./link.ts";
+import { largeBytesOf } from "./large_writes.ts";
+import { type Link, type Pending, PING } from "./link.ts";
+import { WATCH_MS } from "./retry_timing.ts";
 import { isSentOnceLocally, type SocketOptions, Transmitter } from "./transmitter.ts";
 
 /** How long an authentication failure is reported as the reason for a node's silence. */
 const AUTH_FAILURE_MS = 3000;
+/** How long a connection may be silent after a request until it gets a ping, and how often it is then checked. */
+const SILENCE_MS = 100;
+/** How long the answer to a ping may take. */
+const PING_TIMEOUT_MS = 10_000;
+/** The same once the node has answered a datagram, plus four of that round trip. TCP can retransmit several times. */
+const SHORT_PING_TIMEOUT_MS = 1500;
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -24,6 +33,10 @@ export class SocketLink implements Link {
   readonly #authFailures = new Map<string, { readonly failure: AuthFailure | null; readonly atMs: number }>();
   /** How the last requests were protected. */
   #protection: Protection = PLAIN;
+  /** The connections with an unanswered ping, and how to stop the timer of each. */
+  readonly #pinged = new Map<Connection, () => void>();
+  /** When each node was last seen to answer a ping only by datagram. Any line from it clears that. */
+  readonly #silentAtMs = new Map<string, number>();
   #stopSecretsTimer: (() => void) | null = null;
 
   /** Starts receiving on the socket. */
@@ -33,6 +46,8 @@ export class SocketLink implements Link {
       received: (line, connection) => this.#receivedLine(line, connection),
       receivedPart: (connection, bytes) => this.exchange.downloads.progressed(connection, bytes),
       closed: (connection) => {
+        this.#pinged.get(connection)?.();
+        this.#pinged.delete(connection);
         this.exchange.downloads.ended(connection);
         this.#resumeWatches(connection);
       },
@@ -45,6 +60,15 @@ export class SocketLink implements Link {
   }
 
   send(pending: Pending): void {
+    const { node, queuedAtMs = 0 } = pending;
+    const connection = this.#transmitter.connections.to(node);
+    if (connection !== null) {
+      const silentMs = (sinceMs: number): number => performance.now() - Math.max(sinceMs, connection.heardAtMs);
+      if (silentMs(connection.usedAtMs) > IDLE_TIMEOUT_MS) connection.close();
+      else if (pending.connection === connection && silentMs(queuedAtMs) >= SILENCE_MS) {
+        this.#closeIfDead(node, connection);
+      }
+    }
     this.#transmitter.sendSoon(pending);
   }
 
@@ -52,8 +76,13 @@ export class SocketLink implements Link {
     const { connection, node, sent } = pending;
     if (node === this.options.local?.name && isSentOnceLocally(pending)) return sent > 0;
     if (connection?.isClosed !== false) return false;
+    if (performance.now() - connection.heardAtMs > WATCH_MS / 2) this.#closeIfDead(node, connection);
     this.#watchSecrets();
     return true;
+  }
+
+  hasSilentConnection(node: string): boolean {
+    return performance.now() - (this.#silentAtMs.get(node) ?? -Infinity) < SHORT_PING_TIMEOUT_MS;
   }
 
   authFailureOf(node: string): AuthFailure | null {
@@ -65,6 +94,38 @@ export class SocketLink implements Link {
     this.#stopSecretsTimer?.();
     this.options.socket.close();
     this.#transmitter.connections.close();
+  }
+
+  /**
+   * Pings the node, and closes the connection unless something arrives on it. Retransmissions then open another.
+   * Silence alone proves nothing, because the node may be waiting for a change or a quorum.
+   */
+  #closeIfDead(node: string, connection: Connection): void {
+    if (this.#pinged.has(connection)) return;
+    const { exchange } = this;
+    const { heardAtMs } = connection;
+    const beganMs = performance.now();
+    // The ping queues behind large writes, which may take any time.
+    const uploads = [...exchange.pending.values()].filter(({ request }) =>
+      "update" in request && largeBytesOf(request.update) > 0
+    );
+    let timeoutMs = PING_TIMEOUT_MS;
+    let isUp = false;
+    // Counting the checks leaves out the time for which this process was paused.
+    const check = (waitedMs: number): void => {
+      if (connection.heardAtMs > heardAtMs) return void this.#pinged.delete(connection);
+      if (isUp) this.#silentAtMs.set(node, performance.now());
+      if (waitedMs >= timeoutMs) return connection.close();
+      const nextMs = uploads.some((upload) => upload.copies.includes(upload)) ? 0 : waitedMs + SILENCE_MS;
+      this.#pinged.set(connection, platform.startTimer(SILENCE_MS, () => check(nextMs)));
+    };
+    check(0);
+    this.#transmitter.ping(node, connection);
+    exchange.ask(node, PING, { timeoutMs: SHORT_PING_TIMEOUT_MS }).then((response) => {
+      isUp = response !== null;
+      // A stalled download keeps the long timeout, because it would have to begin again.
+      if (isUp && !connection.hasPartialLine) timeoutMs = SHORT_PING_TIMEOUT_MS + 4 * (performance.now() - beganMs);
+    }, () => {});
   }
 
   /** Resends pending requests after negotiation shows that the node could not decrypt them. */
@@ -107,9 +168,10 @@ export class SocketLink implements Link {
 
   #receivedLine(line: Uint8Array, connection: Connection): void {
     this.exchange.downloads.ended(connection);
+    const { connections } = this.#transmitter;
+    for (const node of this.#silentAtMs.keys()) if (connections.to(node) === connection) this.#silentAtMs.delete(node);
     const refusal = parsePlaintextRefusal(line);
     if (refusal === null) return this.#received(line, connection.stream.address, true);
-    const { connections } = this.#transmitter;
     const node = [...this.exchange.pending.values()].find(({ node }) => connections.to(node) === connection)?.node;
     if (node === undefined) return;
     const fingerprint = this.#protection === PLAIN ? null : fingerprintIn(this.#protection);

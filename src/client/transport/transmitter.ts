@@ -10,7 +10,7 @@ import type { MessageSecurity } from "../../system/security/message_security.ts"
 import { CipherNegotiation, type OutgoingMessage } from "../../system/security/version_1_negotiation.ts";
 import { encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../../node/wire/datagram.ts";
 import { LARGE_BYTES } from "./large_writes.ts";
-import { type ExchangeOptions, type Pending, withClusterId } from "./link.ts";
+import { type ExchangeOptions, type Pending, PING, withClusterId } from "./link.ts";
 import { isLongPoll } from "./retry_timing.ts";
 
 /** Number of unanswered datagrams before TCP is tried. */
@@ -132,6 +132,13 @@ export class Transmitter {
     pending.onNoTcp = fallback;
     this.connections.clearReconnectDelay(pending.node);
     if (!isInFlightOverTcp(pending)) this.#sendOverTcp(pending.node, [pending], () => {});
+  }
+
+  /** Makes the node send something on this connection. No call waits for the response. */
+  ping(node: string, connection: Connection): void {
+    for (const { bytes } of this.#encode(node, [{ ...PING, requestId: `ping${TCP_ID_SUFFIX}` }], MAX_PACKED_UNITS)) {
+      connection.send(this.options.security?.toLine(bytes) ?? bytes);
+    }
   }
 
   /** Learns from a response which transport reaches the node. */

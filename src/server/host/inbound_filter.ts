@@ -1,5 +1,6 @@
 import type { RefusedResult } from "../../node/protocol/responses.ts";
 import type { PeerMessage, SyncMessage } from "../../node/protocol/messages.ts";
+import { TCP_ID_SUFFIX } from "../../node/protocol/requests.ts";
 import { flowOf, FOREIGN_REPLY_INSTANCE, foreignReplySync } from "../../node/protocol/sync.ts";
 import type { Input } from "../../node/replica/ports.ts";
 import {
@@ -149,6 +150,8 @@ export class InboundFilter {
           for (const request of decoded.requests) log.received(address, request);
         }
         this.staleClients?.heard(from, origin.protection);
+        // The suffix identifies our own client library.
+        if (connection !== null && decoded.requests[0]?.requestId.endsWith(TCP_ID_SUFFIX)) connection.reconnects = true;
         const client = this.transport.clientAt(verifiedName, origin);
         return decoded.requests.map((request) => ({ kind: "request", from: client, request }));
       }

@@ -4,7 +4,7 @@ import type { AddressBook } from "../../system/net/address_book.ts";
 import { isLoopback } from "../../system/net/addresses.ts";
 import { afterEmptyLine, type Connection } from "../../system/net/connection.ts";
 import { ConnectionListener } from "../../system/net/connection_listener.ts";
-import { Connections } from "../../system/net/connections.ts";
+import { Connections, IDLE_TIMEOUT_MS } from "../../system/net/connections.ts";
 import { type DatagramSocket, isTooLarge, maxDatagramBytes, receiveAll } from "../../system/net/datagram_socket.ts";
 import type { Drops } from "./drops.ts";
 import { isNamed, osCode } from "../../system/platform/errors.ts";
@@ -143,7 +143,7 @@ export class Transport {
   maintain(): void {
     if (this.#isPortTaken) this.listen();
     this.#listener?.closeStalled();
-    this.#connections.closeIdle();
+    this.#connections.closeSilent();
   }
 
   /** Records the route and the protection of a valid message from a peer. */
@@ -178,7 +178,10 @@ export class Transport {
     const requestsTcp = this.tcpFallback.shouldRequest(peer);
     const sendOverTcp = (fallback: () => void) => {
       const line = this.#lineOf(bytes);
-      this.#connections.send(peer, all, book.isHeard(peer) && !requestsTcp ? line : afterEmptyLine(line), fallback);
+      // Replies usually come by datagram. Ask for some over TCP, or a connection that works would be closed as silent.
+      const isSilent = (this.#connections.to(peer)?.heardAtMs ?? Infinity) < performance.now() - IDLE_TIMEOUT_MS / 2;
+      const wantsTcp = requestsTcp || isSilent || !book.isHeard(peer);
+      this.#connections.send(peer, all, wantsTcp ? afterEmptyLine(line) : line, fallback);
     };
     const drop = () =>
       drops.count(`too large for a datagram, and node ${peer} is down or its TCP port is blocked: run paxos doctor`);

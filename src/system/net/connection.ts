@@ -33,12 +33,16 @@ export class Connection {
   isVerified = false;
   /** Whether another node has opened this connection. It is then exempt from the limits on clients. */
   isPeer = false;
+  /** Whether the client is known to open another connection when it needs one. A third party's may not. */
+  reconnects = false;
   /** The size of the partial line and the pending writes. */
   bufferedBytes = 0;
   /** Whether an empty line came before the line that is being received. */
   followsEmptyLine = false;
   /** When a line was last sent or received, or began to arrive. */
   usedAtMs: number = performance.now();
+  /** When bytes last arrived. Writes prove nothing: they succeed for many minutes on a dead connection. */
+  heardAtMs: number = performance.now();
   /** Called with the size so far whenever more of an incomplete line has arrived. */
   onPartialLine: ((bytes: number) => void) | null = null;
   #partial: Uint8Array[] = [];
@@ -128,6 +132,7 @@ export class Connection {
   async #receive(): Promise<void> {
     try {
       for await (const bytes of this.stream.input) {
+        this.heardAtMs = performance.now();
         if (this.#isClient) {
           if (this.#queuedBytes > BACKPRESSURE_BYTES) await this.#lastWrite;
           const turn = this.limits!.admit(bytes.length);

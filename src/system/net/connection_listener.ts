@@ -1,5 +1,6 @@
 import { formatAddress, isLoopback } from "./addresses.ts";
 import { Connection, type ConnectionEvents, type SharedLimits } from "./connection.ts";
+import { IDLE_TIMEOUT_MS } from "./connections.ts";
 import { isNamed, isOutOfDescriptors, osReason } from "../platform/errors.ts";
 import type { ByteStream, TcpListener } from "../platform/runtime.ts";
 import { serverPlatform } from "../platform/server_platform.ts";
@@ -72,10 +73,14 @@ export class ConnectionListener {
   /** Must be called periodically. */
   closeStalled(): void {
     const cutoffMs = performance.now() - LINE_TIMEOUT_MS;
+    const idleCutoffMs = performance.now() - 2 * IDLE_TIMEOUT_MS;
     // Something else, such as HTTP, may have used up the descriptors for a while.
     if (this.#shedAtMs < cutoffMs) this.#maxConnections = MAX_CONNECTIONS;
     for (const connection of this.#all) {
       if (connection.usedAtMs < cutoffMs && (connection.hasPartialLine || !connection.isVerified)) connection.close();
+      // The other end may have vanished. Watches are renewed more often than this.
+      const isIdle = connection.usedAtMs < idleCutoffMs && connection.bufferedBytes === 0;
+      if (isIdle && (connection.isPeer || connection.reconnects)) connection.close();
     }
   }
 

@@ -8,7 +8,8 @@ const QUEUE_TIMEOUT_MS = 1000;
 const CONNECT_TIMEOUT_MS = 2500;
 /** Delay before reconnecting after a failure. Meanwhile messages of any size fall back to UDP. */
 const RETRY_MS = 2000;
-const IDLE_TIMEOUT_MS = 60_000;
+/** Firewalls forget idle connections after some minutes. TCP keepalive begins too late, and Deno cannot hasten it. */
+export const IDLE_TIMEOUT_MS = 60_000;
 /** Maximum number of messages queued per node while connecting. */
 const MAX_WAITING = 64;
 
@@ -77,11 +78,11 @@ export class Connections {
     this.closed(connection);
   }
 
-  /** Closes idle connections. Must be called periodically. */
-  closeIdle(): void {
+  /** Closes the connections that have long received nothing, as they are idle or dead. Must be called periodically. */
+  closeSilent(): void {
     const cutoffMs = performance.now() - IDLE_TIMEOUT_MS;
     for (const { connection } of this.#links.values()) {
-      if (connection !== null && connection.usedAtMs < cutoffMs) connection.close();
+      if (connection !== null && connection.heardAtMs < cutoffMs) connection.close();
     }
   }
 

@@ -129,6 +129,8 @@ export class HttpLink implements Link {
       node: endpoints.urls.includes(node) ? null : node,
       begin,
       isLongPoll: isLongPoll(request),
+      // If the connection of the stalled copy is dead, those that have been idle since probably are too.
+      maxIdleMs: delivery.open.size > 1 ? STALL_MS : undefined,
       signal: cancel.signal,
       progressed: () => delivery.arrivesUntilMs = performance.now() + STALL_MS,
     });

@@ -18,6 +18,8 @@ export interface Post {
   /** Called just before the request leaves. Returns its body; `null` if it is no longer needed. */
   readonly begin: () => string | null;
   readonly isLongPoll: boolean;
+  /** Connections that have been idle for this long are closed instead of reused. */
+  readonly maxIdleMs?: number | undefined;
   readonly signal: AbortSignal;
   /** Called whenever a part of the answer arrives. */
   readonly progressed?: () => void;
@@ -40,6 +42,7 @@ export class Poster {
     const { url, rights, node, signal, progressed = () => {} } = post;
     const target = new URL(`${url}/rpc?${new URLSearchParams({ ...(node && { node }), ...(rights && { rights }) })}`);
     const headers = ["content-type: application/json", ...token ? [`authorization: Bearer ${token}`] : []];
+    this.closeIdle(post.maxIdleMs);
     const idle = this.#idle.get(url) ?? [];
     this.#idle.set(url, idle);
     while (idle.at(-1)?.isClosed) idle.pop();
