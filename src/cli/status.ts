@@ -100,8 +100,9 @@ function table(reports: readonly NodeReport[], areNamed: boolean, isTerminal: bo
     : reports.filter(({ name, status }) => status || members.includes(name));
   const rows = [
     HEADER,
-    ...shown.map(({ name, status }) => {
+    ...shown.map(({ name, status, answersPing }) => {
       if (status !== null) return cells({ ...status, name }, isTerminal);
+      if (answersPing) return [name, "unknown"];
       return [name, members.length > 0 && !members.includes(name) ? "not a member" : "unreachable"];
     }),
   ];

@@ -132,6 +132,12 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: PROBLEM,
     next: "Recover from that state if you need it, then delete its directory.",
   },
+  large_packets_dropped: {
+    meaning:
+      "Only [small packets](hosts.md#firewalls-and-tunnels) reach a node. It is a notice in the same case as `blocked_tcp`.",
+    fails: ["doctor"],
+    next: "Clamp the TCP MSS at the tunnel, allow ICMP, or lower the hosts' MTU.",
+  },
   lasting_locks: {
     meaning: "An absent node has Consul sessions without a TTL, whose locks stay held.",
     fails: [],

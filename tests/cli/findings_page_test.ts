@@ -89,6 +89,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   full_store: having({ usage: { ...USAGE, bytes: 900 } }),
   hangs: down({ isLocked: true, process: null }),
   kept_state: about("A"),
+  large_packets_dropped: null,
   lasting_locks: null,
   lookup_failed: about("C"),
   low_disk: low("disk"),

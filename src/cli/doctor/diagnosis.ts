@@ -35,7 +35,11 @@ export function diagnoseUnresponsive(probe: NodeProbe, evidence: Evidence): Find
   const address = formatAddress(probe.address);
   const finding = (kind: Finding["kind"], text: string, next: string): Finding => ({ kind, node: name, text, next });
   if (read.outcome === "value" || (read.outcome === "refused" && read.cause === "busy")) {
-    const text = read.outcome === "value" ? `node ${name} answers, but slowly` : read.reason;
+    // The test of large packets covers only the way to the node.
+    const orDropped = reports.some((report) => report.name === name && report.answersPing)
+      ? ", or its large packets do not reach this host: check the MTU"
+      : "";
+    const text = read.outcome === "value" ? `node ${name} answers, but slowly${orDropped}` : read.reason;
     return finding("waiting", text, `wait, then: ${commandLine("doctor", evidence.options)}`);
   }
   if (read.outcome === "refused") {

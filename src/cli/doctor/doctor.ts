@@ -67,7 +67,7 @@ export const doctor: Command = command({
     const { secretFile, join } = configuration;
     const [blocked, blockedHere, sessions, ...probes] = await Promise.all([
       tcpFindings(client, reports),
-      tcpNotices(client, configuration.nodes, reports),
+      tcpNotices(configuration.nodes, reports),
       sessionNotices(client, reports.filter(({ status }) => status === null).map(({ name }) => name)),
       ...unresponsiveMembers(reports).map((name) => probeNode(name, client, configuration, stateDir, reports)),
     ]);

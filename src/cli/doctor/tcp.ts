@@ -15,7 +15,7 @@ const WAIT_MS = TCP_TIMEOUT_MS + 450;
 
 type Client = Pick<PaxosClient, "status">;
 
-/** Returns a finding for each member that answers its peers, but not their connections. */
+/** Returns a finding for each member that answers its peers, but not their connections or large packets. */
 export async function tcpFindings(client: Client, reports: readonly NodeReport[]): Promise<Finding[]> {
   // Release 0.1, which reports no rules, has no TCP.
   const members = membersOf(reports).filter(({ name }) =>
@@ -37,25 +37,27 @@ export async function tcpFindings(client: Client, reports: readonly NodeReport[]
       const next = `move --http or the other program off that port, on the host of ${node}: ${find}`;
       return [{ kind: "blocked_tcp", node, text, next }];
     }
-    const failed = results.filter(({ peers }) => peers.includes(node)).flatMap(({ from, status }) => {
-      const blocked = status?.tcp?.links.filter(({ name, connects }) => name === node && connects === false) ?? [];
-      return blocked.map((link) => ({ ...link, from }));
+    const links = results.filter(({ peers }) => peers.includes(node)).flatMap(({ from, status }) => {
+      return status?.tcp?.links.filter(({ name }) => name === node).map((link) => ({ ...link, from })) ?? [];
     });
+    const tunnelled = links.filter(({ dropsLargePackets }) => dropsLargePackets).map(({ from }) => from);
+    const dropped = tunnelled.length === 0 ? [] : [largePacketsDropped(tunnelled.join(" and "), node)];
+    const failed = links.filter(({ connects }) => connects === false);
     const [first] = failed;
-    if (first === undefined) return [];
+    if (first === undefined) return dropped;
     const senders = failed.map(({ from }) => from).join(" and ");
     const reasons = [...new Set(failed.map(({ reason }) => reason))].join("; ");
     const text =
       `node ${node} answers ${senders}, but not over TCP at ${first.address} (${reasons}), so large values are slow or do not arrive`;
-    return [{ kind: "blocked_tcp", node, text, next: allowTcp(senders, node, first.address) }];
+    return [{ kind: "blocked_tcp", node, text, next: allowTcp(senders, node, first.address) }, ...dropped];
   });
 }
 
 /**
- * Returns a notice for each node that answers this host, but not its connections. The cluster itself is not affected.
+ * Returns a notice for each node that answers this host, but not its connections or large packets. The cluster itself
+ * is not affected.
  */
 export async function tcpNotices(
-  client: PaxosClient,
   nodes: ReadonlyMap<string, NodeAddress>,
   reports: readonly NodeReport[],
 ): Promise<(Finding & Notice)[]> {
@@ -66,20 +68,28 @@ export async function tcpNotices(
   const book = new AddressBook((node) => known.filter(({ name }) => name === node).map(({ address }) => address));
   const names = answersOf(reports).filter(({ rules, tcp }) => rules && tcp?.listens !== false).map(({ name }) => name);
   for (const { name } of reports) book.allAddressesOf(name);
-  // A node without a status may be up, because a long status needs TCP. Try a small read, which fits in a datagram.
-  const smallReads = reports.filter(({ status }) => status === null).map(async ({ name: node }) => {
-    const { outcome } = await client.get({ node, key: "-", local: true, timeoutMs: LOOKUP_MS });
-    if (outcome === "value") names.push(node);
-  });
-  await Promise.all([within(LOOKUP_MS, book.settled()), ...smallReads]);
+  names.push(...reports.filter(({ answersPing }) => answersPing).map(({ name }) => name));
+  await within(LOOKUP_MS, book.settled());
   const links = await new TcpCheck((name) => book.allAddressesOf(name)).testAll(names);
-  return links.filter(({ connects }) => connects === false).map(({ name: node, address, reason }) => ({
+  const blocked = links.filter(({ connects }) => connects === false).map((
+    { name: node, address, reason },
+  ): Finding => ({
     kind: "blocked_tcp",
     node,
     text:
       `node ${node} answers this host, but not over TCP at ${address} (${reason}), so large values and backups fail here`,
     next: allowTcp("this host", node, address),
   }));
+  const tunnelled = links.filter(({ dropsLargePackets }) => dropsLargePackets);
+  return [...blocked, ...tunnelled.map(({ name }) => largePacketsDropped("this host", name))];
+}
+
+function largePacketsDropped(from: string, node: string): Finding {
+  const text = `small packets from ${from} reach node ${node}, but large ones are silently dropped, ` +
+    "as by a tunnel with a smaller MTU, so large values are slow or do not arrive";
+  const next = "clamp the TCP MSS at the tunnel, allow ICMP for path MTU discovery, or lower the MTU at both ends: " +
+    "ip link set DEVICE mtu 1280";
+  return { kind: "large_packets_dropped", node, text, next };
 }
 
 function allowTcp(from: string, node: string, address: string): string {

@@ -32,6 +32,7 @@ export interface Finding {
     | "separate_clusters"
     | "stalled"
     | "blocked_tcp"
+    | "large_packets_dropped"
     | "one_way_connection"
     | "cut_connection";
   /** Present for a shortage, and for a diagnostic that `kind` does not identify. See `codeOf`. */
@@ -122,13 +123,16 @@ export function unresponsiveMembers(reports: readonly NodeReport[]): string[] {
 
 /** Returns the unresponsive members, except those that are known to be running. */
 export function absentMembers(reports: readonly NodeReport[], diagnose: (name: string) => Finding): string[] {
-  return unresponsiveMembers(reports).filter((name) => !["waiting", "blocked_tcp"].includes(diagnose(name).kind));
+  const running = ["waiting", "blocked_tcp", "large_packets_dropped"];
+  return unresponsiveMembers(reports).filter((name) => !running.includes(diagnose(name).kind));
 }
 
 /** The default finding for an unresponsive node. */
 export function unreachable(name: string, reports: readonly NodeReport[]): Finding {
   const reached = reachedBy(reports, name);
-  const text = reached.length === 0
+  const text = reports.some((report) => report.name === name && report.answersPing)
+    ? `node ${name} answers small requests, but its status does not arrive: the network may drop large packets`
+    : reached.length === 0
     ? `node ${name} does not answer`
     : `node ${name} answers ${reached.join(" and ")}, but not this host`;
   return { kind: "unreachable", node: name, text, next: "paxos doctor" };

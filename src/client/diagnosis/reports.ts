@@ -1,5 +1,7 @@
 // Asks nodes for their status, and compares the answers.
 import type { AuthFailure, PaxosClient, StatusResult } from "../client.ts";
+import { PING } from "../transport/link.ts";
+import { within } from "../../system/platform/within.ts";
 import { REACH_MS } from "../../node/service/health.ts";
 import type { Member } from "../../node/state/members.ts";
 import type { VersionReport } from "../../node/protocol/requests.ts";
@@ -10,26 +12,43 @@ export interface NodeReport {
   readonly status: StatusResult | null;
   /** The authentication failure that the node reported instead of its status, if any. */
   readonly objection?: AuthFailure | null;
+  /** Whether the node has answered a small request, although its status has not arrived. */
+  readonly answersPing?: boolean;
 }
 
 export type Answer = StatusResult & { readonly name: string };
 
+type AskOptions = Readonly<{ timeoutMs: number; reach: boolean }>;
+
 /** Queries the named nodes, or all known ones, in parallel. Repeats if that discovers more nodes. */
 export async function askNodes(
   client: PaxosClient,
-  options: { readonly timeoutMs: number; readonly reach: boolean },
+  options: AskOptions,
   names?: readonly string[],
 ): Promise<NodeReport[]> {
-  const silent = new Set<string>();
+  const silent = new Map<string, NodeReport>();
   for (;;) {
     const asked = [...new Set(names ?? client.nodes)];
-    const reports = await Promise.all(asked.map(async (name) => {
-      const status = silent.has(name) ? null : await client.status(name, options);
-      return { name, status, objection: status === null ? client.objectionOf(name) : null };
-    }));
+    const reports = await Promise.all(asked.map((name) => silent.get(name) ?? askNode(client, name, options)));
     if (names !== undefined || client.nodes.length <= asked.length) return reports;
-    for (const { name, status } of reports) if (status === null) silent.add(name);
+    for (const report of reports) if (report.status === null) silent.set(report.name, report);
   }
+}
+
+async function askNode(client: PaxosClient, name: string, options: AskOptions): Promise<NodeReport> {
+  const asking = client.status(name, options);
+  const timeoutMs = options.timeoutMs / 2;
+  let answersPing = false;
+  // A status may need a large packet, which some tunnels drop. A scoped token may not send the ping.
+  if (!client.isScoped && await within(timeoutMs, asking) === undefined) {
+    client.explain(PING.instanceNumber, { node: name, timeoutMs }).then(
+      (pong) => answersPing = pong !== null,
+      () => {},
+    );
+  }
+  const status = await asking;
+  if (status !== null) return { name, status, objection: null };
+  return { name, status, objection: client.objectionOf(name), ...(answersPing ? { answersPing } : {}) };
 }
 
 export function answersOf(reports: readonly NodeReport[]): Answer[] {

@@ -28,7 +28,11 @@ export function summaryOf(reports: readonly NodeReport[]): string[] {
 /** Judges the quorum by which members reach each other, not by which ones this client reaches. */
 function quorum(reports: readonly NodeReport[]): string {
   const members = membersOf(reports).map(({ name }) => name);
-  if (members.length === 0) return "quorum: unknown, no node answers";
+  if (members.length === 0) {
+    return `quorum: unknown, ${
+      reports.some(({ answersPing }) => answersPing) ? "no status arrives" : "no node answers"
+    }`;
+  }
   const needed = Math.floor(members.length / 2) + 1;
   const answers = answersOf(reports);
   const reached = Math.max(
@@ -124,7 +128,7 @@ function migration(answers: readonly Answer[]): string[] {
 
 /** Returns why there is no outcome yet, as far as the nodes know. */
 export function reasonsToWait(reports: readonly NodeReport[]): string[] {
-  const silent = reports.filter(({ status }) => status === null).map(({ name }) => name);
+  const silent = reports.filter(({ status, answersPing }) => status === null && !answersPing).map(({ name }) => name);
   const answers = answersOf(reports);
   const silence = `${silent.length} of ${reports.length} nodes ${silent.length === 1 ? "does" : "do"} not answer`;
   const reasons = silent.length === 0 ? [] : [`waiting: ${silence} (${silent.join(", ")})`];

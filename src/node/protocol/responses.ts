@@ -292,7 +292,9 @@ export interface StatusResult extends Result<"status"> {
    */
   readonly tcp?: {
     readonly listens?: boolean;
-    readonly links: readonly Readonly<{ name: string; address: string; connects: boolean | null; reason?: string }>[];
+    readonly links: readonly Readonly<
+      { name: string; address: string; connects: boolean | null; reason?: string; dropsLargePackets?: boolean }
+    >[];
   };
 }
 

@@ -89,7 +89,10 @@ const decision = recordOf<Decision>("remove", {
   promisedEarlier: flag,
 }, { description: text() });
 const peer = recordOf<PeerReport>("remove", { name, heardMs: orNull(typed("number")), answers: orNull(flag) });
-const tcpLink = openRecord({ name, address: text(), connects: orNull(flag) }, { reason: text() });
+const tcpLink = openRecord({ name, address: text(), connects: orNull(flag) }, {
+  reason: text(),
+  dropsLargePackets: flag,
+});
 const diagnostic = recordOf<Diagnostic>("remove", { kind: text(), about: orNull(name), text: text() }, {
   code: text(),
   next: text(),

@@ -2,6 +2,7 @@ import { formatAddress } from "../../system/net/addresses.ts";
 import { isOutOfDescriptors, osReason } from "../../system/platform/errors.ts";
 import { platform } from "../../system/platform/platform.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
+import { dropsLargePackets } from "./packet_size_check.ts";
 
 /** Allows for one lost SYN, which is repeated after a second. */
 export const TCP_TIMEOUT_MS = 1300;
@@ -11,8 +12,8 @@ export const TCP_RESULT_MS = 1000;
 type Link = NonNullable<StatusResult["tcp"]>["links"][number];
 
 /**
- * Tests whether this node can connect to its peers. It opens new connections, because an existing one may predate a
- * firewall.
+ * Tests whether this node can connect to its peers, and send them large packets. It opens new connections, because an
+ * existing one may predate a firewall.
  */
 export class TcpCheck {
   readonly #links = new Map<string, Link>();
@@ -53,8 +54,13 @@ export class TcpCheck {
     const link = { name, address: formatAddress(addresses.at(-1)!) };
     this.#links.set(name, { ...link, connects: null });
     try {
-      await Promise.any(addresses.map(async (address) => (await platform.connect(address, signal)).close()));
-      this.#links.set(name, { ...link, connects: true });
+      const reached = await Promise.any(addresses.map(async (address) => {
+        const stream = await platform.connect(address, signal);
+        stream.close();
+        return stream;
+      }));
+      const drops = reached.closeWrite !== undefined && await dropsLargePackets(reached.address, signal);
+      this.#links.set(name, { ...link, connects: true, ...(drops && { dropsLargePackets: true }) });
     } catch (failure) {
       const { errors } = failure as AggregateError;
       // Running out of file descriptors says nothing about the network.

@@ -48,6 +48,7 @@ function adapt(connection: Deno.Conn): ByteStream {
       batch.bytes += bytes.length;
       return written;
     },
+    closeWrite: () => connection.closeWrite(),
     close: () => {
       try {
         connection.close();

@@ -59,6 +59,7 @@ export function streamOf(socket: Socket, hostname: string, port: number): ByteSt
     input: socket.iterator({ destroyOnReturn: false }),
     write: (bytes) =>
       new Promise<void>((resolve, reject) => socket.write(bytes, (error) => error ? reject(error) : resolve())),
+    closeWrite: () => void socket.end(),
     close: () => void socket.destroy(),
   };
 }

@@ -14,6 +14,8 @@ export interface ByteStream {
   /** Incoming bytes. Each chunk is valid only until the next one is requested. */
   readonly input: AsyncIterable<Uint8Array>;
   write(bytes: Uint8Array): Promise<unknown>;
+  /** Ends the output, and goes on reading. All writes must have finished. */
+  closeWrite?(): Promise<void> | void;
   close(): void;
 }
 
