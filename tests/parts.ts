@@ -43,6 +43,8 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/server/consul/leaks_test.ts",
     "tests/server/consul/orphans_test.ts",
     "tests/network/network_test.ts",
+    "tests/network/tunnel_test.ts",
+    "tests/client/transport/dead_connections_test.ts",
     "tests/client/transport/slow_link_test.ts",
     "tests/cli/large_backup_test.ts",
     "tests/long/torture_test.ts",
