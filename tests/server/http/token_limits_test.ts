@@ -165,3 +165,27 @@ systemTest("a leak gets no new part of the reserve when a node counts its store 
   assert(it.states()[0]!.stateBytes < QUOTA + LEASED_RESERVE_BYTES / 2);
   assertEquals((await it.ask("b", "PUT /values/b/lock?ttl=1m", "held")).status, 200);
 });
+
+systemTest("a token far beyond its limit can fail over, but cannot leak through locks", async () => {
+  await using it = await startWithTokens();
+  const statuses = statusesOf(it, "a");
+  await it.ask("a", "PUT /values/a/leak", LARGE.repeat(20));
+  it.tokens.replace({ a: { ...TOKEN_A, maxBytes: 5000, maxLeases: 2 }, b: TOKEN_B });
+  const before = it.states()[0]!.stateBytes;
+  assertEquals(await statuses({ "PUT /values/a/1": "v", "PUT /values/a/1?ttl=1h": "v" }), [507, 507]);
+  const session = JSON.parse((await it.ask("a", "PUT /v1/session/create", "{}")).text).ID;
+  const client = await it.library("a");
+  for (const value of ["first", "its successor"]) {
+    await using withLease = await client.acquire("a/leader", { value });
+    await using beyondMaxLeases = await client.acquire("a/other", { value });
+    assert(withLease && beyondMaxLeases);
+  }
+  assertEquals((await client.kv.put("a/lock", "me", { ttlMs: 60_000, ifExists: false })).outcome, "chosen");
+  // A released lock leaves its key behind.
+  const lock = async (verb: string, key: number) =>
+    (await it.ask("a", `PUT /v1/kv/a/${key}?${verb}=${session}`, LARGE)).text === "true";
+  let taken = 0;
+  while (taken < 10 && await lock("acquire", taken)) assert(await lock("release", taken++));
+  assertEquals(taken, 6);
+  assert(it.states()[0]!.stateBytes <= before + LEASED_RESERVE_BYTES);
+});

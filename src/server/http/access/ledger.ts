@@ -5,6 +5,7 @@ import type { NamedToken } from "../../../system/security/token.ts";
 import { isKeyChange, type StoredLease } from "../../../node/state/store/changes.ts";
 import type { Contents } from "../../../node/state/store/contents.ts";
 import { compareKeys } from "../../../node/state/store/key_order.ts";
+import { LEASED_RESERVE_BYTES } from "../../../node/state/limits.ts";
 import { leaseBytes } from "../../../node/state/sizes.ts";
 import { rowBytes } from "../../../node/state/store/row.ts";
 import type { Row } from "../../../node/state/store/steps.ts";
@@ -25,6 +26,8 @@ export interface Account {
   readonly stored: Amounts;
   /** How much the token has added while the store was above the threshold at which a reserve begins. */
   readonly fromReserve: Amounts;
+  /** The stored bytes when a lock first needed room beyond the token's limit; reset once it is within the limit. */
+  lockReserveFrom?: number | null;
 }
 
 /** The accounts for one copy of the store and one set of tokens. */
@@ -71,6 +74,15 @@ export class Ledger {
       if (largest) largest.fromReserve[measure] = Math.max(this.totals[measure] - thresholds[measure], 0);
     }
     this.#hasInherited = true;
+  }
+
+  /**
+   * Returns the size up to which a token may take locks. Concurrent writes or a lowered limit can leave it far beyond
+   * `maxBytes`, so the reserve begins at the size that the first lock has found.
+   */
+  limitForLocks(account: Account, maxBytes: number): number {
+    if (this.#cursor === null) account.lockReserveFrom ??= account.stored.bytes;
+    return Math.max(account.lockReserveFrom ?? account.stored.bytes, maxBytes) + LEASED_RESERVE_BYTES;
   }
 
   close(): void {

@@ -4,7 +4,7 @@ import type { NamedToken, Token, TokenSource } from "../../../system/security/to
 import { formatBytes } from "../../../node/state/byte_sizes.ts";
 import { LEASED_RESERVE_BYTES, MAX_KEYS, maxLeaseBytesOf } from "../../../node/state/limits.ts";
 import { leaseBytes } from "../../../node/state/sizes.ts";
-import { attributesOf, pickAttributes, rowBytes, storedBytes } from "../../../node/state/store/row.ts";
+import { attributesOf, isElectionFlags, pickAttributes, rowBytes, storedBytes } from "../../../node/state/store/row.ts";
 import type { KeyAttributes, Step } from "../../../node/state/store/steps.ts";
 import type { Store } from "../../../node/state/store/store.ts";
 import { RESERVED_KEYS, usesLease } from "../../../node/state/store/transactions.ts";
@@ -79,7 +79,10 @@ export class TokenLimits {
       growth[measure] > 0 && account.stored[measure] + inFlight[measure] + growth[measure] > limit;
     const set = (option: string) =>
       `or raise its limit in every node's token file: paxos token set ${name} --${option}`;
-    if (exceeds("bytes", maxBytes)) {
+    if (account.stored.bytes <= maxBytes) account.lockReserveFrom = null;
+    if (
+      exceeds("bytes", maxBytes) && (!steps.some(isLock) || exceeds("bytes", ledger!.limitForLocks(account, maxBytes)))
+    ) {
       const stored = formatBytes(account.stored.bytes);
       const text = `token ${name} has ${stored} stored, and may not exceed ${formatBytes(maxBytes)}`;
       this.#refuse("token_bytes", name, text, `delete some of its keys, ${set("max-bytes SIZE")}`);
@@ -131,6 +134,15 @@ export class TokenLimits {
     this.refusals.add({ code, token, text: `${text}, so node ${this.node.name} has refused a write`, next, isOver });
     throw new NotSent(`${text}: ${next}`, 507);
   }
+}
+
+/** An unconditional write with a TTL is no lock, so a leak of such keys leaves the reserve for a failover. */
+function isLock(step: Step): boolean {
+  if (step.op !== "set") return false;
+  const isConditional = step.acquire ||
+    (step.ifLease ?? step.ifRevision ?? step.ifExists ?? step.ifValue) !== undefined;
+  // An election goes on without a key lease if it is refused one.
+  return isConditional && (usesLease(step) || isElectionFlags(step.flags));
 }
 
 /**
