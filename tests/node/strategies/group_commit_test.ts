@@ -115,3 +115,27 @@ Deno.test("a leader whose disk has stalled during a commit does not hold later w
   const answers = cluster.propose(leader.name, "next");
   assert(cluster.runUntil(() => answers.length > 0, 100));
 });
+
+/** Returns the mean time of a write in round trips, if each of 12 clients pauses for up to `maxPauseMs`. */
+function roundTripsPerWrite(roundTripMs: number, maxPauseMs: number): number {
+  const settings = { keepsLeader: true, followersCountVotes: true };
+  const cluster = new VirtualCluster({ nodeClass: FollowingNode, latencyMs: roundTripMs / 2, settings });
+  cluster.saveMs = 1;
+  cluster.run(5000);
+  const clients = new ClosedLoop(cluster, ["A", "B", "C"], 12);
+  clients.pauseMs = () => maxPauseMs * cluster.random();
+  cluster.run(40 * roundTripMs);
+  return (12_000 / clients.rate(40 * roundTripMs) - maxPauseMs / 2) / roundTripMs;
+}
+
+Deno.test("between distant nodes, clients without pauses need little more than one round trip", () => {
+  for (const roundTripMs of [6, 24, 80]) {
+    const roundTrips = roundTripsPerWrite(roundTripMs, 2);
+    assert(roundTrips < 1.4, `${roundTrips} round trips of ${roundTripMs} ms`);
+  }
+});
+
+Deno.test("between distant nodes, a leader does not wait for clients that pause", () => {
+  const roundTrips = roundTripsPerWrite(16, 32);
+  assert(roundTrips < 1.8, `${roundTrips} round trips`);
+});
