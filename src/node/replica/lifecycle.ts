@@ -1,4 +1,6 @@
 // Starts, wakes, saves and restores the parts on behalf of `Chain`.
+import { Forecast } from "../state/forecast.ts";
+import { FORECAST } from "./pending_updates.ts";
 import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
 import { TIMER_DUE } from "./commands/due_timers.ts";
@@ -14,6 +16,7 @@ export function startParts(node: Parts): void {
   const { leaseGuard, env } = node;
   const nowMs = env.now();
   leaseGuard.begin(node.voter.storageId, nowMs, leaseGuard.savedWindowMs);
+  node.proposals[FORECAST] = () => Forecast.of(node.state);
   node.clients.skipped();
   node.idleSessions.review();
   node[PARTS].room.measure();

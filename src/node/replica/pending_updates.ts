@@ -15,7 +15,7 @@
 // Invariants:
 // - A session has at most one update here, and a forwarded one never replaces that of a waiting client.
 // - `#bytes` and `#forwarded` are totals over `#updates`, and `#bytes` never exceeds `MAX_WAITING_BYTES`.
-// - No write follows a conditional update of the same key in one entry (C5 in safety.md).
+// - No write follows a conditional update of the same key in one entry, unless that is sure to fail (C5 in safety.md).
 import type { Entry, Update } from "../state/entry.ts";
 import { OVERHEAD_BYTES } from "../state/store/changes.ts";
 import { FULL_INSTANCE_WEIGHT, MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "../state/limits.ts";
@@ -24,6 +24,7 @@ import type { Links } from "./links.ts";
 import type { ClientAddress } from "./ports.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { footprintOf } from "../state/footprint.ts";
+import type { Forecast } from "../state/forecast.ts";
 import { updateBytes } from "../state/sizes.ts";
 import { POSITIONS } from "../state/store/steps.ts";
 
@@ -82,6 +83,8 @@ export const SORT: unique symbol = Symbol("sort");
 export const HOLDS: unique symbol = Symbol("holds");
 /** @internal */
 export const MAY_PROPOSE: unique symbol = Symbol("may propose");
+/** @internal */
+export const FORECAST: unique symbol = Symbol("forecast");
 
 /**
  * The updates and changes of members that wait to be chosen.
@@ -114,6 +117,12 @@ export class PendingUpdates {
    * @internal
    */
   [HOLDS]: ((update: Update) => boolean) | null = null;
+  /**
+   * Starts the forecast for an entry of the current instance. Without one, every update may succeed.
+   *
+   * @internal
+   */
+  [FORECAST]: (() => Forecast | null) | null = null;
 
   /**
    * `hasIndependentKeys` is true if an update affects only the keys that it names, which a custom state machine need
@@ -261,15 +270,16 @@ export class PendingUpdates {
   }
 
   /**
-   * A conditional update is the last in its entry that touches its key. So each key's fencing tokens, which are
-   * instance numbers, rise strictly. Updates that only check a key may share an entry, so the writes that one lock
-   * guards are batched. Updates that must wait stay at the front of the queue. They count towards the size, which
+   * A conditional update that may succeed is the last in its entry that touches its key. So each key's fencing tokens,
+   * which are instance numbers, rise strictly. Updates that only check a key may share an entry, so the writes that one
+   * lock guards are batched. Updates that must wait stay at the front of the queue. They count towards the size, which
    * bounds the scan. Those that flow control holds back do not count, but a queue has room for few of them.
    */
   #fillEntry(maxBytes: number): Update[] {
     const updates: Update[] = [];
     const closed = new Set<string>();
     const closedToChecks = new Set<string>();
+    const forecast = this.hasIndependentKeys && this.size > 1 ? this[FORECAST]?.() : null;
     let entryBytes = 0;
     let weight = 0;
     for (const { update, bytes } of this.#updates.values()) {
@@ -280,10 +290,13 @@ export class PendingUpdates {
       // A full instance leaves further updates unapplied, so they would be sent twice.
       const isFull = weight > FULL_INSTANCE_WEIGHT || updates.length === POSITIONS - 1;
       if (updates.length > 0 && (entryBytes > maxBytes || isFull)) break;
-      const { keys, written, prefixes, isConditional } = footprintOf(update);
+      const footprint = footprintOf(update);
+      const { keys, written, prefixes, isConditional } = footprint;
       if (written.some((key) => closed.has(key)) || keys.some((key) => closedToChecks.has(key))) continue;
       if (prefixes.some((prefix) => [...closed].some((key) => key.startsWith(prefix)))) continue;
       updates.push(update);
+      if (isConditional && forecast?.isSureToFail(update)) continue;
+      forecast?.add(update, footprint);
       if (!isConditional) continue;
       if (!this.hasIndependentKeys || prefixes.length > 0) break;
       for (const key of keys) closed.add(key);

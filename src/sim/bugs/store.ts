@@ -1,6 +1,8 @@
 // Planted bugs in transactions and key leases. "chain" violations are ignored, because a real bug would be in the
 // reference chain too.
-import { MasterNode } from "../../mod.ts";
+import { FollowingNode, MasterNode } from "../../mod.ts";
+import { FORECAST } from "../../node/replica/pending_updates.ts";
+import { Forecast } from "../../node/state/forecast.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import { ChainState } from "../../node/state/chain_state.ts";
 import type { UpdateResult } from "../../node/state/sessions.ts";
@@ -56,6 +58,18 @@ class NoDriftExpiryNode extends MasterNode {
   override readonly leaseExpiry: LeaseExpiry = new NoDriftExpiry(this);
 }
 
+/** Judges each condition by the state before the entry. */
+class StaleForecast extends Forecast {
+  override add(): void {}
+}
+
+class StaleForecastNode extends FollowingNode {
+  override start(): void {
+    super.start();
+    this.proposals[FORECAST] = () => StaleForecast.of(this.state);
+  }
+}
+
 function withState(State: typeof ChainState): Pick<BugDefinition, "subject" | "control"> {
   return withChange({ nodeClass: nodeWithState(State), tolerates: ["chain"] }, WITH_STORE);
 }
@@ -72,6 +86,13 @@ export const STORE_BUGS: readonly BugDefinition[] = causing(["linearizability", 
     rule: "every write has a revision of its own, also within one instance",
     ruleRef: "C4",
     ...withState(SharedRevisionState),
+  },
+  {
+    name: "stale-forecast",
+    rule: "a conditional write is sure to fail only if no earlier update of its entry can make it succeed",
+    ruleRef: "C5",
+    ...withChange({ nodeClass: StaleForecastNode }),
+    kinds: ["validity"],
   },
   {
     name: "expiry-ignores-renewal",

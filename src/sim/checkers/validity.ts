@@ -1,5 +1,6 @@
 import type { Effect } from "../../node/replica/ports.ts";
 import type { ClientRequest } from "../../node/protocol/requests.ts";
+import { footprintOf } from "../../node/state/footprint.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 
@@ -18,13 +19,16 @@ export class ValidityChecker implements Checker {
   announced({ name }: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen") return null;
     const fenced = new Set<string>();
-    for (const { key = "", expect, steps } of effect.entry.updates ?? []) {
-      if (steps === undefined && fenced.has(key)) {
-        const shownKey = JSON.stringify(key);
+    for (const [index, update] of (effect.entry.updates ?? []).entries()) {
+      const { written, isConditional } = footprintOf(update);
+      const shared = written.find((key) => fenced.has(key));
+      if (shared !== undefined) {
+        const shownKey = JSON.stringify(shared);
         const message = `instance ${effect.instanceNumber} writes ${shownKey} again after a conditional write`;
         return { kind: "validity", message };
       }
-      if (expect !== undefined) fenced.add(key);
+      const result = effect.results[index];
+      if (isConditional && result?.applied && result.isNew) { for (const key of written) fenced.add(key); }
     }
     const unproposed = effect.entry.updates?.find(({ value, timer }) =>
       value !== null && !timer && !this.#proposed.has(value)

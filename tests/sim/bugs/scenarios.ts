@@ -50,6 +50,14 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     ...MIGRATION,
     steps: [...MIGRATION.steps, writes(1, "C", "stock"), drives("C", "B", isAnswered(1))],
   },
+  "stale-forecast": {
+    steps: [
+      writes(0, "A", "x"),
+      { kind: "call", client: 1, node: "A", operation: { type: "compareAndSet", value: "y", expected: "x" } },
+      { kind: "call", client: 2, node: "A", operation: { type: "compareAndSet", value: "z", expected: "y" } },
+      drives("A", "BC", isAnswered(2)),
+    ],
+  },
   "founds-unasked": {
     holdsJoins: true,
     steps: [

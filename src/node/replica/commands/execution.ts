@@ -22,6 +22,7 @@ import type { CommandRun } from "../../protocol/messages.ts";
 import { runSync } from "../../protocol/sync.ts";
 import { CHANGED_IN, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../../state/chain_state.ts";
 import type { Entry, Output, Update } from "../../state/entry.ts";
+import { footprintOf } from "../../state/footprint.ts";
 import { isMigration } from "../../state/keyed/built_ins.ts";
 import { hasEnded } from "../../state/keyed/timer_rows.ts";
 import { isCommand } from "../../state/keyed/program.ts";
@@ -142,9 +143,20 @@ export class Execution {
     if (!state.rules.carriesOutputs || run.updates.length === 0) return { ...run, reserves };
     // Sharing a large output takes time too.
     const isSlow = tookMs >= SLOW_MS + Math.floor(outputBytes(run.outputs.at(-1)!) / USUAL_BYTES_PER_MS);
-    this.#rememberRun(run, isSlow);
-    if (isSlow) tellPeers(this.node, runSync(this.node.instanceNumber, run));
+    const shared = isSlow ? this.#forLaterInstances(run) : null;
+    this.#rememberRun(shared ?? run, shared !== null);
+    if (shared !== null) tellPeers(this.node, runSync(this.node.instanceNumber, shared));
     return { ...run, reserves };
+  }
+
+  /**
+   * Leaves out the conditional writes, because those that are sure to fail now may succeed later (C5 in safety.md).
+   * Returns `null` if nothing remains.
+   */
+  #forLaterInstances(run: CommandRun): CommandRun | null {
+    const stays = run.updates.map((update) => this.#isCommand(update) || !footprintOf(update).isConditional);
+    const select = <T>(items: readonly T[]): T[] => items.filter((_, index) => stays[index]);
+    return stays.includes(true) ? { ...run, updates: select(run.updates), outputs: select(run.outputs) } : null;
   }
 
   #rememberRun(run: CommandRun, isSlow: boolean): void {

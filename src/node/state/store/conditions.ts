@@ -44,3 +44,10 @@ export function unmetCondition(
   if (ifValue !== undefined && (attributesOf(row).binary || ifValue !== row[1])) return STEP_FAILURES.otherValue(key);
   return ifLease === undefined || ifLease === attributesOf(row).lease ? null : STEP_FAILURES.otherLease(key, ifLease);
 }
+
+/** Returns why no other lease than `holder` can acquire a key, or `null`. */
+export function lockFailure(key: string, holder: string | undefined, store: Store): FailedStep | null {
+  // A subclass may have brought back a row whose lease has ended.
+  if (holder !== undefined && store.lease(holder) !== undefined) return STEP_FAILURES.held(key, holder);
+  return store.isDelayed(key) ? STEP_FAILURES.delayed(key) : null;
+}

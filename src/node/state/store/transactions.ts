@@ -10,7 +10,7 @@ import type { Provisional, Store } from "./store.ts";
 import { type FailedStep, type Outcome, type Refusal, type RefusalCode, REFUSALS, STEP_FAILURES } from "../refusals.ts";
 import { isStandIn } from "../stand_in.ts";
 import { attributesOf, isUnchanged, pickContent } from "./row.ts";
-import { unmetCondition } from "./conditions.ts";
+import { lockFailure, unmetCondition } from "./conditions.ts";
 import type { StoreSize, Writer } from "./writer.ts";
 
 export type Write = Omit<Update, "session">;
@@ -207,11 +207,8 @@ function set(writer: Writer, step: SetStep): FailedStep | Refusal | null {
   const fail = (failure: FailedStep): FailedStep | Refusal => writer.refusal({ key, value }) ?? failure;
   if (lease !== undefined && store.lease(lease) === undefined) return fail(STEP_FAILURES.noLease(lease));
   const isNewHolder = acquire === true && holder !== lease;
-  // A subclass may have brought back a row whose lease has ended.
-  if (isNewHolder && holder !== undefined && store.lease(holder) !== undefined) {
-    return fail(STEP_FAILURES.held(key, holder));
-  }
-  if (isNewHolder && store.isDelayed(key)) return fail(STEP_FAILURES.delayed(key));
+  const locked = isNewHolder ? lockFailure(key, holder, store) : null;
+  if (locked !== null) return fail(locked);
   let attributes: Draft<KeyAttributes> | undefined = pickContent(step);
   if (lease !== undefined) (attributes ??= {}).lease = lease;
   if (isNewHolder || lockIndex > 0) (attributes ??= {}).lockIndex = lockIndex + Number(isNewHolder);

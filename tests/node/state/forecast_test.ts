@@ -1,0 +1,110 @@
+// Conditional writes that are sure to fail share an entry, and fencing tokens still rise (C5 in safety.md).
+import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { Random } from "../../../src/machine/random.ts";
+import { FORECAST, PendingUpdates } from "../../../src/node/replica/pending_updates.ts";
+import type { Update } from "../../../src/node/state/entry.ts";
+import { footprintOf } from "../../../src/node/state/footprint.ts";
+import { Forecast } from "../../../src/node/state/forecast.ts";
+import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
+import type { Step } from "../../../src/node/state/store/steps.ts";
+import { Values } from "../../../src/node/state/values.ts";
+import { assert, assertEquals } from "../../assert.ts";
+import { MachineCluster, MODES, spend } from "../../machine/machine_cluster.ts";
+import { VirtualCluster } from "../../support/virtual_cluster.ts";
+import { type Command, randomCommand, Replica, set } from "./replica.ts";
+
+const transaction = (...steps: Step[]): Command => ({ value: null, steps });
+const acquire = (lease: string, key = "lock") => set(key, "", { lease, acquire: true });
+
+function entryOf({ state }: Replica, commands: readonly Command[]): readonly Update[] {
+  const proposals = new PendingUpdates(true);
+  proposals[FORECAST] = () => Forecast.of(state);
+  commands.forEach((command, index) => proposals.addForwarded({ ...command, session: [0, `${index}`, 1] }, 9));
+  return proposals.nextEntry(state.members)!.updates!;
+}
+
+function withHeldLock(machine = new Values()): Replica {
+  const replica = new Replica(NEWEST_VERSION, machine);
+  assertEquals(replica.run({ op: "grant", lease: "holder" }, { op: "grant", lease: "other" }, acquire("holder")), "ok");
+  return replica;
+}
+
+const LOSERS = {
+  "a stale revision": transaction(set("lock", "", { ifRevision: 1 })),
+  "another value": { key: "lock", value: "", expect: "x" },
+  "a held lock": transaction(acquire("other")),
+  "a held lock and a new lease": transaction({ op: "grant", lease: "new" }, acquire("new")),
+  "an ended lease": transaction(acquire("ended", "free")),
+  "a lost lock as their guard": transaction({ op: "check", key: "lock", ifLease: "other" }, set("data")),
+};
+
+for (const [name, loser] of Object.entries(LOSERS)) {
+  Deno.test(`writes with ${name} share an entry, except with a subclass of Values`, () => {
+    assertEquals(entryOf(withHeldLock(), [loser, loser, loser]).length, 3);
+    assertEquals(entryOf(withHeldLock(new class extends Values {}()), [loser, loser, loser]).length, 1);
+  });
+}
+
+Deno.test("writes with a stale revision share an entry with plain writes to their key", () => {
+  const pair = [{ key: "lock", value: "" }, LOSERS["a stale revision"]];
+  assertEquals(entryOf(withHeldLock(), [...pair, ...pair]).length, 4);
+});
+
+Deno.test("a condition on a state machine's key may succeed, because a timer can run first", () => {
+  const guarded = transaction({ op: "check", key: "_machine/jobs/1", ifExists: true }, set("data"));
+  assertEquals(entryOf(new Replica(), [guarded, guarded]).length, 1);
+});
+
+Deno.test("no write succeeds after a conditional one to its key, whichever updates of a random entry are dropped", () => {
+  const random = new Random(124);
+  const replica = new Replica();
+  let shared = 0;
+  for (let round = 0; round < 3000; round++) {
+    const entry = entryOf(replica, Array.from({ length: 12 }, () => randomCommand(random, replica)));
+    const leases = replica.store.leases.list.filter(() => random.chance(0.2));
+    const expired = leases.map(({ id, revision }) => [id, revision] as const);
+    const [fenced, tried] = [new Set(), new Set()];
+    for (const { update, applied } of replica.apply(entry.filter(() => random.chance(0.9)), { expired })) {
+      const { keys, written, isConditional } = footprintOf(update);
+      assert(!applied || !written.some((key) => fenced.has(key)), `round ${round}`);
+      if (written.some((key) => tried.has(key))) shared++;
+      for (const key of isConditional ? keys : []) (applied ? fenced : tried).add(key);
+    }
+  }
+  assert(shared > 1000, `${shared}`);
+});
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`a race of 20 conditional writes has one winner and takes two entries, ${mode}`, () => {
+    const cluster = new VirtualCluster({ nodeClass });
+    cluster.run(5000);
+    const calls = Array.from(
+      { length: 20 },
+      (_, n) => cluster.propose(cluster.masters[0] ?? "A", `${n}`, { key: "k", expect: null }),
+    );
+    assert(cluster.runUntil(() => calls.every((answers) => answers.length > 0)));
+    const answers = calls.flat().filter((answer) => answer.result === "proposed");
+    assertEquals(answers.filter(({ outcome }) => outcome === "chosen").length, 1);
+    assertEquals(new Set(answers.map(({ instanceNumber }) => instanceNumber)).size, 2);
+  });
+}
+
+Deno.test("writes that were sure to fail do not follow a slow command into a later instance", () => {
+  const Slow = defineMachine({
+    name: "slow",
+    collections: { items: collection<string, number>() },
+    commands: { work: (_, ms: number) => spend(ms) },
+  });
+  const cluster = new MachineCluster(Slow);
+  for (let call = 0; call < 30; call++) cluster.command("work", 0);
+  cluster.run(2000);
+  const calls = [1, 2].map(() => cluster.propose("A", "open", { key: "k", expect: "open" }));
+  cluster.propose("A", '["work",1000]');
+  cluster.run(100);
+  // Node A is still running the command, so its peers decide the instance.
+  cluster.propose("B", "open", { key: "k" });
+  assert(cluster.runUntil(() => calls.every((answers) => answers.length > 0)));
+  const answers = calls.flat().filter((answer) => answer.result === "proposed");
+  assertEquals(answers.map(({ outcome }) => outcome), ["chosen", "chosen"]);
+  assertEquals(new Set(answers.map(({ instanceNumber }) => instanceNumber)).size, 2);
+});
