@@ -1,4 +1,5 @@
 // HTTP/1.1 as it is on the wire.
+import { MAX_UPDATE_BYTES } from "../../../src/node/state/limits.ts";
 import { bodyOf } from "../../../src/server/http/requests.ts";
 import { notModified, text, withBody } from "../../../src/server/http/responses.ts";
 import type { Exchange } from "../../../src/server/http/connections/exchange.ts";
@@ -227,3 +228,23 @@ systemTest(
     assert(Number(output.split("\r\n\r\n")[1]) > 2048, output);
   },
 );
+
+for (const transport of TRANSPORTS) {
+  systemTest(`a ${transport} port announces a close if the unread body may be too long to skip`, async () => {
+    await using port = openPort(transport, (request) => request.method === "POST" ? text(405, "no") : echo(request));
+    const part = "x".repeat(MAX_UPDATE_BYTES + 1);
+    const requests = [
+      [head("PUT /k", "Content-Length: 20000000") + part, "413", true],
+      [`${CHUNKED}ffffff\r\n${part}`, "413", true],
+      [head("POST /k", "Content-Length: 20000000"), "405", true],
+      [head("PUT /k", `Content-Length: ${part.length}`) + part, "413", false],
+    ] as const;
+    for (const [request, status, closes] of requests) {
+      using client = await port.connect();
+      await client.send(request);
+      const output = await client.receive(/\r\n\r\n/);
+      assertEquals([summaryOf(output), output.includes("connection: close")], [status, closes]);
+      if (!closes) await client.send(NEXT).then(() => client.receive(/<GET \/next >/));
+    }
+  });
+}

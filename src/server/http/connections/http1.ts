@@ -193,6 +193,11 @@ export class Http1Connection implements Carrier {
     }
   }
 
+  /** Returns whether the end of a chunked body has arrived. Content that looks like it can deceive this check. */
+  #hasLastChunk(): boolean {
+    return /(^|\n)0\r\n\r\n/.test(latin1(this.#unread.subarray(this.#leftBytes)));
+  }
+
   async #skipBody(): Promise<void> {
     let bytes = 0;
     for await (const part of this.#exchange!.body!) if ((bytes += part.length) > MAX_SKIPPED_BYTES) return this.reset();
@@ -216,6 +221,8 @@ export class Http1Connection implements Carrier {
     const isStream = body instanceof ReadableStream;
     const isChunked = isStream && version === "1.1";
     this.#isLastRequest ||= headers.get("connection") === "close" || (isStream && !isChunked);
+    // `#skipBody` may give up on a body that is long or of unknown length, and the client must know that beforehand.
+    this.#isLastRequest ||= this.#leftBytes > MAX_SKIPPED_BYTES || (this.#chunks !== "none" && !this.#hasLastChunk());
     let head = statusLine(version, status);
     for (const [name, value] of headers) if (name !== "connection") head += `${name}: ${value}\r\n`;
     if (isChunked) head += "transfer-encoding: chunked\r\n";
