@@ -3,7 +3,7 @@ import { unknownFieldIn } from "../../node/protocol/legacy_wording.ts";
 import type { ClientResponse, LeasesResult, ListedResult } from "../../node/protocol/requests.ts";
 import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
 import { MAX_LIST_BYTES, seekIn, type Selection, takeRows } from "../../node/state/store/listing.ts";
-import { revisionAt } from "../../node/state/store/steps.ts";
+import { revisionAt, type Row } from "../../node/state/store/steps.ts";
 import { nodeTimeoutMs, refusedRead } from "../transport/answers.ts";
 import type { Question } from "../transport/exchange.ts";
 import type { Verdict } from "../transport/failover.ts";
@@ -13,7 +13,11 @@ import { pause } from "../transport/call_timers.ts";
 import { entryOf } from "./encoding.ts";
 import type * as Kv from "./types.ts";
 
-type Options = Kv.KvReadOptions & { readonly signal?: AbortSignal };
+/** The key of an internal option that replaces the conversion of rows to entries. */
+export const DECODE: unique symbol = Symbol("decode");
+export type Decoding = { readonly [DECODE]?: (rows: readonly Row[]) => Promise<Kv.KvEntry[]> };
+
+type Options = Kv.KvReadOptions & Decoding & { readonly signal?: AbortSignal };
 export type Answer<Result> = Result & Pick<ClientResponse, "node" | "clusterId"> & { readonly outcome: "value" };
 type Page = Kv.KvReadOutcome<Kv.KvPage>;
 
@@ -54,7 +58,7 @@ export class Lists {
 
   /** Reads a key or a prefix with one request. Without a limit, that is refused as `too_large` above 2 MB. */
   async read(selection: Selection, options: Options): Promise<Page> {
-    return pageOf(await this.#rows(selection, options));
+    return pageOf(await this.#rows(selection, options), options);
   }
 
   async *pages(prefix: string, options: Kv.KvListOptions): AsyncGenerator<Page, void, void> {
@@ -66,7 +70,7 @@ export class Lists {
       const page = await this.#rows({ ...selection, ...cursor, limit: left }, options);
       if (page.outcome !== "value") return yield page;
       if (isReplaced(last, page)) return yield REPLACED;
-      yield pageOf(page);
+      yield pageOf(page, options);
       last = page;
       left -= page.rows.length;
     } while (last.more && left > 0);
@@ -212,9 +216,18 @@ export function isReplaced(
   return last?.clusterId !== undefined && last.clusterId !== page.clusterId;
 }
 
-function pageOf(found: Answer<ListedResult> | ReadFailure): Page {
+function pageOf(found: Answer<ListedResult> | ReadFailure, { [DECODE]: decode }: Options): Page | Promise<Page> {
   if (found.outcome !== "value") return found;
   const { outcome, rows, revision, nodeInstanceNumber, node, more = false } = found;
   const resumeRevision = revisionAt(nodeInstanceNumber) - 1;
-  return { outcome, entries: rows.map(entryOf), revision, resumeRevision, nodeInstanceNumber, node, more };
+  const pageWith = (entries: Kv.KvEntry[]): Page => ({
+    outcome,
+    entries,
+    revision,
+    resumeRevision,
+    nodeInstanceNumber,
+    node,
+    more,
+  });
+  return decode ? decode(rows).then(pageWith) : pageWith(rows.map(entryOf));
 }

@@ -1,7 +1,8 @@
 // `/v1/kv/KEY`
-import type { KvListing } from "../../client/client.ts";
+import type { KvEntry, KvListing } from "../../client/client.ts";
 import { bodyOf, decodeKey, type HttpRequest, parseNumber, RequestError, validate } from "../http/requests.ts";
 import { type HttpResponse, notAllowed, text } from "../http/responses.ts";
+import { IN_SLICES, jsonElements } from "../http/slices.ts";
 import { TIMEOUT_MS } from "../http/store.ts";
 import { keyError } from "../../node/state/limits.ts";
 import { folderOf, MAX_PARTS } from "../../node/state/store/listing.ts";
@@ -85,28 +86,28 @@ function readerOf(access: Access, key: string, query: URLSearchParams): Read {
   const isRaw = !prefix && query.has("raw");
   // Skip the empty key, which Consul's clients cannot write back, and repeats of a folder that several of the token's
   // prefixes share.
-  const itemsOf = ({ entries }: KvListing, last = { name: "" }) =>
+  const createShow = (last = { name: "" }) => (entries: readonly KvEntry[]): unknown[] =>
     entries.flatMap<unknown>((entry) => {
       const name = keysOnly ? folderOf(entry.key, key, separator) ?? entry.key : entry.key;
       if (name === last.name) return [];
       last.name = name;
       return keysOnly ? name : pairOf(entry);
     });
-  const render = (listing: KvListing): View => {
-    if (isRaw && listing.entries.length > 0) return { status: 200, body: listing.entries[0]!.bytes };
-    const items = itemsOf(listing);
-    return items.length > 0 || (keysOnly && key === "")
-      ? { status: 200, body: JSON.stringify(items) }
-      : { status: 404, body: null };
+  const viewOf = (body: string): View =>
+    body !== "[]" || (keysOnly && key === "") ? { status: 200, body } : { status: 404, body: null };
+  const render = ({ entries }: KvListing): View | Promise<View> => {
+    if (prefix) return jsonElements(entries, createShow()).then((elements) => viewOf(`[${elements}]`));
+    if (isRaw && entries.length > 0) return { status: 200, body: entries[0]!.bytes };
+    return viewOf(JSON.stringify(entries.map(pairOf)));
   };
   const page = { ...(keysOnly && { separator }), ...within };
   return (wait, local) => {
     const stream = () => {
       const source = local && { local, node: options.name };
-      const last = { name: "" };
       return streamList(access, {
-        pages: options.client.kv.pages(common, { ...page, ...source, keysOnly, timeoutMs: TIMEOUT_MS }),
-        itemsOf: (page) => itemsOf(page, last),
+        pages: options.client.kv.pages(common, { ...page, ...source, ...IN_SLICES, keysOnly, timeoutMs: TIMEOUT_MS }),
+        itemsOf: ({ entries }) => entries,
+        show: createShow(),
         indexOf: ({ nodeInstanceNumber }) => revisionAt(nodeInstanceNumber) - 1,
       });
     };

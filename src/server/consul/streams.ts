@@ -2,6 +2,7 @@
 // by page.
 import type { KvReadOutcome } from "../../client/client.ts";
 import { RequestError } from "../http/requests.ts";
+import { jsonElements } from "../http/slices.ts";
 import { failureOf, respond } from "./protocol.ts";
 import type { Access } from "../http/access/access.ts";
 import type { HttpResponse } from "../http/responses.ts";
@@ -11,9 +12,11 @@ const IDLE_MS = 60_000;
 
 const encoder = new TextEncoder();
 
-export interface Source<Page> {
+export interface Source<Page, Item> {
   readonly pages: AsyncGenerator<KvReadOutcome<Page>, void, void>;
-  readonly itemsOf: (page: Page) => readonly unknown[];
+  readonly itemsOf: (page: Page) => readonly Item[];
+  /** Converts consecutive items to elements of the array. By default, they are sent as they are. */
+  readonly show?: (items: Item[]) => unknown[];
   /**
    * Returns the index to report for the list. Every change made after the first page was read must have a higher one.
    */
@@ -21,9 +24,9 @@ export interface Source<Page> {
 }
 
 /** If a later page fails, the connection breaks before the array ends, so no client takes a part for the whole. */
-export async function streamList<Page>(
+export async function streamList<Page, Item>(
   access: Access,
-  { pages, itemsOf, indexOf }: Source<Page>,
+  { pages, itemsOf, show = (items) => items, indexOf }: Source<Page, Item>,
 ): Promise<HttpResponse> {
   const options = access.cluster();
   const { lists } = options.shares;
@@ -71,19 +74,19 @@ export async function streamList<Page>(
     async pull(stream) {
       clearTimeout(idleTimer);
       holder.idleSinceMs = Infinity;
-      let items: readonly unknown[] = [];
-      while (items.length === 0) {
+      let elements = "";
+      while (elements === "") {
         const page = first ?? await next().catch(abort);
         first = null;
+        if (page) elements = await jsonElements(itemsOf(page), show);
         if (!isOpen) return;
         if (!page) {
           release();
           stream.enqueue(encoder.encode(opening === "[" ? "[]" : "]"));
           return stream.close();
         }
-        items = itemsOf(page);
       }
-      stream.enqueue(encoder.encode(opening + JSON.stringify(items).slice(1, -1)));
+      stream.enqueue(encoder.encode(opening + elements));
       opening = ",";
       awaitClient();
     },

@@ -19,6 +19,7 @@ import type { QuorumMonitor } from "./quorum_monitor.ts";
 import { type HttpResponse, json, TRY_AGAIN } from "./responses.ts";
 import type { Requester } from "./requests.ts";
 import { MAX_LONG_POLLS, type Shares } from "./shares.ts";
+import { IN_SLICES } from "./slices.ts";
 import { storeOutcomeToJson } from "./store_json.ts";
 
 /** How long a read or a write may take, in milliseconds. */
@@ -57,7 +58,9 @@ export interface KeyQuery<View> {
    * Identifies `render`. Concurrent requests with the same ID share one read and one body, which bounds their memory.
    */
   readonly viewId: string;
-  readonly render: (listing: Omit<KvPage, "more" | "resumeRevision"> & { readonly more?: boolean }) => View;
+  readonly render: (
+    listing: Omit<KvPage, "more" | "resumeRevision"> & { readonly more?: boolean },
+  ) => View | Promise<View>;
   /**
    * The view to return for a list that is too large for one read; the caller then sends it in pages. If absent, such a
    * read is refused.
@@ -99,7 +102,9 @@ export function readKeys<View>(
   const read = prefix
     ? () => readPrefix(options, query, isScanned)
     : () =>
-      reads.entry(key, local, keysOnly).then((found) => found.outcome === "value" ? rendered(query, found) : found);
+      reads.entry(key, local, keysOnly).then<Rendered<View> | ReadFailure>((found) =>
+        found.outcome === "value" ? rendered(query, found) : found
+      );
   if (wait === null) return polls.read(readId, read);
   const isNew = (found: Rendered<View> | ReadFailure) =>
     found.outcome !== "value" || found.revision > wait.after ||
@@ -111,9 +116,11 @@ export function readKeys<View>(
 function rendered<View>(
   { render }: KeyQuery<View>,
   found: KvListing & { outcome: "value"; revision: number },
-): Rendered<View> {
+): Rendered<View> | Promise<Rendered<View>> {
   const { outcome, revision, nodeInstanceNumber } = found;
-  return { outcome, revision, nodeInstanceNumber, view: render(found) };
+  const withView = (view: View): Rendered<View> => ({ outcome, revision, nodeInstanceNumber, view });
+  const view = render(found);
+  return view instanceof Promise ? view.then(withView) : withView(view);
 }
 
 /**
@@ -126,7 +133,7 @@ async function readPrefix<View>(
   isScanned: boolean,
 ): Promise<Rendered<View> | ReadFailure> {
   const { key, keysOnly = false, local, page, whenTooLarge } = query;
-  const options = { ...page, keysOnly, timeoutMs: TIMEOUT_MS, ...(local && { local, node: name }) };
+  const options = { ...page, ...IN_SLICES, keysOnly, timeoutMs: TIMEOUT_MS, ...(local && { local, node: name }) };
   const found = await client.kv.list(key, { ...options, atomic: true });
   if (found.outcome === "value") return rendered(query, found);
   if (whenTooLarge === undefined || found.outcome !== "refused" || found.cause !== "too_large") return found;

@@ -1,5 +1,5 @@
 // The routes of the store beyond single values: prefixes, transactions, leases, histories and jobs.
-import type { KvListOptions } from "../../client/client.ts";
+import type { KvEntry, KvListOptions } from "../../client/client.ts";
 import { DEFAULT_VERSIONS, readHistory } from "../../client/kv/history.ts";
 import { decode, electedToJson } from "../../client/jobs/elected.ts";
 import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
@@ -16,6 +16,7 @@ import { entryToJson, historyToJson, leaseToJson, withoutNullFlags } from "./sto
 import type { Access, Route } from "./access/access.ts";
 import { shownLeasePage } from "./access/redaction.ts";
 import { writeSteps } from "./writes.ts";
+import { jsonElements } from "./slices.ts";
 
 const CALL = { timeoutMs: TIMEOUT_MS };
 const USE_PAGES = "with ?limit=1000 and the Link header";
@@ -40,7 +41,8 @@ export const prefixRoute: Route = async (access, request, { searchParams: query 
   const keysOnly = query.has("keys");
   const separator = query.get("separator") ?? "";
   if (separator !== "" && !keysOnly) throw new RequestError("?separator lists folders, which have no value: add ?keys");
-  const nameOf = (name: string) => folderOf(name, key, separator) ?? name;
+  const show = (entry: KvEntry): unknown =>
+    keysOnly ? folderOf(entry.key, key, separator) ?? entry.key : entryToJson(entry);
   const found = await readKeys(access.read({ key, prefix: true }), {
     ...{
       key,
@@ -50,8 +52,8 @@ export const prefixRoute: Route = async (access, request, { searchParams: query 
       page: { ...pageOf(query), separator },
       viewId: "entries",
     },
-    render: ({ entries, more }) => ({
-      body: `${JSON.stringify(entries.map((entry) => keysOnly ? nameOf(entry.key) : entryToJson(entry)))}\n`,
+    render: async ({ entries, more }) => ({
+      body: `[${await jsonElements(entries, (slice) => slice.map(show))}]\n`,
       last: more ? entries.at(-1)!.key : null,
     }),
   }, after === null ? null : { after, timeoutMs: LONG_POLL_MS, signal: request.signal, user: request.user });

@@ -2,6 +2,7 @@
 import type { KvStep } from "../../../src/client/client.ts";
 import { streamList } from "../../../src/server/consul/streams.ts";
 import { createShares } from "../../../src/server/http/shares.ts";
+import { jsonElements, SLICE_ITEMS } from "../../../src/server/http/slices.ts";
 import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { FakeTerminal, paxos } from "../../cli/fake_terminal.ts";
@@ -123,4 +124,33 @@ Deno.test("a streamed list breaks off if a page fails, and gives its place to th
   await assertRejects(open, Error, "which is the limit");
   await assertRejects(() => first!.text(), Error, "incomplete");
   for (const { body } of [...others, await open()]) await body!.cancel();
+});
+
+Deno.test("a long list lets other work run between its slices, and empty slices leave no comma", async () => {
+  const items = [...Array(3 * SLICE_ITEMS).keys()];
+  const show = (slice: number[]) => slice.filter((item) => Math.floor(item / SLICE_ITEMS) !== 1);
+  const events: string[] = [];
+  const elements = await jsonElements(items, (slice) => {
+    if (events.push("slice") < 5) setImmediate(() => events.push("other"));
+    return show(slice);
+  });
+  assertEquals([`[${elements}]`, events.join(" ")], [JSON.stringify(show(items)), "slice other slice other slice"]);
+});
+
+systemTest("a list of several slices shows one state while its first and last keys change", async () => {
+  const { http, write } = await start();
+  await using _ = http;
+  const keys = Array.from({ length: 3 * SLICE_ITEMS }, (_, n) => `k/${1000 + n}`);
+  const set = (keys: string[], value: string) => write(keys.map((key) => ({ op: "set", key, value })));
+  await set(keys, "é");
+  for (const path of ["/v1/kv/k/?keys", "/values?prefix=k/&keys"]) {
+    assertEquals((await http.ask("GET", path))[2].trim(), JSON.stringify(keys));
+  }
+  for (const [path, field] of [["/v1/kv/k/?recurse", "Value"], ["/values?prefix=k/", "value"]] as const) {
+    let isListed = false;
+    const listing = http.ask("GET", path).finally(() => isListed = true);
+    while (!isListed) await set([keys[0]!, keys.at(-1)!], crypto.randomUUID());
+    const list = JSON.parse((await listing)[2]);
+    assertEquals([list.length, list[0][field]], [keys.length, list.at(-1)[field]]);
+  }
 });

@@ -1,0 +1,29 @@
+// Converts a long list over several turns of the event loop, so that other requests are served meanwhile. The list has
+// been read already and its rows never change, so writes between the turns do not show in it.
+import { entryWith } from "../../client/kv/encoding.ts";
+import { DECODE, type Decoding } from "../../client/kv/lists.ts";
+import { nextTurn } from "../../system/net/tls_termination.ts";
+import { encodeText } from "../../system/platform/bytes.ts";
+
+/** Number of items that are converted in one turn. */
+export const SLICE_ITEMS = 512;
+
+async function mapSlices<Item, Result>(items: readonly Item[], convert: (slice: Item[]) => Result): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let at = 0; at < items.length; at += SLICE_ITEMS) {
+    if (items.length > SLICE_ITEMS) await nextTurn();
+    results.push(convert(items.slice(at, at + SLICE_ITEMS)));
+  }
+  return results;
+}
+
+/** The option that makes `kv.list` and `kv.pages` decode their rows in slices. */
+export const IN_SLICES: Decoding = {
+  [DECODE]: async (rows) => (await mapSlices(rows, (slice) => slice.map((row) => entryWith(row, encodeText)))).flat(),
+};
+
+/** Returns the JSON of the array that `show` makes of the items, without its brackets. */
+export async function jsonElements<Item>(items: readonly Item[], show: (slice: Item[]) => unknown[]): Promise<string> {
+  const parts = await mapSlices(items, (slice) => JSON.stringify(show(slice)).slice(1, -1));
+  return parts.filter((part) => part !== "").join(",");
+}
