@@ -20,10 +20,6 @@
 // - Following or waiting to proposing: the node sends an accept of its own, or `forwardsTo` stops naming the peer for
 //   another reason. The timer may then still run.
 //
-// A node that is cut off from a busy leader in either direction cannot take over, because its prepares reach the others
-// after they have left the instance. So a node that keeps losing instances also asks its peers, in turn, to relay its
-// updates to their leader.
-//
 // Invariants:
 //
 // - Safety does not depend on who leads. Nodes may disagree about that, and none of this state is saved.
@@ -44,6 +40,7 @@ import type { ChainMessage, PeerMessage, SnapshotMessage } from "../protocol/mes
 import { type ForwardedChange, forwardSync, isSync, type Sync } from "../protocol/sync.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import { DistinguishedLearner } from "./distinguished_learner.ts";
+import { changeIn, RelayRequests } from "./relay_requests.ts";
 import { GroupCommit } from "./group_commit.ts";
 import type { Resolving } from "../../paxos/strategies/resolution.ts";
 import { SingleRoundTrip, StableProposer } from "../../paxos/strategies/single_round_trip.ts";
@@ -64,8 +61,6 @@ const LOAD_WINDOW_MS = 400;
 const ROUND_TRIPS_PER_ENTRY = 3;
 /** A forwarded update that is still pending after this many instances was probably lost. */
 const RESEND_INSTANCES = 4;
-/** A node asks for a relay once it has prepared in this many instances in vain. Losing one is an ordinary duel. */
-const LOST_INSTANCES = 2;
 /**
  * How long a follower waits for the leader's decision before it finishes the instance itself, in retransmission
  * timeouts.
@@ -113,8 +108,6 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     #waitsSinceInstance = 0;
     /** Whether a wait for the leader has timed out, and no update of this node has been chosen since. */
     #hasTimedOut = false;
-    /** In how many instances this node has prepared since its last success, and the latest of them. */
-    readonly #attempts = { count: 0, instanceNumber: -1 };
     /** The longest recent wait for the leader. It depends on disks and load, so no constant fits. */
     #usualWaitMs = 0;
     /** Whether a peer's client waits for the latest decision. */
@@ -125,6 +118,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     #learners: readonly string[] = [];
     /** When the senders of all forwarded updates will have stopped waiting. */
     #forwardedUntilMs = -Infinity;
+    readonly #relay = new RelayRequests(this);
 
     isUnderLoad(): boolean {
       const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
@@ -218,25 +212,8 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       // An applicant asks the leader too, unless it cannot reach it.
       const isOwn = (entry?.members ?? entry?.skipTo) !== undefined && this.#changeToForward(entry) === null;
       if (this.forwardsTo() !== null && !isOwn) return this.#wait();
-      if (entry !== null && this.state.rules.forwardsUpdates && this.mayVoteFor(this.name)) {
-        this.#askForRelayIfStarved();
-      }
+      if (entry !== null) this.#relay.prepares(this.#mayHaveLeader);
       super.drive();
-    }
-
-    #askForRelayIfStarved(): void {
-      const { instanceNumber, peers } = this;
-      if (this.#attempts.instanceNumber === instanceNumber) return;
-      this.#attempts.instanceNumber = instanceNumber;
-      // A node that lags may see too few entries to notice the load.
-      const tolerated = this.#mayHaveLeader ? LOST_INSTANCES : LOAD_ENTRIES;
-      if (++this.#attempts.count <= tolerated || peers.length === 0) return;
-      this.proposals.dropForwarded();
-      const entry = this.nextEntry();
-      const change = this.#changeIn(entry);
-      if (entry?.updates === undefined && change === null) return;
-      const message = forwardSync(instanceNumber, entry?.updates ?? [], change);
-      this.out.send(peers[this.#attempts.count % peers.length]!, { ...message, relay: true });
     }
 
     /**
@@ -244,15 +221,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
      * come too late.
      */
     #changeToForward(entry: Entry | null): ForwardedChange | null {
-      return this.isUnderLoad() ? this.#changeIn(entry) : null;
-    }
-
-    #changeIn(entry: Entry | null): ForwardedChange | null {
-      if (!this.state.rules.forwardsChanges) return null;
-      if (entry?.skipTo !== undefined) return { skipTo: entry.skipTo };
-      const change = entry?.members?.find(({ kind }) => kind === "remove");
-      if (change === undefined) return null;
-      return { removal: { name: change.name, instead: change.instead, force: this.memberChanges.isForced(change) } };
+      return this.isUnderLoad() ? changeIn(this, entry) : null;
     }
 
     #forward(leader: string): void {
@@ -363,7 +332,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       // Without load, no next accept will carry the decision to the watchers.
       this.#wasAwaited ||= proposals.forwarded < forwarded || (promisedEarlier && !this.isUnderLoad());
       if (proposals.size < size || size === 0) this.#hasTimedOut = false;
-      this.#reviewAttempts(size);
+      this.#relay.advanced(size);
       // Decisions that contain nothing of this node's are no progress: its messages may not reach the leader.
       if (proposals.size < size || (size === 0 && this.#changeForwardedAt === null)) this.#stopWaiting();
     }
@@ -374,12 +343,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (message.instanceNumber > this.instanceNumber) this.#countEntry();
       super.catchUp(from, message);
       if (this.proposals.size < size) this.#stopWaiting();
-      this.#reviewAttempts(size);
-    }
-
-    #reviewAttempts(sizeBefore: number): void {
-      if (this.#attempts.count === 0) return;
-      if (this.proposals.size < sizeBefore || this.nextEntry() === null) this.#attempts.count = 0;
+      this.#relay.advanced(size);
     }
 
     #countEntry(): void {
