@@ -193,3 +193,11 @@ systemTest("other users cannot read the file that a new token is redirected to",
   assertMatch(new TextDecoder().decode(stderr), /is one prefix.*only token in this file/s);
   assertEquals(Deno.statSync(`${cwd}/t`).mode! & 0o777, 0o600);
 }, { needs: ["sh"] });
+
+systemTest("a token that may run commands is told that --max-bytes does not cover them", async () => {
+  using it = setUp();
+  const warns = async (...words: string[]) => (await it.run(...words)).noted.join().includes("does not limit");
+  assertEquals(await warns("add", "a", "--write", "_machine/commands/add/", "--max-bytes", "1MB"), true);
+  assertEquals(await warns("add", "b", "--write", "b/", "--max-bytes", "1MB"), false);
+  assertEquals(await warns("set", "b", "--write-all"), true);
+});

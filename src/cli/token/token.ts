@@ -2,6 +2,7 @@ import { ReportedError, UsageError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { newSecret } from "../../system/security/secret.ts";
 import type { Token } from "../../system/security/token.ts";
+import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
 import { formatBytes } from "../../node/state/byte_sizes.ts";
 import type { Draft } from "../../node/state/draft.ts";
 import { type Given, integerInRange, refuseGarbled } from "../shared/arguments.ts";
@@ -215,6 +216,14 @@ function withLimits(entry: TokenEntry, given: Given<typeof WITH_RIGHTS>, termina
   const hasLimits = ({ maxBytes, maxLeases }: TokenEntry) => (maxBytes ?? maxLeases) !== undefined;
   if (hasLimits(limited) && !hasLimits(entry)) {
     terminal.note("limits need release 0.6 or later: a node of an earlier release cannot read this file");
+  }
+  const commands = `${MACHINE_PREFIX}commands/`;
+  const mayRunCommands = limited.write.some((prefix) => prefix.startsWith(commands) || commands.startsWith(prefix));
+  if (limited.maxBytes !== undefined && mayRunCommands) {
+    terminal.note(
+      "--max-bytes does not limit what the commands of a state machine store: " +
+        "watch that in /ui, or in the metric paxos_token_command_bytes",
+    );
   }
   return limited;
 }

@@ -14,6 +14,8 @@ export interface StoreUsage {
   readonly leaseBytes: number;
   /** The size beyond which grants are refused. */
   readonly maxLeaseBytes: number;
+  /** An estimate of how much of the store each token's commands have added, the largest first. */
+  readonly commandBytes?: readonly (readonly [token: string, bytes: number])[];
 }
 
 /** Compares one limit of a node's host with what the store needs, by estimate. */

@@ -6,6 +6,7 @@ import type { Poll } from "../replica/peers/polls.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { PeerReport, StatusResult, StoreUsage } from "../protocol/requests.ts";
 import { type Diagnostic, diagnostic, type ShortageCode } from "../protocol/diagnostic.ts";
+import { bytesByToken } from "../state/keyed/command_bytes.ts";
 import { storeOf } from "../state/values.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
@@ -207,6 +208,7 @@ export class Health {
       leases: store?.contents.liveLeases ?? 0,
       leaseBytes: store?.leases.bytes ?? 0,
       maxLeaseBytes: maxLeaseBytesOf(quota),
+      ...(store?.commandBytes && { commandBytes: bytesByToken(store.commandBytes) }),
     };
   }
 

@@ -2,12 +2,15 @@
 // show.
 import type { ShortageCode, ShortageReport } from "../protocol/diagnostic.ts";
 import type { StatusResult } from "../protocol/requests.ts";
+import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_KEYS } from "../state/limits.ts";
 import { describeNearlyFull, describeNoRoom, fullness, shortagesOf } from "./capacity.ts";
 import { timerFindings } from "./timer_findings.ts";
 
 /** The fraction of the limits on leases and keys from which they are reported. */
 const WARN_FROM = 0.8;
+/** The fraction of a full store from which the commands of one token are named as a cause. */
+const NAME_FROM = 0.1;
 /** The code of a write that the store has refused although no limit is near, because it is large. */
 export const WRITE_REFUSED = "write_refused";
 /** The codes among the refusals of a node that are no problem by themselves. */
@@ -57,9 +60,13 @@ function storeShortages({ usage, noRoom }: Levels): ShortageReport<ShortageCode>
   if (usage === undefined) return [];
   const full = describeNearlyFull(usage);
   const { keys, leaseBytes, maxLeaseBytes } = usage;
+  const [token, added = 0] = usage.commandBytes?.[0] ?? [];
+  const cause = added > NAME_FROM * usage.bytes
+    ? `; the commands of token ${token} have added about ${formatBytes(added)}`
+    : "";
   return [
     ...noRoom === undefined ? [] : [{ code: "no_room" as const, ...describeNoRoom(noRoom) }],
-    ...full === null ? [] : [{ code: "full_store" as const, ...full }],
+    ...full === null ? [] : [{ code: "full_store" as const, ...full, text: full.text + cause }],
     ...leaseBytes < WARN_FROM * maxLeaseBytes ? [] : [{
       code: "full_leases" as const,
       text: `key leases take ${fullness(leaseBytes, maxLeaseBytes)}; at the limit, new ones are refused`,
@@ -68,7 +75,7 @@ function storeShortages({ usage, noRoom }: Levels): ShortageReport<ShortageCode>
     }],
     ...keys < (1 + WARN_FROM) / 2 * MAX_KEYS ? [] : [{
       code: "full_keys" as const,
-      text: `the store has ${keys} of ${MAX_KEYS} keys; at the limit, new ones are refused`,
+      text: `the store has ${keys} of ${MAX_KEYS} keys; at the limit, new ones are refused${cause}`,
       next: "delete keys, or combine small values",
     }],
   ];

@@ -129,7 +129,7 @@ const usage = recordOf<StoreUsage>("remove", {
   leases: whole(),
   leaseBytes: whole(),
   maxLeaseBytes: whole(),
-}, { quota: whole() });
+}, { quota: whole(), commandBytes: listOf(tuple([text(), whole()])) });
 const capacity = listOf(recordOf<CapacityReport>("remove", {
   resource: text(),
   level: text(),

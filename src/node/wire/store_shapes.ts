@@ -93,7 +93,7 @@ export const storeState: Shape = record(
     deletions: listOf(tuple([key, revision])),
     floor: revision,
   },
-  {},
+  { commandBytes: listOf(tuple([text(), text(), whole(1)])) },
   "keep",
 );
 

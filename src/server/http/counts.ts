@@ -81,6 +81,7 @@ export class RequestCounts {
 export const USER_FIELDS = {
   stored_bytes: "Size of the keys that the token may write",
   limit_bytes: "Size at which the token's writes are refused",
+  command_bytes: "Estimated size of the items that the token's commands have added",
   keys: "Number of keys that the token may write",
   leases: "Number of leases that the token has granted",
   limit_leases: "Number of leases at which the token's grants are refused",

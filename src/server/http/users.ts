@@ -5,10 +5,13 @@ import { MONITORING, OTHERS, type Shares } from "./shares.ts";
 
 export function userReports(tokens: readonly TokenUsage[], shares: Shares): UserReport[] {
   const users: (Partial<TokenUsage> & { name: string })[] = [...tokens, { name: OTHERS }, { name: MONITORING }];
-  return users.map(({ name, bytes = null, maxBytes = null, keys = null, leases = null, maxLeases = null }) => ({
+  return users.map((
+    { name, commandBytes = null, bytes = null, maxBytes = null, keys = null, leases = null, maxLeases = null },
+  ) => ({
     name,
     stored_bytes: bytes,
     limit_bytes: maxBytes,
+    command_bytes: commandBytes,
     keys,
     leases,
     limit_leases: maxLeases,

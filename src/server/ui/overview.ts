@@ -17,8 +17,10 @@ interface Status extends MachineStatus {
   readonly peers: readonly { uid: string; heard_ms: number | null; answers: boolean | null }[];
   readonly findings: readonly { level: string; text: string; next: string }[];
   readonly usage: { bytes: number; max_bytes: number; keys: number; leases: number } | null;
-  readonly tokens:
-    readonly ({ name: string } & Record<`${"stored" | "limit" | "transfer"}_bytes` | Count, number | null>)[];
+  readonly tokens: readonly (
+    & { name: string }
+    & Record<`${"stored" | "command" | "limit" | "transfer"}_bytes` | Count, number | null>
+  )[];
 }
 
 export class Overview extends Panel {
@@ -85,15 +87,26 @@ function tokenTable({ tokens }: Status): Child {
   const count = (number: number) => number.toLocaleString("en");
   const cell = (format: (number: number) => string, used: number | null, limit: number | null = null) =>
     used === null ? "-" : format(used) + (limit === null ? "" : ` of ${format(limit)}`);
+  const hasCommands = tokens.some((token) => token.command_bytes);
   const rows = tokens.map((token) => [
     token.name,
     cell(formatBytes, token.stored_bytes, token.limit_bytes),
+    ...hasCommands ? [cell(formatBytes, token.command_bytes)] : [],
     cell(count, token.keys),
     cell(count, token.leases, token.limit_leases),
     cell(count, token.connections),
     cell(count, token.polls),
     cell(formatBytes, token.transfer_bytes),
   ]);
-  const names = ["Token", "Stored", "Keys", "Leases", "Connections", "Long polls", "In transit"];
+  const names = [
+    "Token",
+    "Stored",
+    ...hasCommands ? ["Added by commands"] : [],
+    "Keys",
+    "Leases",
+    "Connections",
+    "Long polls",
+    "In transit",
+  ];
   return tokens.some(({ keys }) => keys !== null) && table(names, rows);
 }

@@ -16,6 +16,7 @@ import { POSITIONS, revisionAt, type Step } from "../store/steps.ts";
 import { rowBytes } from "../store/row.ts";
 import type { Store } from "../store/store.ts";
 import type { StoreLimits, StoreSize } from "../store/writer.ts";
+import { chargeChanges } from "./command_bytes.ts";
 import { isLong, keepResult } from "./long_results.ts";
 import type { ReadSet } from "./read_set.ts";
 import { Workspace } from "./workspace.ts";
@@ -46,6 +47,7 @@ export class CommandWriter extends DirectWriter {
   shortage: Entry["shortage"];
   readonly dataVersion: () => DataVersion;
   #origin: "client" | "restore" | "command" | "upgrade" | "upkeep" | "page" = "client";
+  #token: string | undefined;
   #resultGrowth = 0;
   /** How many rows the current command adds to keep its result for an idempotency key. */
   #answerRows = 0;
@@ -85,6 +87,7 @@ export class CommandWriter extends DirectWriter {
   /** Runs a command, unless the proposer has. */
   override apply(update: Update, place: CommandPlace, revision: number, given?: Output): Outcome {
     this.#origin = isCommand(update) ? "command" : update.restores ? "restore" : "client";
+    this.#token = update.token;
     if (this.#origin !== "command") return super.apply(update, place, revision);
     const header = this.row(MACHINE_PREFIX)?.[1];
     if (!this.#isOpen(header, given !== undefined)) return refused(REFUSALS.restoring());
@@ -162,6 +165,7 @@ export class CommandWriter extends DirectWriter {
   /** Runs the program's `upgrade`, unless the proposer has. Throws, and changes nothing, if that fails. */
   upgrade(old: unknown, { instanceNumber, now }: Omit<CommandPlace, "position">, given?: Output): void {
     this.#origin = "upgrade";
+    this.#token = undefined;
     this.store.beginEntry();
     const place = { instanceNumber, position: POSITIONS - 1, now };
     const { writes = [], refusal } = given ?? runUpgrade(this.program, this.#workspace(), old, place);
@@ -236,7 +240,23 @@ export class CommandWriter extends DirectWriter {
     return this.#answerRows > 0 ? COMMAND_RESERVE_BYTES / 2 : COMMAND_RESERVE_BYTES;
   }
 
+  /** This is the last check before the commit, so changes that pass it are charged to their token. */
   objection(before: StoreSize): Refusal | null {
+    const { store, limits: { rules } } = this;
+    const refusal = this.#lackOfRoom(before);
+    const isCounted = rules.namesTokens && (this.#token ?? store.commandBytes) !== undefined;
+    if (refusal === null && isCounted && this.#origin !== "client") {
+      store.commandBytes = chargeChanges(
+        store.commandBytes ?? [],
+        store.rows,
+        this.#token ?? "",
+        store.rows.bytes - before.rowBytes,
+      );
+    }
+    return refusal;
+  }
+
+  #lackOfRoom(before: StoreSize): Refusal | null {
     if (this.#origin !== "command" && this.#origin !== "page") return null;
     const { shortage, store: { rows, leases } } = this;
     const rowGrowth = rows.bytes - before.rowBytes;

@@ -11,6 +11,9 @@ import { invariant } from "../../../paxos/chain/invariant.ts";
 
 export type { StoredLease };
 
+/** A token's part of a collection. The empty token stands for timers, and for callers without a named token. */
+export type Share = readonly [collection: string, token: string, bytes: number];
+
 /** The state of the built-in store besides its rows. */
 export interface StoreState {
   /** The leases: oldest first, or by ID in a store with a quota. */
@@ -21,6 +24,12 @@ export interface StoreState {
   readonly deletions: readonly (readonly [key: string, revision: number])[];
   /** The revision of the last deletion that was dropped from that list. */
   readonly floor: number;
+  /**
+   * What commands have added. Absent until a command names its token, which needs protocol version 6.
+   *
+   * @internal
+   */
+  readonly commandBytes?: readonly Share[];
 }
 
 /** The changes of an update before they are committed. */
@@ -50,6 +59,7 @@ export class Store {
   #lastRevision = 0;
   /** The weight of what the current entry has scanned or changed and rolled back. */
   wastedWeight = 0;
+  commandBytes: StoreState["commandBytes"];
 
   get rows(): Table<Row> {
     return this.contents.rows;
@@ -279,14 +289,18 @@ export class Store {
   /** Returns the state besides the rows; `undefined` while there is none. A head leaves the leases out too. */
   save(isHead = false): StoreState | undefined {
     const { leasesRevision, deletions, floor } = this.#revisions;
+    const { commandBytes } = this;
+    const state = { leases: isHead ? [] : this.leases.list, leasesRevision, deletions, floor };
+    if (commandBytes !== undefined) return Object.assign(state, { commandBytes });
     // Judged by content, because replicas must save the same whether or not they have restored a snapshot.
     if (leasesRevision === EMPTY.leasesRevision && deletions.length === 0 && this.leases.size === 0) return undefined;
-    return { leases: isHead ? [] : this.leases.list, leasesRevision, deletions, floor };
+    return state;
   }
 
   restore(state: StoreState = EMPTY, isHead = false): void {
     if (!isHead) this.leases.load(state.leases);
     this.#revisions = state;
+    this.commandBytes = state.commandBytes;
   }
 }
 

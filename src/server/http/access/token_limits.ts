@@ -3,6 +3,7 @@ import type { ShortageCode } from "../../../node/protocol/diagnostic.ts";
 import type { NamedToken, Token, TokenSource } from "../../../system/security/token.ts";
 import { formatBytes } from "../../../node/state/byte_sizes.ts";
 import { LEASED_RESERVE_BYTES, MAX_KEYS, maxLeaseBytesOf } from "../../../node/state/limits.ts";
+import { bytesByToken } from "../../../node/state/keyed/command_bytes.ts";
 import { leaseBytes } from "../../../node/state/sizes.ts";
 import { attributesOf, isElectionFlags, pickAttributes, rowBytes, storedBytes } from "../../../node/state/store/row.ts";
 import type { KeyAttributes, Step } from "../../../node/state/store/steps.ts";
@@ -26,7 +27,7 @@ export class NotSent extends RequestError {
   }
 }
 
-export type TokenUsage = NamedToken & Readonly<Amounts>;
+export type TokenUsage = NamedToken & Readonly<Amounts> & { readonly commandBytes?: number };
 
 export class TokenLimits {
   #tokens: readonly NamedToken[] = [];
@@ -58,7 +59,12 @@ export class TokenLimits {
 
   usage(): TokenUsage[] {
     const ledger = this.review();
-    return this.#tokens.map((token) => ({ ...token, ...ledger?.accounts.get(token.name)?.stored ?? zeroAmounts() }));
+    const added = new Map(bytesByToken(this.node.state.store?.commandBytes));
+    return this.#tokens.map((token) => ({
+      ...token,
+      ...ledger?.accounts.get(token.name)?.stored ?? zeroAmounts(),
+      ...(added.size > 0 && { commandBytes: added.get(token.name) ?? 0 }),
+    }));
   }
 
   /** Throws `NotSent`, or returns what to call when the write has an outcome. Only growth is refused. */

@@ -1,0 +1,44 @@
+import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { shortageFindings } from "../../src/node/service/shortages.ts";
+import { assertEquals, assertStringIncludes } from "../assert.ts";
+import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
+
+const Machine = defineMachine({
+  name: "queue",
+  collections: { jobs: collection<number, string>(), logs: collection<number, string>() },
+  commands: {
+    add: ({ jobs }, id: number) => void jobs.set(id, "x".repeat(1000)),
+    finish: ({ jobs }, id: number) => void jobs.delete(id),
+    log: ({ logs }, id: number) => void logs.set(id, "x".repeat(3000)),
+  },
+});
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`a token is charged what its commands added and nobody deleted, across restarts, ${mode}`, () => {
+    const cluster = new MachineCluster(Machine, { nodeClass });
+    let count = 0;
+    const call = (token: string, name: string, id: number): void => {
+      const node = cluster.node(cluster.masters[0] ?? "A");
+      const update = { value: JSON.stringify([name, id]), session: [node.instanceNumber, `t${++count}`, 1] } as const;
+      cluster.request(node.name, { operation: "propose", requestId: `+${count}`, update, token, timeoutMs: 5000 });
+      cluster.run(50);
+    };
+    const kilobytes = () =>
+      cluster.nodes.map(({ health }) =>
+        health.status(null).usage!.commandBytes!.map(([token, bytes]) => `${token} ${Math.round(bytes / 1000)}`).join()
+      );
+    call("leak", "log", 0);
+    cluster.crash(cluster.node(cluster.masters[0] ?? "A").peers[0]!);
+    for (let id = 0; id < 6; id++) call(id < 4 ? "a" : "b", "add", id);
+    for (let id = 0; id < 3; id++) call("worker", "finish", id);
+    call("b", "add", 9);
+    call("b", "finish", 9);
+    cluster.write({ value: null, steps: [{ op: "check", key: "" }], quota: 6000 });
+    // The full store refuses this one.
+    call("b", "log", 1);
+    cluster.restart(NAMES);
+    assertEquals(kilobytes(), NAMES.map(() => "leak 3,a 2,b 1"));
+    const [finding] = shortageFindings("A", cluster.node("A").health.status(null));
+    assertStringIncludes(finding!.text, "the commands of token leak have added about 3");
+  });
+}
