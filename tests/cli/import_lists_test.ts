@@ -50,4 +50,15 @@ systemTest("--overwrite replaces a numbered list as a whole, and no keys beside 
   assertEquals(await load("a: [{u: 1}]", ...replace, "--dry-run"), `0 ${long}`);
   assertEquals(await load("x: {a: [{u: 3}]}\ny: {ab: []}", ...replace, "--strip-prefix", "x/"), `0 t/a/0/u ${others}`);
   assertEquals(await load("a: []", ...replace), `0 t/a ${others}`);
+
+  const records = `t/a ${others} t/u/1/name t/v/0 t/v/01`;
+  assertEquals(await load("u: {1: {name: x}}\nv: {0: x, 01: x}"), `0 ${records}`);
+  // Creating u/0 would make the record look like an element to the next import.
+  assertEquals(await load("u: [x]", "--numbered-lists"), `1 ${records}`);
+  for (const yaml of ["u: [x]", "v: []"]) assertEquals(await load(yaml, ...replace), `1 ${records}`);
+  assertEquals(await load("u: [x]", ...replace, "--delete"), "0 t/u/0");
+
+  await load(`u: [${"x,".repeat(30)}]`, ...replace);
+  const { noted } = await run(["kv", "import", "-", ...replace], '{"t/u": ["x"]}');
+  assertStringIncludes(noted.join(), "removes 29 keys, such as t/u/1");
 });

@@ -173,6 +173,12 @@ export class Deletion {
   }
 }
 
+/** Announces the deletions of an import without `--delete`, because the report of a large import names no keys. */
+export function warnOfReplacedLists(plan: Plan, warn: DeletionOptions["warn"]): void {
+  const keys = describe(plannedKeys(plan, "delete"));
+  if (keys !== null) warn(`warning: --overwrite replaces each list as a whole, which removes ${keys}`);
+}
+
 /** Yields the deleted keys whose value and ending, from the folder's separator on, are those of one of the items. */
 function* originalsOf(items: Iterable<Item>, plan: Plan, folder: string): Generator<string, void> {
   using endings = new Spool<readonly [valueAndEnding: string, deletedKey?: string]>();

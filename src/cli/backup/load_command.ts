@@ -11,7 +11,7 @@ import type { Terminal } from "../shared/terminal.ts";
 import type { Items, Origin, ReadOptions } from "../../client/backup/item.ts";
 import { isOwnBackup } from "./lineage.ts";
 import { INTERRUPTED, Loader, needsBatches } from "../../client/backup/load.ts";
-import type { Deletion, DeletionOptions } from "./deletion.ts";
+import { type Deletion, type DeletionOptions, warnOfReplacedLists } from "./deletion.ts";
 import { LoadReport, type Wording } from "./load_report.ts";
 import { MachineRestore } from "../../client/backup/machine_restore.ts";
 import { planWrites, WRITES } from "../../client/backup/plan.ts";
@@ -85,6 +85,7 @@ export class LoadCommand implements ReadOptions, Disposable {
           return refuse(`it needs a cluster that runs the keyed machine ${origin.backup_machine}: see paxos status`);
         }
         await deletion?.review(plan, () => isOwnBackup(origin, client, configuration.cluster));
+        if (deletion === null && source.lists?.length) warnOfReplacedLists(plan, warn);
         const { writes, counts: { same, expiring } } = plan;
         report.unchanged += same;
         if (isDryRun) {
@@ -114,8 +115,9 @@ export class LoadCommand implements ReadOptions, Disposable {
           if (failure !== null) return report.stopped(failure, true);
         }
         for (const change of plan.select("conflict", "held")) report.settled(change);
-        if (expiring > 0) warn(`--delete keeps expiring keys, because backups omit them: ${counted(expiring, "key")}`);
-        if (plan.spared > 0) warn(`--delete keeps the state machine's keys, because ${wording.subject} has none`);
+        const option = deletion === null ? "--overwrite" : "--delete";
+        if (expiring > 0) warn(`${option} keeps expiring keys, because backups omit them: ${counted(expiring, "key")}`);
+        if (plan.spared > 0) warn(`${option} keeps the state machine's keys, because ${wording.subject} has none`);
         const isComplete = report.code === EXIT.done && report.kept === 0 && !isDryRun;
         report.kept += expiring + plan.spared;
         report.summarize();

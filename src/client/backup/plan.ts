@@ -18,6 +18,7 @@ import type { MachineRestore } from "./machine_restore.ts";
 import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
 import { LAYOUT_KEY } from "../../node/state/keyed/layout.ts";
 import { Spool } from "./spool.ts";
+import { StoredLists } from "./stored_lists.ts";
 import {
   commonPrefix,
   describeStore,
@@ -158,14 +159,16 @@ export async function planWrites(
     plan.add(["delete", { key: old.key, value: "" }, old.revision], old.value);
     bytes -= sizeOf(old);
   }
-  const lists = new Set(source.lists);
+  const { lists = [] } = source;
   const prefix = deletePrefix ?? commonPrefix(lists);
   if (prefix !== undefined && !first.hasTransactions) {
     plan.problem = `${deletePrefix === undefined ? "--numbered-lists" : "--delete"} needs protocol version 3 ` +
       "to tell elections from data: start all members, and give running elections one ttl to notice";
   } else if (prefix !== undefined) {
+    const storedLists = new StoredLists(lists);
     for await (const [old, item] of pairedWith(source, client, { ...options, prefix }, onProgress)) {
-      if (item !== undefined || (deletePrefix === undefined && !isPartOfList(old.key, lists))) continue;
+      const isCovered = deletePrefix !== undefined || storedLists.add(old.key, item !== undefined);
+      if (item !== undefined || !isCovered) continue;
       if (machine && !header && old.key.startsWith(MACHINE_PREFIX)) {
         plan.spared++;
         continue;
@@ -174,6 +177,7 @@ export async function planWrites(
       plan.add([action, { key: old.key, value: "" }, old.revision], old.value);
       if (action === "delete") bytes -= sizeOf(old);
     }
+    plan.problem ??= storedLists.problem();
   }
   if (bytes > Math.max(usage?.quota ?? MAX_STATE_BYTES, before.bytes)) plan.problem = tooFull(bytes, usage?.quota);
   const keys = before.keys + plan.counts.create - plan.counts.delete;
@@ -182,11 +186,6 @@ export async function planWrites(
   }
   owned.move();
   return plan;
-}
-
-/** Whether a key belongs to an element of one of the lists, or holds that list as one value. */
-function isPartOfList(key: string, lists: ReadonlySet<string>): boolean {
-  return key.matchAll(/\/\d+(?=\/|$)|$/g).some(({ index }) => lists.has(key.slice(0, index)));
 }
 
 function actionFor(item: Item, old: StoredItem | undefined, overwrite: boolean): Action {
