@@ -57,6 +57,20 @@ Deno.test("--document selects by number or profile, and leaves out the profile's
   });
 });
 
+Deno.test("with --document, later documents override properties and whole lists, as in Spring", () => {
+  const yaml = "s: {port: 1, host: a, x: 1}\nl: [a, b]\n---\nspring.profiles: prod\ns.port: 2\ns: {host: b}\nl: [c]";
+  assertEquals(readFile("in.yml", yaml, undefined, { document: "1,prod", numberedLists: true }), {
+    values: { "l/0": "c", "s.port": "2", "s/host": "b", "s/x": "1" },
+    notes: [],
+  });
+  assertStringIncludes(select("in.yml", yaml, "1,prod").notes.join(), "in.yml:7: l is a list");
+  assertEquals(select("in.properties", "a=1\nb=1\nl[0].x=a\nl[1].x=b\n#---\na=2\nl[0].y=c", "1,2"), {
+    values: { a: "2", b: "1", "l[0].y": "c" },
+    notes: [],
+  });
+  assertStringIncludes(select("in.yml", "a: {b: 1}\na/b: 2\n---\nc: 1", "1").notes[0]!, "remove one of them");
+});
+
 Deno.test("--document refuses unknown documents, names beside profile expressions, and other formats", () => {
   for (const [name, text] of Object.entries(FILES)) {
     for (const wanted of ["", "0", "4", "1,de"]) {

@@ -11,9 +11,25 @@ export interface DocumentOptions {
 export const PROFILE_KEY = /^spring[./](profiles|config[./]activate[./]on[-_]?profile)(\[\d*\])?$/i;
 const MAX_LISTED = 20;
 
-/** Whether to leave out a key because it would apply one document's condition to all keys under the prefix. */
-export function isReplacedBySelection(key: string, { document }: DocumentOptions): boolean {
-  return document !== undefined && PROFILE_KEY.test(key);
+/**
+ * Yields each document with a filter, through which the caller must pass all its keys before it takes the next one.
+ * With `--document`, the last document that has a property wins, as in Spring. Profile keys are then left out, because
+ * they would apply one document's condition to all keys under the prefix.
+ */
+export function* withKeyFilters<T>(
+  documents: readonly T[],
+  options: DocumentOptions,
+): Generator<readonly [document: T, isWanted: (key: string) => boolean], void> {
+  if (options.document === undefined) return yield* documents.map((document) => [document, () => true] as const);
+  const owners = new Map<string, T>();
+  for (const document of documents.toReversed()) {
+    yield [document, (key) => {
+      // For Spring, nested and dotted names are the same, and a list such as a[0], a[1] is replaced as a whole.
+      const property = key.replaceAll("/", ".").replace(/\[\d+\].*/, "");
+      if (!owners.has(property)) owners.set(property, document);
+      return owners.get(property) === document && !PROFILE_KEY.test(key);
+    }];
+  }
 }
 
 /** Returns whether to read each document. `conditions` has the values of each document's profile keys. */
@@ -21,8 +37,8 @@ export function selectDocuments(conditions: string[][], keys: Collector, { docum
   const profiles = conditions.map((values) => values.flatMap(splitNames).filter((name) => name !== ""));
   const hasProfiles = profiles.some((names) => names.length > 0);
   const contents = hasProfiles ? describe(profiles) : `it has ${profiles.length}, numbered from 1`;
-  if (profiles.length > 1) keys.conflictAdvice = "import one --document at a time, each with its own --prefix";
   if (document === undefined) {
+    if (profiles.length > 1) keys.conflictAdvice = "import one --document, or name several so that later values win";
     const advice = hasProfiles
       ? `, although they are Spring profiles (${contents}): select one with --document. ` +
         "Spring Cloud Consul reads shared keys from config/APP/, and a profile from config/APP,PROFILE/"

@@ -9,6 +9,7 @@ import type { Backup, ReadOptions } from "../item.ts";
 import { FIELDS, readBackup } from "../reader.ts";
 import { looksGarbled, MAY_BE_GARBLED } from "./code_pages.ts";
 import { Collector } from "./collector.ts";
+import type { DocumentOptions } from "./documents.ts";
 import { type EnvOptions, MAX_ENV_UNITS, readEnvFile } from "./env_file.ts";
 import { readConsul, readEtcd } from "./exports.ts";
 import { type NestedOptions, readNestedJson } from "./nested_json.ts";
@@ -18,7 +19,7 @@ import { MAX_YAML_UNITS, readYaml } from "./yaml_file.ts";
 export const FORMATS = ["paxos", "consul", "etcd", "json", "yaml", "env", "properties"] as const;
 export type Format = typeof FORMATS[number];
 
-export type FormatOptions = EnvOptions & NestedOptions;
+export type FormatOptions = DocumentOptions & EnvOptions & NestedOptions;
 
 /** Returns the format of an input that begins with `head`. */
 export type Recognizer = (head: string, source: string) => Format;

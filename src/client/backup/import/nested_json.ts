@@ -3,11 +3,12 @@ import { excerpt } from "../../../system/config/json_document.ts";
 import type { JsonScanner } from "../json_scanner.ts";
 import { keyError } from "../../../node/state/limits.ts";
 import type { Collector } from "./collector.ts";
-import { type DocumentOptions, isReplacedBySelection } from "./documents.ts";
 
-export interface NestedOptions extends DocumentOptions {
+export interface NestedOptions {
   /** Gives each element of a list its own key, and an empty list or object an empty value, as Traefik expects. */
   readonly numberedLists?: boolean;
+  /** Whether to read a member that is no object. By default, all are read. */
+  readonly isWanted?: (key: string) => boolean;
 }
 
 const FOR_TRAEFIK = "for Traefik, add --numbered-lists";
@@ -36,7 +37,7 @@ export function readNestedJson(
         if (objects.has(name)) keys.refuse(line, `${key} is also on line ${objects.get(name)}: merge the two`);
         objects.set(name, line);
       }
-      if (first !== "{" && isReplacedBySelection(key, options)) scanner.json();
+      if (first !== "{" && options.isWanted?.(key) === false) scanner.json();
       else readValue(line, key);
     }
     return hasMembers;

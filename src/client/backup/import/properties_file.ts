@@ -1,6 +1,6 @@
 // Reads a .properties file as java.util.Properties.load does; tests/long/properties_test.ts compares the two.
 import type { Collector } from "./collector.ts";
-import { type DocumentOptions, isReplacedBySelection, PROFILE_KEY, selectDocuments } from "./documents.ts";
+import { type DocumentOptions, PROFILE_KEY, selectDocuments, withKeyFilters } from "./documents.ts";
 
 const KEY = /^([^=: \t\f]*)[ \t\f]*[=:]?[ \t\f]*/;
 const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", f: "\f", r: "\r" };
@@ -20,8 +20,10 @@ export function readProperties(text: string, keys: Collector, options: DocumentO
     if (ignored >= 0) keys.warn(ignored + 1, "this line ends no document, because it is indented or next to a comment");
   }
   const values = new Map<string, { line: number; value: string }>();
-  for (const { line, key, value, written } of documents.flat()) {
-    if (isReplacedBySelection(key, options)) continue;
+  const wanted = withKeyFilters(documents, options).flatMap(([all, isWanted]) =>
+    all.filter(({ key }) => isWanted(key))
+  );
+  for (const { line, key, value, written } of wanted) {
     const earlier = values.get(key);
     if (/^[A-Za-z]:\\[^\\u]/.test(written)) keys.warn(line, `the path in ${key} loses its backslashes: double them`);
     if (earlier && earlier.value !== value) {

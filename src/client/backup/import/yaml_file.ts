@@ -1,7 +1,7 @@
 // Reads YAML by rewriting it as JSON with the same line numbers, so that both formats give the same keys and warnings.
 import { JsonScanner } from "../json_scanner.ts";
 import type { Collector } from "./collector.ts";
-import { PROFILE_KEY, selectDocuments } from "./documents.ts";
+import { type DocumentOptions, PROFILE_KEY, selectDocuments, withKeyFilters } from "./documents.ts";
 import { type NestedOptions, readNestedJson } from "./nested_json.ts";
 import { aliasOf, COLLECTION_NAME, isPlain, markedLine, parseYaml, unmarked, type YamlNode } from "./yaml_parser.ts";
 
@@ -13,10 +13,13 @@ const JSON_WORD = /^(true|false|-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?)$/;
 
 type Members = Map<string, { readonly line: number; readonly value: YamlNode }>;
 
-export function readYaml(text: string, keys: Collector, options: NestedOptions): void {
-  const json = new YamlFile(text.split(/\r\n|\r|\n/), keys).toJson(options);
-  const scanner = new JsonScanner([json].values(), keys.source);
-  while (scanner.peek() !== "") readNestedJson(scanner, keys, options);
+export function readYaml(text: string, keys: Collector, options: DocumentOptions & NestedOptions): void {
+  const documents = [...new YamlFile(text.split(/\r\n|\r|\n/), keys).toJson(options)];
+  for (const [{ json, line }, isWanted] of withKeyFilters(documents, options)) {
+    const scanner = new JsonScanner([json].values(), keys.source);
+    scanner.line = line;
+    readNestedJson(scanner, keys, { ...options, isWanted });
+  }
 }
 
 class YamlFile {
@@ -28,8 +31,8 @@ class YamlFile {
 
   constructor(private readonly lines: readonly string[], private readonly keys: Collector) {}
 
-  /** Returns an object for each selected document. */
-  toJson(options: NestedOptions): string {
+  /** Yields an object for each selected document, with the line on which that text begins. */
+  *toJson(options: DocumentOptions): Generator<{ json: string; line: number }, void> {
     try {
       const documents = parseYaml(this.lines.join("\n"), this.keys).filter((document) => document !== null);
       // Check all documents, because a tab would hide the profile of one.
@@ -38,9 +41,11 @@ class YamlFile {
       for (const [index, document] of documents.entries()) {
         if (!selected[index]) continue;
         if (!isMap(document)) this.keys.refuse(0, `document ${index + 1} is a list or text: use lines of NAME: VALUE`);
+        const line = this.#line;
+        this.#json = "";
         this.#write(document, "");
+        yield { json: this.#json, line };
       }
-      return this.#json;
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
       this.keys.refuse(this.#json ? this.#line : 0, "it is nested too deeply, or an alias contains itself: flatten it");
