@@ -6,7 +6,7 @@ import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
 import { credentialNotices } from "./credentials.ts";
 import { diagnosticsOf, outdatedNames } from "./diagnostics.ts";
 import { withDivergence } from "./divergence.ts";
-import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
+import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, silenceOf } from "./reports.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { shortageFindingsOf } from "./usage.ts";
 
@@ -129,13 +129,7 @@ export function absentMembers(reports: readonly NodeReport[], diagnose: (name: s
 
 /** The default finding for an unresponsive node. */
 export function unreachable(name: string, reports: readonly NodeReport[]): Finding {
-  const reached = reachedBy(reports, name);
-  const text = reports.some((report) => report.name === name && report.answersPing)
-    ? `node ${name} answers small requests, but its status does not arrive: the network may drop large packets`
-    : reached.length === 0
-    ? `node ${name} does not answer`
-    : `node ${name} answers ${reached.join(" and ")}, but not this host`;
-  return { kind: "unreachable", node: name, text, next: "paxos doctor" };
+  return { kind: "unreachable", node: name, text: silenceOf(name, reports), next: "paxos doctor" };
 }
 
 /** The finding for a node that reported why it cannot authenticate this client. */

@@ -112,6 +112,16 @@ export function reachedBy(reports: readonly NodeReport[], name: string): string[
   return answersOf(reports).filter((answer) => wasAnsweredBy(answer, name)).map((answer) => answer.name);
 }
 
+/** Says what is known of a node whose status has not arrived. */
+export function silenceOf(name: string, reports: readonly NodeReport[]): string {
+  const reached = reachedBy(reports, name);
+  return reports.some((report) => report.name === name && report.answersPing)
+    ? `node ${name} answers small requests, but its status does not arrive: the network may drop large packets`
+    : reached.length === 0
+    ? `node ${name} does not answer`
+    : `node ${name} answers ${reached.join(" and ")}, but not this host`;
+}
+
 function wasAnsweredBy(status: StatusResult, peer: string): boolean {
   return status.peers.some(({ name, answers }) => name === peer && answers === true);
 }
