@@ -1,9 +1,10 @@
-// A firewall that forgets connections, with real servers in virtual time.
-import type { PaxosClient } from "../../../src/client/client.ts";
+// A firewall that forgets connections, with real servers, mostly in virtual time.
+import { PaxosClient } from "../../../src/client/client.ts";
 import { type ByteStream, platform } from "../../../src/system/platform/platform.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { Site } from "../../operator/site.ts";
 import { longTest, repeatedTest } from "../../permissions.ts";
+import { HttpCluster } from "../../server/http/service.ts";
 
 const LARGE = "x".repeat(100_000);
 
@@ -12,7 +13,7 @@ class Firewall {
   readonly flows: { isClient: boolean; isForgotten: boolean; isClosed: boolean; isClosedByNode: boolean }[] = [];
   forgetsAtOnce = false;
 
-  constructor({ scheduler }: Site) {
+  constructor(scheduler: Pick<Site["scheduler"], "replace"> & { current?: object; main?: object }) {
     const { connect } = platform;
     const tracked: typeof connect = async (...args) =>
       this.#track(scheduler.current === scheduler.main, await connect(...args));
@@ -50,7 +51,7 @@ function scenario(name: string, run: (site: Site, firewall: Firewall, client: Pa
   for (const master of [false, true]) {
     (master ? repeatedTest : longTest)(`${name}, ${master ? "with" : "without"} a master`, async () => {
       using site = new Site({ seed: 1, master });
-      const firewall = new Firewall(site);
+      const firewall = new Firewall(site.scheduler);
       await site.run(async () => {
         await site.bootstrap();
         await site.sleep(10_000);
@@ -106,4 +107,15 @@ scenario("busy nodes keep working connections, and replace dead ones", async (si
   const { length } = firewall.flows.filter(({ isClient }) => !isClient);
   await writeForOverAMinute();
   assertEquals(firewall.flows.filter(({ isClient }) => !isClient).length, length);
+});
+
+longTest("a call over HTTP does not try each dead connection of the pool", async () => {
+  await using http = await HttpCluster.start();
+  using undo = new DisposableStack();
+  undo.adopt(platform.connect, (connect) => void Object.assign(platform, { connect }));
+  const firewall = new Firewall({ replace: Object.assign });
+  using client = await PaxosClient.open({ urls: [http.urls[0]] });
+  await Promise.all(Array.from({ length: 30 }, () => client.get()));
+  firewall.forget("clients");
+  assertEquals((await client.get()).outcome, "value");
 });
