@@ -115,7 +115,7 @@ longTest("a call over HTTP does not try each dead connection of the pool", async
   undo.adopt(platform.connect, (connect) => void Object.assign(platform, { connect }));
   const firewall = new Firewall({ replace: Object.assign });
   using client = await PaxosClient.open({ urls: [http.urls[0]] });
-  await Promise.all(Array.from({ length: 30 }, () => client.get()));
+  await Promise.all(Array.from({ length: 30 }, () => client.get({ node: "A", local: true, timeoutMs: 2500 })));
   firewall.forget("clients");
-  assertEquals((await client.get()).outcome, "value");
+  assertEquals((await client.get({ node: "A", local: true, timeoutMs: 2500 })).outcome, "value");
 });
