@@ -31,7 +31,7 @@ export function shortages(answers: readonly Answer[]): (ShortageFinding & { read
     )
       .map((finding) => ({ ...finding, node: answer.name }))
   );
-  return [...own, ...shortageFindings("", store).map((finding) => ({ ...finding, node: null }))];
+  return [...own, ...shortageFindings("", store, answers).map((finding) => ({ ...finding, node: null }))];
 }
 
 const KINDS = {

@@ -30,6 +30,12 @@ const USUAL_KEY_BYTES = 310;
 
 /** The fraction of the memory for data from which failure is near. */
 const WARN_FROM = 0.8;
+/** A store that takes less than this fraction of the memory is not the cause of a shortage. */
+const MINOR_SHARE = 0.15;
+const FIND_USER = "find what uses the memory, such as connections or your own code: the store takes little of it";
+
+/** The bounds on the memory for HTTP connections. Only a part of a connection's memory is in the heap. */
+const CONNECTIONS = { minShare: 0.05, maxShare: 0.75, perHeapByte: 1.5 } as const;
 
 /**
  * The status reports a shortage once a value of this size may no longer fit. Such a value takes up to twice its size in
@@ -107,6 +113,41 @@ export function capacityOf(
   return estimates.map(measured);
 }
 
+/** Estimates what the keys and leases take of the memory or of the heap. */
+function storeBytesIn(resource: "heap" | "memory", { bytes, leaseBytes, keys, leases }: StoreUsage): number {
+  return COST.perByte[resource] * (bytes + leaseBytes) + COST.memoryPerKey * (keys + leases);
+}
+
+/** Returns whether the store takes so little of this memory or heap that deleting keys is no remedy. */
+export function isUsedOtherwise({ resource, limitBytes }: CapacityReport, usage: StoreUsage): boolean {
+  return (resource === "memory" || resource === "heap") && storeBytesIn(resource, usage) < MINOR_SHARE * limitBytes;
+}
+
+export interface ConnectionMemory {
+  /** What HTTP connections may take now. */
+  readonly bytes: number;
+  /** What the host has beyond the estimate for a full store; 0 if that is unknown. */
+  readonly surplusBytes: number;
+}
+
+/**
+ * Connections may take the host's surplus, or half of what the store leaves now. Both are estimates, because measured
+ * memory does not fall as soon as a connection is closed.
+ */
+export function connectionMemoryOf(usage: StoreUsage, { memoryBytes, heapBytes }: HostLimits): ConnectionMemory {
+  const { minShare, maxShare, perHeapByte } = CONNECTIONS;
+  const byHeap = heapBytes === null
+    ? Infinity
+    : perHeapByte * Math.max(heapBytes - storeBytesIn("heap", usage), minShare * heapBytes);
+  const host = { memoryBytes, heapBytes: null, diskBytes: null };
+  const [memory] = capacityOf({ quota: usage.maxBytes, ...usage }, undefined, host);
+  if (memory === undefined) return { bytes: byHeap, surplusBytes: 0 };
+  const { limitBytes, neededBytes, neededAtQuotaBytes } = memory;
+  const surplusBytes = Math.max(limitBytes - neededAtQuotaBytes, 0);
+  const bytes = Math.max(surplusBytes, (limitBytes - neededBytes) / 2, minShare * limitBytes);
+  return { bytes: Math.min(bytes, maxShare * limitBytes, byHeap), surplusBytes };
+}
+
 function report(resource: string, limit: number, now: number, full: number, isNear: boolean): CapacityReport {
   return {
     resource,
@@ -127,15 +168,17 @@ export interface Shortage {
 }
 
 /** Describes what the node lacks. Of memory and heap, only the scarcer one matters. */
-export function shortagesOf(name: string, capacity: readonly CapacityReport[] = []): Shortage[] {
+export function shortagesOf(name: string, capacity: readonly CapacityReport[] = [], usage?: StoreUsage): Shortage[] {
   const short = capacity.filter(({ level }) => level !== "ok").sort((a, b) =>
     Number(b.level === "warning") - Number(a.level === "warning") || a.limitBytes - b.limitBytes
   );
   const memory = short.find(({ resource }) => resource === "memory" || resource === "heap");
-  return [memory, short.find(({ resource }) => resource === "disk")].flatMap((one) => one ? describe(name, one) : []);
+  return [memory, short.find(({ resource }) => resource === "disk")].flatMap((one) =>
+    one ? describe(name, one, usage) : []
+  );
 }
 
-function describe(name: string, report: CapacityReport): Shortage {
+function describe(name: string, report: CapacityReport, usage: StoreUsage | undefined): Shortage {
   const { resource, level, limitBytes, neededBytes, neededAtQuotaBytes, freeBytes } = report;
   const free = freeBytes === undefined ? "" : ` (${formatBytes(freeBytes)} free)`;
   const [limit, now, full] = [limitBytes, neededBytes, neededAtQuotaBytes].map(formatBytes);
@@ -152,6 +195,9 @@ function describe(name: string, report: CapacityReport): Shortage {
   const text = isNear
     ? `node ${name} may soon run out of ${what}: it has ${has}, and ${needs} at the quota`
     : `node ${name} has ${has}, and would need about ${full} if the store reached its quota`;
+  if (isNear && usage && isUsedOtherwise(report, usage)) {
+    return { resource, isNear, text, next: `${remedy}, or ${FIND_USER}` };
+  }
   const fitsSomeQuota =
     limitBytes > ({ disk: COST.baseDiskBytes, heap: COST.baseBytes }[resource] ?? COST.leastMemory.bytes);
   const others = [...isNear ? ["delete keys"] : [], ...fitsSomeQuota ? ["lower the quota: paxos quota SIZE"] : []];
@@ -164,7 +210,11 @@ const REMEDIES = new Map([
   ["heap", `raise the heap limit with DENO_V8_FLAGS=--max-old-space-size=MEGABYTES ${OTHER_RUNTIMES}`],
 ]);
 
-function describeLacks(lacks: readonly Lack[], down: readonly string[] = []): { text: string; next: string } {
+function describeLacks(
+  lacks: readonly Lack[],
+  down: readonly string[],
+  isStoreMinor = false,
+): { text: string; next: string } {
   const groups = [...Map.groupBy(lacks, ({ resource }) => resource)];
   const texts = groups.map(([resource, group]) => {
     const names = group.map(({ name }) => name).join(", ");
@@ -173,12 +223,15 @@ function describeLacks(lacks: readonly Lack[], down: readonly string[] = []): { 
   });
   const remedies = groups.map(([resource]) => REMEDIES.get(resource) ?? `add ${resource}`);
   if (down.length > 0) remedies.push(`start ${down.join(" and ")}`);
-  return { text: texts.join(" and "), next: ["delete keys", ...remedies].join(", or ") };
+  return {
+    text: texts.join(" and "),
+    next: (isStoreMinor ? [...remedies, FIND_USER] : ["delete keys", ...remedies]).join(", or "),
+  };
 }
 
 /** Describes why the cluster refuses growth, for the log and `doctor`. */
-export function describeNoRoom(lacks: readonly Lack[]): { text: string; next: string } {
-  const { text, next } = describeLacks(lacks);
+export function describeNoRoom(lacks: readonly Lack[], isStoreMinor: boolean): { text: string; next: string } {
+  const { text, next } = describeLacks(lacks, [], isStoreMinor);
   return { text: `the store has little or no room to grow, because ${text}; writes that do not fit are refused`, next };
 }
 

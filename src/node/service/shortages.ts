@@ -4,7 +4,7 @@ import type { ShortageCode, ShortageReport } from "../protocol/diagnostic.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_KEYS } from "../state/limits.ts";
-import { describeNearlyFull, describeNoRoom, fullness, shortagesOf } from "./capacity.ts";
+import { describeNearlyFull, describeNoRoom, fullness, isUsedOtherwise, shortagesOf } from "./capacity.ts";
 import { timerFindings } from "./timer_findings.ts";
 
 /** The fraction of the limits on leases and keys from which they are reported. */
@@ -31,13 +31,19 @@ export interface ShortageFinding extends ShortageReport {
 
 export type Levels = Pick<StatusResult, "usage" | "timers" | "noRoom" | "capacity" | "refusals" | "volatileFileSystem">;
 
-/** `name` is that of the node which has reported the status. */
-export function shortageFindings(name: string, status: Levels): ShortageFinding[] {
-  const store = storeShortages(status);
+type Host = Pick<Levels, "capacity"> & { readonly name: string };
+
+/** `name` is that of the node which has reported the status. `hosts` are the nodes whose capacity is known. */
+export function shortageFindings(
+  name: string,
+  status: Levels,
+  hosts: readonly Host[] = [{ ...status, name }],
+): ShortageFinding[] {
+  const store = storeShortages(status, hosts);
   const refusals = (status.refusals ?? []).filter(({ code }) => code !== WRITE_REFUSED || store.length === 0);
   const timers = status.timers === undefined ? [] : timerFindings(status.timers);
   return [
-    ...shortagesOf(name, status.capacity).map(({ resource, isNear, text, next }): ShortageFinding => (
+    ...shortagesOf(name, status.capacity, status.usage).map(({ resource, isNear, text, next }): ShortageFinding => (
       { code: `low_${resource}`, level: isNear ? "warning" : "notice", source: "host", text, next }
     )),
     ...status.volatileFileSystem === undefined ? [] : [volatileState(name, status.volatileFileSystem)],
@@ -56,16 +62,20 @@ function volatileState(name: string, type: string): ShortageFinding {
   return { code: "volatile_state" satisfies ShortageCode, level: "notice", source: "file system", text, next };
 }
 
-function storeShortages({ usage, noRoom }: Levels): ShortageReport<ShortageCode>[] {
+function storeShortages({ usage, noRoom }: Levels, hosts: readonly Host[]): ShortageReport<ShortageCode>[] {
   if (usage === undefined) return [];
   const full = describeNearlyFull(usage);
   const { keys, leaseBytes, maxLeaseBytes } = usage;
+  const lacking = (noRoom ?? []).flatMap(({ name, resource }) =>
+    hosts.find((host) => host.name === name)?.capacity?.find((report) => report.resource === resource) ?? []
+  );
+  const isStoreMinor = lacking.length > 0 && lacking.every((report) => isUsedOtherwise(report, usage));
   const [token, added = 0] = usage.commandBytes?.[0] ?? [];
   const cause = added > NAME_FROM * usage.bytes
     ? `; the commands of token ${token} have added about ${formatBytes(added)}`
     : "";
   return [
-    ...noRoom === undefined ? [] : [{ code: "no_room" as const, ...describeNoRoom(noRoom) }],
+    ...noRoom === undefined ? [] : [{ code: "no_room" as const, ...describeNoRoom(noRoom, isStoreMinor) }],
     ...full === null ? [] : [{ code: "full_store" as const, ...full, text: full.text + cause }],
     ...leaseBytes < WARN_FROM * maxLeaseBytes ? [] : [{
       code: "full_leases" as const,

@@ -65,6 +65,12 @@ export function volatileFileSystemOf(path: string): string | undefined {
     : undefined;
 }
 
+/** Returns the limits on the memory and the heap, without measuring the disk. */
+export function memoryLimits(): HostLimits {
+  const memoryBytes = queryIfPermitted("systemMemoryInfo", memoryLimit) || null;
+  return { memoryBytes, heapBytes: getHeapStatistics().heap_size_limit || null, diskBytes: null };
+}
+
 /** Measures the disk and the memory of a node, and makes its files fit a disk that is nearly full. */
 export class HostGauge {
   readonly #files: OwnFiles;

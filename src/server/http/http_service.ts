@@ -5,7 +5,7 @@ import { isIpv6, isLoopback, lacksIpv6, literal } from "../../system/net/address
 import { type ClusterConfiguration, nodeAddress } from "../../system/config/configuration.ts";
 import { NetworkError, osReason } from "../../system/platform/errors.ts";
 import { DirectReads } from "./direct_reads.ts";
-import { awaitRetry, type NodeView, refusalsOf } from "./node_view.ts";
+import { awaitRetry, connectionMemory, isIntact, type NodeView, refusalsOf, surplusMemory } from "./node_view.ts";
 import { HttpResponse, text } from "./responses.ts";
 import { PauseDetector } from "./pause_detector.ts";
 import { crossSiteRefusal, protectInBrowser } from "./cross_site.ts";
@@ -16,7 +16,7 @@ import { CHECK_INTERVAL_MS, QuorumMonitor } from "./quorum_monitor.ts";
 import { admit } from "./admission.ts";
 import { ConnectionLimit, freeFiles } from "./connections/connection_limit.ts";
 import type { Exchange } from "./connections/exchange.ts";
-import { type Certificate, HttpListener } from "./connections/listener.ts";
+import { type Certificate, certificateFor, HttpListener } from "./connections/listener.ts";
 import { createShares, MONITORING, OTHERS } from "./shares.ts";
 import { TokenLimits } from "./access/token_limits.ts";
 import { type RequestTarget, targetOf } from "./request_target.ts";
@@ -118,7 +118,7 @@ export class HttpService {
     const stopping = this.#stopping.signal;
     const quorum = new QuorumMonitor(node, client, stopping);
     const refusals = refusalsOf(options.observed.node);
-    const shares = createShares(name, refusals);
+    const shares = createShares(name, refusals, () => this.#connections.isBoundByMemory);
     const limits = tokens ? new TokenLimits(node, tokens, refusals) : null;
     const { host } = (address ?? metricsAddress)!;
     this.#connections = new ConnectionLimit(shares.connections, (atMost) => freeFiles(host, atMost));
@@ -156,6 +156,8 @@ export class HttpService {
     const isLocal = this.#server !== null && (options.trustsNetwork || isLoopback(this.#server.addr.hostname));
     this.#gate = new Gate(this.#store, { isLocal, isEncrypted, tokens, limits, mayWrite, audit });
     this.#quorumTimer = setInterval(() => {
+      if (isIntact(node.state)) this.#connections.limitMemory(connectionMemory(options.observed));
+      this.#server?.closeAbandoned();
       limits?.review();
       quorum.check(feed.showsMessages);
       feed.reportQuorum(!quorum.isCutOff);
@@ -184,10 +186,15 @@ export class HttpService {
   }
 
   #listen({ host, port }: HttpAddress, onlyProbes: boolean): HttpListener {
-    const certificate = onlyProbes ? undefined : this.#options.certificate;
+    const certificate = certificateFor(this.#options.certificate, surplusMemory(this.#options.observed));
     const handler = (exchange: Exchange) => this.#handle(exchange, onlyProbes);
     try {
-      return new HttpListener({ hostname: host, port }, certificate, this.#connections, handler);
+      return new HttpListener(
+        { hostname: host, port },
+        onlyProbes ? undefined : certificate,
+        this.#connections,
+        handler,
+      );
     } catch (error) {
       if (error instanceof Deno.errors.NotCapable) throw error;
       if (lacksIpv6(host, error)) return this.#listen({ host: "0.0.0.0", port }, onlyProbes);

@@ -1,10 +1,13 @@
 // All that HTTP and Consul's API know of the local node. Their requests go through their client, except those of
 // `DirectReads`.
 import type { LocalNode } from "../../client/api/local_node.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../node/state/limits.ts";
 import { STEP } from "../../node/state/step_status.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { ValueResult } from "../../node/protocol/requests.ts";
 import type { Traffic } from "../host/messenger.ts";
+import { memoryLimits } from "../host/host_gauge.ts";
+import { connectionMemoryOf } from "../../node/service/capacity.ts";
 import { shownState } from "../host/shown_state.ts";
 import type { ReplicatedValue as Node } from "../../node/service/replicated_value.ts";
 import { defaultKeyValue } from "../../node/service/replies.ts";
@@ -46,6 +49,16 @@ export interface ServerView extends Pick<LocalNode, "connect"> {
 /** Returns where to record refusals for the node's status. A node from another copy of the library reports none. */
 export function refusalsOf(node: Node): RecentRefusals {
   return node[PARTS]?.refusals ?? new RecentRefusals(() => node.env.now());
+}
+
+/** Returns how many bytes HTTP connections may take now. */
+export function connectionMemory({ node }: ServerView): number {
+  return connectionMemoryOf(node.health.size.usage!, memoryLimits()).bytes;
+}
+
+/** Returns the memory that a full store would leave. A new node has no quota yet, and assumes the default. */
+export function surplusMemory({ node }: ServerView): number {
+  return connectionMemoryOf({ quota: DEFAULT_QUOTA_BYTES, ...node.health.size.usage! }, memoryLimits()).surplusBytes;
 }
 
 /** Keeps the node free of slow queries and timers until a refused client has retried. */

@@ -6,6 +6,11 @@ export const STALL_MS = 10_000;
 /** Claims that wait for room are refused if no claim has been released for this long. */
 export const MAX_WAIT_MS = 5000;
 
+/**
+ * Where the largest user can be preempted, one with less than this fraction of its amount keeps even stalled claims.
+ */
+const SMALL_SHARE = 0.1;
+
 /** The holder of a claim. The pool calls `evict` when it takes the claim away. */
 export interface Holder {
   /** Since when it has waited for its client, on the pool's clock; `Infinity` while it does not. */
@@ -109,7 +114,8 @@ export class Pool {
     const nowMs = this.#now();
     const targetUsed = Math.max(this.#used - amount, this.limit - 1);
     while (this.#used > targetUsed && nowMs >= this.#noStallBeforeMs) {
-      const idlest = idlestOf(this.#accounts.values().flatMap(({ claims }) => claims));
+      const minUsed = this.options.preempts ? SMALL_SHARE * this.#largest()!.used : 0;
+      const idlest = idlestOf(this.#accounts.values().flatMap(({ used, claims }) => used < minUsed ? [] : claims));
       this.#noStallBeforeMs = Math.min(idlest?.holder.idleSinceMs ?? nowMs, nowMs) + STALL_MS;
       if (nowMs >= this.#noStallBeforeMs) this.#end(idlest!);
     }
@@ -122,9 +128,14 @@ export class Pool {
     if (!this.options.preempts) return isBelowShare;
     const largest = this.#largest()!;
     if (!isBelowShare && account.used + amount >= largest.used) return false;
-    const claim = idlestOf(largest.claims);
-    if (claim !== undefined) this.#end(claim);
+    this.preempt();
     return true;
+  }
+
+  /** Ends the idlest claim of the largest user. */
+  preempt(): void {
+    const claim = idlestOf(this.#largest()?.claims ?? []);
+    if (claim !== undefined) this.#end(claim);
   }
 
   #end({ holder, release }: Claim): void {

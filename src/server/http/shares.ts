@@ -14,7 +14,7 @@ const FIND_LEAK = "look for a leak in that application, or spread the clients ov
 const FIND_STALL = "look for a slow or frozen client, or spread the clients over more nodes";
 
 const RESOURCES = {
-  /** The open-file limit determines their number. */
+  /** The open-file limit and the memory determine their number. */
   connections: {
     limit: Infinity,
     preempts: true,
@@ -47,12 +47,23 @@ const RESOURCES = {
   redacted_event_readers: { limit: 16, preempts: true, what: "room for readers of /events", next: FIND_LEAK },
 } as const;
 
+const CONNECTION_MEMORY = {
+  what: "memory for connections",
+  next: "look for a leak in that application, or give the node more memory",
+} as const;
+
 export type Resource = keyof typeof RESOURCES;
 export type Shares = Readonly<Record<Resource, Pool>>;
 
-export function createShares(node: string, refusals: Pick<RecentRefusals, "add">): Shares {
-  const pools = Object.entries(RESOURCES).map(([resource, { what, next, ...options }]) => {
+/** `isBoundByMemory` tells whether memory limits the connections, rather than open files. */
+export function createShares(
+  node: string,
+  refusals: Pick<RecentRefusals, "add">,
+  isBoundByMemory: () => boolean = () => false,
+): Shares {
+  const pools = Object.entries(RESOURCES).map(([resource, options]) => {
     const onShortage = (user: string | null, amount: number): void => {
+      const { what, next } = resource === "connections" && isBoundByMemory() ? CONNECTION_MEMORY : options;
       const isToken = user !== null && user !== OTHERS && user !== MONITORING;
       const who = isToken ? `token ${user}` : user === OTHERS ? "clients without a named token" : "monitoring";
       const [own, all] = [amount, Math.max(pool.used, pool.limit)].map(

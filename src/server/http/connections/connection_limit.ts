@@ -1,4 +1,4 @@
-// Stops short of the open-file limit, because the node needs files to save its state and to reach its peers.
+// Limits connections, because the node needs memory for its store, and files to save its state and to reach its peers.
 import { isIpv6 } from "../../../system/net/addresses.ts";
 import { isOutOfDescriptors } from "../../../system/platform/errors.ts";
 import type { Holder, Pool, Release } from "../pool.ts";
@@ -17,16 +17,24 @@ const GRACE_MS = 500;
 const MIN_GRACE_MS = 20;
 const MAX_GROWTH_PER_MEASUREMENT = 64;
 const MEASURE_INTERVAL_MS = 1000;
+/** Maximum number of connections that `limitMemory` closes at once, because each takes a search. */
+const MAX_SHED = 64;
 
 /** A connection that counts towards the limit until `evict` closes it. */
-export type Admitted = Link & Pick<Holder, "evict">;
+export type Admitted = Link & Pick<Holder, "evict"> & {
+  /** Adds to the memory that it is assumed to take. */
+  charge(bytes: number): void;
+};
 
-/** Admits as many connections as the open-file limit allows, and shares them among their users. */
+/** Admits as many connections as the open-file limit and the memory allow, and shares them among their users. */
 export class ConnectionLimit {
   /** The connections without a user, oldest first, with the times at which they were accepted. */
   readonly #new = new Map<Admitted, number>();
   #graceMs = GRACE_MS;
   #evictedAtMs = -Infinity;
+  #maxByFiles = Infinity;
+  #maxBytes = Infinity;
+  #usedBytes = 0;
   #isExact = false;
   #measuredAtMs = -Infinity;
 
@@ -36,17 +44,39 @@ export class ConnectionLimit {
     private readonly now: () => number = () => performance.now(),
   ) {}
 
+  get isBoundByMemory(): boolean {
+    return this.pool.limit < this.#maxByFiles;
+  }
+
+  /** How many connections of the current average size fit in their memory. */
+  get #maxByMemory(): number {
+    if (this.#usedBytes === 0) return Infinity;
+    return Math.max(Math.floor((this.pool.used + this.#new.size) * this.#maxBytes / this.#usedBytes), NEW_CONNECTIONS);
+  }
+
+  /** Sets the memory for connections, and closes some of those that no longer fit. Must be called periodically. */
+  limitMemory(maxBytes: number): void {
+    this.#maxBytes = maxBytes;
+    this.#updateLimit();
+    for (let count = 0; count < MAX_SHED && this.pool.used > this.#maxByMemory; count++) this.pool.preempt();
+  }
+
+  #updateLimit(): void {
+    this.pool.limit = Math.min(this.#maxByFiles, this.#maxByMemory);
+  }
+
   /** Makes room for a connection that has been accepted. Returns `false` if it cannot yet. */
   makeRoom(): boolean {
     const size = this.pool.used + this.#new.size;
     const nowMs = this.now();
     if (size < NEW_CONNECTIONS) return true;
     // Measure again periodically, because the rest of the node opens and closes files too.
-    if (nowMs - this.#measuredAtMs >= MEASURE_INTERVAL_MS || (size >= this.pool.limit && !this.#isExact)) {
+    if (nowMs - this.#measuredAtMs >= MEASURE_INTERVAL_MS || (size >= this.#maxByFiles && !this.#isExact)) {
       const spare = this.freeFiles(RESERVED_FILES + MAX_GROWTH_PER_MEASUREMENT) - RESERVED_FILES;
-      this.pool.limit = Math.max(size + spare, NEW_CONNECTIONS);
+      this.#maxByFiles = Math.max(size + spare, NEW_CONNECTIONS);
       [this.#isExact, this.#measuredAtMs] = [spare < MAX_GROWTH_PER_MEASUREMENT, nowMs];
     }
+    this.#updateLimit();
     if (size < this.pool.limit || this.#new.size < NEW_CONNECTIONS) return true;
     const [oldest, acceptedAtMs] = this.#new.entries().next().value!;
     if (nowMs - this.#evictedAtMs > 2 * GRACE_MS) this.#graceMs = GRACE_MS;
@@ -61,6 +91,7 @@ export class ConnectionLimit {
     let owner: string | null = null;
     let release: Release | null = null;
     let isOpen = true;
+    let chargedBytes = 0;
     const link: Admitted = {
       address,
       idleSinceMs: this.now(),
@@ -75,7 +106,13 @@ export class ConnectionLimit {
         else this.#new.delete(link);
         return release !== null;
       },
+      charge: (bytes) => {
+        if (!isOpen) return;
+        chargedBytes += bytes;
+        this.#usedBytes += bytes;
+      },
       evict: () => {
+        link.charge(-chargedBytes);
         isOpen = false;
         release?.();
         this.#new.delete(link);

@@ -14,6 +14,12 @@ const RETRY_MS = 10;
 const DRAIN_TIMEOUT_MS = 1000;
 /** How long it then waits for the responses to slower calls to be sent. */
 const RESPONSE_TIMEOUT_MS = 100;
+/** The memory of a connection with a long poll, and what HTTP/2 adds. The table in hosts.md has the same figures. */
+const BYTES = { plain: 18_000, tls: 46_000, fixedTls: 25_000, http2: 22_000 } as const;
+/** A host with this much memory to spare has no need for the smaller connections of `Deno.listenTls`. */
+const AMPLE_BYTES = 10_000 * (BYTES.tls + BYTES.http2);
+/** The time after which Linux begins to send keepalive probes. */
+const MAX_IDLE_MS = 2 * 3_600_000;
 
 /** The certificate of the service, as PEM. If it changes, new connections get the new one. */
 export interface Certificate {
@@ -24,6 +30,14 @@ export interface Certificate {
   readonly names?: readonly string[];
   /** Whether it never changes, so that the runtime can terminate TLS, with less memory and CPU time. */
   readonly isFixed?: boolean;
+}
+
+/**
+ * Keeps a certificate fixed only if the host needs the memory that this saves. `Deno.listenTls` sends each record by
+ * itself and cannot turn Nagle's algorithm off, so the end of a response can wait 40 ms for an acknowledgement.
+ */
+export function certificateFor(given: Certificate | undefined, surplusBytes: number): Certificate | undefined {
+  return given?.isFixed && surplusBytes >= AMPLE_BYTES ? { cert: given.cert, key: given.key } : given;
 }
 
 export class HttpListener {
@@ -64,6 +78,12 @@ export class HttpListener {
     for (const link of this.#connections.keys()) link.evict();
   }
 
+  /** Stands in for TCP keepalive, which `Deno.listenTls` lacks. Must be called periodically. */
+  closeAbandoned(nowMs: number = performance.now()): void {
+    if (!this.certificate?.isFixed) return;
+    for (const link of this.#connections.keys()) if (nowMs - link.idleSinceMs > MAX_IDLE_MS) link.evict();
+  }
+
   async #accept(): Promise<void> {
     const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     for (let count = 1; !this.#isClosed; count++) {
@@ -87,10 +107,14 @@ export class HttpListener {
     const raw = streamOf(accepted);
     let secure: SecureStream | null = null;
     const link = this.limit.admit(raw.address, () => (secure ?? raw).close());
+    link.charge(!this.certificate ? BYTES.plain : this.certificate.isFixed ? BYTES.fixedTls : BYTES.tls);
     const serve = async (): Promise<void> => {
       if (this.certificate && !this.certificate.isFixed) secure = await terminateTls(raw, this.#secureContext());
       const input = await new Http1Connection(secure ?? raw, link, this.handler).run();
-      if (input !== null) await serveHttp2(secure ?? raw, input, link, this.handler);
+      if (input !== null) {
+        link.charge(BYTES.http2);
+        await serveHttp2(secure ?? raw, input, link, this.handler);
+      }
       // Without the closing alert of TLS, clients report a truncated response.
       if (secure !== null) await secure.end();
       else if (this.certificate) await accepted.closeWrite();
