@@ -275,7 +275,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   out_of_connections: {
     meaning: "HTTP clients need more connections than the node [shares out](tokens.md#share-a-node).",
     fails: WARNING,
-    next: "Look for a leak in the application, or raise the open-file limit.",
+    next: "Look for a leak in the application, or add memory or open files.",
   },
   out_of_download_bytes: {
     meaning: "HTTP clients are downloading too many large bodies at once.",

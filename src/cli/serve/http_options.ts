@@ -10,7 +10,7 @@ export const HTTP_OPTIONS = {
   "http-tokens FILE": "require one of the named tokens in this file, which `paxos token` writes",
   "http-cert FILE": "serve HTTPS with this certificate; with a token, other hosts can then use the values",
   "http-key FILE": "the private key of the certificate",
-  "http-fixed-cert": "never reload the certificate; a connection then takes less memory and CPU time",
+  "http-fixed-cert": "never reload the certificate; a connection then takes less memory on a small host",
   "http-host NAMES": "other host names under which clients reach the service, separated by commas",
   "http-audit":
     "log each HTTP write and refusal with its token, keys and revision; implies --quiet, so no value is logged",
