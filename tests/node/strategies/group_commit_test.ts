@@ -139,3 +139,20 @@ Deno.test("between distant nodes, a leader does not wait for clients that pause"
   const roundTrips = roundTripsPerWrite(16, 32);
   assert(roundTrips < 1.8, `${roundTrips} round trips`);
 });
+
+Deno.test("with slow disks, a leader waits for the clients of four distant followers", () => {
+  const nodes = [..."ABCDE"];
+  const cluster = new VirtualCluster({
+    nodes,
+    nodeClass: FollowingNode,
+    latencyMs: 3,
+    settings: { keepsLeader: true },
+  });
+  cluster.saveMs = 10;
+  cluster.run(5000);
+  const clients = new ClosedLoop(cluster, nodes, 12);
+  clients.pauseMs = () => 6 * cluster.random();
+  cluster.run(500);
+  const cycleMs = 12_000 / clients.rate(500);
+  assert(cycleMs < 28, `${cycleMs} ms`);
+});
