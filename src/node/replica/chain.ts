@@ -13,6 +13,7 @@ import type { TimerName } from "./outbox.ts";
 import type { Input } from "./ports.ts";
 import type { Typed } from "../../paxos/chain/messages.ts";
 import { Parts } from "./parts.ts";
+import { RECHECK } from "./pending_updates.ts";
 import { PARTS } from "./context.ts";
 import { blameNameClash, refuseNameClashes } from "./compat/name_clashes.ts";
 import { connectReplacements, wiredPartsOf } from "./compat/replaced_parts.ts";
@@ -191,13 +192,15 @@ export class Chain extends Parts {
     if (!this[PARTS].scheduler.holdsEntries) super.offer();
   }
 
-  /** Runs the commands of this node's own entry, and records the promises behind the accept. */
+  /** Checks this node's own entry, runs its commands, and records the promises behind the accept. */
   protected override broadcastAcceptIfAny(message: AcceptMessage<Entry> | null): void {
     const { proposer } = this.paxos;
-    if (message !== null && this.state.runner.wantsTime && proposer.free) {
+    if (message !== null && proposer.free) {
       // The value may still change, because nobody has seen the accept yet, not even this node's acceptor.
-      const value = this[PARTS].execution.complete(message.value, this[PARTS].entrySize.maxBytes);
-      message = proposer.accept = { ...message, value };
+      // A program's own queue need not extend `PendingUpdates`.
+      let value = this.proposals[RECHECK]?.(message.value) ?? message.value;
+      if (this.state.runner.wantsTime) value = this[PARTS].execution.complete(value, this[PARTS].entrySize.maxBytes);
+      if (value !== message.value) message = proposer.accept = { ...message, value };
     }
     if (message !== null) this.decisions.proposed(message.proposalId);
     super.broadcastAcceptIfAny(message);

@@ -16,6 +16,7 @@
 // - A session has at most one update here, and a forwarded one never replaces that of a waiting client.
 // - `#bytes` and `#forwarded` are totals over `#updates`, and `#bytes` never exceeds `MAX_WAITING_BYTES`.
 // - No write follows a conditional update of the same key in one entry, unless that is sure to fail (C5 in safety.md).
+import { ClosedKeys } from "../state/closed_keys.ts";
 import type { Entry, Update } from "../state/entry.ts";
 import { OVERHEAD_BYTES } from "../state/store/changes.ts";
 import { FULL_INSTANCE_WEIGHT, MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "../state/limits.ts";
@@ -85,6 +86,8 @@ export const HOLDS: unique symbol = Symbol("holds");
 export const MAY_PROPOSE: unique symbol = Symbol("may propose");
 /** @internal */
 export const FORECAST: unique symbol = Symbol("forecast");
+/** @internal */
+export const RECHECK: unique symbol = Symbol("recheck");
 
 /**
  * The updates and changes of members that wait to be chosen.
@@ -270,16 +273,12 @@ export class PendingUpdates {
   }
 
   /**
-   * A conditional update that may succeed is the last in its entry that touches its key. So each key's fencing tokens,
-   * which are instance numbers, rise strictly. Updates that only check a key may share an entry, so the writes that one
-   * lock guards are batched. Updates that must wait stay at the front of the queue. They count towards the size, which
-   * bounds the scan. Those that flow control holds back do not count, but a queue has room for few of them.
+   * Updates that must wait for their key stay at the front of the queue. They count towards the size, which bounds the
+   * scan. Those that flow control holds back do not count, but a queue has room for few of them.
    */
   #fillEntry(maxBytes: number): Update[] {
     const updates: Update[] = [];
-    const closed = new Set<string>();
-    const closedToChecks = new Set<string>();
-    const forecast = this.hasIndependentKeys && this.size > 1 ? this[FORECAST]?.() : null;
+    const closed = new ClosedKeys(this.hasIndependentKeys, this.size > 1 ? this.#startForecast() : null);
     let entryBytes = 0;
     let weight = 0;
     for (const { update, bytes } of this.#updates.values()) {
@@ -290,19 +289,30 @@ export class PendingUpdates {
       // A full instance leaves further updates unapplied, so they would be sent twice.
       const isFull = weight > FULL_INSTANCE_WEIGHT || updates.length === POSITIONS - 1;
       if (updates.length > 0 && (entryBytes > maxBytes || isFull)) break;
-      const footprint = footprintOf(update);
-      const { keys, written, prefixes, isConditional } = footprint;
-      if (written.some((key) => closed.has(key)) || keys.some((key) => closedToChecks.has(key))) continue;
-      if (prefixes.some((prefix) => [...closed].some((key) => key.startsWith(prefix)))) continue;
-      updates.push(update);
-      if (isConditional && forecast?.isSureToFail(update)) continue;
-      forecast?.add(update, footprint);
-      if (!isConditional) continue;
-      if (!this.hasIndependentKeys || prefixes.length > 0) break;
-      for (const key of keys) closed.add(key);
-      for (const key of written) closedToChecks.add(key);
+      if (closed.admit(update)) updates.push(update);
+      if (closed.areAllClosed) break;
     }
     return updates;
+  }
+
+  #startForecast(): Forecast | null {
+    return this.hasIndependentKeys ? this[FORECAST]?.() ?? null : null;
+  }
+
+  /**
+   * Leaves out the updates that could share a fencing token. A strategy may have reordered the entry, added to it, or
+   * kept it from an earlier instance, so that a write that was sure to fail may now succeed.
+   *
+   * @internal
+   */
+  [RECHECK](entry: Entry): Entry {
+    const { updates = [] } = entry;
+    if (updates.length < 2 || !updates.some((update) => footprintOf(update).isConditional)) return entry;
+    const forecast = this.#startForecast();
+    if (forecast === null) return entry;
+    const closed = new ClosedKeys(this.hasIndependentKeys, forecast);
+    const admitted = updates.filter((update) => closed.admit(update));
+    return admitted.length === updates.length ? entry : { ...entry, updates: admitted };
   }
 
   /** Removes and returns the update with this result; `undefined` if no client waits for it here. */

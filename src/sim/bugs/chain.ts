@@ -3,7 +3,7 @@ import type { Entry } from "../../node/state/entry.ts";
 import type { Decision } from "../../node/protocol/decision.ts";
 import { Decisions } from "../../node/replica/decisions.ts";
 import type { PeerMessage, SnapshotMessage } from "../../node/protocol/messages.ts";
-import { PendingUpdates } from "../../node/replica/pending_updates.ts";
+import { PendingUpdates, RECHECK } from "../../node/replica/pending_updates.ts";
 import { FollowingNode, MasterNode, PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip } from "../../paxos/strategies/single_round_trip.ts";
 import { type BugDefinition, causing, PLAIN, type Slip, SOURCES, WITH_MASTER, withChange, withMixin } from "./bug.ts";
@@ -97,6 +97,11 @@ class SharesFencingTokenNode extends FollowingNode {
   override nextEntry(): Entry | null {
     const entry = super.nextEntry();
     return entry?.updates ? { ...entry, updates: this.proposals.all.map(({ update }) => update) } : entry;
+  }
+
+  override start(): void {
+    super.start();
+    this.proposals[RECHECK] = (entry) => entry;
   }
 }
 

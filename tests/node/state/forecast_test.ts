@@ -1,8 +1,9 @@
 // Conditional writes that are sure to fail share an entry, and fencing tokens still rise (C5 in safety.md).
 import { collection, defineMachine } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
+import { PlainNode } from "../../../src/mod.ts";
 import { FORECAST, PendingUpdates } from "../../../src/node/replica/pending_updates.ts";
-import type { Update } from "../../../src/node/state/entry.ts";
+import type { Entry, Update } from "../../../src/node/state/entry.ts";
 import { footprintOf } from "../../../src/node/state/footprint.ts";
 import { Forecast } from "../../../src/node/state/forecast.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
@@ -63,7 +64,8 @@ Deno.test("no write succeeds after a conditional one to its key, whichever updat
     const entry = entryOf(replica, Array.from({ length: 12 }, () => randomCommand(random, replica)));
     const leases = replica.store.leases.list.filter(() => random.chance(0.2));
     const expired = leases.map(({ id, revision }) => [id, revision] as const);
-    const [fenced, tried] = [new Set(), new Set()];
+    const fenced = new Set();
+    const tried = new Set();
     for (const { update, applied } of replica.apply(entry.filter(() => random.chance(0.9)), { expired })) {
       const { keys, written, isConditional } = footprintOf(update);
       assert(!applied || !written.some((key) => fenced.has(key)), `round ${round}`);
@@ -108,3 +110,36 @@ Deno.test("writes that were sure to fail do not follow a slow command into a lat
   assertEquals(answers.map(({ outcome }) => outcome), ["chosen", "chosen"]);
   assertEquals(new Set(answers.map(({ instanceNumber }) => instanceNumber)).size, 2);
 });
+
+/** Proposes its entry again after a peer has won the instance. */
+class RepeatingNode extends PlainNode {
+  #kept: Entry | null = null;
+
+  override nextEntry(): Entry | null {
+    if (this.#kept?.updates?.length !== this.proposals.size) this.#kept = super.nextEntry();
+    return this.#kept;
+  }
+}
+
+class ReversingNode extends PlainNode {
+  override nextEntry(): Entry | null {
+    const entry = super.nextEntry();
+    return entry?.updates ? { ...entry, updates: entry.updates.toReversed() } : entry;
+  }
+}
+
+for (const [nodeClass, opener] of [[RepeatingNode, "B"], [ReversingNode, "A"]] as const) {
+  Deno.test(`fencing tokens differ if a strategy invalidates the forecast, as ${nodeClass.name} does`, () => {
+    const cluster = new VirtualCluster({ nodeClass });
+    cluster.run(5000);
+    cluster.isolate("A");
+    const calls = [1, 2].map(() => cluster.propose("A", "open", { key: "k", expect: "open" }));
+    cluster.propose(opener, "open", { key: "k" });
+    cluster.run(100);
+    cluster.heal();
+    assert(cluster.runUntil(() => calls.every((answers) => answers.length > 0)));
+    const answers = calls.flat().filter((answer) => answer.result === "proposed");
+    assertEquals(answers.map(({ outcome }) => outcome), ["chosen", "chosen"]);
+    assertEquals(new Set(answers.map(({ instanceNumber }) => instanceNumber)).size, 2);
+  });
+}
