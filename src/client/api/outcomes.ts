@@ -46,10 +46,7 @@ export type ProposeOutcome =
     readonly reason: string;
     /** The machine-readable counterpart of `reason`. */
     readonly cause?: RefusalCause;
-    /**
-     * The instance in which the update was rejected, if it reached the chain. The key may have changed later in the
-     * same instance, so a watch for that must include it.
-     */
+    /** The instance in which the update was rejected, if it reached the chain. */
     readonly instanceNumber?: number;
     /** Set if the operation needs a newer protocol version or the built-in store. `cause` is then `refused`. */
     readonly unsupported?: true;

@@ -15,7 +15,7 @@
 // Invariants:
 // - A session has at most one update here, and a forwarded one never replaces that of a waiting client.
 // - `#bytes` and `#forwarded` are totals over `#updates`, and `#bytes` never exceeds `MAX_WAITING_BYTES`.
-// - No write follows a conditional update of the same key in one entry, unless that is sure to fail (C5 in safety.md).
+// - No write that may succeed follows a conditional update of the same key in one entry (C5 in safety.md).
 import { ClosedKeys } from "../state/closed_keys.ts";
 import type { Entry, Update } from "../state/entry.ts";
 import { OVERHEAD_BYTES } from "../state/store/changes.ts";

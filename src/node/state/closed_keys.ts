@@ -5,9 +5,12 @@ import type { Forecast } from "./forecast.ts";
 /**
  * Decides which updates may share an entry (C5 in safety.md).
  *
- * A conditional update that may succeed is the last in its entry that touches its key. So each key's fencing tokens,
- * which are instance numbers, rise strictly. Updates that only check a key may share an entry, so the writes that one
- * lock guards are batched.
+ * No update may change a key after a conditional update of it. So each key's fencing tokens, which are instance
+ * numbers, rise strictly, and a client whose condition has failed misses no change if it watches from the next
+ * instance.
+ *
+ * Updates that are sure to fail change nothing, so the losers of a race are batched. So are those that only check a
+ * key, such as the writes that one lock guards.
  */
 export class ClosedKeys {
   /** Whether no further update may follow. */
@@ -23,10 +26,12 @@ export class ClosedKeys {
     if (this.areAllClosed) return false;
     const footprint = footprintOf(update);
     const { keys, written, prefixes, isConditional } = footprint;
-    if (written.some((key) => this.#toWrites.has(key)) || keys.some((key) => this.#toChecks.has(key))) return false;
-    if (prefixes.some((prefix) => [...this.#toWrites].some((key) => key.startsWith(prefix)))) return false;
-    if (isConditional && this.forecast?.isSureToFail(update)) return true;
-    this.forecast?.add(update, footprint);
+    if (!isConditional || !this.forecast?.isSureToFail(update)) {
+      // An update that must wait counts too, so that one that depends on it does not overtake it and fail.
+      this.forecast?.add(update, footprint);
+      if (written.some((key) => this.#toWrites.has(key)) || keys.some((key) => this.#toChecks.has(key))) return false;
+      if (prefixes.some((prefix) => [...this.#toWrites].some((key) => key.startsWith(prefix)))) return false;
+    }
     if (!isConditional) return true;
     this.areAllClosed = !this.hasIndependentKeys || prefixes.length > 0;
     for (const key of keys) this.#toWrites.add(key);

@@ -177,7 +177,7 @@ export const CHAIN_BUGS: readonly BugDefinition[] = causing(["agreement"], [
   },
   {
     name: "shared-fencing-token",
-    rule: "a conditional write that succeeds is the last write to its key in its instance",
+    rule: "a conditional write is the last write to its key that can succeed in its instance",
     ruleRef: "C5",
     ...withChange({ nodeClass: SharesFencingTokenNode }),
     kinds: ["validity"],

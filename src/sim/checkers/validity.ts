@@ -19,16 +19,15 @@ export class ValidityChecker implements Checker {
   announced({ name }: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen") return null;
     const fenced = new Set<string>();
-    for (const [index, update] of (effect.entry.updates ?? []).entries()) {
+    for (const { update, applied, isNew } of effect.results) {
       const { written, isConditional } = footprintOf(update);
       const shared = written.find((key) => fenced.has(key));
-      if (shared !== undefined) {
+      if (shared !== undefined && applied && isNew) {
         const shownKey = JSON.stringify(shared);
         const message = `instance ${effect.instanceNumber} writes ${shownKey} again after a conditional write`;
         return { kind: "validity", message };
       }
-      const result = effect.results[index];
-      if (isConditional && result?.applied && result.isNew) { for (const key of written) fenced.add(key); }
+      if (isConditional) { for (const key of written) fenced.add(key); }
     }
     const unproposed = effect.entry.updates?.find(({ value, timer }) =>
       value !== null && !timer && !this.#proposed.has(value)

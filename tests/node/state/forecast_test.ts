@@ -46,9 +46,15 @@ for (const [name, loser] of Object.entries(LOSERS)) {
   });
 }
 
-Deno.test("writes with a stale revision share an entry with plain writes to their key", () => {
-  const pair = [{ key: "lock", value: "" }, LOSERS["a stale revision"]];
-  assertEquals(entryOf(withHeldLock(), [...pair, ...pair]).length, 4);
+Deno.test("writes with a stale revision share an entry even after a plain write to their key", () => {
+  const stale = LOSERS["a stale revision"];
+  assertEquals(entryOf(withHeldLock(), [{ key: "lock", value: "" }, stale, stale]).length, 3);
+});
+
+Deno.test("a release waits for the entry after its losers, and the next contender does not overtake it", () => {
+  const contender = LOSERS["a held lock"];
+  const release = transaction(set("lock", "", { ifLease: "holder" }));
+  assertEquals(entryOf(withHeldLock(), [contender, contender, release, contender]).length, 2);
 });
 
 Deno.test("a condition on a state machine's key may succeed, because a timer can run first", () => {
@@ -65,12 +71,11 @@ Deno.test("no write succeeds after a conditional one to its key, whichever updat
     const leases = replica.store.leases.list.filter(() => random.chance(0.2));
     const expired = leases.map(({ id, revision }) => [id, revision] as const);
     const fenced = new Set();
-    const tried = new Set();
     for (const { update, applied } of replica.apply(entry.filter(() => random.chance(0.9)), { expired })) {
       const { keys, written, isConditional } = footprintOf(update);
       assert(!applied || !written.some((key) => fenced.has(key)), `round ${round}`);
-      if (written.some((key) => tried.has(key))) shared++;
-      for (const key of isConditional ? keys : []) (applied ? fenced : tried).add(key);
+      if (written.some((key) => fenced.has(key))) shared++;
+      for (const key of isConditional ? keys : []) fenced.add(key);
     }
   }
   assert(shared > 1000, `${shared}`);
