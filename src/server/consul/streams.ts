@@ -2,7 +2,7 @@
 // by page.
 import type { KvReadOutcome } from "../../client/client.ts";
 import { RequestError } from "../http/requests.ts";
-import { jsonElements } from "../http/slices.ts";
+import { jsonElements, yieldToSockets } from "../http/slices.ts";
 import { failureOf, respond } from "./protocol.ts";
 import type { Access } from "../http/access/access.ts";
 import type { HttpResponse } from "../http/responses.ts";
@@ -37,6 +37,7 @@ export async function streamList<Page, Item>(
     throw new RequestError(`this node is sending ${lists.limit} large lists, which is the limit: try again later`, 500);
   }
   const next = async () => {
+    await yieldToSockets();
     const { done, value } = await pages.next();
     if (done) return null;
     if (value.outcome !== "value") throw failureOf(value as Parameters<typeof failureOf>[0]);

@@ -2,16 +2,26 @@
 // been read already and its rows never change, so writes between the turns do not show in it.
 import { entryWith } from "../../client/kv/encoding.ts";
 import { DECODE, type Decoding } from "../../client/kv/lists.ts";
-import { nextTurn } from "../../system/net/tls_termination.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 
-/** Number of items that are converted in one turn. */
+/** Number of items that are converted without a look at the clock. */
 export const SLICE_ITEMS = 512;
+/** How long a conversion may run before it yields. */
+export const TURN_MS = 2;
+
+/** This needs a timer, because Deno rarely polls its sockets between turns of `setImmediate`. */
+export function yieldToSockets(): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve));
+}
 
 async function mapSlices<Item, Result>(items: readonly Item[], convert: (slice: Item[]) => Result): Promise<Result[]> {
   const results: Result[] = [];
+  let beganMs = performance.now();
   for (let at = 0; at < items.length; at += SLICE_ITEMS) {
-    if (items.length > SLICE_ITEMS) await nextTurn();
+    if (performance.now() - beganMs >= TURN_MS) {
+      await yieldToSockets();
+      beganMs = performance.now();
+    }
     results.push(convert(items.slice(at, at + SLICE_ITEMS)));
   }
   return results;

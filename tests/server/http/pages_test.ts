@@ -2,7 +2,7 @@
 import type { KvStep } from "../../../src/client/client.ts";
 import { streamList } from "../../../src/server/consul/streams.ts";
 import { createShares } from "../../../src/server/http/shares.ts";
-import { jsonElements, SLICE_ITEMS } from "../../../src/server/http/slices.ts";
+import { jsonElements, SLICE_ITEMS, TURN_MS } from "../../../src/server/http/slices.ts";
 import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { FakeTerminal, paxos } from "../../cli/fake_terminal.ts";
@@ -131,7 +131,8 @@ Deno.test("a long list lets other work run between its slices, and empty slices 
   const show = (slice: number[]) => slice.filter((item) => Math.floor(item / SLICE_ITEMS) !== 1);
   const events: string[] = [];
   const elements = await jsonElements(items, (slice) => {
-    if (events.push("slice") < 5) setImmediate(() => events.push("other"));
+    if (events.push("slice") < 5) setTimeout(() => events.push("other"));
+    for (const untilMs = performance.now() + TURN_MS; performance.now() <= untilMs;);
     return show(slice);
   });
   assertEquals([`[${elements}]`, events.join(" ")], [JSON.stringify(show(items)), "slice other slice other slice"]);
