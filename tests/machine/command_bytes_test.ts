@@ -1,6 +1,8 @@
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { shortageFindings } from "../../src/node/service/shortages.ts";
-import { assertEquals, assertStringIncludes } from "../assert.ts";
+import { bytesByToken, chargeChanges } from "../../src/node/state/keyed/command_bytes.ts";
+import { type Share, Store } from "../../src/node/state/store/store.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 
 const Machine = defineMachine({
@@ -42,3 +44,15 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertStringIncludes(finding!.text, "the commands of token leak have added about 3");
   });
 }
+
+Deno.test("a leak into two collections is noticed although all shares are taken", () => {
+  const store = new Store();
+  let shares: readonly Share[] = Array.from({ length: 64 }, (_, index) => ["jobs", `t${index}`, 5000 + index]);
+  for (const name of ["jobs", "logs"]) store.write({ key: `_machine/${name}/1`, value: "x".repeat(1000) }, 1);
+  for (let count = 0; count < 100; count++) {
+    shares = chargeChanges(shares, store.rows, "leak", store.rows.bytes);
+    assert(shares.length <= 64);
+  }
+  const [token, bytes] = bytesByToken(shares)[0]!;
+  assertEquals([token, Math.round(bytes / 100_000)], ["leak", 2]);
+});

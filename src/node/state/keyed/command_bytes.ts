@@ -49,9 +49,19 @@ function charge(shares: readonly Share[], collection: string, token: string, gro
   if (bytes <= 0) return deduct(index < 0 ? shares : shares.toSpliced(index, 1), collection, -bytes);
   const own: Share = [collection, token, bytes];
   if (index >= 0) return shares.with(index, own);
-  if (shares.length < MAX_SHARES) return [...shares, own];
-  const smallest = shares.reduce((a, b) => b[2] < a[2] ? b : a);
-  return shares.with(shares.indexOf(smallest), own);
+  return limit([...shares, own]);
+}
+
+/**
+ * Makes room by subtracting the smallest share from all (Misra and Gries, *Finding Repeated Elements*). If it were only
+ * replaced, two new shares would evict each other forever.
+ */
+function limit(shares: readonly Share[]): readonly Share[] {
+  if (shares.length <= MAX_SHARES) return shares;
+  const smallest = Math.min(...shares.map(([, , bytes]) => bytes));
+  return shares.map(([name, token, bytes]): Share => [name, token, bytes - smallest]).filter(([, , bytes]) =>
+    bytes > 0
+  );
 }
 
 /** What a token deletes beyond its own share, as a queue's consumer does, reduces the others in proportion. */
