@@ -10,10 +10,13 @@ export const TOKEN_A = { write: ["a/"] };
 export const TOKEN_B = { write: ["b/"] };
 
 /** Starts three nodes with a quota. By default, tokens a and b each write their own folder. */
-export async function startWithTokens(given: Record<string, Partial<Token>> = { a: TOKEN_A, b: TOKEN_B }) {
+export async function startWithTokens(
+  given: Record<string, Partial<Token>> = { a: TOKEN_A, b: TOKEN_B },
+  options: Parameters<typeof HttpCluster.start>[0] = {},
+) {
   await using stack = new AsyncDisposableStack();
   const tokens = new TestTokens(given);
-  const http = stack.use(await HttpCluster.start({ tokens }));
+  const http = stack.use(await HttpCluster.start({ ...options, tokens }));
   const { servers } = http;
   const states = () => [...servers.running.values()].map(({ node }) => node.state);
   await servers.until("all have a quota", () => states().every(({ quota }) => quota !== undefined));

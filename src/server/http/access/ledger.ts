@@ -5,6 +5,7 @@ import type { NamedToken } from "../../../system/security/token.ts";
 import { isKeyChange, type StoredLease } from "../../../node/state/store/changes.ts";
 import type { Contents } from "../../../node/state/store/contents.ts";
 import { compareKeys } from "../../../node/state/store/key_order.ts";
+import { MACHINE_PREFIX } from "../../../node/state/keyed/program.ts";
 import { LEASED_RESERVE_BYTES } from "../../../node/state/limits.ts";
 import { leaseBytes } from "../../../node/state/sizes.ts";
 import { rowBytes } from "../../../node/state/store/row.ts";
@@ -26,8 +27,11 @@ export interface Account {
   readonly stored: Amounts;
   /** How much the token has added while the store was above the threshold at which a reserve begins. */
   readonly fromReserve: Amounts;
-  /** The stored bytes when a lock first needed room beyond the token's limit; reset once it is within the limit. */
-  lockReserveFrom?: number | null;
+  /**
+   * The stored bytes when a lock first needed room beyond the token's limit, plus what commands have added since. Reset
+   * once it is within the limit, or the tokens change.
+   */
+  lockReserveFrom?: number | undefined;
 }
 
 /** The accounts for one copy of the store and one set of tokens. */
@@ -35,6 +39,8 @@ export class Ledger {
   readonly accounts: ReadonlyMap<string, Account>;
   /** The amounts for the whole store. */
   readonly totals: Amounts = zeroAmounts();
+  /** Whether the keys under `MACHINE_PREFIX` belong to a state machine. Otherwise they may be locks. */
+  #hasCollections = false;
   #thresholds: Readonly<Amounts> = zeroAmounts();
   readonly #byPrefix = new Map<string, Account[]>();
   readonly #prefixLengths: readonly number[];
@@ -80,7 +86,8 @@ export class Ledger {
    * Returns the size up to which a token may take locks. Concurrent writes or a lowered limit can leave it far beyond
    * `maxBytes`, so the reserve begins at the size that the first lock has found.
    */
-  limitForLocks(account: Account, maxBytes: number): number {
+  limitForLocks(account: Account, maxBytes: number, hasCollections: boolean): number {
+    this.#hasCollections = hasCollections;
     if (this.#cursor === null) account.lockReserveFrom ??= account.stored.bytes;
     return Math.max(account.lockReserveFrom ?? account.stored.bytes, maxBytes) + LEASED_RESERVE_BYTES;
   }
@@ -111,6 +118,12 @@ export class Ledger {
       const accounts: Account[] = [];
       for (const length of isCounted ? this.#prefixLengths : []) {
         if (length <= key.length) accounts.push(...this.#byPrefix.get(key.slice(0, length)) ?? []);
+      }
+      for (const account of accounts) {
+        // The limit does not stop commands, so they would use up the reserve.
+        if (account.lockReserveFrom !== undefined && this.#hasCollections && key.startsWith(MACHINE_PREFIX)) {
+          account.lockReserveFrom += bytes;
+        }
       }
       this.#add(accounts, "bytes", bytes, isChange);
       return this.#add(accounts, "keys", Math.sign(bytes), isChange);

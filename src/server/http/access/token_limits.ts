@@ -43,6 +43,7 @@ export class TokenLimits {
       this.#tokens = source.named?.() ?? [];
       this.#hasSeveralWriters = this.#tokens.filter(({ write }) => write.length > 0).length > 1;
       if (prefixes() !== before) this.close();
+      for (const account of this.#ledger?.accounts.values() ?? []) account.lockReserveFrom = undefined;
     };
     source.onChange(load);
     load();
@@ -85,10 +86,9 @@ export class TokenLimits {
       growth[measure] > 0 && account.stored[measure] + inFlight[measure] + growth[measure] > limit;
     const set = (option: string) =>
       `or raise its limit in every node's token file: paxos token set ${name} --${option}`;
-    if (account.stored.bytes <= maxBytes) account.lockReserveFrom = null;
-    if (
-      exceeds("bytes", maxBytes) && (!steps.some(isLock) || exceeds("bytes", ledger!.limitForLocks(account, maxBytes)))
-    ) {
+    if (account.stored.bytes <= maxBytes) account.lockReserveFrom = undefined;
+    const lockLimit = () => ledger!.limitForLocks(account, maxBytes, this.node.state.runner.program !== null);
+    if (exceeds("bytes", maxBytes) && (!steps.some(isLock) || exceeds("bytes", lockLimit()))) {
       const stored = formatBytes(account.stored.bytes);
       const text = `token ${name} has ${stored} stored, and may not exceed ${formatBytes(maxBytes)}`;
       this.#refuse("token_bytes", name, text, `delete some of its keys, ${set("max-bytes SIZE")}`);
