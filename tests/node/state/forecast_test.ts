@@ -126,10 +126,11 @@ class RepeatingNode extends PlainNode {
   }
 }
 
+/** Proposes all pending updates, the newest first. */
 class ReversingNode extends PlainNode {
   override nextEntry(): Entry | null {
     const entry = super.nextEntry();
-    return entry?.updates ? { ...entry, updates: entry.updates.toReversed() } : entry;
+    return entry?.updates ? { ...entry, updates: this.proposals.all.map(({ update }) => update).reverse() } : entry;
   }
 }
 
