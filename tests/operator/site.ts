@@ -12,6 +12,10 @@ import { Network } from "../support/network.ts";
 import { type Process, Scheduler } from "../support/scheduler.ts";
 import { installSecret } from "./secret.ts";
 import { Volume } from "./volume.ts";
+// A server with a state machine imports these on demand, and virtual time would not wait for them to load.
+import "../../src/server/host/fatal_calls.ts";
+import "../../src/server/host/watchdog.ts";
+import "../../src/system/platform/run_within.ts";
 
 export const CLUSTER = "site";
 export const STATE_DIR = "/state";
