@@ -132,6 +132,9 @@ export function reasonsToWait(reports: readonly NodeReport[]): string[] {
   const answers = answersOf(reports);
   const silence = `${silent.length} of ${reports.length} nodes ${silent.length === 1 ? "does" : "do"} not answer`;
   const reasons = silent.length === 0 ? [] : [`waiting: ${silence} (${silent.join(", ")})`];
+  if (reports.some(({ answersPing }) => answersPing)) {
+    reasons.push("waiting: the network may drop large packets; `paxos doctor` says what to do");
+  }
   const members = membersOf(reports);
   if (answers.length > 0 && 2 * members.filter(({ name }) => silent.includes(name)).length >= members.length) {
     reasons.push("waiting: the remaining nodes need a majority to serve this request; `paxos doctor` says what to do");

@@ -133,6 +133,12 @@ Deno.test("restarted members that cannot vote yet are not reported as having los
   assertEquals(kinds, ["unreachable", "waiting", "waiting"]);
 });
 
+Deno.test("reasonsToWait suspects large packets if a node answers only the ping", () => {
+  assertEquals(reasonsToWait([{ name: "A", status: null, answersPing: true }]), [
+    "waiting: the network may drop large packets; `paxos doctor` says what to do",
+  ]);
+});
+
 Deno.test("reasonsToWait names an unresponsive master", () => {
   const cluster = new VirtualCluster({ nodeClass: MasterNode });
   cluster.runUntil(() => cluster.masters.length === 1);
