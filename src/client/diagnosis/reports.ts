@@ -1,10 +1,9 @@
 // Asks nodes for their status, and compares the answers.
 import type { AuthFailure, PaxosClient, StatusResult } from "../client.ts";
-import { PING } from "../transport/link.ts";
 import { within } from "../../system/platform/within.ts";
 import { REACH_MS } from "../../node/service/health.ts";
 import type { Member } from "../../node/state/members.ts";
-import type { VersionReport } from "../../node/protocol/requests.ts";
+import { PING, type VersionReport } from "../../node/protocol/requests.ts";
 
 /** The status of a node; `null` if it does not answer. */
 export interface NodeReport {

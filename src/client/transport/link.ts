@@ -5,11 +5,6 @@ import type { ClientRequest, ClientResponse } from "../../node/protocol/requests
 import type { AuthFailure } from "../../system/security/auth_failures.ts";
 import type { LocalNode } from "../api/local_node.ts";
 
-/**
- * A request that nodes of every release answer at once, in one small packet, without a quorum. No chain is this long.
- */
-export const PING = { operation: "explain", instanceNumber: 2 ** 40 } as const;
-
 export interface ExchangeOptions {
   readonly book: AddressBook;
   /** Distinguishes the cluster that the client follows from others with the same name. */

@@ -7,11 +7,11 @@ import { type AuthFailure, parseAuthFailure, parsePlaintextRefusal } from "../..
 import { fingerprintIn, PLAIN, type Protection } from "../../system/security/message_security.ts";
 import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "../../system/security/secret_file.ts";
 import { decodeDatagram } from "../../node/wire/datagram.ts";
-import { TCP_ID_SUFFIX } from "../../node/protocol/requests.ts";
+import { PING, TCP_ID_SUFFIX } from "../../node/protocol/requests.ts";
 import { noTcp } from "../../system/net/addresses.ts";
 import type { Exchange } from "./exchange.ts";
 import { largeBytesOf } from "./large_writes.ts";
-import { type Link, type Pending, PING } from "./link.ts";
+import type { Link, Pending } from "./link.ts";
 import { WATCH_MS } from "./retry_timing.ts";
 import { isSentOnceLocally, type SocketOptions, Transmitter } from "./transmitter.ts";
 
@@ -25,6 +25,10 @@ const PING_TIMEOUT_MS = 10_000;
 const SHORT_PING_TIMEOUT_MS = 1500;
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+function isUpload({ request }: Pending): boolean {
+  return "update" in request && largeBytesOf(request.update) > 0;
+}
 
 /** Reaches the nodes at their own UDP and TCP ports, with the cluster's secret if it has one. */
 export class SocketLink implements Link {
@@ -65,7 +69,8 @@ export class SocketLink implements Link {
     if (connection !== null) {
       const silentMs = (sinceMs: number): number => performance.now() - Math.max(sinceMs, connection.heardAtMs);
       if (silentMs(connection.usedAtMs) > IDLE_TIMEOUT_MS) connection.close();
-      else if (pending.connection === connection && silentMs(queuedAtMs) >= SILENCE_MS) {
+      else if (silentMs(queuedAtMs) >= SILENCE_MS && (pending.connection === connection || isUpload(pending))) {
+        // A large write gets its ping in advance, because a later one would queue behind it.
         this.#closeIfDead(node, connection);
       }
     }
@@ -106,8 +111,8 @@ export class SocketLink implements Link {
     const { heardAtMs } = connection;
     const beganMs = performance.now();
     // The ping queues behind large writes, which may take any time.
-    const uploads = [...exchange.pending.values()].filter(({ request }) =>
-      "update" in request && largeBytesOf(request.update) > 0
+    const uploads = [...exchange.pending.values()].filter((pending) =>
+      pending.connection === connection && isUpload(pending)
     );
     let timeoutMs = PING_TIMEOUT_MS;
     let isUp = false;

@@ -1,5 +1,5 @@
 // Sends a client's requests: directly to a node in this process, otherwise over UDP first and then over TCP.
-import { type ClientRequest, type ClientResponse, TCP_ID_SUFFIX } from "../../node/protocol/requests.ts";
+import { type ClientRequest, type ClientResponse, PING, TCP_ID_SUFFIX } from "../../node/protocol/requests.ts";
 import { isLoopback } from "../../system/net/addresses.ts";
 import type { Connection } from "../../system/net/connection.ts";
 import { Connections } from "../../system/net/connections.ts";
@@ -10,7 +10,7 @@ import type { MessageSecurity } from "../../system/security/message_security.ts"
 import { CipherNegotiation, type OutgoingMessage } from "../../system/security/version_1_negotiation.ts";
 import { encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../../node/wire/datagram.ts";
 import { LARGE_BYTES } from "./large_writes.ts";
-import { type ExchangeOptions, type Pending, PING, withClusterId } from "./link.ts";
+import { type ExchangeOptions, type Pending, withClusterId } from "./link.ts";
 import { isLongPoll } from "./retry_timing.ts";
 
 /** Number of unanswered datagrams before TCP is tried. */

@@ -14,6 +14,11 @@ export const OPEN_ID = "+";
  */
 export const TCP_ID_SUFFIX = "~";
 
+/**
+ * A request that nodes of every release answer at once, in one small packet, without a quorum. No chain is this long.
+ */
+export const PING = { operation: "explain", instanceNumber: 2 ** 40 } as const;
+
 /** What every request contains. */
 export interface Request<Operation extends string> {
   /** The operation. */

@@ -2,7 +2,7 @@ import type { Entry } from "../../node/state/entry.ts";
 import { instanceAfter } from "../../node/protocol/instance_numbers.ts";
 import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../node/protocol/messages.ts";
 import { classifyPoll, UNTRACKED_POLL } from "../../node/protocol/positions.ts";
-import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import { type ClientRequest, type ClientResponse, PING } from "../../node/protocol/requests.ts";
 import { classifySync, isSync } from "../../node/protocol/sync.ts";
 import { setBounded } from "../../node/replica/bounded_map.ts";
 import { isMigration } from "../../node/state/keyed/built_ins.ts";
@@ -147,15 +147,17 @@ export class IdleFilter {
   }
 
   /**
-   * Hides routine calls: status requests, the HTTP service's quorum probe, and watches, except for answers that report
-   * a change.
+   * Hides routine calls: status requests, pings, the HTTP service's quorum probe, and watches, except for answers that
+   * report a change.
    */
   #hidesCall(call: ClientRequest | ClientResponse): boolean {
     if ("keysOnly" in call && call.keysOnly && call.key === "" && !call.prefix) this.#probeId = call.requestId;
     if (call.requestId === this.#probeId) return true;
     if ("operation" in call && call.operation === "get") return call.after !== undefined;
+    if ("operation" in call && call.operation === "explain") return call.instanceNumber === PING.instanceNumber;
     if ("operation" in call) return ["status", "watch", "changes"].includes(call.operation);
     if (call.result === "status") return true;
+    if (call.result === "explained") return call.decision === null;
     if (call.result === "changes") return call.changes.length === 0;
     return call.result === "updates" && call.updates.length === 0;
   }

@@ -79,6 +79,12 @@ scenario("the first call replaces a dead connection, and the node releases it", 
   }
 });
 
+scenario("a large write replaces a connection that has just died", async (site, firewall, client) => {
+  await site.sleep(1000);
+  firewall.forget("clients");
+  assertEquals((await client.kv.put("k", LARGE)).outcome, "chosen");
+});
+
 scenario("an idle watch keeps working connections, and replaces dead ones", async (site, firewall, client) => {
   const changes = client.kv.watch("k");
   await changes.next();
@@ -96,7 +102,11 @@ scenario("busy nodes keep working connections, and replace dead ones", async (si
   const writeForOverAMinute = async () => {
     for (let count = 0; count < 7; count++) {
       assertEquals((await client.kv.put("k", LARGE.slice(60_000), { node: "A" })).outcome, "chosen");
-      await site.sleep(10_000);
+      // Keep datagrams flowing, because a node also replaces its connection after what may have been a partition.
+      for (let beat = 0; beat < 5; beat++) {
+        await client.status("A", { reach: true });
+        await site.sleep(2000);
+      }
     }
   };
   const dead = firewall.forget("nodes");

@@ -7,6 +7,7 @@ import { START_NOTICE } from "../../../src/server/logs/start_filter.ts";
 import { eventFields, logLine } from "../../../src/server/http/event_json.ts";
 import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
 import { MasterNode, PlainNode } from "../../../src/mod.ts";
+import { PING } from "../../../src/node/protocol/requests.ts";
 import { describeApplied } from "../../../src/node/state/entry_text.ts";
 import { ChainState } from "../../../src/node/state/chain_state.ts";
 import { describeEntry, type Entry, type Update } from "../../../src/node/state/entry.ts";
@@ -62,11 +63,12 @@ Deno.test("a verbose console shows the admission", () => {
   }
 });
 
-Deno.test("the console of an idle cluster shows no heartbeat and no renewal", () => {
+Deno.test("the console of an idle cluster shows no heartbeat, renewal or ping", () => {
   for (const nodeClass of [PlainNode, MasterNode]) {
     const { cluster, take, clear } = loggedCluster(nodeClass);
     assertEquals([cluster.nodes.length, cluster.masters.length], [3, nodeClass === MasterNode ? 1 : 0]);
     clear();
+    cluster.request("A", { ...PING, requestId: "ping" });
     cluster.run(20_000);
     assertEquals(["A", "B", "C"].flatMap(take), []);
   }
