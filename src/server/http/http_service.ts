@@ -1,12 +1,13 @@
-import { PaxosClient } from "../../client/client.ts";
+import type { PaxosClient } from "../../client/client.ts";
 import type { LocalNode } from "../../client/api/local_node.ts";
 import { drain } from "../../client/calls/drain.ts";
-import { isIpv6, isLoopback, lacksIpv6, literal } from "../../system/net/addresses.ts";
-import { type ClusterConfiguration, nodeAddress } from "../../system/config/configuration.ts";
+import { isIpv6, isLoopback, lacksIpv6 } from "../../system/net/addresses.ts";
+import type { ClusterConfiguration } from "../../system/config/configuration.ts";
 import { NetworkError, osReason } from "../../system/platform/errors.ts";
 import { DirectReads } from "./direct_reads.ts";
 import { awaitRetry, connectionMemory, isIntact, type NodeView, refusalsOf, surplusMemory } from "./node_view.ts";
 import { HttpResponse, text } from "./responses.ts";
+import { openOwnClient } from "./own_client.ts";
 import { PauseDetector } from "./pause_detector.ts";
 import { crossSiteRefusal, protectInBrowser } from "./cross_site.ts";
 import type { Clocks } from "../../system/platform/clock.ts";
@@ -277,24 +278,6 @@ export class HttpService {
 
 function urlOf({ hostname, port }: Deno.NetAddr, isEncrypted: boolean): string {
   return `${isEncrypted ? "https" : "http"}://${isIpv6(hostname) ? `[${hostname}]` : hostname}:${port}`;
-}
-
-/**
- * Opens the client through which the HTTP service asks its node and the others. It never waits for DNS, which would
- * hold up the health checks and a shutdown. With host names, its socket is therefore of the kind that the node has at
- * `hostname`.
- */
-function openOwnClient(
-  configuration: ClusterConfiguration,
-  localNode: LocalNode,
-  hostname: string,
-): Promise<PaxosClient> {
-  const { cluster, secretFile } = configuration;
-  const { name } = localNode;
-  // Listing the local node first makes the client prefer it.
-  const nodes = { [name]: nodeAddress(configuration, name), ...Object.fromEntries(configuration.nodes) };
-  const needsDns = Object.values(nodes).some(({ host }) => literal(host) === null);
-  return PaxosClient.open({ cluster, nodes, secretFile, localNode: needsDns ? { ...localNode, hostname } : localNode });
 }
 
 /**
