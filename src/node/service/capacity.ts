@@ -33,9 +33,10 @@ const WARN_FROM = 0.8;
 /** A store that takes less than this fraction of the memory is not the cause of a shortage. */
 const MINOR_SHARE = 0.15;
 const FIND_USER = "find what uses the memory, such as connections or your own code: the store takes little of it";
+const FREE_MEMORY = "free what uses it: keys, connections or your own code";
 
-/** The bounds on the memory for HTTP connections. Only a part of a connection's memory is in the heap. */
-const CONNECTIONS = { minShare: 0.05, maxShare: 0.75, perHeapByte: 1.5 } as const;
+/** The fraction of the memory that HTTP connections may take on any host. */
+const MIN_CONNECTION_SHARE = 0.05;
 
 /**
  * The status reports a shortage once a value of this size may no longer fit. Such a value takes up to twice its size in
@@ -134,18 +135,20 @@ export interface ConnectionMemory {
  * Connections may take the host's surplus, or half of what the store leaves now. Both are estimates, because measured
  * memory does not fall as soon as a connection is closed.
  */
-export function connectionMemoryOf(usage: StoreUsage, { memoryBytes, heapBytes }: HostLimits): ConnectionMemory {
-  const { minShare, maxShare, perHeapByte } = CONNECTIONS;
-  const byHeap = heapBytes === null
-    ? Infinity
-    : perHeapByte * Math.max(heapBytes - storeBytesIn("heap", usage), minShare * heapBytes);
+export function connectionMemoryOf(usage: StoreUsage, memoryBytes: number | null): ConnectionMemory {
   const host = { memoryBytes, heapBytes: null, diskBytes: null };
   const [memory] = capacityOf({ quota: usage.maxBytes, ...usage }, undefined, host);
-  if (memory === undefined) return { bytes: byHeap, surplusBytes: 0 };
+  if (memory === undefined) return { bytes: Infinity, surplusBytes: 0 };
   const { limitBytes, neededBytes, neededAtQuotaBytes } = memory;
-  const surplusBytes = Math.max(limitBytes - neededAtQuotaBytes, 0);
-  const bytes = Math.max(surplusBytes, (limitBytes - neededBytes) / 2, minShare * limitBytes);
-  return { bytes: Math.min(bytes, maxShare * limitBytes, byHeap), surplusBytes };
+  // A host may have been sized for a few large values, so further keys count only once they exist.
+  const fullBytes = Math.max(
+    COST.baseBytes + COST.perByte.memory * Math.max(usage.maxBytes, usage.bytes) + COST.memoryPerKey * usage.keys,
+    COST.leastMemory.bytes + COST.leastMemory.perByte * usage.maxBytes,
+  );
+  return {
+    bytes: Math.max(limitBytes - fullBytes, (limitBytes - neededBytes) / 2, MIN_CONNECTION_SHARE * limitBytes),
+    surplusBytes: Math.max(limitBytes - neededAtQuotaBytes, 0),
+  };
 }
 
 function report(resource: string, limit: number, now: number, full: number, isNear: boolean): CapacityReport {
@@ -210,10 +213,11 @@ const REMEDIES = new Map([
   ["heap", `raise the heap limit with DENO_V8_FLAGS=--max-old-space-size=MEGABYTES ${OTHER_RUNTIMES}`],
 ]);
 
+/** `insteadOfDeleting` replaces the advice to delete keys. */
 function describeLacks(
   lacks: readonly Lack[],
   down: readonly string[],
-  isStoreMinor = false,
+  insteadOfDeleting: string | null,
 ): { text: string; next: string } {
   const groups = [...Map.groupBy(lacks, ({ resource }) => resource)];
   const texts = groups.map(([resource, group]) => {
@@ -222,16 +226,14 @@ function describeLacks(
     return `${who} short of ${resource === "disk" ? "disk space" : resource}`;
   });
   const remedies = groups.map(([resource]) => REMEDIES.get(resource) ?? `add ${resource}`);
-  if (down.length > 0) remedies.push(`start ${down.join(" and ")}`);
-  return {
-    text: texts.join(" and "),
-    next: (isStoreMinor ? [...remedies, FIND_USER] : ["delete keys", ...remedies]).join(", or "),
-  };
+  const advice = insteadOfDeleting === null ? ["delete keys", ...remedies] : [...remedies, insteadOfDeleting];
+  if (down.length > 0) advice.push(`start ${down.join(" and ")}`);
+  return { text: texts.join(" and "), next: advice.join(", or ") };
 }
 
 /** Describes why the cluster refuses growth, for the log and `doctor`. */
 export function describeNoRoom(lacks: readonly Lack[], isStoreMinor: boolean): { text: string; next: string } {
-  const { text, next } = describeLacks(lacks, [], isStoreMinor);
+  const { text, next } = describeLacks(lacks, [], isStoreMinor ? FIND_USER : null);
   return { text: `the store has little or no room to grow, because ${text}; writes that do not fit are refused`, next };
 }
 
@@ -241,7 +243,9 @@ export function refusalForRoom(
   lacks: readonly Lack[],
   down: readonly string[],
 ): { text: string; next: string } {
-  const { text, next } = describeLacks(lacks, down);
+  // A node does not know its peers' limits, so it cannot tell how much of their memory the store takes.
+  const isMemory = lacks.every(({ resource }) => resource === "memory" || resource === "heap");
+  const { text, next } = describeLacks(lacks, down, isMemory ? FREE_MEMORY : null);
   const rounded = storeBytes < 1000 ? "" : ` (${formatBytes(storeBytes)})`;
   return { text: `all values together would take ${storeBytes} bytes${rounded} plus this write, and ${text}`, next };
 }

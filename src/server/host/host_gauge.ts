@@ -65,10 +65,9 @@ export function volatileFileSystemOf(path: string): string | undefined {
     : undefined;
 }
 
-/** Returns the limits on the memory and the heap, without measuring the disk. */
-export function memoryLimits(): HostLimits {
-  const memoryBytes = queryIfPermitted("systemMemoryInfo", memoryLimit) || null;
-  return { memoryBytes, heapBytes: getHeapStatistics().heap_size_limit || null, diskBytes: null };
+/** Returns the limit on the memory; `null` if it is unknown. */
+export function knownMemory(): number | null {
+  return queryIfPermitted("systemMemoryInfo", memoryLimit) || null;
 }
 
 /** Measures the disk and the memory of a node, and makes its files fit a disk that is nearly full. */
@@ -78,7 +77,7 @@ export class HostGauge {
   /** The free space as the file system reports it. */
   #freeBytes = 0;
   #blockBytes: number | undefined;
-  #memoryBytes: number | null = queryIfPermitted("systemMemoryInfo", memoryLimit) || null;
+  #memoryBytes: number | null = knownMemory();
   #youngBytes = MIN_YOUNG_BYTES;
   #sample: HeapSample = { liveBytes: Infinity, weight: 0 };
   /**
@@ -104,7 +103,7 @@ export class HostGauge {
 
   /** Must be called periodically. */
   check(): void {
-    this.#memoryBytes = queryIfPermitted("systemMemoryInfo", memoryLimit) || null;
+    this.#memoryBytes = knownMemory();
     const disk = this.#measureDisk();
     if (disk !== null) this.#files.growReserve(this.#freeBytes, disk.ownBytes);
   }

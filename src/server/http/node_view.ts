@@ -6,7 +6,7 @@ import { STEP } from "../../node/state/step_status.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { ValueResult } from "../../node/protocol/requests.ts";
 import type { Traffic } from "../host/messenger.ts";
-import { memoryLimits } from "../host/host_gauge.ts";
+import { knownMemory } from "../host/host_gauge.ts";
 import { connectionMemoryOf } from "../../node/service/capacity.ts";
 import { shownState } from "../host/shown_state.ts";
 import type { ReplicatedValue as Node } from "../../node/service/replicated_value.ts";
@@ -53,12 +53,12 @@ export function refusalsOf(node: Node): RecentRefusals {
 
 /** Returns how many bytes HTTP connections may take now. */
 export function connectionMemory({ node }: ServerView): number {
-  return connectionMemoryOf(node.health.size.usage!, memoryLimits()).bytes;
+  return connectionMemoryOf(node.health.size.usage!, knownMemory()).bytes;
 }
 
 /** Returns the memory that a full store would leave. A new node has no quota yet, and assumes the default. */
 export function surplusMemory({ node }: ServerView): number {
-  return connectionMemoryOf({ quota: DEFAULT_QUOTA_BYTES, ...node.health.size.usage! }, memoryLimits()).surplusBytes;
+  return connectionMemoryOf({ quota: DEFAULT_QUOTA_BYTES, ...node.health.size.usage! }, knownMemory()).surplusBytes;
 }
 
 /** Keeps the node free of slow queries and timers until a refused client has retried. */

@@ -1,6 +1,6 @@
 // The memory that HTTP connections may take.
 import { shortages } from "../../../src/client/diagnosis/usage.ts";
-import { capacityOf, connectionMemoryOf } from "../../../src/node/service/capacity.ts";
+import { capacityOf, connectionMemoryOf, refusalForRoom } from "../../../src/node/service/capacity.ts";
 import { type Admitted, ConnectionLimit } from "../../../src/server/http/connections/connection_limit.ts";
 import { certificateFor, HttpListener } from "../../../src/server/http/connections/listener.ts";
 import { Pool, STALL_MS } from "../../../src/server/http/pool.ts";
@@ -24,17 +24,26 @@ const usageOf = (bytes: number, quota = 256 * MB) => ({
 });
 
 Deno.test("connections get the memory that was added for them, and leave a small host room for its store", () => {
-  const added = 5000 * 68_000;
-  for (const [quota, estimate] of [[16 * MB, 240 * MB], [256 * MB, 1115 * MB]] as const) {
-    for (const bytes of [0, quota]) {
-      assert(connectionMemoryOf(usageOf(bytes, quota), hostOf(estimate + added)).bytes >= added);
+  for (const added of [5000 * 68_000, 100_000 * 46_000]) {
+    for (
+      const [quota, keys, estimate] of [[16 * MB, 50_000, 240], [256 * MB, 825_000, 1115], [
+        256 * MB,
+        256,
+        867,
+      ]] as const
+    ) {
+      for (const share of [0, 0.5, 1]) {
+        const usage = { ...usageOf(share * quota, quota), keys: share * keys };
+        assert(connectionMemoryOf(usage, estimate * MB + added).bytes >= added);
+      }
     }
   }
-  assertEquals([0, 50 * MB].map((bytes) => connectionMemoryOf(usageOf(bytes), hostOf(200 * MB)).bytes), [
-    25 * MB,
-    10 * MB,
-  ]);
-  assertEquals(connectionMemoryOf(usageOf(0), { ...hostOf(64_000 * MB), heapBytes: 1000 * MB }).bytes, 1500 * MB);
+  assertEquals([0, 50 * MB].map((bytes) => connectionMemoryOf(usageOf(bytes), 200 * MB).bytes), [25 * MB, 10 * MB]);
+});
+
+Deno.test("a write that is refused for lack of memory does not blame only the keys", () => {
+  const { next } = refusalForRoom(MB, [{ name: "A", resource: "memory" }], ["C"]);
+  assertEquals(next, "add memory, or free what uses it: keys, connections or your own code, or start C");
 });
 
 Deno.test("a token that leaks connections is named, and only its own are closed for lack of memory", () => {
@@ -68,7 +77,9 @@ Deno.test("doctor advises deleting keys only if the store is what uses the memor
 
 Deno.test("a fixed certificate gets the listener with Nagle's algorithm only on a host that needs the memory", () => {
   const fixed = { cert: "", key: "", isFixed: true };
-  assertEquals([125 * MB, 900 * MB].map((surplus) => certificateFor(fixed, surplus)!.isFixed), [true, undefined]);
+  const staysFixed = (surplus: number, files: number) => certificateFor(fixed, surplus, () => files) === fixed;
+  for (const count of [1000, 40_000]) assert(staysFixed(count * 48_000, count + 100));
+  assertEquals([staysFixed(125 * MB, 1024), staysFixed(900 * MB, Infinity)], [false, true]);
 });
 
 systemTest(

@@ -1,6 +1,8 @@
 // Limits connections, because the node needs memory for its store, and files to save its state and to reach its peers.
 import { isIpv6 } from "../../../system/net/addresses.ts";
 import { isOutOfDescriptors } from "../../../system/platform/errors.ts";
+import { platform } from "../../../system/platform/platform.ts";
+import { serverPlatform } from "../../../system/platform/server_platform.ts";
 import type { Holder, Pool, Release } from "../pool.ts";
 import type { Link } from "./exchange.ts";
 
@@ -142,4 +144,10 @@ export function spareHost(host: string): string | undefined {
   return ["127.0.0.1", host].find((host) =>
     Deno.permissions.querySync({ name: "net", host: isIpv6(host) ? `[${host}]` : host }).state === "granted"
   );
+}
+
+/** Returns the open-file limit of the process; `Infinity` if it is unknown. */
+export function openFileLimit(): number {
+  const limits = platform.os === "linux" ? serverPlatform.readKernelFiles([`/proc/${Deno.pid}/limits`]) : "";
+  return Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? Infinity);
 }

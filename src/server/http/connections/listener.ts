@@ -4,7 +4,7 @@ import { ACCEPTS_PER_TURN, BACKLOG } from "../../../system/net/connection_listen
 import { ALPN_PROTOCOLS, secureContext, type SecureStream, terminateTls } from "../../../system/net/tls_termination.ts";
 import { isNamed, isOutOfDescriptors } from "../../../system/platform/errors.ts";
 import { streamOf } from "../../../system/platform/deno_streams.ts";
-import type { Admitted, ConnectionLimit } from "./connection_limit.ts";
+import { type Admitted, type ConnectionLimit, openFileLimit } from "./connection_limit.ts";
 import type { Handler } from "./exchange.ts";
 import { Http1Connection } from "./http1.ts";
 import { serveHttp2 } from "./http2.ts";
@@ -16,8 +16,6 @@ const DRAIN_TIMEOUT_MS = 1000;
 const RESPONSE_TIMEOUT_MS = 100;
 /** The memory of a connection with a long poll, and what HTTP/2 adds. The table in hosts.md has the same figures. */
 const BYTES = { plain: 18_000, tls: 46_000, fixedTls: 25_000, http2: 22_000 } as const;
-/** A host with this much memory to spare has no need for the smaller connections of `Deno.listenTls`. */
-const AMPLE_BYTES = 10_000 * (BYTES.tls + BYTES.http2);
 /** The time after which Linux begins to send keepalive probes. */
 const MAX_IDLE_MS = 2 * 3_600_000;
 
@@ -33,11 +31,16 @@ export interface Certificate {
 }
 
 /**
- * Keeps a certificate fixed only if the host needs the memory that this saves. `Deno.listenTls` sends each record by
+ * Keeps a certificate fixed only if the host may need the memory that this saves. `Deno.listenTls` sends each record by
  * itself and cannot turn Nagle's algorithm off, so the end of a response can wait 40 ms for an acknowledgement.
  */
-export function certificateFor(given: Certificate | undefined, surplusBytes: number): Certificate | undefined {
-  return given?.isFixed && surplusBytes >= AMPLE_BYTES ? { cert: given.cert, key: given.key } : given;
+export function certificateFor(
+  given: Certificate | undefined,
+  surplusBytes: number,
+  maxConnections: () => number = openFileLimit,
+): Certificate | undefined {
+  if (!given?.isFixed || surplusBytes < maxConnections() * (BYTES.tls + BYTES.http2)) return given;
+  return { cert: given.cert, key: given.key };
 }
 
 export class HttpListener {
