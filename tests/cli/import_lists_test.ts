@@ -32,6 +32,10 @@ Deno.test("--numbered-lists refuses repeated and bottomless lists, and warns of 
   assertEquals([10, 11].map((length) => read(`a: [${"x,".repeat(length)}]`, "yaml").notes.length), [0, 1]);
 });
 
+Deno.test("the warning about a list in one value also addresses users of Spring", () => {
+  assertStringIncludes(readFile("in", "a: [x]", "yaml").notes[0]!, "for Spring or Traefik, add --numbered-lists");
+});
+
 systemTest("--overwrite replaces a numbered list as a whole, and no keys beside it", async () => {
   await using servers = await startStore();
   const run = (args: string[], input = "") =>
@@ -47,6 +51,9 @@ systemTest("--overwrite replaces a numbered list as a whole, and no keys beside 
   const long = `t/a/0/u t/a/0/w t/a/1/u ${others}`;
   assertEquals(await load("a: [{u: 1, w: 2}, {u: 3}]", ...replace), `0 ${long}`);
   assertEquals(await load("a: [{u: 1}]", "--numbered-lists"), `1 ${long}`);
+  assertEquals(await load("a: []", "--numbered-lists"), `1 ${long}`);
+  const refused = await run(["kv", "import", "-", "--numbered-lists"], '{"t/a": []}');
+  assertStringIncludes(refused.noted.join(), "t/a/0/u, which the input lacks");
   assertEquals(await load("a: [{u: 1}]", ...replace, "--dry-run"), `0 ${long}`);
   assertEquals(await load("x: {a: [{u: 3}]}\ny: {ab: []}", ...replace, "--strip-prefix", "x/"), `0 t/a/0/u ${others}`);
   assertEquals(await load("a: []", ...replace), `0 t/a ${others}`);

@@ -173,11 +173,12 @@ export async function planWrites(
         plan.spared++;
         continue;
       }
-      const action = overwrite || deletePrefix !== undefined ? actionForMissing(old) : "conflict";
+      const action = actionForMissing(old);
       plan.add([action, { key: old.key, value: "" }, old.revision], old.value);
       if (action === "delete") bytes -= sizeOf(old);
     }
     plan.problem ??= storedLists.problem();
+    if (!overwrite && deletePrefix === undefined) plan.problem ??= storedLists.conflict();
   }
   if (bytes > Math.max(usage?.quota ?? MAX_STATE_BYTES, before.bytes)) plan.problem = tooFull(bytes, usage?.quota);
   const keys = before.keys + plan.counts.create - plan.counts.delete;

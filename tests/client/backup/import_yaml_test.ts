@@ -94,7 +94,7 @@ Deno.test("a YAML alias may refer to an empty list or map", () => {
 Deno.test("YAML documents are merged, unless they give a key two values", () => {
   const { values, notes } = read("---\na: {b: 1}\n---\n---\na: {b: 1, c: 2}\n...\n");
   assertEquals(values, { "a/b": "1", "a/c": "2" });
-  assert(notes[0]!.includes("2 documents are merged"));
+  assert(notes[0]!.includes("2 documents are merged only if no values conflict"));
   assertRefused({
     "a:\n  b: secret\n---\na:\n  b: 2": "in.yaml:5: the key a/b has another value on line 2",
     "a: 1\n---\n- secret": "document 2 is a list or text",

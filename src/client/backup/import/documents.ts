@@ -40,10 +40,12 @@ export function selectDocuments(conditions: string[][], keys: Collector, { docum
   if (document === undefined) {
     if (profiles.length > 1) keys.conflictAdvice = "import one --document, or name several so that later values win";
     const advice = hasProfiles
-      ? `, although they are Spring profiles (${contents}): select one with --document. ` +
+      ? `. They are Spring profiles (${contents}): select one with --document. ` +
         "Spring Cloud Consul reads shared keys from config/APP/, and a profile from config/APP,PROFILE/"
       : ": to select some, add --document with their numbers";
-    if (profiles.length > 1) keys.warn(0, `its ${profiles.length} documents are merged${advice}`);
+    if (profiles.length > 1) {
+      keys.warn(0, `its ${profiles.length} documents are merged only if no values conflict${advice}`);
+    }
     return profiles.map(() => true);
   }
   const wanted = splitNames(document);

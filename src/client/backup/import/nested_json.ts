@@ -11,7 +11,7 @@ export interface NestedOptions {
   readonly isWanted?: (key: string) => boolean;
 }
 
-const FOR_TRAEFIK = "for Traefik, add --numbered-lists";
+const LIST_ADVICE = "for Spring or Traefik, add --numbered-lists";
 
 /** `onMember` gets the names at the top, with the first character of their values. */
 export function readNestedJson(
@@ -59,12 +59,12 @@ export function readNestedJson(
     else if (first === "{") {
       if (readObject(folderOf(line, key))) return;
       if (options.numberedLists) keys.add(line, key, "");
-      else keys.omit(line, key, `it is an empty object: ${FOR_TRAEFIK}`);
+      else keys.omit(line, key, "it is an empty object: for Traefik, add --numbered-lists");
     } else {
       const json = scanner.json();
       if (json === "null") keys.omit(line, key, "it is null");
       else keys.add(line, key, json);
-      if (first === "[") keys.warn(line, `${key} is a list, and becomes one value in JSON: ${FOR_TRAEFIK}`);
+      if (first === "[") keys.warn(line, `${key} is a list, and becomes one value in JSON: ${LIST_ADVICE}`);
     }
   }
 
