@@ -117,7 +117,10 @@ export class Service implements Contender {
       const advice = this.#election.adviceOn(nowMs - sentAtMs);
       if (advice !== null) this.options.log(advice, true);
       this.#instance = outcome.instanceNumber;
-    } else this.options.log(`cannot write the value: ${outcome.reason}`, false);
+    } else {
+      this.#reason = `cannot write the value: ${outcome.reason}`;
+      this.options.log(this.#reason, false);
+    }
     const isDisplaced = outcome.outcome === "not_chosen" && outcome.cause === "condition";
     if (isDisplaced && lease !== null && nowMs < lease.stopAtMs) this.options.log(DISPLACED, false);
     this.#election.tried(outcome, sentAtMs, nowMs);

@@ -20,3 +20,12 @@ Deno.test("a service gives up during an outage only while its command is not run
   assertEquals(service.giveUp("no quorum"), true);
   assertEquals(service.next(7000), { kind: "exit", code: 124 });
 });
+
+Deno.test("a service that cannot claim a free key within --wait reports why the write failed", () => {
+  const lines: string[] = [];
+  const service = new Service({ ttlMs: 10_000, waitMs: 3000, ...OPTIONS, log: (line) => lines.push(line) });
+  service.onRead({ outcome: "value", value: null, instanceNumber: null, node: "A" }, 2900);
+  service.onWrite({ outcome: "unknown", reason: "no quorum", node: null }, 2900, 3000);
+  assertEquals(service.next(3000), { kind: "exit", code: 124 });
+  assertEquals(lines.at(-1), "the command was not started in time: cannot write the value: no quorum");
+});

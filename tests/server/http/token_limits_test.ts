@@ -188,6 +188,7 @@ systemTest("a token far beyond its limit can fail over, but cannot leak through 
   let taken = 0;
   while (taken < 10 && await lock("acquire", taken)) assert(await lock("release", taken++));
   assertEquals(taken, 6);
+  assertMatch((await it.ask("a", `PUT /v1/kv/a/6?acquire=${session}`, LARGE)).text, /its reserve for locks/);
   assert(it.states()[0]!.stateBytes <= before + LEASED_RESERVE_BYTES);
 });
 

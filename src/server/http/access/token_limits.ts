@@ -90,7 +90,8 @@ export class TokenLimits {
     const lockLimit = () => ledger!.limitForLocks(account, maxBytes, this.node.state.runner.program !== null);
     if (exceeds("bytes", maxBytes) && (!steps.some(isLock) || exceeds("bytes", lockLimit()))) {
       const stored = formatBytes(account.stored.bytes);
-      const text = `token ${name} has ${stored} stored, and may not exceed ${formatBytes(maxBytes)}`;
+      const reserve = steps.some(isLock) ? "; its reserve for locks has too little left" : "";
+      const text = `token ${name} has ${stored} stored, and may not exceed ${formatBytes(maxBytes)}${reserve}`;
       this.#refuse("token_bytes", name, text, `delete some of its keys, ${set("max-bytes SIZE")}`);
     }
     const revoke = `paxos lease revoke --granted-by ${name}`;
