@@ -24,7 +24,8 @@ Deno.test("a service gives up during an outage only while its command is not run
 Deno.test("a service that cannot claim a free key within --wait reports why the write failed", () => {
   const lines: string[] = [];
   const service = new Service({ ttlMs: 10_000, waitMs: 3000, ...OPTIONS, log: (line) => lines.push(line) });
-  service.onRead({ outcome: "value", value: null, instanceNumber: null, node: "A" }, 2900);
+  const source = { node: "A", nodeInstanceNumber: 1, read: "linearizable" } as const;
+  service.onRead({ outcome: "value", value: null, instanceNumber: null, ...source }, 2900);
   service.onWrite({ outcome: "unknown", reason: "no quorum", node: null }, 2900, 3000);
   assertEquals(service.next(3000), { kind: "exit", code: 124 });
   assertEquals(lines.at(-1), "the command was not started in time: cannot write the value: no quorum");
