@@ -62,7 +62,12 @@ export const status: Command = command({
       print(sentence, isHealthy ? colour.green : colour.red);
     }
     if (!given.json && answersOf(reports).length > 0) print(versionsLine(reports));
-    for (const one of findings) print(isAboutSpace(one) ? `${one.text}; ${one.next}` : one.text, colour.red);
+    // If no URL works, the finding for each one lists the failures of all.
+    const problems = new Set(findings.map((one) => isAboutSpace(one) ? `${one.text}; ${one.next}` : one.text));
+    for (const problem of problems) print(problem, colour.red);
+    if (configuration.http && answersOf(reports).length === 0) {
+      print("if the nodes are running, a firewall may block this host, or a tunnel may drop large packets");
+    }
     for (const { text, next } of noticesOf(reports)) print(`notice: ${text}; ${next}`);
     if (names === undefined) { for (const advice of adviceOf(reports, configuration)) print(advice); }
     // For these findings, give their own advice instead of suggesting `doctor`, which has nothing to add.

@@ -86,9 +86,9 @@ export async function tcpNotices(
 
 function largePacketsDropped(from: string, node: string): Finding {
   const text = `small packets from ${from} reach node ${node}, but large ones are silently dropped, ` +
-    "as by a tunnel with a smaller MTU, so large values are slow or do not arrive";
+    "as by a tunnel with a smaller MTU, so large values are slow or do not arrive, and even small kv commands can fail on that path";
   const next = "clamp the TCP MSS at the tunnel, allow ICMP for path MTU discovery, or lower the MTU at both ends: " +
-    "ip link set DEVICE mtu 1280";
+    "ip link set DEVICE mtu 1280, or less if the path's limit is lower (IPv4 only)";
   return { kind: "large_packets_dropped", node, text, next };
 }
 

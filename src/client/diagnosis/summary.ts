@@ -30,7 +30,7 @@ function quorum(reports: readonly NodeReport[]): string {
   const members = membersOf(reports).map(({ name }) => name);
   if (members.length === 0) {
     return `quorum: unknown, ${
-      reports.some(({ answersPing }) => answersPing) ? "no status arrives" : "no node answers"
+      reports.some(({ answersPing, objection }) => answersPing || objection) ? "no status arrives" : "no node answers"
     }`;
   }
   const needed = Math.floor(members.length / 2) + 1;
