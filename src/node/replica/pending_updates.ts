@@ -274,15 +274,18 @@ export class PendingUpdates {
 
   /**
    * Updates that must wait for their key stay at the front of the queue. They count towards the size, which bounds the
-   * scan. Those that flow control holds back do not count, but a queue has room for few of them.
+   * scan. Those that flow control holds back do not count, but a queue has room for few of them. Nor do the contenders
+   * for a lock that is being released, so that any number of them lets the release pass.
    */
   #fillEntry(maxBytes: number): Update[] {
     const updates: Update[] = [];
-    const closed = new ClosedKeys(this.hasIndependentKeys, this.size > 1 ? this.#startForecast() : null);
+    const forecast = this.size > 1 ? this.#startForecast() : null;
+    const closed = new ClosedKeys(this.hasIndependentKeys, forecast);
     let entryBytes = 0;
     let weight = 0;
     for (const { update, bytes } of this.#updates.values()) {
       if (this[MAY_PROPOSE]?.(update, bytes) === false || this[HOLDS]?.(update)) continue;
+      if (forecast?.awaitsRelease(update, this.#updates)) continue;
       // One more for the comma.
       entryBytes += bytes + 1;
       weight += bytes + OVERHEAD_BYTES * (1 + (update.steps?.length ?? 1));

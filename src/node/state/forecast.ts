@@ -21,6 +21,8 @@ export class Forecast {
   readonly #prefixes = [MACHINE_PREFIX];
   /** The leases that may exist by now, besides those in the store. */
   readonly #grantedLeases = new Set<string>();
+  /** The holder of each lock whose release is pending. It is found only once a contender asks. */
+  #releases: Map<string, string> | undefined;
 
   constructor(private readonly store: Store, private readonly hasCommands: boolean) {}
 
@@ -51,6 +53,30 @@ export class Forecast {
       if (step.op !== "check") written.add(step.key);
     }
     return false;
+  }
+
+  /**
+   * Returns whether the update asks for a lock whose release is among the `pending` updates. If it went first, it would
+   * fail, and delay the release by an entry. If it waits, it may get the lock.
+   */
+  awaitsRelease({ steps }: Update, pending: ReadonlyMap<string, { readonly update: Update }>): boolean {
+    for (const step of steps ?? []) {
+      if (step.op !== "set" || !step.acquire) continue;
+      this.#releases ??= new Map(pending.values().flatMap(({ update }) => this.#releasedBy(update)));
+      const holder = this.#releases.get(step.key);
+      if (holder !== undefined && holder !== step.lease) return true;
+    }
+    return false;
+  }
+
+  /**
+   * A release whose conditions may fail does not count, or a retry loop could keep the contenders from their answers.
+   */
+  #releasedBy({ steps }: Update): (readonly [key: string, holder: string])[] {
+    const step = steps?.length === 1 ? steps[0]! : undefined;
+    const detaches = step?.op === "delete" || (step?.op === "set" && step.lease === undefined && !step.keepLease);
+    if (!detaches || step.ifLease === undefined) return [];
+    return unmetCondition(step, this.store.rows.get(step.key)) === null ? [[step.key, step.ifLease]] : [];
   }
 
   #stepFails(step: Extract<Step, { key: string }>): boolean {

@@ -51,10 +51,20 @@ Deno.test("writes with a stale revision share an entry even after a plain write 
   assertEquals(entryOf(withHeldLock(), [{ key: "lock", value: "" }, stale, stale]).length, 3);
 });
 
-Deno.test("a release waits for the entry after its losers, and the next contender does not overtake it", () => {
+Deno.test("a write waits for the entry after a failed condition, and one that depends on it does not overtake it", () => {
+  const loser = LOSERS["another value"];
+  assertEquals(entryOf(withHeldLock(), [loser, loser, { key: "lock", value: "x" }, loser]).length, 2);
+});
+
+Deno.test("a release overtakes the contenders for its lock, but neither its holder's writes nor if it fails", () => {
+  const order = (...commands: Command[]) => entryOf(withHeldLock(), commands).map(({ session }) => session[1]).join();
   const contender = LOSERS["a held lock"];
-  const release = transaction(set("lock", "", { ifLease: "holder" }));
-  assertEquals(entryOf(withHeldLock(), [contender, contender, release, contender]).length, 2);
+  const releaseBy = (ifLease: string) => transaction(set("lock", "", { ifLease }));
+  const guarded = transaction({ op: "check", key: "lock", ifLease: "holder" }, set("data"));
+  assertEquals(order(...new Array(1000).fill(contender), releaseBy("holder"), contender), "1000");
+  assertEquals(order(contender, guarded, releaseBy("holder")), "1");
+  assertEquals(order(transaction(acquire("holder")), releaseBy("holder")), "0");
+  assertEquals(order(contender, releaseBy("other")), "0,1");
 });
 
 Deno.test("a condition on a state machine's key may succeed, because a timer can run first", () => {
