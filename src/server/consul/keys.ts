@@ -2,7 +2,7 @@
 import type { KvEntry, KvListing } from "../../client/client.ts";
 import { bodyOf, decodeKey, type HttpRequest, parseNumber, RequestError, validate } from "../http/requests.ts";
 import { type HttpResponse, notAllowed, text } from "../http/responses.ts";
-import { IN_SLICES, jsonElements } from "../http/slices.ts";
+import { entriesOf, jsonElements, pagesOfRows } from "../http/slices.ts";
 import { TIMEOUT_MS } from "../http/store.ts";
 import { keyError } from "../../node/state/limits.ts";
 import { folderOf, MAX_PARTS } from "../../node/state/store/listing.ts";
@@ -104,10 +104,11 @@ function readerOf(access: Access, key: string, query: URLSearchParams): Read {
   return (wait, local) => {
     const stream = () => {
       const source = local && { local, node: options.name };
+      const show = createShow();
       return streamList(access, {
-        pages: options.client.kv.pages(common, { ...page, ...source, ...IN_SLICES, keysOnly, timeoutMs: TIMEOUT_MS }),
-        itemsOf: ({ entries }) => entries,
-        show: createShow(),
+        pages: pagesOfRows(options.client.kv, common, { ...page, ...source, keysOnly, timeoutMs: TIMEOUT_MS }),
+        itemsOf: ({ rows }) => rows,
+        show: (rows) => show(entriesOf(rows)),
         indexOf: ({ nodeInstanceNumber }) => revisionAt(nodeInstanceNumber) - 1,
       });
     };

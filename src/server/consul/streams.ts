@@ -2,7 +2,7 @@
 // by page.
 import type { KvReadOutcome } from "../../client/client.ts";
 import { RequestError } from "../http/requests.ts";
-import { jsonElements, yieldToSockets } from "../http/slices.ts";
+import { SLICE_ITEMS, yieldToSockets } from "../http/slices.ts";
 import { failureOf, respond } from "./protocol.ts";
 import type { Access } from "../http/access/access.ts";
 import type { HttpResponse } from "../http/responses.ts";
@@ -37,17 +37,17 @@ export async function streamList<Page, Item>(
     throw new RequestError(`this node is sending ${lists.limit} large lists, which is the limit: try again later`, 500);
   }
   const next = async () => {
-    await yieldToSockets();
     const { done, value } = await pages.next();
     if (done) return null;
     if (value.outcome !== "value") throw failureOf(value as Parameters<typeof failureOf>[0]);
     return value as Page & { readonly revision: number };
   };
-  let first = await next().catch((error) => {
+  let page = await yieldToSockets().then(next).catch((error) => {
     releaseShare();
     throw error;
   });
-  const index = indexOf(first!);
+  const index = indexOf(page!);
+  let unsent = [...itemsOf(page!)];
   let opening = "[";
   let isOpen = true;
   let idleTimer: ReturnType<typeof setTimeout> | undefined;
@@ -77,9 +77,12 @@ export async function streamList<Page, Item>(
       holder.idleSinceMs = Infinity;
       let elements = "";
       while (elements === "") {
-        const page = first ?? await next().catch(abort);
-        first = null;
-        if (page) elements = await jsonElements(itemsOf(page), show);
+        await yieldToSockets();
+        if (unsent.length > 0) elements = JSON.stringify(show(unsent.splice(0, SLICE_ITEMS))).slice(1, -1);
+        else if (isOpen) {
+          page = await next().catch(abort) ?? null;
+          unsent = page ? [...itemsOf(page)] : [];
+        }
         if (!isOpen) return;
         if (!page) {
           release();

@@ -1,7 +1,9 @@
 // Converts a long list over several turns of the event loop, so that other requests are served meanwhile. The list has
 // been read already and its rows never change, so writes between the turns do not show in it.
+import type { KvClient, KvEntry, KvListOptions, KvPage, KvReadOutcome } from "../../client/client.ts";
 import { entryWith } from "../../client/kv/encoding.ts";
 import { DECODE, type Decoding } from "../../client/kv/lists.ts";
+import type { Row } from "../../node/state/store/steps.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 
 /** Number of items that are converted without a look at the clock. */
@@ -27,9 +29,34 @@ async function mapSlices<Item, Result>(items: readonly Item[], convert: (slice: 
   return results;
 }
 
-/** The option that makes `kv.list` and `kv.pages` decode their rows in slices. */
+export function entriesOf(rows: readonly Row[]): KvEntry[] {
+  return rows.map((row) => entryWith(row, encodeText));
+}
+
+/**
+ * Like `kv.pages`, but with rows instead of entries. A whole page of entries would live long enough to need a major
+ * garbage collection, which pauses the node.
+ */
+export async function* pagesOfRows(
+  kv: KvClient,
+  prefix: string,
+  options: KvListOptions,
+): AsyncGenerator<KvReadOutcome<Omit<KvPage, "entries"> & { readonly rows: readonly Row[] }>, void, void> {
+  let rows: readonly Row[] = [];
+  const keepRows: Decoding = {
+    [DECODE](found) {
+      rows = found;
+      return Promise.resolve([]);
+    },
+  };
+  for await (const page of kv.pages(prefix, { ...options, ...keepRows })) {
+    yield page.outcome === "value" ? { ...page, rows } : page;
+  }
+}
+
+/** The option that makes `kv.list` decode its rows in slices. */
 export const IN_SLICES: Decoding = {
-  [DECODE]: async (rows) => (await mapSlices(rows, (slice) => slice.map((row) => entryWith(row, encodeText)))).flat(),
+  [DECODE]: async (rows) => (await mapSlices(rows, entriesOf)).flat(),
 };
 
 /** Returns the JSON of the array that `show` makes of the items, without its brackets. */
