@@ -28,21 +28,15 @@ findBundle(importMap).then(({ bundle, error }) => {
   const full = [...start, main];
   // Deno checks whether each import is in an npm package. Only `--node` files need that.
   const short = [...bundle === null ? start : start.map(tuneForStart), "--no-npm", bundle ?? main];
-  const serve = full.map(tuneForServing);
-  const isSetUp = process.platform !== "win32" && bypassNode(process.argv[1], shellScript(short, serve, full));
+  const isSetUp = process.platform !== "win32" && bypassNode(process.argv[1], shellScript(short, full));
   if (isSetUp && error) {
     const [reason] = (error.errors?.[0]?.text ?? error.message).split("\n");
     console.error(`warning: commands will start slowly, because bundling them failed: ${reason}.`);
     console.error("To try again, remove paxos, and install it with its optional dependencies.");
   }
   const args = process.argv.slice(2);
-  run(keepNohup([...args[0] === "serve" ? serve : bundledCommands.includes(args[0]) ? short : full, ...args]));
+  run(keepNohup([...bundledCommands.includes(args[0]) ? short : full, ...args]));
 });
-
-/** Only `serve` gets all flags, because they slow the simulator down. */
-function tuneForServing(flag) {
-  return flag.startsWith("--v8-flags=") ? `--v8-flags=${require("./v8_flags.json").join()}` : flag;
-}
 
 /**
  * Deno caches a module's bytecode before running it, so lazily compiled functions would be compiled at every start. A
@@ -88,10 +82,10 @@ function bypassNode(link, text) {
   }
 }
 
-function shellScript(short, serve, full) {
+function shellScript(short, full) {
   const quoted = (word) => `'${word.replaceAll("'", `'\\''`)}'`;
   const exec = (command) => `exec ${command.map(quoted).join(" ")} "$@"`;
-  const cases = `${bundledCommands.join(" | ")}) ${exec(short)} ;; serve) ${exec(serve)} ;;`;
+  const cases = `${bundledCommands.join(" | ")}) ${exec(short)} ;;`;
   return `#!/bin/sh\nexport DENO_NO_UPDATE_CHECK="\${DENO_NO_UPDATE_CHECK-1}"\ncase "$1" in ${cases} esac\n${
     exec(full)
   }\n`;

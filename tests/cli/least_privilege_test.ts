@@ -11,7 +11,6 @@ const root = new URL("../../", import.meta.url);
 /** Minimal permissions for a node with a secret and HTTP, and for two client commands. */
 const LINES = `
 deno run --no-prompt --allow-net=127.0.0.1 --allow-write=/var/lib/paxos \\
-  --v8-flags=--max-semi-space-size=8,--heap-growing-percent=25 \\
   --allow-read=/etc/paxos/paxos.json,/etc/paxos/paxos.secret,/var/lib/paxos \\
   --import-map=src/npm_import_map.json main.ts serve A --config /etc/paxos/paxos.json --http 9090
 deno run --no-prompt --allow-net=127.0.0.1 --allow-read=/etc/paxos/paxos.json,/etc/paxos/paxos.secret \\

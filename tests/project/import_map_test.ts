@@ -2,7 +2,6 @@ import deno from "../../deno.json" with { type: "json" };
 import npm from "../../package.json" with { type: "json" };
 import globalMap from "../../src/npm/global_import_map.json" with { type: "json" };
 import localMap from "../../src/npm/local_import_map.json" with { type: "json" };
-import npmFlags from "../../src/npm/v8_flags.json" with { type: "json" };
 import map from "../../src/npm_import_map.json" with { type: "json" };
 import { selfCommand, V8_FLAGS } from "../../src/cli/shared/self.ts";
 import { VERSION } from "../../src/version.ts";
@@ -72,12 +71,11 @@ Deno.test("every task that loads modules uses the npm import map, or the typed o
   }
 });
 
-Deno.test("tasks, the npm launcher and child processes start nodes with the V8 flags", () => {
+systemTest("tasks, the shebang line that npm uses, and child processes start nodes with the V8 flags", () => {
   const { serve, paxos } = deno.tasks;
   assert(serve.command.includes(` ${V8_FLAGS} `), serve.command);
-  // This task also runs the simulator, which is slower with the other flags.
-  assert(paxos.command.includes(` ${V8_FLAGS.split(",", 2).join()} `), paxos.command);
-  assertEquals(`--v8-flags=${npmFlags.join()}`, V8_FLAGS);
+  assert(paxos.command.includes(` ${V8_FLAGS} `), paxos.command);
+  assert(read("main.ts").includes(` ${V8_FLAGS} `));
   assert(selfCommand(["serve", "A"]).args.includes(V8_FLAGS));
 });
 

@@ -3,8 +3,7 @@ import { fromFileUrl } from "@std/path";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
-import { quoted, selfCommand, V8_FLAGS } from "../../src/cli/shared/self.ts";
-import deno from "../../deno.json" with { type: "json" };
+import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
 import map from "../../src/npm_import_map.json" with { type: "json" };
 import { expectedOutput, hasLines, type Step } from "./doc_steps.ts";
 import { HANG_MS, until } from "./until.ts";
@@ -40,9 +39,7 @@ export class DocSession implements AsyncDisposable {
     Deno.writeTextFileSync(`${this.#folder}/.curlrc`, "silent\n");
     const { command, args } = selfCommand([], ["--allow-run"]);
     const paxos = [command, ...args].map(quoted).join(" ");
-    // The simulator gets the V8 flags of `deno task paxos`. A node's eager optimization would double its CPU time.
-    const simulator = paxos.replace(V8_FLAGS, /--v8-flags=\S+/.exec(deno.tasks.paxos.command)![0]);
-    this.#script("paxos", `[ "$1" != sim ] || exec ${simulator} "$@"\nexec ${paxos} "$@"`);
+    this.#script("paxos", `exec ${paxos} "$@"`);
     // Tasks that wrap the program run in the session's directory, and all others in the checkout.
     this.#script(
       "deno",

@@ -21,18 +21,11 @@ export const ALLOW_ENV: string = `--allow-env=${ENVIRONMENT.join(",").replace("P
 /** What a node asks the operating system, to warn if it cannot hold the quota. It also runs without this permission. */
 export const HOST_LIMITS = "statfs,systemMemoryInfo";
 
-/** Tunes V8 for running a node. */
-export const V8_FLAGS: string = "--v8-flags=" + [
-  // Without these, a busy node would use far more memory than it needs.
-  "--max-semi-space-size=8",
-  "--heap-growing-percent=25",
-  // V8 would treat requests that wait for a commit as long-lived, and allocate them in the old generation.
-  "--no-allocation-site-pretenuring",
-  // A write runs hundreds of functions once each, which would stay unoptimized for thousands of writes.
-  "--invocation-count-for-turbofan=40",
-  "--invocation-count-for-maglev=100",
-  "--minimum-invocations-after-ic-update=100",
-].join();
+/**
+ * Without these, a busy node would use far more memory than it needs. The compilers keep their usual thresholds,
+ * because lower ones double the CPU time of an idle node.
+ */
+export const V8_FLAGS: string = "--v8-flags=--max-semi-space-size=8,--heap-growing-percent=25";
 
 const ROOT = new URL("../../../", import.meta.url);
 
