@@ -75,7 +75,7 @@ systemTest("tasks, the shebang line that npm uses, and child processes start nod
   const { serve, paxos } = deno.tasks;
   assert(serve.command.includes(` ${V8_FLAGS} `), serve.command);
   assert(paxos.command.includes(` ${V8_FLAGS} `), paxos.command);
-  assert(read("main.ts").includes(` ${V8_FLAGS} `));
+  assert(read("main.ts").text.includes(` ${V8_FLAGS} `));
   assert(selfCommand(["serve", "A"]).args.includes(V8_FLAGS));
 });
 
