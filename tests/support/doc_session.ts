@@ -4,6 +4,7 @@ import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
+import deno from "../../deno.json" with { type: "json" };
 import map from "../../src/npm_import_map.json" with { type: "json" };
 import { expectedOutput, hasLines, type Step } from "./doc_steps.ts";
 import { HANG_MS, until } from "./until.ts";
