@@ -3,7 +3,7 @@ import type { Update } from "./entry.ts";
 import type { Footprint } from "./footprint.ts";
 import { isCommand, MACHINE_PREFIX } from "./keyed/program.ts";
 import { commandRefusal, lockFailure, unmetCondition } from "./store/conditions.ts";
-import { attributesOf } from "./store/row.ts";
+import { attributesOf, pickContent, rowBytes, storedBytes } from "./store/row.ts";
 import { revisionOf, type Step } from "./store/steps.ts";
 import type { Store } from "./store/store.ts";
 import { isPlain } from "./values.ts";
@@ -70,13 +70,20 @@ export class Forecast {
   }
 
   /**
-   * A release whose conditions may fail does not count, or a retry loop could keep the contenders from their answers.
+   * A release does not count if its conditions fail, or if it enlarges the row, which a full store refuses. Otherwise
+   * retry loops could keep the contenders from their answers.
    */
   #releasedBy({ steps }: Update): (readonly [key: string, holder: string])[] {
     const step = steps?.length === 1 ? steps[0]! : undefined;
     const detaches = step?.op === "delete" || (step?.op === "set" && step.lease === undefined && !step.keepLease);
     if (!detaches || step.ifLease === undefined) return [];
-    return unmetCondition(step, this.store.rows.get(step.key)) === null ? [[step.key, step.ifLease]] : [];
+    const row = this.store.rows.get(step.key);
+    if (row === undefined || unmetCondition(step, row) !== null) return [];
+    if (step.op === "set") {
+      const { lockIndex = 0 } = attributesOf(row);
+      if (storedBytes(step.key, step.value, { ...pickContent(step), lockIndex }) > rowBytes(row)) return [];
+    }
+    return [[step.key, step.ifLease]];
   }
 
   #stepFails(step: Extract<Step, { key: string }>): boolean {

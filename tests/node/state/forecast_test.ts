@@ -65,6 +65,7 @@ Deno.test("a release overtakes the contenders for its lock, but neither its hold
   assertEquals(order(contender, guarded, releaseBy("holder")), "1");
   assertEquals(order(transaction(acquire("holder")), releaseBy("holder")), "0");
   assertEquals(order(contender, releaseBy("other")), "0,1");
+  assertEquals(order(contender, transaction(set("lock", "x".repeat(100), { ifLease: "holder" }))), "0");
 });
 
 Deno.test("a condition on a state machine's key may succeed, because a timer can run first", () => {
