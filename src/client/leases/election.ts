@@ -55,7 +55,7 @@ export const DISPLACED =
 /** What a key tells about the ttl of its holder. */
 export interface HolderTtl {
   readonly ttlMs: number;
-  /** Set if this is only the default: the holder either uses that, or has not published its own. */
+  /** Set if the key states no ttl, so that `ttlMs` is the default. The holder may use a different one. */
   readonly isAssumed?: true;
   /** Set for `acquire` and `terms`, which renew only three times per ttl. */
   readonly isLibrary?: true;

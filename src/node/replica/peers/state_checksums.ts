@@ -61,7 +61,7 @@ const RECOVERY_ADVICE = "choose the node whose state to keep; stop all nodes; " 
 
 /** A peer's state differs from this node's. */
 interface Difference {
-  /** The latest instance after which it did. */
+  /** The latest instance whose checksums differed. */
   readonly instanceNumber: number;
   readonly sinceMs: number;
   /** Whether a majority has sided with this node. */
