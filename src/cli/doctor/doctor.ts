@@ -28,7 +28,7 @@ import {
 import { askNodes, membersOf, type NodeReport } from "../../client/diagnosis/reports.ts";
 import { asTyped } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
-import { adviceOf, missingConfiguration, summaryOf } from "../../client/diagnosis/summary.ts";
+import { adviceOf, missingConfiguration, missingMachineFile, summaryOf } from "../../client/diagnosis/summary.ts";
 import { secretWarnings } from "../../system/security/secret.ts";
 
 /** The page that explains every code, relative to the root of the repository. */
@@ -121,6 +121,8 @@ export const doctor: Command = command({
       print(heading, isNotice ? undefined : colour.red);
       for (const line of details) print(line);
     }
+    const reminder = missingMachineFile(reports, configuration);
+    if (reminder !== null) print(asTyped(reminder));
     const absent = absentMembers(reports, diagnose);
     const members = membersOf(reports);
     const isOneCluster = members.some(({ memory }) => memory !== null) && splitOf(reports) === null;

@@ -3,7 +3,7 @@ import { writeAddress } from "../../system/net/addresses.ts";
 import { builtInConfiguration, type ClusterConfiguration, fileOf } from "../../system/config/configuration.ts";
 import { ENVIRONMENT_SOURCE } from "../../system/config/environment.ts";
 import { splitOf } from "./clusters.ts";
-import { backupSteps } from "./findings.ts";
+import { backupSteps, unresponsiveMembers } from "./findings.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { latest } from "./usage.ts";
 import { secretUses } from "./secret_uses.ts";
@@ -160,6 +160,13 @@ export function missingConfiguration(reports: readonly NodeReport[], { source }:
   if (source !== builtInConfiguration.source || answersOf(reports).length > 0) return null;
   return "found no configuration (--config, $PAXOS_CONFIG, or paxos.json in this directory), so it asked for nodes " +
     "A, B and C on this host; start each, as in `paxos serve A`, set PAXOS_NODES, or name the file of your cluster with --config FILE";
+}
+
+/** Completes the suggested `serve` commands, which cannot name the state machine's file: no node reports its path. */
+export function missingMachineFile(reports: readonly NodeReport[], { node }: ClusterConfiguration): string | null {
+  const report = latest(answersOf(reports), "machine");
+  if (!report || node !== undefined || unresponsiveMembers(reports).length === 0) return null;
+  return `\`paxos serve\` also needs --node with the file of the state machine ${JSON.stringify(report.name)}`;
 }
 
 /** Suggests edits that bring the configuration file in line with the current membership. */

@@ -4,7 +4,13 @@ import { diagnoseUnresponsive } from "../../../src/cli/doctor/diagnosis.ts";
 import type { GetOutcome } from "../../../src/client/client.ts";
 import { findingsOf } from "../../../src/client/diagnosis/findings.ts";
 import { answersOf, type NodeReport } from "../../../src/client/diagnosis/reports.ts";
-import { adviceOf, missingConfiguration, reasonsToWait, summaryOf } from "../../../src/client/diagnosis/summary.ts";
+import {
+  adviceOf,
+  missingConfiguration,
+  missingMachineFile,
+  reasonsToWait,
+  summaryOf,
+} from "../../../src/client/diagnosis/summary.ts";
 import { usageSummary } from "../../../src/client/diagnosis/usage.ts";
 import { REACH_MS } from "../../../src/node/service/health.ts";
 import type { VersionReport } from "../../../src/node/protocol/requests.ts";
@@ -294,4 +300,19 @@ Deno.test("the advice follows a diagnostic's code, or the wording of a release w
   };
   for (const [code, text] of Object.entries(released)) assertEquals(adviceFor({ code }), adviceFor({ text }));
   assertEquals(new Set([...Object.keys(released), "unknown"].map((code) => adviceFor({ code }))).size, 4);
+});
+
+Deno.test("a stopped node is said to need --node, unless the configuration names the machine", () => {
+  const cluster = new VirtualCluster();
+  const machine = { name: "seats", version: 1, next: null, lacking: [] };
+  const plain = ask(cluster);
+  const running = plain.map(({ name, status }) => ({ name, status: { ...status!, machine } }));
+  const withoutA = (reports: NodeReport[]) => reports.with(0, { name: "A", status: null });
+  assertEquals(
+    missingMachineFile(withoutA(running), builtInConfiguration),
+    '`paxos serve` also needs --node with the file of the state machine "seats"',
+  );
+  assertEquals(missingMachineFile(withoutA(running), { ...builtInConfiguration, node: "seats.ts" }), null);
+  assertEquals(missingMachineFile(running, builtInConfiguration), null);
+  assertEquals(missingMachineFile(withoutA(plain), builtInConfiguration), null);
 });

@@ -197,11 +197,11 @@ export class MachineVersions {
 }
 
 function describe(name: string): string {
-  return name === USUAL_MACHINE.name ? "the usual values" : `the state machine ${JSON.stringify(name)}`;
+  return name === USUAL_MACHINE.name ? "only the key-value store" : `the state machine ${JSON.stringify(name)}`;
 }
 
 function advice(name: string): string {
   return name === USUAL_MACHINE.name
-    ? "start all without --node, or give the machine a new cluster by running `paxos init` and the nodes in another directory"
+    ? "start all without --node, or give the machine a new cluster by starting all with an empty --state-dir"
     : "start all with --node and the file of that machine";
 }
