@@ -124,7 +124,7 @@ Deno.test("a state file from a different machine is refused with advice on --nod
   const values = new VirtualCluster();
   assertStringIncludes(values.node("A").machines.refusalOf(state.save())!, "start all with --node");
   assertStringIncludes(machines.refusalOf(values.node("A").state.save())!, "start all without --node");
-  assertStringIncludes(machines.refusalOf(values.node("A").state.save())!, "with an empty --state-dir");
+  assertStringIncludes(machines.refusalOf(values.node("A").state.save())!, "--state-dir and a new directory");
 });
 
 Deno.test("wrapping a custom class in defineMachine preserves its state", () => {

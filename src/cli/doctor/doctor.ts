@@ -121,7 +121,7 @@ export const doctor: Command = command({
       print(heading, isNotice ? undefined : colour.red);
       for (const line of details) print(line);
     }
-    const reminder = missingMachineFile(reports, configuration);
+    const reminder = missingMachineFile(reports, findings, configuration);
     if (reminder !== null) print(asTyped(reminder));
     const absent = absentMembers(reports, diagnose);
     const members = membersOf(reports);

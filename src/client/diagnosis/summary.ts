@@ -3,7 +3,7 @@ import { writeAddress } from "../../system/net/addresses.ts";
 import { builtInConfiguration, type ClusterConfiguration, fileOf } from "../../system/config/configuration.ts";
 import { ENVIRONMENT_SOURCE } from "../../system/config/environment.ts";
 import { splitOf } from "./clusters.ts";
-import { backupSteps, unresponsiveMembers } from "./findings.ts";
+import { backupSteps, type Finding } from "./findings.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { latest } from "./usage.ts";
 import { secretUses } from "./secret_uses.ts";
@@ -163,9 +163,14 @@ export function missingConfiguration(reports: readonly NodeReport[], { source }:
 }
 
 /** Completes the suggested `serve` commands, which cannot name the state machine's file: no node reports its path. */
-export function missingMachineFile(reports: readonly NodeReport[], { node }: ClusterConfiguration): string | null {
+export function missingMachineFile(
+  reports: readonly NodeReport[],
+  findings: readonly Pick<Finding, "kind">[],
+  { node }: ClusterConfiguration,
+): string | null {
   const report = latest(answersOf(reports), "machine");
-  if (!report || node !== undefined || unresponsiveMembers(reports).length === 0) return null;
+  const needsStart = findings.some(({ kind }) => kind === "not_running" || kind === "damaged_state");
+  if (!report || node !== undefined || !needsStart) return null;
   return `\`paxos serve\` also needs --node with the file of the state machine ${JSON.stringify(report.name)}`;
 }
 

@@ -307,12 +307,12 @@ Deno.test("a stopped node is said to need --node, unless the configuration names
   const machine = { name: "seats", version: 1, next: null, lacking: [] };
   const plain = ask(cluster);
   const running = plain.map(({ name, status }) => ({ name, status: { ...status!, machine } }));
-  const withoutA = (reports: NodeReport[]) => reports.with(0, { name: "A", status: null });
+  const stopped = [{ kind: "not_running" }] as const;
   assertEquals(
-    missingMachineFile(withoutA(running), builtInConfiguration),
+    missingMachineFile(running, stopped, builtInConfiguration),
     '`paxos serve` also needs --node with the file of the state machine "seats"',
   );
-  assertEquals(missingMachineFile(withoutA(running), { ...builtInConfiguration, node: "seats.ts" }), null);
-  assertEquals(missingMachineFile(running, builtInConfiguration), null);
-  assertEquals(missingMachineFile(withoutA(plain), builtInConfiguration), null);
+  assertEquals(missingMachineFile(running, stopped, { ...builtInConfiguration, node: "seats.ts" }), null);
+  assertEquals(missingMachineFile(running, [{ kind: "unreachable" }], builtInConfiguration), null);
+  assertEquals(missingMachineFile(plain, stopped, builtInConfiguration), null);
 });

@@ -202,6 +202,6 @@ function describe(name: string): string {
 
 function advice(name: string): string {
   return name === USUAL_MACHINE.name
-    ? "start all without --node, or give the machine a new cluster by starting all with an empty --state-dir"
+    ? "start all without --node, or give the machine a new cluster by starting all with --state-dir and a new directory"
     : "start all with --node and the file of that machine";
 }
