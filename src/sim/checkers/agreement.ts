@@ -27,7 +27,7 @@ interface Ballot {
  * Agreement: no instance ever decides two values.
  *
  * It counts the votes of the acceptors, so it knows a decision before any node does. What the nodes announce must
- * match. A vote counts only if the member list of its instance allows the storage ID that cast it.
+ * match. A vote counts towards the first decision only if the member list allows the storage ID that cast it.
  */
 export class AgreementChecker implements Checker {
   #ballots = new Map<number, Map<string, Ballot>>();
@@ -114,9 +114,12 @@ export class AgreementChecker implements Checker {
   #count(instanceNumber: number, { proposal, entry, acceptors }: Ballot): Violation | null {
     const members = this.chain.before(instanceNumber)?.members.members;
     if (members === undefined || entry === null) return null;
-    const voters = members.filter((member) => mayVote(member, acceptors.get(member.name) ?? []));
-    if (2 * voters.length <= members.length) return null;
     const before = this.chain.decisions.get(instanceNumber);
+    // Learners count votes by name, so even a vote from the wrong disk can make them learn a second value.
+    const voters = members.filter((member) =>
+      before === undefined ? mayVote(member, acceptors.get(member.name) ?? []) : acceptors.has(member.name)
+    );
+    if (2 * voters.length <= members.length) return null;
     const decision = { entry, proposal, acceptors: voters.map(({ name }) => name) };
     if (before === undefined) this.chain.decisions.set(instanceNumber, decision);
     if (before === undefined || textOf(before.entry) === textOf(entry)) return null;

@@ -182,6 +182,16 @@ Deno.test("the agreement checker keeps the vote of a lost disk when its replacem
   assertEquals(agreement.chain.decisions.get(0)?.acceptors, ["B", "C"]);
 });
 
+Deno.test("the agreement checker detects a second value that a replacement disk has voted for", () => {
+  const agreement = agreementOf("A", "B", "C");
+  agreement.saved("A", { ...stateFile([], [1, "A", "x"]), memory: "a0" });
+  agreement.saved("B", { ...stateFile([], [2, "B", "y"]), memory: "b0" });
+  agreement.saved("C", { ...stateFile([], [2, "B", "y"]), memory: "c0" });
+  agreement.lost("B");
+  const violation = agreement.saved("B", { ...stateFile([], [1, "A", "x"]), memory: "b1" });
+  assertViolation(violation, "agreement", "decided twice");
+});
+
 Deno.test("the agreement checker lets only the sole member's storage ID decide alone", () => {
   const kinds = ([["A", "a0"], ["A", "a1"], ["B", "b0"]] as const).map(([name, memory]) => {
     const agreement = agreementOf("A");
