@@ -6,7 +6,7 @@ import type { SimClient } from "../world/client.ts";
 import type { Member } from "../../node/state/members.ts";
 import { APPLICATION, type Datagram } from "../world/datagram.ts";
 import type { Scheduler, WorldEvent } from "../world/events.ts";
-import type { Host } from "../world/host.ts";
+import { CALL_MS, type Host } from "../world/host.ts";
 import { finalDeploys, lacksRoomToMigrate, unfinishedMigration } from "../faults/deploys.ts";
 import { StatusCheck } from "../checkers/status.ts";
 import { chainOf, connectedMajority, hasHealthyQuorum, isConnected, newestMembers } from "../faults/losses.ts";
@@ -158,6 +158,7 @@ export class LivenessPhase implements Scheduler {
       else if (world.timers(item.node).get(item.name)?.ticket === item.ticket) {
         this.#step({ kind: "timer", node: item.node, name: item.name }, next);
       }
+      if (this.subject.createMachine) this.#endSlowCommands();
       // After a member is removed, the quorum may need a node whose disk hangs.
       if (this.#hung.size > 0 && !hasHealthyQuorum(world)) {
         this.#hung = new Set();
@@ -167,6 +168,17 @@ export class LivenessPhase implements Scheduler {
       this.#upgradeAll();
     }
     return null;
+  }
+
+  /**
+   * Releases the messages that a slow command holds back. They would otherwise wait for the host's next datagram, which
+   * may take a second. A drill that sets the duration of calls releases them itself.
+   */
+  #endSlowCommands(): void {
+    for (const host of this.world.hosts.values()) {
+      if (!host.isBusy || host[CALL_MS] !== null) continue;
+      for (const kind of ["pause", "resume"] as const) this.#step({ kind, node: host.name });
+    }
   }
 
   /** Sends a retry to another node if its target is down. */

@@ -82,3 +82,12 @@ for (const [name, [nodeClass, expected]] of Object.entries(PLANTED)) {
     throw new Error(`${MAX_SEEDS} storms have missed it`);
   });
 }
+
+longTest("slow commands do not stall the liveness phase during a partial partition", () => {
+  const forks = [
+    { atEvent: 1344, seed: 10507160 },
+    { atEvent: 8341, seed: 10507161 },
+    { atEvent: 8345, seed: 10507162 },
+  ];
+  assertEquals(runStorm({ seed: 10507159, forks }, DEPLOYS).violation, null);
+});
