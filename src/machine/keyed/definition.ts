@@ -14,15 +14,20 @@ export interface Range<K extends Key> {
   readonly prefix?: KeyStart<K> | undefined;
   /** Only this key and later ones. */
   readonly from?: KeyStart<K> | undefined;
-  /** Only the keys after this one. */
+  /** Only the keys after this one, and after all lists that start with it. To page, use `cursor`. */
   readonly after?: KeyStart<K> | undefined;
   /** Only the keys before this one. */
   readonly before?: KeyStart<K> | undefined;
   /**
+   * Continues directly after this complete key in the scan's direction, also if it has been deleted. For the next page,
+   * pass the last key of the previous one.
+   */
+  readonly cursor?: KeyStart<K> | undefined;
+  /**
    * The maximum number of items. A call that touches more than 10 MB is refused, so give one unless the range is small.
    */
   readonly limit?: number | undefined;
-  /** Returns the last key first. The bounds keep their meaning, so `before` selects the next page. */
+  /** Returns the last key first. The bounds keep their meaning. */
   readonly reverse?: boolean | undefined;
 }
 
@@ -76,7 +81,7 @@ export interface Collection<K extends Key, Value> {
 export interface Index<Parts extends readonly (string | number)[], K extends Key, Value> {
   /**
    * Returns the items of a {@link Range}. A bound has parts of the index key. Except in `prefix`, they can be followed
-   * by an item's key.
+   * by an item's key. A `cursor` is the whole index key followed by the whole key of the item.
    */
   scan(
     range?: Range<readonly [...Parts, ...([K] extends [readonly (string | number)[]] ? K : [K & (string | number)])]>,

@@ -52,27 +52,47 @@ export class Indexes {
     if (layout.unfilled.includes(index.fullName)) {
       keys.defer(`the index ${index.fullName} is being filled: try again later, and see paxos status`);
     }
-    for (const bound of [range?.prefix, range?.from, range?.after, range?.before]) {
+    for (const bound of [range?.prefix, range?.from, range?.after, range?.before, range?.cursor]) {
       if (Array.isArray(bound ?? [])) continue;
       throw machineFailure(
         `a bound of the index ${index.fullName} must be a list that starts with the index key, ` +
-          "as in { prefix: [email], after: [email, lastId] }",
+          "as in { prefix: [email], cursor: [email, lastId] }",
       );
     }
     this.checkFunctions(layout);
     const base = `${this.#prefix}${index.name}/`;
-    const prefixLength = base.length + encodeKey(range?.prefix ?? [], true).length;
-    return scanRange(keys, base, range).map(([key, id]) => {
+    const prefix = encodeKey(range?.prefix ?? [], true);
+    const encodeCursor = (cursor: Key): string => {
+      const parts = encodeKey(cursor);
+      if (parts.startsWith(prefix)) return parts + this.#lengthSuffixAt(base + parts);
+      throw machineFailure(
+        `a cursor of the index ${index.fullName} must start with the prefix: ` +
+          "give the index key and then the item's key, as in [email, lastId]",
+      );
+    };
+    return scanRange(keys, base, range, encodeCursor).map(([key, id]) => {
       const text = items.read(id);
       if (text === null || this.#prefix + entryOf(index, id, text) !== key) this.#refuse(index);
       // With lists of several lengths, an item's key would otherwise pass for a part of its index key.
-      if (key.length - suffixOf(decodeKey(id)).length < prefixLength) {
+      if (key.length - suffixOf(decodeKey(id)).length < base.length + prefix.length) {
         throw machineFailure(
           `the prefix is longer than a key of the index ${index.fullName}: give all keys the same length`,
         );
       }
       return [decodeKey(id), fromJson(text)];
     });
+  }
+
+  /**
+   * Returns the length that `suffixOf` adds to the entry with these parts, which may have been deleted. A cursor does
+   * not say where its index key ends, so this takes that from a neighbour. Without one, the length makes no difference.
+   */
+  #lengthSuffixAt(parts: string): string {
+    const [neighbour] = scanRange(this.items.keys, `${parts}!`, { limit: 1 });
+    if (neighbour === undefined) return "";
+    const key = decodeKey(neighbour[1]);
+    const furtherParts = neighbour[0].slice(parts.length + 1).split("!").length - 1;
+    return Array.isArray(key) ? `!${key.length - furtherParts}` : "";
   }
 
   /**

@@ -8,10 +8,16 @@ import { encodeKey, encodeSuccessor } from "./key_encoding.ts";
  * Returns the rows of a range among the keys that start with `base`. An option of `null` counts as absent, because that
  * is how an `undefined` argument arrives.
  */
-export function scanRange(keys: Keys, base: string, range?: Range<Key>): readonly Item[] {
-  const { prefix, from, after = null, before = null, limit = Infinity, reverse = null, ...rest } = range ?? {};
+export function scanRange(
+  keys: Keys,
+  base: string,
+  range?: Range<Key>,
+  encodeCursor: (cursor: Key) => string = encodeKey,
+): readonly Item[] {
+  const { prefix, from, after = null, before = null, cursor = null, limit = Infinity, reverse = null, ...rest } =
+    range ?? {};
   for (const name in rest) {
-    throw machineFailure(`scan has no option ${name}: use prefix, from, after, before, limit or reverse`);
+    throw machineFailure(`scan has no option ${name}: use prefix, from, after, before, cursor, limit or reverse`);
   }
   if (!(limit >= 0 && Math.floor(limit) === limit)) {
     throw machineFailure(`the limit of a scan must be a whole number from 0, not ${JSON.stringify(limit)}`);
@@ -21,10 +27,16 @@ export function scanRange(keys: Keys, base: string, range?: Range<Key>): readonl
   }
   const bound = (key: unknown): string => base + encodeKey(key ?? "", true);
   const common = bound(prefix);
-  const beyond = endOfPrefix(common);
-  const end = before !== null && isBefore(bound(before), beyond) ? bound(before) : beyond;
-  const start = [common, bound(from), after === null ? "" : base + encodeSuccessor(after)]
-    .reduce((latest, key) => isBefore(latest, key) ? key : latest);
+  const starts = [common, bound(from)];
+  const ends = [endOfPrefix(common)];
+  if (after !== null) starts.push(base + encodeSuccessor(after));
+  if (before !== null) ends.push(bound(before));
+  if (cursor !== null) {
+    if (reverse) ends.push(base + encodeCursor(cursor));
+    else starts.push(`${base}${encodeCursor(cursor)}\0`);
+  }
+  const start = starts.reduce((latest, key) => isBefore(latest, key) ? key : latest);
+  const end = ends.reduce((earliest, key) => isBefore(key, earliest) ? key : earliest);
   if (reverse) return keys.scanBefore(end, (key) => !isBefore(key, start), limit, start);
   return keys.scan(start, (key) => isBefore(key, end), limit, end);
 }

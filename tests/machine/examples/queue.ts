@@ -56,7 +56,7 @@ export default defineMachine({
   },
   queries: {
     totals: ({ totals }) => totals.get("all") ?? NONE,
-    failed: ({ failed }, after?: number) => failed.scan({ after, limit: 20 }),
+    failed: ({ failed }, cursor?: number) => failed.scan({ cursor, limit: 20 }),
   },
 
   // For the simulator: a command that somebody may send, and what must always hold.
