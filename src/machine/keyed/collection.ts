@@ -1,4 +1,5 @@
 import { fromJson } from "../../node/state/json.ts";
+import { atomically } from "../../node/state/keyed/program.ts";
 import type { Collection, Key, Range } from "./definition.ts";
 import type { Items } from "./items.ts";
 import { decodeKey, encodeKey } from "./key_encoding.ts";
@@ -15,7 +16,7 @@ export class StoredCollection implements Collection<Key, unknown> {
 
   constructor(items: Items, write: Write = (id, text) => items.write(id, text)) {
     this.#items = items;
-    this.#write = write;
+    this.#write = (id, text) => atomically(items.keys, () => write(id, text));
   }
 
   get(key: Key): unknown {

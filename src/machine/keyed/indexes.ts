@@ -34,7 +34,7 @@ export class Indexes {
     this.#prefix = `${ENTRY_PREFIX}${items.name}/`;
   }
 
-  /** Writes an item and its entries. If an index function throws, nothing is written, because the command may go on. */
+  /** Writes an item and its entries. */
   write(id: string, text: string | null): void {
     const entries = this.#entriesOf(id, text);
     this.items.write(id, text);

@@ -1,4 +1,4 @@
-import type { Keys } from "../../node/state/keyed/program.ts";
+import { atomically, type Keys } from "../../node/state/keyed/program.ts";
 import { TIME_DIGITS, TIMER_PREFIX } from "../../node/state/keyed/timer_rows.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../node/state/limits.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
@@ -29,14 +29,14 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
         const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}`;
         // A restored timer may come from a cluster that has used this instance number too.
         if (keys.get(TIMER_PREFIX + id) !== null) continue;
-        keys.set(TIMER_PREFIX + id, value);
+        atomically(keys, () => keys.set(TIMER_PREFIX + id, value));
         return id;
       }
     },
     cancel(id) {
       if (keys.lacksTimers) throw new RefusalError(REFUSALS.noTimers());
       const isPending = typeof id === "string" && keys.get(TIMER_PREFIX + id) !== null;
-      if (isPending) keys.set(TIMER_PREFIX + id, null);
+      if (isPending) atomically(keys, () => keys.set(TIMER_PREFIX + id, null));
       return isPending;
     },
   };

@@ -42,6 +42,8 @@ export interface Keys {
   isPageFull(): boolean;
   /** Ends the call as `unavailable`. A timer then waits, and does not fail. */
   defer(reason: string): never;
+  /** Undoes the writes of `write` if it throws, because the call may catch that. Nodes before 0.8 lack this. */
+  atomically?(write: () => void): void;
 }
 
 /** A step of a migration. It is stored until it has finished. */
@@ -99,4 +101,10 @@ export interface Program {
 
 export function programOf(machine: object | null): Program | null {
   return (machine as { readonly [PROGRAM]?: Program } | null)?.[PROGRAM] ?? null;
+}
+
+/** Makes a write of the machine's code all or nothing, on a node that can. */
+export function atomically(keys: Keys, write: () => void): void {
+  if (keys.atomically === undefined) write();
+  else keys.atomically(write);
 }

@@ -45,6 +45,8 @@ export class Workspace implements Keys {
    * takes linear time.
    */
   #skips: Map<string, string> | undefined;
+  /** During `atomically`, what each write has replaced in `#written`. */
+  #undoLog: { readonly key: string; readonly old: string | null | undefined }[] | undefined;
 
   constructor(
     private readonly rows: Rows,
@@ -74,10 +76,30 @@ export class Workspace implements Keys {
     const problem = value === null ? null : keyError(key) ?? itemTooLarge({ key, value });
     if (problem !== null) throw machineFailure(problem);
     this.#count(key, value);
+    this.#undoLog?.push({ key, old: this.#written.get(key) });
     this.#written.set(key, value);
     this.#writtenWeight += key.length + (value?.length ?? 0) + OVERHEAD_BYTES;
     if (value === null) this.#sorted?.delete(key);
     else this.#sorted?.set(key, [key, value]);
+  }
+
+  atomically(write: () => void): void {
+    const outer = this.#undoLog;
+    this.#undoLog = [];
+    try {
+      write();
+    } catch (error) {
+      // The error may be a stack overflow, so this must need less stack than the writes did.
+      while (this.#undoLog.length > 0) {
+        const { key, old } = this.#undoLog.pop()!;
+        if (old === undefined) this.#written.delete(key);
+        else this.#written.set(key, old);
+        this.#sorted = this.#skips = undefined;
+      }
+      throw error;
+    } finally {
+      this.#undoLog = outer;
+    }
   }
 
   scan(start: string, within: (key: string) => boolean, limit: number, end: string = MACHINE_END): readonly Item[] {
@@ -113,8 +135,9 @@ export class Workspace implements Keys {
       else if (items.length === 0) (this.#skips ??= new Map()).set(direction + start, row[0]);
     }
     if (this.#sorted === undefined) {
-      this.#sorted = new SortedMap(() => 0);
-      for (const [key, value] of this.#written) if (value !== null) this.#sorted.set(key, [key, value]);
+      const sorted = new SortedMap<Item>(() => 0);
+      for (const [key, value] of this.#written) if (value !== null) sorted.set(key, [key, value]);
+      this.#sorted = sorted;
     }
     const stored = items.length;
     for (const item of this.#sorted[direction](start)) {

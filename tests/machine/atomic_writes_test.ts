@@ -1,0 +1,55 @@
+// A command may catch the error of a write, and then commits whatever that has left behind.
+import { collection, defineMachine, each } from "../../src/machine/machine.ts";
+import { LAYOUT_KEY } from "../../src/node/state/keyed/layout.ts";
+import { programOf } from "../../src/node/state/keyed/program.ts";
+import { Workspace } from "../../src/node/state/keyed/workspace.ts";
+import { Contents } from "../../src/node/state/store/contents.ts";
+import { assert, assertEquals, assertThrows } from "../assert.ts";
+
+const Shop = defineMachine({
+  name: "shop",
+  version: 2,
+  migrations: { 2: each("prices", (euros: number) => 100 * euros) },
+  collections: { prices: collection<string, number>().index("byPrice", (cents) => [cents]) },
+  commands: {
+    set: ({ prices }, [key, cents]: [string, number]) => prices.set(key, cents),
+    delete: ({ prices }, key: string) => prices.delete(key),
+  },
+});
+
+for (const call of [["set", ["milk", 2]], ["set", ["tea", 2]], ["delete", "tea"]]) {
+  Deno.test(`${JSON.stringify(call)} writes no item, index entry or marker, wherever the limit strikes`, () => {
+    const shop = new Shop();
+    shop.do("set", ["tea", 1]);
+    const program = programOf(shop)!;
+    const { rows } = new Contents();
+    rows.load(shop.save() as never);
+    const { indexes, steps } = program.build!;
+    rows.put(LAYOUT_KEY, [LAYOUT_KEY, JSON.stringify({ indexes, unfilled: [], steps }), 1]);
+    const place = { instanceNumber: 9, position: 0, now: 0 };
+    const run = (keys: Workspace) => program.command(keys, { value: JSON.stringify(call) }, place);
+    const unlimited = new Workspace(rows, true);
+    run(unlimited);
+    assert(unlimited.writes.length >= 3);
+    for (let limit = unlimited.weight; limit > 0; limit -= 10) {
+      const keys = new Workspace(rows, true, limit);
+      assertThrows(() => run(keys), Error, "touches more than");
+      assertEquals(keys.writes, []);
+    }
+  });
+}
+
+Deno.test("an undone write leaves the earlier writes of its call, also in scans", () => {
+  const { rows } = new Contents();
+  rows.load([["a", "stored", 1], ["b", "stored", 1]]);
+  const keys = new Workspace(rows, true);
+  const values = () => keys.scan("", () => true, Infinity).map(([, value]) => value);
+  keys.set("c", "earlier");
+  const fail = () => {
+    for (const key of ["a", "b", "c", "c", "d"]) keys.set(key, "undone");
+    throw new RangeError(values().join());
+  };
+  assertThrows(() => keys.atomically(fail), RangeError, "undone");
+  assertEquals(values(), ["stored", "stored", "earlier"]);
+  assertEquals(keys.writes, [["c", "earlier"]]);
+});
