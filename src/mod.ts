@@ -358,3 +358,11 @@ export type { Lease, /** @deprecated */ LEASE_MARGIN, LeaseState } from "./node/
 export type { Leasing } from "./node/strategies/lease/master_lease.ts";
 export type { Resolving } from "./paxos/strategies/resolution.ts";
 export type * from "./deprecated.ts";
+
+// Internal types that the ones above mention. Only their names are public, for programs that emit declarations.
+export type { QueryPosition, SeenAnswer } from "./node/protocol/requests.ts";
+export type { FormerName } from "./node/replica/compat/released_types.ts";
+export type { Context } from "./node/replica/context.ts";
+export type { WithNode } from "./node/replica/parts.ts";
+export type { SessionOwner } from "./node/state/deprecated.ts";
+export type { ReadSet } from "./node/state/keyed/read_set.ts";

@@ -14,6 +14,7 @@ export type {
   GetOptions,
   ProposeOptions,
   StatusOptions,
+  UrlOptions,
   WatchOptions,
 } from "./api/options.ts";
 export type * from "./kv/types.ts";
@@ -37,8 +38,24 @@ export type { UpdateOptions } from "./api/options.ts";
 export type { FailureKind, QuotaOutcome, UpdateOutcome } from "./api/outcomes.ts";
 export type { ValueChange } from "./calls/update.ts";
 export type { Answer, Arguments, Names } from "../machine/definition.ts";
-export type { PeerReport, SecretsReport, StaleKeyClient } from "../node/protocol/requests.ts";
+export type {
+  CapacityReport,
+  PeerReport,
+  Result,
+  SecretsReport,
+  StaleKeyClient,
+  StoreUsage,
+  TransferReport,
+  VersionReport,
+} from "../node/protocol/requests.ts";
 export type { Decision, PromiseRecord } from "../node/protocol/decision.ts";
 export type { Member } from "../node/state/members.ts";
 export type { Diagnostic, DiagnosticKind } from "../node/protocol/diagnostic.ts";
 export type { ProposalId } from "../paxos/instance/proposal_id.ts";
+export type { HttpAccess } from "../system/config/configuration.ts";
+
+// The types of internal fields. The declarations of a program that spreads options or outcomes must name them.
+export type { LocalNode } from "./api/local_node.ts";
+export type { OutcomeCode } from "./api/outcomes.ts";
+export type { TimerReport } from "../node/protocol/responses.ts";
+export type { Predecessor } from "../node/protocol/successor.ts";

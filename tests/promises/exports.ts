@@ -7,7 +7,11 @@ interface Member {
   readonly computed?: boolean;
 }
 
-interface Declaration {
+export interface Documented {
+  readonly jsDoc?: { readonly tags?: readonly { readonly kind: string }[] };
+}
+
+interface Declaration extends Documented {
   readonly kind: string;
   readonly def?: {
     readonly properties?: readonly Member[];
@@ -30,10 +34,11 @@ export async function exportChecksOf(checkout: string): Promise<string> {
     const alias = entry.split("/").slice(2).join("") || "node";
     const checks = new Set<string>();
     for (const { name, declarations } of symbols) {
-      for (const { kind, def } of declarations) {
+      for (const declaration of declarations) {
+        const { kind, def } = declaration;
         const type = `${alias}.${name}${parametersOf(def?.typeParams)}`;
         const members = [...def?.properties ?? [], ...def?.methods ?? []].filter(({ accessibility, computed }) =>
-          !computed && (accessibility ?? "public") === "public"
+          !isInternal(declaration) && !computed && (accessibility ?? "public") === "public"
         );
         const [own, fixed] = [false, true].map((isStatic) =>
           [...new Set(members.filter((member) => (member.isStatic ?? false) === isStatic).map(({ name }) => name))]
@@ -88,12 +93,12 @@ export async function verifyPrograms(checkout: string, folder: URL): Promise<voi
   await Deno.remove(map);
 }
 
-async function entriesOf(checkout: string): Promise<[entry: string, path: string][]> {
+export async function entriesOf(checkout: string): Promise<[entry: string, path: string][]> {
   const { name, exports } = JSON.parse(await Deno.readTextFile(`${checkout}/deno.json`));
   return Object.entries<string>(exports).map(([entry, path]) => [entry.replace(".", name), path.replace("./", "")]);
 }
 
-async function documentationOf(checkout: string, path: string): Promise<Documentation> {
+export async function documentationOf(checkout: string, path: string): Promise<Documentation> {
   return JSON.parse(await deno(["doc", "--json", "--import-map=src/npm_import_map.json", path], checkout));
 }
 
@@ -102,6 +107,10 @@ export async function deno(args: string[], cwd: string | URL): Promise<string> {
   const { success, stdout } = await new Deno.Command(Deno.execPath(), { args, cwd, stderr: "inherit" }).output();
   if (!success) throw new Error(`deno ${args.join(" ")} failed in ${cwd}`);
   return new TextDecoder().decode(stdout);
+}
+
+export function isInternal({ jsDoc }: Documented): boolean {
+  return jsDoc?.tags?.some(({ kind }) => kind === "internal") ?? false;
 }
 
 function parametersOf(parameters: readonly { readonly default?: unknown }[] = []): string {

@@ -35,11 +35,7 @@ export interface ClientOptions {
   readonly taskTimeoutMs?: number;
 }
 
-/**
- * The options of a client that uses the nodes' HTTP addresses.
- *
- * @internal
- */
+/** The options of a client that uses the nodes' HTTP addresses. */
 export type UrlOptions = HttpAccess & Pick<ClientOptions, "maxOutageMs" | "taskTimeoutMs">;
 
 /** The options of every call. */

@@ -105,6 +105,8 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   /**
    * `limitOutage` starts monitoring, and calls `giveUp` if an outage lasts too long. It returns a function that stops
    * the monitoring.
+   *
+   * @internal
    */
   constructor(
     limitOutage: (giveUp: (reason: string) => void) => () => void = () => () => {},
