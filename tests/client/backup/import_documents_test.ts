@@ -40,6 +40,7 @@ Deno.test("without --document, the first warning lists Spring's profiles", () =>
     yaml!.notes.at(-1)!,
     "in.yml:8: the key port has another value on line 2: import one --document",
   );
+  assertStringIncludes(properties!.notes[0]!, "3 documents are merged, and later values replace earlier ones");
   assertEquals([properties!.values!.port, properties!.values!["spring.profiles"]], ["2", "prod, test"]);
   assertEquals(readFile("in.properties", "a=1\n#---\nb=2").notes, []);
 });

@@ -32,8 +32,16 @@ export function* withKeyFilters<T>(
   }
 }
 
-/** Returns whether to read each document. `conditions` has the values of each document's profile keys. */
-export function selectDocuments(conditions: string[][], keys: Collector, { document }: DocumentOptions): boolean[] {
+/**
+ * Returns whether to read each document. `conditions` has the values of each document's profile keys. `merging` tells
+ * the user what the format does with several documents if none is selected.
+ */
+export function selectDocuments(
+  conditions: string[][],
+  keys: Collector,
+  { document }: DocumentOptions,
+  merging: string,
+): boolean[] {
   const profiles = conditions.map((values) => values.flatMap(splitNames).filter((name) => name !== ""));
   const hasProfiles = profiles.some((names) => names.length > 0);
   const contents = hasProfiles ? describe(profiles) : `it has ${profiles.length}, numbered from 1`;
@@ -43,9 +51,7 @@ export function selectDocuments(conditions: string[][], keys: Collector, { docum
       ? `. They are Spring profiles (${contents}): select one with --document. ` +
         "Spring Cloud Consul reads shared keys from config/APP/, and a profile from config/APP,PROFILE/"
       : ": to select some, add --document with their numbers";
-    if (profiles.length > 1) {
-      keys.warn(0, `its ${profiles.length} documents are merged only if no values conflict${advice}`);
-    }
+    if (profiles.length > 1) keys.warn(0, `its ${profiles.length} documents are ${merging}${advice}`);
     return profiles.map(() => true);
   }
   const wanted = splitNames(document);

@@ -14,7 +14,7 @@ export function readProperties(text: string, keys: Collector, options: DocumentO
   const profiles = documents.map((all) => all.filter(({ key }) => PROFILE_KEY.test(key)).map(({ value }) => value));
   // Without profiles, a separator may be just a comment, so it causes no warning.
   if (options.document !== undefined || profiles.flat().length > 0) {
-    const selected = selectDocuments(profiles, keys, options);
+    const selected = selectDocuments(profiles, keys, options, "merged, and later values replace earlier ones");
     documents = documents.filter((_, index) => selected[index]);
     const ignored = lines.findIndex((line, index) => /^[#!]---$/.test(line.trim()) && !isSeparator(lines, index));
     if (ignored >= 0) keys.warn(ignored + 1, "this line ends no document, because it is indented or next to a comment");

@@ -37,7 +37,8 @@ class YamlFile {
       const documents = parseYaml(this.lines.join("\n"), this.keys).filter((document) => document !== null);
       // Check all documents, because a tab would hide the profile of one.
       for (const name of documents.filter(isMap).flatMap(Object.keys)) this.#checkIndentation(markedLine(name));
-      const selected = selectDocuments(documents.map((document) => profilesOf(document)), this.keys, options);
+      const profiles = documents.map((document) => profilesOf(document));
+      const selected = selectDocuments(profiles, this.keys, options, "merged only if no values conflict");
       for (const [index, document] of documents.entries()) {
         if (!selected[index]) continue;
         if (!isMap(document)) this.keys.refuse(0, `document ${index + 1} is a list or text: use lines of NAME: VALUE`);
