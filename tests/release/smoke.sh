@@ -45,6 +45,17 @@ for entry in "" /core /client /simulator /server; do echo "import '$library$entr
 sed "s|@paxos/paxos|$library|" "$(dirname "$0")/../machine/examples/stock.ts" >>"$dir/stock.ts"
 "$@" sim --node "$dir/stock.ts" --seeds 4
 
+# It can also import an ES module and a CommonJS package from its project.
+modules=$dir/shop/node_modules
+mkdir -p "$modules/fees" "$modules/taxes"
+echo '{ "type": "module", "exports": "./fees.js" }' >"$modules/fees/package.json"
+echo 'export const FEE = 50;' >"$modules/fees/fees.js"
+echo '{ "main": "taxes.js" }' >"$modules/taxes/package.json"
+echo 'exports.TAX = 7;' >"$modules/taxes/taxes.js"
+echo 'import { FEE } from "fees"; import { TAX } from "taxes"; console.log("price " + (FEE + TAX));' |
+  cat - "$dir/stock.ts" >"$dir/shop/stock.ts"
+"$@" sim --node "$dir/shop/stock.ts" --seeds 1 | grep "^price 57"
+
 # The lab's starter strategy stalls, and its solution does not.
 "$@" lab --starter | sed "s|@paxos/paxos|$library|" >"$dir/starter.ts"
 { "$@" sim --node "$dir/starter.ts" --seeds 20 || true; } | grep "The nodes are stuck"

@@ -13,8 +13,8 @@ export interface LoadMessage {
   readonly isCulprit?: (line: string, file: string) => boolean;
 }
 
-const IMPORTS_THAT_WORK = "The executable can import only relative files, node: modules and @paxos/paxos with its " +
-  "entry points. To use a package, bundle your file with `deno bundle`, and use the bundle instead.";
+const HOW_TO_BUNDLE = "The executable cannot download npm: or jsr: packages. Import the package from node_modules " +
+  "by its plain name, or bundle your file with `deno bundle`, and use the bundle instead.";
 
 const HOW_TO_INSTALL = "A package needs an import statement, not import(), and must be installed in the file's " +
   "project or listed in the imports of its deno.json. A relative path must start with ./ and end with .ts.";
@@ -22,11 +22,13 @@ const HOW_TO_INSTALL = "A package needs an import statement, not import(), and m
 /** A string in the format of Rust's `Debug`, which the executable uses for syntax errors. */
 const RUST_STRING = String.raw`"((?:[^"\\]|\\.)*)"`;
 
-const MISSING_PACKAGE = [
-  /^Module not found: (?:jsr|npm):\/?(@?[^@\s]+)/,
-  /^Could not find constraint '(@?[^@']+)/,
-  /^(?:Error: )?Import "([^"]+)" not a dependency/,
-];
+const NOT_DOWNLOADED = [/^Module not found: (?:jsr|npm):\/?(@?[^@\s]+)/, /^Could not find constraint '(@?[^@']+)/];
+const MISSING_PACKAGE = [...NOT_DOWNLOADED, /^(?:Error: )?Import "([^"]+)" not a dependency/];
+
+/** Returns whether a message reports an `npm:` or `jsr:` specifier as missing. */
+export function needsDownload(message: string): boolean {
+  return NOT_DOWNLOADED.some((pattern) => pattern.test(message));
+}
 
 /** Returns the name of the package that a message reports as missing, if any. */
 export function missingPackage(message: string): string | undefined {
@@ -55,7 +57,7 @@ function explain(text: string, isExecutable: boolean): Omit<LoadMessage, "place"
   if (text.startsWith("SyntaxError: ")) return { reason: syntaxError(text.split("\n")[0]!.slice(13)) };
   const name = missingPackage(text);
   if (name !== undefined) {
-    const advice = isExecutable ? IMPORTS_THAT_WORK : HOW_TO_INSTALL;
+    const advice = isExecutable && needsDownload(text) ? HOW_TO_BUNDLE : HOW_TO_INSTALL;
     const isCulprit = (line: string) => /\b(from|import)\b/.test(line) && line.includes(name);
     return { reason: `cannot import "${name}". ${advice}`, isCulprit };
   }

@@ -1,7 +1,7 @@
 // Loads a file that the user wrote, and reports its mistakes as `FILE:LINE: reason`.
 import { pathToFileURL } from "node:url";
 import { ConfigurationError, isNamed, osReason, ReportedError } from "../../system/platform/errors.ts";
-import { bundleCommand, missingPackage, readLoadMessage } from "./load_messages.ts";
+import { bundleCommand, missingPackage, needsDownload, readLoadMessage } from "./load_messages.ts";
 import { TIMERS, withStubbedGlobals, withStubbedTimers } from "./stubbed_globals.ts";
 import { findInSources, formatPlace, hasOurFrame, type Place, sourceLine, userFrame } from "./user_sources.ts";
 
@@ -31,9 +31,13 @@ async function importWithPackages(url: string): Promise<Record<string, unknown>>
   try {
     return await import(url);
   } catch (error) {
-    if (Deno.build.standalone || missingPackage(messageOf(error)) === undefined) throw error;
+    if (missingPackage(messageOf(error)) === undefined || needsBundle(error)) throw error;
     return await (await import("./project_imports.ts")).importInProject(url);
   }
+}
+
+function needsBundle(error: unknown): boolean {
+  return Deno.build.standalone && needsDownload(messageOf(error));
 }
 
 /** Converts a rejection of `import()`, from source or in the executable, to a plain error. */
@@ -42,8 +46,7 @@ export function loadError(error: unknown, path: string): UserFileError {
   if (problem !== null) return new UserFileError(oneLine(`${path}: ${problem}`), { cause: error });
   const { reason, place, isCulprit } = readLoadMessage(reasonOf(error));
   const found = place ?? (isCulprit && findInSources(path, isCulprit)) ?? placeOf(error, path);
-  const needsBundle = Deno.build.standalone && missingPackage(messageOf(error)) !== undefined;
-  return quotingError(needsBundle ? `${reason} Run: ${bundleCommand(path)}` : reason, found, path, error);
+  return quotingError(needsBundle(error) ? `${reason} Run: ${bundleCommand(path)}` : reason, found, path, error);
 }
 
 /** Converts an error thrown by the user's code, or by our code called from it, to one that quotes the user's line. */

@@ -92,15 +92,32 @@ export const values = [one, parse("1"), Number(basename("/1"))];`,
   }, async (dir) => assertStringIncludes(await simulate(`${dir}/shop.ts`, [], registry.env), PASSED));
 });
 
-longTest("the executable prints a command whose bundle it can load", async () => {
-  const standalone = 'Object.defineProperty(Deno, "build", { value: { ...Deno.build, standalone: true } });';
+/** Returns the flags that make the source act as the executable. */
+function asExecutable(dir: string): string[] {
+  const path = `${dirname(dir)}/standalone.js`;
+  Deno.writeTextFileSync(path, 'Object.defineProperty(Deno, "build", { value: { ...Deno.build, standalone: true } });');
+  return [`--preload=${path}`];
+}
+
+systemTest("the executable imports packages from node_modules", async () => {
   await withProject(NODE_PROJECT, async (dir) => {
-    Deno.writeTextFileSync(`${dirname(dir)}/standalone.js`, standalone);
-    const flags = [`--preload=${dirname(dir)}/standalone.js`];
-    const [, command = "false"] = /Run: (.*)/.exec(await simulate(`${dir}/shop.ts`, flags)) ?? [];
-    const options = { args: ["-c", command], cwd: "/", env: { PATH: dirname(Deno.execPath()) } };
-    const { success, stderr } = await new Deno.Command("/bin/sh", options).output();
-    assert(success, `${command}: ${new TextDecoder().decode(stderr)}`);
-    assertStringIncludes(await simulate(`${dir}/shop.bundle.mjs`, flags), PASSED);
+    assertStringIncludes(await simulate(`${dir}/shop.ts`, asExecutable(dir)), PASSED);
   });
 });
+
+longTest(
+  "for a package that it cannot download, the executable prints a command whose bundle it can load",
+  async () => {
+    // Deno would download the package, so the file throws the compile runtime's error until it is bundled.
+    const own = `if (import.meta.url.endsWith("own.ts")) throw new Error("Module not found: jsr:@shop/fees@1");
+export default 1;`;
+    await withProject({ ...NODE_PROJECT, "own.ts": own }, async (dir) => {
+      const flags = asExecutable(dir);
+      const [, command = "false"] = /Run: (.*)/.exec(await simulate(`${dir}/shop.ts`, flags)) ?? [];
+      const options = { args: ["-c", command], cwd: "/", env: { PATH: dirname(Deno.execPath()) } };
+      const { success, stderr } = await new Deno.Command("/bin/sh", options).output();
+      assert(success, `${command}: ${new TextDecoder().decode(stderr)}`);
+      assertStringIncludes(await simulate(`${dir}/shop.bundle.mjs`, flags), PASSED);
+    });
+  },
+);

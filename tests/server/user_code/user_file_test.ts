@@ -74,9 +74,10 @@ Deno.test("a truncated or damaged message of the executable still gives a reason
 });
 
 Deno.test("the executable says what works instead of a package or an environment variable", () => {
-  for (const message of [RECORDED.jsr, RECORDED.npm, RECORDED.bare]) {
-    assert(/relative files, node: modules .* `deno bundle`/.test(readLoadMessage(message, true).reason), message);
+  for (const message of [RECORDED.jsr, RECORDED.npm]) {
+    assert(/cannot download .* `deno bundle`/.test(readLoadMessage(message, true).reason), message);
   }
+  assert(readLoadMessage(RECORDED.bare, true).reason.includes("must be installed"));
   assert(/variable LIMIT\. Import .* JSON file/.test(readLoadMessage(RECORDED.env, true).reason));
 });
 
