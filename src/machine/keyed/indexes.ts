@@ -62,7 +62,7 @@ export class Indexes {
     this.checkFunctions(layout);
     const base = `${this.#prefix}${index.name}/`;
     const prefix = encodeKey(range?.prefix ?? [], true);
-    const encodeCursor = (cursor: Key): string => {
+    const encodeCursor = (cursor: unknown): string => {
       const parts = encodeKey(cursor);
       if (parts.startsWith(prefix)) return parts + this.#lengthSuffixAt(base + parts);
       throw machineFailure(

@@ -12,7 +12,7 @@ export function scanRange(
   keys: Keys,
   base: string,
   range?: Range<Key>,
-  encodeCursor: (cursor: Key) => string = encodeKey,
+  encodeCursor: (cursor: unknown) => string = encodeKey,
 ): readonly Item[] {
   const { prefix, from, after = null, before = null, cursor = null, limit = Infinity, reverse = null, ...rest } =
     range ?? {};
