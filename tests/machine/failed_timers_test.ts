@@ -178,3 +178,33 @@ Deno.test("malformed rows from a restore are reported, and can be cancelled", ()
   assertEquals(statusOf(cluster).timers, { failed: 1, dropped: 0, names: ["(invalid)"], waiting: [] });
   assertEquals(pages(cluster, ".timers.cancel", { state: "failed" }), [1]);
 });
+
+/** Returns a store that values fill to 84 %, and failed timers to 92 %. */
+function crowdedCluster(newestVersion?: number): MachineCluster {
+  const cluster = new MachineCluster(Mail, {}, newestVersion === undefined ? {} : { newestVersion });
+  cluster.write({ value: null, steps: [], quota: 100_000 });
+  cluster.write({ key: "ballast", value: "x".repeat(84_000) });
+  plan(cluster, 10, 10, "send", "x".repeat(700));
+  cluster.run(3000);
+  assert(statusOf(cluster).usage!.bytes > 90_000);
+  return cluster;
+}
+
+const isReportedFull = (cluster: MachineCluster) =>
+  nodeFindings("B", statusOf(cluster)).some(({ code }) => code === "full_store");
+
+Deno.test("failed timers raise no full_store, and give up their room to a write at its first attempt", () => {
+  const cluster = crowdedCluster();
+  assert(!isReportedFull(cluster));
+  assertEquals(cluster.write({ key: "report", value: "x".repeat(17_000) }).outcome, "not_chosen");
+  assertEquals(cluster.write({ key: "report", value: "x".repeat(13_000) }).outcome, "chosen");
+  cluster.run(3000);
+  assert(statusOf(cluster).usage!.bytes <= 100_000);
+  assert(isReportedFull(cluster));
+});
+
+Deno.test("under protocol version 6, failed timers count towards the quota as they do on a node of 0.7", () => {
+  const cluster = crowdedCluster(6);
+  assert(isReportedFull(cluster));
+  assertEquals(cluster.write({ key: "report", value: "x".repeat(13_000) }).outcome, "not_chosen");
+});

@@ -1,5 +1,6 @@
 import { PROGRAM, programOf } from "../../node/state/keyed/program.ts";
 import { MachineRunner } from "../../node/state/machine_runner.ts";
+import type { Rules } from "../../node/state/rules.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 
 /** Keeps the error behind a refusal, of which a node keeps only the text. */
@@ -18,8 +19,8 @@ export class Replica extends MachineRunner {
     return this.#hasMigrations || super.isKeyed(version);
   }
 
-  override refusalFor(error: unknown): ReturnType<MachineRunner["refusalFor"]> {
+  override refusalFor(error: unknown, rules: Rules): ReturnType<MachineRunner["refusalFor"]> {
     this.thrown = error;
-    return super.refusalFor(error);
+    return super.refusalFor(error, rules);
   }
 }

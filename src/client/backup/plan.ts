@@ -11,6 +11,7 @@ import {
   MAX_SHORT_KEY_UNITS,
   MAX_STATE_BYTES,
 } from "../../node/state/limits.ts";
+import { countedUsage } from "../../node/protocol/status_reports.ts";
 import { hasOnlyElectionFlags, isFinishedJob, isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { firstOfMachine, isBookkeeping } from "./machine_header.ts";
@@ -139,6 +140,8 @@ export async function planWrites(
     ({ usage, machine = machine } = await describeStore(client, first, options));
     restore.check(machine, header, layout);
   }
+  // A machine's restore may delete the failed timers itself, and their room must not be counted twice.
+  if (usage !== undefined && !header) usage = countedUsage(usage);
   const before = usage ?? { bytes: first.items.reduce((sum, item) => sum + sizeOf(item), 0), keys: first.items.length };
   let bytes = before.bytes;
   let done = 0;

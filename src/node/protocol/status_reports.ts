@@ -16,6 +16,17 @@ export interface StoreUsage {
   readonly maxLeaseBytes: number;
   /** An estimate of how much of the store each token's commands have added, the largest first. */
   readonly commandBytes?: readonly (readonly [token: string, bytes: number])[];
+  /**
+   * The part of `bytes` and `keys` that failed timers give up to other writes. Absent if there is none.
+   *
+   * @internal
+   */
+  readonly reclaimable?: { readonly bytes: number; readonly keys: number };
+}
+
+/** Returns the usage that counts towards the limits of the store. */
+export function countedUsage({ reclaimable, ...usage }: StoreUsage): StoreUsage {
+  return { ...usage, bytes: usage.bytes - (reclaimable?.bytes ?? 0), keys: usage.keys - (reclaimable?.keys ?? 0) };
 }
 
 /** Compares one limit of a node's host with what the store needs, by estimate. */

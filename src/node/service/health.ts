@@ -7,6 +7,7 @@ import type { Asker } from "../replica/pending_updates.ts";
 import type { PeerReport, StatusResult, StoreUsage } from "../protocol/requests.ts";
 import { type Diagnostic, diagnostic, type ShortageCode } from "../protocol/diagnostic.ts";
 import { bytesByToken } from "../state/keyed/command_bytes.ts";
+import { reclaimableIn } from "../state/keyed/failed_timers.ts";
 import { storeOf } from "../state/values.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
@@ -198,8 +199,9 @@ export class Health {
   }
 
   #usage(): StoreUsage {
-    const { machine, stateBytes, rules, quota } = this.node.state;
+    const { machine, stateBytes, rules, quota, runner } = this.node.state;
     const store = storeOf(machine);
+    const reclaimable = runner.program && store && reclaimableIn(store.contents, { rules, quota });
     return {
       bytes: stateBytes,
       maxBytes: quota ?? rules.maxStateBytes,
@@ -208,6 +210,7 @@ export class Health {
       leases: store?.contents.liveLeases ?? 0,
       leaseBytes: store?.leases.bytes ?? 0,
       maxLeaseBytes: maxLeaseBytesOf(quota),
+      ...(reclaimable && reclaimable.keys > 0 && { reclaimable }),
       ...(store?.commandBytes && { commandBytes: bytesByToken(store.commandBytes) }),
     };
   }

@@ -64,11 +64,16 @@ export function quotaTroubles(node: ChainView): Diagnostic[] {
 }
 
 /** Returns what to do about an update that has found the store full; `null` for a machine without a store. */
-export function adviceForFullStore({ state: { store, quota, runner } }: ChainView, code?: string): string | null {
+export function adviceForFullStore(
+  { state: { store, quota, rules, runner } }: ChainView,
+  code?: string,
+): string | null {
   if (store === null) return null;
   if (code === "answers_full") return "raise the quota or wait until some expire, and lower idempotencyTtlMs";
   if (code === "leases_full") return "revoke unused leases, which `paxos lease list` shows, or let keys share one";
-  const failures = store.contents.failedTimers.count > 0 ? "cancel the failed timers, " : "";
+  const failures = store.contents.failedTimers.count > 0 && !rules.reclaimsFailedTimers
+    ? "cancel the failed timers, "
+    : "";
   const free = runner.program === null ? "delete keys" : `${failures}delete keys, run commands that delete items`;
   if (code === "too_many_keys") return `${free}, or combine small values`;
   const advice = quota === undefined ? "see why the limit is low" : "raise the quota";

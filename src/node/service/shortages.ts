@@ -2,6 +2,7 @@
 // show.
 import type { ShortageCode, ShortageReport } from "../protocol/diagnostic.ts";
 import type { StatusResult } from "../protocol/requests.ts";
+import { countedUsage } from "../protocol/status_reports.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_KEYS } from "../state/limits.ts";
 import { describeNearlyFull, describeNoRoom, fullness, isUsedOtherwise, shortagesOf } from "./capacity.ts";
@@ -63,8 +64,9 @@ function volatileState(name: string, type: string): ShortageFinding {
 
 function storeShortages({ usage, noRoom }: Levels, hosts: readonly Host[]): ShortageReport<ShortageCode>[] {
   if (usage === undefined) return [];
-  const full = describeNearlyFull(usage);
-  const { keys, leaseBytes, maxLeaseBytes } = usage;
+  const counted = countedUsage(usage);
+  const full = describeNearlyFull(counted);
+  const { keys, leaseBytes, maxLeaseBytes } = counted;
   const lacking = (noRoom ?? []).flatMap(({ name, resource }) =>
     hosts.find((host) => host.name === name)?.capacity?.find((report) => report.resource === resource) ?? []
   );

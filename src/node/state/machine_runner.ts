@@ -120,16 +120,16 @@ export class MachineRunner extends ActiveVersion {
       const { applied, result } = checked;
       return { applied, ...(result !== undefined && { result }), code: codeOfReturned(result) };
     } catch (error) {
-      this.refusalFor(error);
+      this.refusalFor(error, rules);
       throw error;
     }
   }
 
   /** Returns the result of a command that has thrown, and notes a programming mistake for the log. */
-  refusalFor(error: unknown): Refusal {
+  refusalFor(error: unknown, rules: Rules): Refusal {
     const description = describeBuiltInError(error);
     if (description !== null) this.#errors.push(description);
-    return refusalOf(error);
+    return refusalOf(error, rules);
   }
 
   /** Applies a command, and undoes it if the machine throws or returns an invalid result. */
@@ -140,7 +140,7 @@ export class MachineRunner extends ActiveVersion {
       return outcome;
     } catch (error) {
       this.#undoLastCommand();
-      return refused(refusalOf(error));
+      return refused(refusalOf(error, rules));
     }
   }
 
@@ -166,7 +166,8 @@ export class MachineRunner extends ActiveVersion {
   }
 
   /** Takes a checkpoint. Returns the reason on failure, otherwise `null`. `verify` may object to the restored state. */
-  keep({ maxStateBytes, restoresState }: Rules, verify?: () => Refusal | null): Refusal | null {
+  keep(rules: Rules, verify?: () => Refusal | null): Refusal | null {
+    const { maxStateBytes, restoresState } = rules;
     if (!this.hasOwnState) {
       const values = measureList((this.machine as Values).save(), this.#values);
       if (values.bytes > maxStateBytes) return REFUSALS.valuesFull(values.bytes, maxStateBytes);
@@ -185,16 +186,16 @@ export class MachineRunner extends ActiveVersion {
       this.#isRestored = restoresState;
       this.#checkpoint = text;
     } catch (error) {
-      return this.unsavable(error);
+      return this.unsavable(error, rules);
     }
     this.#calls = [];
     return null;
   }
 
   /** Like `refusalFor`, for an error from saving the state. */
-  unsavable(error: unknown): Refusal {
+  unsavable(error: unknown, rules: Rules): Refusal {
     this.#errors.push(`its state cannot be saved and restored: ${describeThrown(error)}`);
-    return REFUSALS.unsavable(refusalOf(error).text);
+    return REFUSALS.unsavable(refusalOf(error, rules).text);
   }
 
   /** Reverts to the last checkpoint. */

@@ -94,6 +94,10 @@ export function markRefusal(error: Error, mark: Mark): void {
   Object.defineProperty(error, MARK, { value: mark });
 }
 
+export function isMarked(error: unknown): boolean {
+  return MARK in Object(error);
+}
+
 /** Takes anything that was thrown. An application's errors often have a `code` or `data` of their own. */
 export function markOf(error: unknown): Mark {
   return Object(error)[MARK] ?? { code: "machine" };

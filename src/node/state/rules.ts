@@ -86,6 +86,18 @@ export interface Rules {
    * @internal
    */
   readonly hasBuiltIns?: boolean;
+  /**
+   * Whether an error of Deno or Node.js counts as a bug of the state machine, as those of the language do.
+   *
+   * @internal
+   */
+  readonly detectsRuntimeErrors?: boolean;
+  /**
+   * Whether writes may take the room of failed timers, which are then dropped.
+   *
+   * @internal
+   */
+  readonly reclaimsFailedTimers?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
@@ -159,8 +171,11 @@ const VERSION_5: Rules = { ...VERSION_4, carriesOutputs: true };
 /** Protocol version 6, from release 0.7. Its state is saved in format 5 too. */
 const VERSION_6: Rules = { ...VERSION_5, keepsRefusalCodes: true, namesTokens: true, hasBuiltIns: true };
 
+/** Protocol version 7, from release 0.8. Its state is saved in format 5 too. */
+const VERSION_7: Rules = { ...VERSION_6, detectsRuntimeErrors: true, reclaimsFailedTimers: true };
+
 /** The rules in version order. Never change a released version; append a new one. */
-const VERSIONS: readonly Rules[] = [VERSION_1, VERSION_2, VERSION_3, VERSION_4, VERSION_5, VERSION_6];
+const VERSIONS: readonly Rules[] = [VERSION_1, VERSION_2, VERSION_3, VERSION_4, VERSION_5, VERSION_6, VERSION_7];
 
 /** The highest version that this program knows. */
 export const NEWEST_VERSION: number = VERSIONS.length;

@@ -61,7 +61,7 @@ class KeyedSpeculation implements Speculation {
     try {
       output = withinLimit(runCommand(this.program, keys, value ? { ...update, value } : update, place));
     } catch (error) {
-      output = refusedOutput(this.state.runner.refusalFor(error));
+      output = refusedOutput(this.state.runner.refusalFor(error, rules));
     }
     if (update.idempotencyKey !== undefined) {
       const kept = this.#answers.writesFor(update, output, place.now);
@@ -97,18 +97,18 @@ class ObjectSpeculation implements Speculation {
       return { ...(text !== old && { patch: patchBetween(old, text) }), ...(result !== undefined && { result }) };
     } catch (error) {
       runner.machine.restore(fromJson(this.#text));
-      return refusedOutput(refusalOf(error));
+      return refusedOutput(refusalOf(error, rules));
     }
   }
 }
 
 /** Throws if the state of a machine with `initial` cannot be kept. */
-function savedText({ runner, rules: { maxStateBytes } }: ChainState): string {
+function savedText({ runner, rules, rules: { maxStateBytes } }: ChainState): string {
   let text: string;
   try {
     text = JSON.stringify(runner.machine.save());
   } catch (error) {
-    throw new RefusalError(runner.unsavable(error));
+    throw new RefusalError(runner.unsavable(error, rules));
   }
   const bytes = utf8Bytes(text);
   if (bytes > maxStateBytes) throw new RefusalError(REFUSALS.valuesFull(bytes, maxStateBytes));

@@ -33,6 +33,7 @@ import {
   unionOf,
   whole,
 } from "./shapes.ts";
+import type { Reclaimable } from "../state/store/writer.ts";
 import { member, name, predecessors, proposalId, update } from "./peer_shapes.ts";
 import { detailedLease, keyChange, leaseId, revision, row } from "./store_shapes.ts";
 
@@ -129,7 +130,11 @@ const usage = recordOf<StoreUsage>("remove", {
   leases: whole(),
   leaseBytes: whole(),
   maxLeaseBytes: whole(),
-}, { quota: whole(), commandBytes: listOf(tuple([text(), whole()])) });
+}, {
+  quota: whole(),
+  commandBytes: listOf(tuple([text(), whole()])),
+  reclaimable: recordOf<Reclaimable>("remove", { bytes: whole(), keys: whole() }),
+});
 const capacity = listOf(recordOf<CapacityReport>("remove", {
   resource: text(),
   level: text(),

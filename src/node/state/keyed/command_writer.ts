@@ -15,7 +15,7 @@ import { DirectWriter } from "../store/direct_writer.ts";
 import { POSITIONS, revisionAt, type Step } from "../store/steps.ts";
 import { rowBytes } from "../store/row.ts";
 import type { Store } from "../store/store.ts";
-import type { StoreLimits, StoreSize } from "../store/writer.ts";
+import type { Reclaimable, StoreLimits, StoreSize } from "../store/writer.ts";
 import { chargeChanges } from "./command_bytes.ts";
 import { isLong, keepResult } from "./long_results.ts";
 import type { ReadSet } from "./read_set.ts";
@@ -25,7 +25,7 @@ import { isCommand, MACHINE_PREFIX, type Program } from "./program.ts";
 import { builtInOf, isMigration } from "./built_ins.ts";
 import { type DataVersion, dataVersionReader, unavailable } from "./data_version.ts";
 import { LAYOUT_KEY, parseClosedHeader, versionIn } from "./layout.ts";
-import { countDropped, failedRow } from "./failed_timers.ts";
+import { countDropped, failedRow, reclaimableIn } from "./failed_timers.ts";
 import { hasEnded, UPKEEP_TIMER } from "./timer_rows.ts";
 import { IDEMPOTENCY_PREFIX } from "./kept_answers.ts";
 
@@ -240,6 +240,10 @@ export class CommandWriter extends DirectWriter {
     return this.#answerRows > 0 ? COMMAND_RESERVE_BYTES / 2 : COMMAND_RESERVE_BYTES;
   }
 
+  reclaimable(): Reclaimable {
+    return reclaimableIn(this.store.contents, this.limits);
+  }
+
   /** This is the last check before the commit, so changes that pass it are charged to their token. */
   objection(before: StoreSize): Refusal | null {
     const { store, limits: { rules } } = this;
@@ -266,9 +270,12 @@ export class CommandWriter extends DirectWriter {
     }
     if (this.#origin === "page" && rowGrowth > this.#layoutBytes - this.#layoutBytesBefore) {
       const maxBytes = Math.floor(MAX_PAGE_SHARE * (this.limits.quota ?? Infinity));
-      if (this.store.bytes > maxBytes) return REFUSALS.valuesFull(this.store.bytes, maxBytes);
-      if (rows.size > Math.max(MAX_PAGE_SHARE * MAX_KEYS, before.keys)) {
-        return REFUSALS.tooManyKeys(rows.size, MAX_PAGE_SHARE * MAX_KEYS);
+      const reclaimable = this.reclaimable();
+      const bytes = this.store.bytes - reclaimable.bytes;
+      const keys = rows.size - reclaimable.keys;
+      if (bytes > maxBytes) return REFUSALS.valuesFull(bytes, maxBytes);
+      if (rows.size > before.keys && keys > MAX_PAGE_SHARE * MAX_KEYS) {
+        return REFUSALS.tooManyKeys(keys, MAX_PAGE_SHARE * MAX_KEYS);
       }
     }
     const isFull = leases.bytes > MAX_RESULT_SHARE * maxLeaseBytesOf(this.limits.quota) ||

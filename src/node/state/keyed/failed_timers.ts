@@ -4,6 +4,7 @@ import { tryParse } from "../json.ts";
 import { MAX_KEYS } from "../limits.ts";
 import type { Contents } from "../store/contents.ts";
 import { rowBytes } from "../store/row.ts";
+import type { Reclaimable, StoreLimits } from "../store/writer.ts";
 import type { Item, Keys } from "./program.ts";
 import { DROPPED_KEY, FAILED_PREFIX, pageOf, TIMER_PREFIX } from "./timer_rows.ts";
 
@@ -26,9 +27,22 @@ export function countDropped(keys: Keys, count: number): Write {
   return [DROPPED_KEY, String(droppedIn(keys.get(DROPPED_KEY)) + count)];
 }
 
-/** Failed timers may take a tenth of a limit, and half of what the other keys leave of it. */
+function maxShareOf(limit: number): number {
+  return Math.floor(limit / 10);
+}
+
+/** Returns the room of failed timers that a write may take. It is bounded, because they are dropped only afterwards. */
+export function reclaimableIn({ failedTimers }: Contents, { rules, quota }: StoreLimits): Reclaimable {
+  if (!rules.reclaimsFailedTimers) return { bytes: 0, keys: 0 };
+  return {
+    bytes: Math.min(failedTimers.bytes, maxShareOf(quota ?? rules.maxStateBytes)),
+    keys: Math.min(failedTimers.count, maxShareOf(MAX_KEYS)),
+  };
+}
+
+/** Failed timers may take their share of a limit, and half of what the other keys leave of it. */
 function allowance(limit: number, usedByOthers: number, minimum: number): number {
-  return Math.min(limit / 10, Math.max((limit - usedByOthers) / 2, minimum));
+  return Math.min(maxShareOf(limit), Math.max((limit - usedByOthers) / 2, minimum));
 }
 
 /** Returns how many of the oldest failed timers to drop next. That is at most a page. */

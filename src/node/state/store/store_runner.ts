@@ -19,7 +19,13 @@ export function storeRunnerFor(
   if (program !== null) {
     const header = headerOf({ name: runner.identity.name, version: runner.version });
     if (current instanceof CommandWriter && current.program === program && current.header === header) return current;
-    return new CommandWriter(backendOf(machine)!.store, state, program, header, (error) => runner.refusalFor(error));
+    return new CommandWriter(
+      backendOf(machine)!.store,
+      state,
+      program,
+      header,
+      (error) => runner.refusalFor(error, state.rules),
+    );
   }
   if (isPlain(machine)) return current ?? new DirectWriter(backendOf(machine)!.store, state);
   const backend = backendOf(machine);

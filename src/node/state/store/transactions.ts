@@ -45,7 +45,7 @@ export function applyUpdate(writer: Writer, update: Write): Outcome | Refusal {
   try {
     outcome = steps === undefined ? writer.write(update) : runSteps(writer, steps) ?? APPLIED;
   } catch (error) {
-    outcome = refusalOf(error);
+    outcome = refusalOf(error, writer.limits.rules);
   }
   store.endEmptyLeases();
   if ("text" in outcome) return rollBack(store, update, outcome);
@@ -84,16 +84,19 @@ function exceededLimit(
   const maxBytes = quota ?? rules.maxStateBytes;
   const maxLeaseBytes = maxLeaseBytesOf(quota);
   const hasLease = steps?.some(usesLease) ?? false;
-  const isFull = store.bytes > maxBytes + (hasLease ? LEASED_RESERVE_BYTES : writer.reserveBytes?.(before) ?? 0);
+  const reclaimable = writer.reclaimable?.();
+  const bytes = store.bytes - (reclaimable?.bytes ?? 0);
+  const keys = rows.size - (reclaimable?.keys ?? 0);
+  const isFull = bytes > maxBytes + (hasLease ? LEASED_RESERVE_BYTES : writer.reserveBytes?.(before) ?? 0);
   if (isFull && (rows.bytes > before.rowBytes || (rules.limitsLockDelays && store.mayDelayMoreKeys()))) {
-    return REFUSALS.valuesFull(store.bytes, maxBytes);
+    return REFUSALS.valuesFull(bytes, maxBytes);
   }
   if (leases.bytes > Math.max(before.leaseBytes, maxLeaseBytes)) {
     return REFUSALS.leasesFull(leases.bytes, maxLeaseBytes);
   }
   if (quota === undefined) return null;
-  if (rows.size > Math.max(before.keys, MAX_KEYS + (hasLease ? RESERVED_KEYS : 0))) {
-    return REFUSALS.tooManyKeys(rows.size, MAX_KEYS);
+  if (rows.size > before.keys && keys > MAX_KEYS + (hasLease ? RESERVED_KEYS : 0)) {
+    return REFUSALS.tooManyKeys(keys, MAX_KEYS);
   }
   if (jsonBytesOf(changes, weight) > MAX_CHANGE_BYTES) return TOO_MANY_CHANGES;
   // The end of a lease cannot be refused, so the size of its keys is limited now.

@@ -33,6 +33,12 @@ export interface StoreSize {
   readonly keys: number;
 }
 
+/** The size of the rows that are dropped when writes need their room. */
+export interface Reclaimable {
+  readonly bytes: number;
+  readonly keys: number;
+}
+
 /** The store as the steps of one update see it. */
 export interface Writer {
   readonly store: Store;
@@ -47,6 +53,8 @@ export interface Writer {
   /** Sets or deletes a key provisionally, unless the state machine refuses. Throws if that does. */
   write(command: Command, attributes?: KeyAttributes): Outcome;
   endLease(lease: StoredLease): void;
+  /** Returns the part of the store that does not count towards its limits. */
+  reclaimable?(): Reclaimable;
   /** Returns how far the provisional changes may exceed the quota. */
   reserveBytes?(before: StoreSize): number;
   /** Returns why they must not be committed although they are within the store's limits, or `null`. */
