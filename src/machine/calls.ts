@@ -1,6 +1,7 @@
 // The encoding of commands and queries: `["add",{"item":"chair"}]`, or a bare name if there is no argument.
 import type { Command } from "../node/state/state_machine.ts";
 import { tryParse } from "../node/state/json.ts";
+import { withoutArgument } from "../node/state/keyed/program.ts";
 import { invalidArgument, RefusalError } from "../node/state/refusals.ts";
 
 export type Call = readonly [name: string, argument?: unknown];
@@ -48,9 +49,12 @@ function validateCall(kind: string, call: unknown, text: string, names: readonly
     checkArgument(call[1], 0, isObject);
     return call as unknown as Call;
   }
-  const quoted = text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)}...` : text;
+  const hasExtraArguments = Array.isArray(call) && call.length > 2;
+  // The refusal of a command may be replicated, so its text must not change.
+  const shown = kind === "query" && !hasExtraArguments ? withoutArgument(text) : text;
+  const quoted = shown.length > MAX_QUOTED ? `${shown.slice(0, MAX_QUOTED)}...` : shown;
   throw new RefusalError({
-    code: Array.isArray(call) && call.length > 2 ? "argument" : "unknown_name",
+    code: hasExtraArguments ? "argument" : "unknown_name",
     text: `${quoted} is no ${kind} of this machine: ${usageHint(kind, names)}`,
   });
 }

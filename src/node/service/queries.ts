@@ -1,12 +1,13 @@
 import { OPEN_ID, type QueryPosition, TCP_ID_SUFFIX } from "../protocol/requests.ts";
 import { setBounded } from "../replica/bounded_map.ts";
-import type { Call } from "../replica/commands/call_names.ts";
+import { type Call, nameOf } from "../replica/commands/call_names.ts";
 import { captureOutcome, SLOW_MS } from "../replica/commands/time_limit.ts";
 import { type Context, PARTS } from "../replica/context.ts";
 import type { InternalParts } from "../replica/internal_parts.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { ClusterTime } from "../replica/cluster_time.ts";
 import type { ReadSet } from "../state/keyed/read_set.ts";
+import { describeBuiltInError } from "../state/machine_errors.ts";
 
 /** Maximum number of a token's requests that wait for their turn. */
 const MAX_WAITING = 4096;
@@ -15,6 +16,9 @@ const MIN_WAIT_MS = 1000;
 /** How long after a slow query the node may still get copies of its requests. */
 const DUPLICATES_WITHIN_MS = 5000;
 const MAX_ANSWERS = 16;
+/** How often the bugs of one query are logged. Its callers could otherwise fill the disk. */
+const LOG_INTERVAL_MS = 10_000;
+const MAX_LOGGED_NAMES = 1000;
 
 /** @internal */
 export type QueryNode = Context & { readonly [PARTS]: InternalParts; readonly time: Pick<ClusterTime, "forQuery"> };
@@ -49,6 +53,7 @@ export class Queries {
    * as long. So a copy gets the same answer, which was current after the request began.
    */
   readonly #answers = new Map<ReadonlySet<string>, Readonly<{ text: string; run: QueryRun; untilMs: number }>>();
+  readonly #quietUntilMs = new Map<string, number>();
 
   constructor(private readonly node: QueryNode) {}
 
@@ -90,7 +95,22 @@ export class Queries {
     const { answer, tookMs } = timeLimit.query(call.text, read);
     scheduler.charge(call, tookMs);
     scheduler.counts.queried(call.text, answer);
+    this.#logMistake(call, answer);
     return { answer, ranAt, tookMs };
+  }
+
+  #logMistake(call: Call, answer: QueryRun["answer"]): void {
+    try {
+      answer();
+    } catch (error) {
+      const { env, out } = this.node;
+      const name = nameOf(call.text);
+      if (env.now() < (this.#quietUntilMs.get(name) ?? -Infinity)) return;
+      const mistake = describeBuiltInError(error);
+      if (mistake === null) return;
+      setBounded(this.#quietUntilMs, name, env.now() + LOG_INTERVAL_MS, MAX_LOGGED_NAMES);
+      out.put({ kind: "trouble", text: `the state machine has made a mistake in the query ${name}: ${mistake}` });
+    }
   }
 
   #runFor(call: Call, waiters: readonly Waiter[]): QueryRun {

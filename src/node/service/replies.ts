@@ -1,7 +1,7 @@
 import type { ReplyCode } from "../protocol/responses.ts";
 import { attributesOf } from "../state/store/row.ts";
 import { ALL_VALUES, excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
-import { isQuery } from "../state/keyed/program.ts";
+import { isQuery, withoutArgument } from "../state/keyed/program.ts";
 import { describeThrown, refusalOf } from "../state/machine_errors.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { ClientResult, QueryPosition, RedirectedResult, ValueResult } from "../protocol/requests.ts";
@@ -51,10 +51,13 @@ export function refuseOverBudget(node: ChainView, asker: Asker): void {
 
 /** Refuses a read for which the state machine has thrown. */
 export function refuseUnreadable(node: ChainView, asker: Asker, key: string, error: unknown): void {
-  const { code, data } = refusalOf(error);
+  const { code, data, text } = refusalOf(error);
+  // A query's argument may be a secret, and `Queries` logs its bugs. A class has no queries, and no policy.
+  const isCall = runsCode(node, key) && node.state.runner.policyOf() !== null;
+  const [subject, why] = isCall ? [withoutArgument(key), text] : [key, describeThrown(error)];
   respond(node, asker, {
     result: "refused",
-    reason: `the state machine cannot read ${JSON.stringify(key)}: ${describeThrown(error)}`,
+    reason: `the state machine cannot read ${JSON.stringify(subject)}: ${why}`,
     cause: "refused",
     code: attributesOf(node.state.store?.rows.get(key)).binary
       ? "binary_value"
@@ -90,13 +93,16 @@ export function respondValue(
   const { state, state: { runner } } = node;
   const { budget, queries } = partsOf(node);
   if (budget.current().refusedKeys.has(key)) return refuseOverBudget(node, asker);
-  const runsCode = runner.program === null ? runner.hasOwnState && key !== "" : isQuery(key);
-  if (!runsCode) {
+  if (!runsCode(node, key)) {
     return respondWith(node, asker, key, read, () => state.read(key, node.instanceNumber, node.time?.forQuery));
   }
   const send = (run: QueryRun | null): void => respondWithRun(node, asker, key, read, run);
   if (runner.policyOf()?.timeLimitMs) queries.ask(asker, key, deadlineMs, send);
   else send(queries.run({ kind: "query", text: key }));
+}
+
+function runsCode({ state: { runner } }: ChainView, key: string): boolean {
+  return runner.program === null ? runner.hasOwnState && key !== "" : isQuery(key);
 }
 
 /** Returns whether the key is a query of a machine from `defineMachine`, and all members can wait for its changes. */

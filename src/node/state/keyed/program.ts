@@ -1,6 +1,7 @@
 // How a node calls a keyed machine. The user's file may import another copy of the library, so the two share only these
 // interfaces.
 import type { Update } from "../entry.ts";
+import { tryParse } from "../json.ts";
 import type { CommandPlace, RunningMachine } from "../state_machine.ts";
 import type { Row } from "../store/steps.ts";
 
@@ -19,6 +20,12 @@ export function isCommand({ key, steps }: Pick<Update, "key" | "steps">): boolea
 /** Returns whether a keyed machine takes a read of this key as a query. */
 export function isQuery(key: string): boolean {
   return /^\[\s*"/.test(key);
+}
+
+/** Returns a query as errors quote it. Text that is not JSON stays as it is, to show the mistake. */
+export function withoutArgument(query: string): string {
+  const call = tryParse(query);
+  return Array.isArray(call) && typeof call[0] === "string" ? JSON.stringify([call[0]]) : query;
 }
 
 export type Item = readonly [key: string, value: string, ...rest: unknown[]];

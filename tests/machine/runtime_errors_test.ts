@@ -1,0 +1,94 @@
+// Which errors of a call are bugs, and who learns their details.
+import { strictEqual } from "node:assert";
+import { createHash } from "node:crypto";
+import { runInNewContext } from "node:vm";
+import { gunzipSync } from "node:zlib";
+import { collection, defineMachine, Refusal } from "../../src/machine/machine.ts";
+import { describeThrown, refusalOf } from "../../src/node/state/machine_errors.ts";
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { MachineCluster, NAMES } from "./machine_cluster.ts";
+
+const readMissingFile = () => Deno.readTextFileSync(new URL("missing", import.meta.url));
+
+Deno.test("errors of the runtime are bugs, and are described with the place in the machine's code", () => {
+  const mistakes = [
+    readMissingFile,
+    () => createHash("unknown"),
+    () => gunzipSync(new Uint8Array(9)),
+    () => new WebAssembly.Module(new Uint8Array(1)),
+  ];
+  for (const mistake of mistakes) {
+    const error = assertThrows(mistake, Error);
+    assertEquals(refusalOf(error), {
+      code: "machine_failed",
+      text: "the state machine has failed with a runtime error",
+    });
+    assertStringIncludes(describeThrown(error), "runtime_errors_test.ts");
+  }
+  assertEquals(refusalOf(runInNewContext("new TypeError()")).text, "the state machine has failed with a TypeError");
+});
+
+Deno.test("an application's errors are refusals, even if they resemble those of the runtime", () => {
+  const errors = [
+    new (class extends TypeError {})("no"),
+    new Deno.errors.NotFound("no such user"),
+    Object.assign(new Error("no"), { code: "ERR_INVALID_ARG_TYPE", errno: -2, syscall: "open" }),
+    Object.assign(new Error("no"), { stack: 7, constructor: null }),
+    new Error("no user x\n    at open (node:fs:1:1)\n"),
+    new Error("no", { cause: assertThrows(readMissingFile, Error) }),
+    assertThrows(() => strictEqual(1, 2), Error),
+  ];
+  for (const error of errors) assertEquals(refusalOf(error).code, "machine", String(error));
+});
+
+const queries = {
+  broken: (_: unknown, session: unknown) => Object(session).card.headline,
+  refuse() {
+    throw new Refusal(null, "please log in");
+  },
+};
+const common = { name: "shop", commands: { order: readMissingFile }, queries };
+const keyed = { ...common, collections: { orders: collection() } };
+const MACHINES = {
+  "collections": defineMachine(keyed),
+  "collections and everyNode": defineMachine({ ...keyed, everyNode: true }),
+  "initial": defineMachine({ ...common, initial: {} }),
+  "initial and everyNode": defineMachine({ ...common, initial: {}, everyNode: true }),
+};
+
+Deno.test("an idempotency key does not keep an error of the runtime beyond its fix", () => {
+  const definition = { ...keyed, migrations: {}, idempotencyTtlMs: 60_000 };
+  const cluster = new MachineCluster(defineMachine(definition));
+  const order = () => cluster.write({ value: '["order"]', idempotencyKey: "order-1" });
+  assertEquals(order().code, "machine_failed");
+  cluster.Machine = defineMachine({ ...definition, commands: { order: () => 1 } });
+  cluster.restart(NAMES);
+  assertEquals(order().outcome, "chosen");
+});
+
+for (const [kind, Machine] of Object.entries(MACHINES)) {
+  Deno.test(`a command's runtime error becomes a bug with protocol version 7, with ${kind}`, () => {
+    const cluster = new MachineCluster(Machine, {}, { newestVersion: 6 });
+    assertEquals(cluster.command("order").code, "machine");
+    cluster.restart(NAMES);
+    assertEquals(cluster.command("order").code, "machine_failed");
+  });
+
+  Deno.test(`a query's bug is logged once, and no failure repeats its argument, with ${kind}`, () => {
+    const cluster = new MachineCluster(Machine);
+    const endings = { broken: "failed with a TypeError", refuse: "please log in", unknown: "broken, refuse" };
+    for (const [name, ending] of [...Object.entries(endings), ...Object.entries(endings)]) {
+      const answers = cluster.get("A", { key: JSON.stringify([name, "secret"]) });
+      cluster.runUntil(() => answers.length > 0);
+      const { reason } = Object(answers[0]);
+      assert(reason.endsWith(ending), reason);
+      assert(!reason.includes("secret"), reason);
+    }
+    const logged = cluster.logged("made a mistake");
+    assertEquals(logged.length, 1);
+    assertStringIncludes(
+      logged[0]!,
+      "query broken: TypeError: Cannot read properties of undefined (reading 'headline')",
+    );
+  });
+}
