@@ -5,7 +5,7 @@ import { runWithin } from "../../src/system/platform/run_within.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import { SortedMap } from "../../src/node/state/store/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
-import { scaledTest } from "../permissions.ts";
+import { scaledTest, systemTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
 
@@ -333,6 +333,51 @@ Deno.test("a command that is interrupted because the host was paused runs again"
   const cluster = new MachineCluster(Keyed);
   cluster.restart(NAMES, { runWithin: (_, run) => (run(() => 0), pauses-- > 0 ? null : 0) });
   assertEquals([cluster.command("add", 0).outcome, cluster.everywhere("count"), pauses], ["chosen", 1, -1]);
+});
+
+Deno.test("a timer's failure is final, unlike a command's, so even a short pause counts", () => {
+  const finals: boolean[] = [];
+  let pause = () => {};
+  const Machine = defineMachine({
+    name: "pages",
+    timeLimitMs: 100,
+    collections: { pages: collection<number, boolean>() },
+    commands: {
+      purge({ pages }, page: number, { now }, timers) {
+        pause();
+        pages.set(page, true);
+        if (page === 1) timers.schedule(now, "purge", 2);
+      },
+    },
+    queries: { count: ({ pages }) => pages.scan().length },
+  });
+  const cluster = new MachineCluster(Machine, {}, {
+    runWithin(_, run, isFinal) {
+      pause = () => void finals.push(isFinal!());
+      run(() => 0);
+      return 0;
+    },
+  });
+  cluster.command("purge", 1);
+  assertEquals(cluster.everywhere("count"), 2);
+  assertEquals([...new Set(finals)], [false, true]);
+
+  const workAndSleep = (elapsedMs: () => number) => {
+    while (elapsedMs() < 60);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+  };
+  // The garbage collector's threads may use the processor during one sleep.
+  assert([1, 2, 3].some(() => runWithin(200, workAndSleep, () => true) === null));
+});
+
+systemTest("runWithin takes a late interruption for a pause, although the call has computed before it", () => {
+  const workAndPause = (elapsedMs: () => number) => {
+    while (elapsedMs() < 30);
+    // Like a pause, a child process cannot be interrupted.
+    new Deno.Command(Deno.execPath(), { args: ["eval", "--no-config", "setTimeout(() => {}, 600)"] }).outputSync();
+    while (true);
+  };
+  assertEquals(runWithin(200, workAndPause), null);
 });
 
 Deno.test("an endless upgrade fails, and the previous version goes on", () => {

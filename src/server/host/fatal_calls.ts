@@ -47,6 +47,7 @@ export class FatalCalls implements CallGuard {
   #trial: Trial | null = null;
   /** How many calls have started since promises last ran. It is counted only while there are suspects. */
   #started = 0;
+  #limitMs = Infinity;
   /** The refusals, by the ID of a call or by a name. */
   readonly #bans = new Map<number | string, Readonly<{ subject: string; untilMs: number }>>();
   #nextTurn: ReturnType<typeof setImmediate> | undefined;
@@ -84,8 +85,13 @@ export class FatalCalls implements CallGuard {
     const ids = new Set<number>();
     for (const call of calls) ids.add(idOf(kind, call)).add(nameIdOf(kind, call));
     this.#marker.add([...ids]);
+    this.#limitMs = limitMs;
     this.#watchdog?.set(limitMs);
     this.#nextTurn ??= setImmediate(() => this.#endTurn());
+  }
+
+  repeats(): void {
+    this.#watchdog?.set(this.#limitMs);
   }
 
   starts(kind: CallKind, call: string): void {

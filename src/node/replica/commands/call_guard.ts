@@ -14,6 +14,8 @@ export interface CallGuard {
   announce(kind: CallKind, calls: readonly string[], limitMs: number): void;
   /** Call this just before an announced call runs. */
   starts(kind: CallKind, call: string): void;
+  /** Call this before the announced calls run again, so that they get their whole time limit. */
+  repeats?(): void;
   /** Whether a suspect has run in this turn of the event loop. Until the next turn, no further call should start. */
   readonly isOnTrial: boolean;
   /** Returns why a call must not run; `null` if it may. */

@@ -48,10 +48,13 @@ export class TimeLimit {
    * which case no `catch` or `finally` in it has run. If the host was paused meanwhile, `code` is called again, so it
    * must begin by discarding what it has done.
    */
-  run(limitMs: number, code: (elapsedMs: () => number) => void): number {
-    const { runWithin } = this.node.options;
+  run(limitMs: number, code: (elapsedMs: () => number) => void, isFinal?: () => boolean): number {
+    const { callGuard, runWithin } = this.node.options;
     if (runWithin === undefined) return (code(() => 0), 0);
-    return runWithin(limitMs, code) ?? runWithin(limitMs, code) ?? Infinity;
+    const tookMs = runWithin(limitMs, code, isFinal);
+    if (tookMs !== null) return tookMs;
+    callGuard?.repeats?.();
+    return runWithin(limitMs, code) ?? Infinity;
   }
 
   /** Runs a query. `answer` returns its result, or throws what it has thrown, or why it was refused. */
