@@ -29,9 +29,12 @@ export function conditionsOf(
 export type Send = (client: PaxosClient, call: Call) => Promise<KvWriteOutcome>;
 export type Chosen = Extract<KvWriteOutcome, { outcome: "chosen" }>;
 
+/** The key or prefix, if the command has one. */
+type Target = Readonly<{ KEY?: string | undefined; prefix?: boolean; repair?: boolean }>;
+
 /** Sends a write and prints its outcome. If it is chosen, `then` continues and may return another exit code. */
 export function write(
-  given: Given<{ options: typeof COMMON }> & Partial<Given<{ options: typeof NODE }>>,
+  given: Given<{ options: typeof COMMON }> & Partial<Given<{ options: typeof NODE }>> & Target,
   terminal: Terminal,
   send: Send,
   then: (outcome: Chosen, client: PaxosClient) => Promise<number> | void = () => {},
@@ -44,8 +47,11 @@ export function write(
     terminal.print(
       given.json ? writeJson(outcome) : isChosen ? `chosen revision ${outcome.revision}` : failureText(outcome),
     );
-    if (outcome.outcome === "not_chosen" && outcome.code === "machine_key") {
-      terminal.note("to correct or delete a single item, use kv put or kv del with --repair");
+    if (outcome.outcome === "not_chosen" && (outcome.code === "machine_key" || given.repair)) {
+      const { adviceForInternalKey } = await import("./machine_keys.ts");
+      const advice = adviceForInternalKey(given.KEY ?? "", given.prefix ?? false);
+      if (advice !== null) terminal.note(advice);
+      else if (!given.repair) terminal.note("to correct or delete a single item, use kv put or kv del with --repair");
     }
     return (isChosen ? await then(outcome, client) : undefined) ?? WRITE_EXIT[outcome.outcome];
   }, isLongTask ? { taskTimeoutMs: call.timeoutMs } : {});
