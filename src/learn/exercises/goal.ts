@@ -62,7 +62,7 @@ export interface Grade {
 /** How many failing storms are shrunk, to tell the shortest story. */
 const STORIES_COMPARED = 5;
 /** The limit on the work for all storms of a goal. The shipped parts need less than half of it. */
-const MAX_STORM_WORK = 4_000_000;
+const MAX_STORM_WORK = 5_000_000;
 /** The limit on the work for shrinking one storm. */
 const MAX_SHRINK_WORK = 300_000;
 

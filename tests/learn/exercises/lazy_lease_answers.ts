@@ -1,7 +1,32 @@
 // The lazy answers to exercise 5.
-import type { Lazy } from "./lazy_answers.ts";
+import type { Edit, Lazy } from "./lazy_answers.ts";
+
+/** Makes a follower keep a wait that began for the reason `first`, if `second` follows within `withinMs`. */
+export function keepsWait(first: string, second: string, withinMs: number): Edit[] {
+  return [
+    ["this.#waitOneLease(); //", 'this.#waitOneLease("restart"); //'],
+    ["name) this.#waitOneLease()", 'name) this.#waitOneLease("renewal")'],
+    ["isMaster) this.#waitOneLease()", 'isMaster) this.#waitOneLease("snapshot")'],
+    [
+      "#waitOneLease(): void {",
+      `#waitOneLease(reason): void {
+      if (this.reason === "${first}" && reason === "${second}" && this.env.now() < this.sinceMs + ${withinMs}) return;
+      [this.reason, this.sinceMs] = [reason, this.env.now()];`,
+    ],
+  ];
+}
+
+const KEPT_WAITS: readonly Lazy[] = ["restart", "renewal", "snapshot"].flatMap((first) =>
+  ([["renewal", 50], ["snapshot", 100]] as const).map(([second, withinMs]): Lazy => [
+    `does not wait anew for a ${second} within ${withinMs} ms of a ${first}`,
+    "one master",
+    first === "restart" ? /restarted at \d+ ms, and .*both master/ : /at \d+ ms, and .*both master/,
+    ...keepsWait(first, second, withinMs),
+  ])
+);
 
 export const LAZY_LEASES: readonly Lazy[] = [
+  ...KEPT_WAITS,
   ["ignores drift", "one master", /2.5 % slow.*both master/, ["(1 - 2 * MAX_DRIFT)", "1"]],
   ["allows for the drift of one clock", "one master", /both master/, ["2 * MAX_DRIFT", "MAX_DRIFT"]],
   ["counts from the decision", "one master", /both master/, [

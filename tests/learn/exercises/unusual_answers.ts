@@ -1,6 +1,7 @@
 // Correct answers that differ from the usual ones. A stricter grader must still pass them.
 import type { PartName } from "../../../src/learn/exercises/parts.ts";
 import type { Edit } from "./lazy_answers.ts";
+import { keepsWait } from "./lazy_lease_answers.ts";
 
 const JITTER = "(1 + this.env.random())";
 
@@ -47,6 +48,12 @@ export const UNUSUAL: readonly (readonly [name: PartName, does: string, ...edits
     "this.offerSoon();",
     "{ this.#proposeFromMs = -Infinity; this.offerSoon(); }",
   ]],
+  [
+    "lease",
+    "waits longer instead of anew for a renewal just after a restart",
+    ...keepsWait("restart", "renewal", 300),
+    ["+ LEASE_MS", '+ LEASE_MS + (reason === "restart" ? 300 : 0)'],
+  ],
   ["counting", "counts its own promise when it prepares", [
     "this.#promisers.clear();",
     "this.#promisers = new Set([proposalId.node]);",

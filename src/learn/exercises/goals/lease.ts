@@ -19,12 +19,9 @@ import {
 import type { Problem, Run, RunEvent } from "../run.ts";
 import { storm } from "../storms.ts";
 import { describeTime, MARKS } from "../wording.ts";
+import { ELECTED_MS, gapsAroundRenewal, MAX_DRIFT, withSlowMaster } from "./lease_gaps.ts";
 import { late, MINUTE_MS, needless, sentSince, slowest, tally, unlearned } from "./shared.ts";
 
-/** The largest drift of a clock, as the starter file states it. */
-const MAX_DRIFT = 0.025;
-/** By then there is a master, even if all nodes wait out a lease after they start. */
-const ELECTED_MS = 2 * LEASE_MS;
 const FAILOVER_MS = 7000;
 const STORM_SPAN_MS = 4 * LEASE_MS;
 
@@ -82,41 +79,19 @@ function returnsDuringCutOff(others: readonly string[]): Step[][] {
   ];
 }
 
-/**
- * Plans in which a follower learns a write just before the master's last lease ends. The chain then asks the follower
- * for an entry at once, so it must not propose a lease too early, even if its own timer would fire later.
- */
-function lateWrites(others: readonly string[]): Step[][] {
-  // The accept is for a renewal, and the follower has learned that 5 ms later.
-  return others.flatMap((name) =>
-    [0.96, 0.98, 0.995, 1.015].map((part) => [
-      after("accept", 5, stall(name, ELECTED_MS, part * LEASE_MS)),
-      after("accept", 6, request(0, MASTER, ELECTED_MS)),
-      after("accept", 15, isolate(MASTER, ELECTED_MS, 3 * LEASE_MS)),
-    ])
-  );
-}
-
 /** The worst moments to lose a slow master, while the others have fast clocks. */
 function* worstCaseCutOffs(): Iterable<Plan> {
   const write = request(0, MASTER, ELECTED_MS + 500);
   for (const slow of NODES) {
     const others = NODES.filter((name) => name !== slow);
-    const clockRates = NODES.map((name) => name === slow ? 1 - MAX_DRIFT : 1 + MAX_DRIFT);
-    // The fast nodes start late, or one of them would win the first election.
-    const lateStart = others.map((name) => crash(name, 0, 600));
     const variants = [
       // The accept is for a renewal, for the first lease, or for a client's value.
       ...cutsAfterAccept(MASTER, others, ELECTED_MS),
       ...cutsAfterAccept(slow, others, 0),
       ...cutsAfterAccept(MASTER, others, write.atMs).map((steps) => [...steps, write]),
       ...returnsDuringCutOff(others),
-      ...lateWrites(others),
     ];
-    for (const steps of variants) {
-      const more = { latencyMs: 1, clockRates, isStorm: true };
-      yield* seeded(4, () => planOf(ELECTED_MS + 3 * LEASE_MS, [...lateStart, ...steps], more));
-    }
+    for (const steps of variants) yield* seeded(2, () => withSlowMaster(slow, steps));
   }
 }
 
@@ -140,12 +115,17 @@ function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
   let proposed = learned;
   while (proposed.kind === "message") proposed = events[proposed.sentBy]!;
   const isSnapshot = (event: RunEvent) => event.notes.some((note) => note.kind === "caught_up");
-  const heard = events.findLast((event) =>
+  const reasons = events.filter((event) =>
     event.node === next && (event.kind === "restart" || isSnapshot(event) || learning(old)(event))
   );
+  // If two reasons to wait came close together, the node may have counted from the first.
+  const heard = reasons.slice(-2).filter(({ atMs }) => atMs > reasons.at(-1)!.atMs - LEASE_MS / 4);
   const at = ({ atMs }: RunEvent) => `at ${Math.round(atMs)} ms`;
-  const news = heard && isSnapshot(heard) ? "caught up from a snapshot" : `last learned a lease for ${old}`;
-  const lastHeard = heard ? `${next} ${heard.kind === "restart" ? "restarted" : news} ${at(heard)}. ` : "";
+  const news = heard.map((event) => {
+    if (event.kind === "restart") return `restarted ${at(event)}`;
+    return `${isSnapshot(event) ? "caught up from a snapshot" : `learned a lease for ${old}`} ${at(event)}`;
+  });
+  const lastHeard = news.length > 0 ? `${next} ${news.join(", and ")}. ` : "";
   const outage = events.findLast((event) => event.node === old && event.kind === "note");
   const isAsleep = outage?.kind === "note" &&
     [MARKS.pause[0], MARKS["late timers"][0]].some((mark) => mark === outage.label);
@@ -156,10 +136,10 @@ function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
     causes: [
       learned.index,
       ...isAsleep ? [outage.index] : [],
-      ...heard ? [heard.index] : [],
+      ...heard.map(({ index }) => index),
       ...violation.causes ?? [],
     ],
-    fromMs: Math.min(proposed.atMs, heard?.atMs ?? Infinity),
+    fromMs: Math.min(proposed.atMs, heard[0]?.atMs ?? Infinity),
   };
 }
 
@@ -183,10 +163,13 @@ export const LEASE_GOALS: readonly Goal[] = forParts(WITH_LEASE, [
     hint:
       "The master must stop before anybody else can start. When did each begin to count, on which clock, and what has it missed or forgotten?",
     plans: worstCaseCutOffs,
-    *storms(seed) {
-      yield* seeded(150, masterCutOff, seed);
-      yield* seeded(150, (random) => leaseStorm(random, 2 * STORM_SPAN_MS), seed);
-    },
+    // The kinds take turns, so that an answer which reaches the limit on work has met all of them.
+    storms: (seed) =>
+      [
+        ...seeded(500, gapsAroundRenewal, seed),
+        ...seeded(150, masterCutOff, seed),
+        ...seeded(150, (random) => leaseStorm(random, 2 * STORM_SPAN_MS), seed),
+      ].sort((a, b) => a.seed - b.seed),
     explain: explainOverlap,
   },
   {
