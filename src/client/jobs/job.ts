@@ -1,9 +1,9 @@
 import type { ProposeOutcome } from "../client.ts";
 import { type Claim, type ClaimRead, fingerprintOf } from "../leases/claim.ts";
 import { type Contender, ELECT_EXIT, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
-import { DISPLACED, Election, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
+import { DISPLACED, Election, keyLeaseNotice, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
 import type { JobOptions } from "./job_options.ts";
-import { belongsToOtherJob, type LastRead } from "./last_read.ts";
+import { belongsToOtherJob, type LastRead, recordOf } from "./last_read.ts";
 import {
   clearingNotice,
   futureRunNotice,
@@ -13,7 +13,7 @@ import {
   silenceNotice,
 } from "./notices.ts";
 import { ResultWriter } from "./result_writer.ts";
-import { formatRecord, formatTime, type JobRecord, parseRecord } from "./record.ts";
+import { formatRecord, formatTime, type JobRecord } from "./record.ts";
 import { RunClassifier } from "./run_classifier.ts";
 
 const SIGTERM = 15;
@@ -106,8 +106,8 @@ export class Job implements Contender {
       if (this.lease === null) this.#election.resetTakeoverTimer();
       return this.#election.notObserved(nowMs);
     }
-    const { value, instanceNumber } = found;
-    const record = value === null ? null : parseRecord(value);
+    const { instanceNumber } = found;
+    const record = recordOf(found);
     this.#needsRead = false;
     if (record?.run?.token === this.options.token) {
       this.#instance = instanceNumber;
@@ -139,7 +139,9 @@ export class Job implements Contender {
     this.#noteFailure(`cannot write the value: ${outcome.reason}`);
     this.#wasRefused ||= outcome.outcome === "not_chosen" && outcome.cause === "no_room";
     this.#needsRead = true;
-    this.#election.notObserved(outcome.outcome === "unknown" ? nowMs : -Infinity);
+    // A read does not show a lock delay, so the next claim would follow without a pause.
+    const isDelayed = "failure" in outcome && outcome.failure === "locked";
+    this.#election.notObserved(outcome.outcome === "unknown" || isDelayed ? nowMs : -Infinity);
   }
 
   onExit(code: number | null, nowMs: number): void {
@@ -199,7 +201,8 @@ export class Job implements Contender {
     const { ttlMs, waitMs, log, key, name, isNameAmbiguous, keyAdvice } = this.options;
     const isOtherJob = belongsToOtherJob(record, claim, this.options);
     const isService = record === null && claim !== undefined;
-    const status = this.#classifier.classify(value, instanceNumber, nowMs);
+    const stored = this.#classifier.classify(value, instanceNumber, nowMs);
+    const status = isService ? { kind: "busy", isOurs: false } as const : stored;
     const before = this.#lastRead;
     this.#lastRead = { instanceNumber, record, status, isOtherJob, isService, atMs: nowMs };
     if (isService && !before?.isService) log(keyOfServiceNotice(key, value!), true);
@@ -240,6 +243,7 @@ export class Job implements Contender {
     this.#reason = isOverdue
       ? silenceNotice(holder, instanceNumber, this.#election, this.options)
       : `${holder} runs ${isService ? "a service" : what}`;
+    if (claim?.keyLease !== undefined) this.#reason = keyLeaseNotice(claim.keyLease);
     log(`candidate: ${this.#reason}`, isOverdue);
   }
 

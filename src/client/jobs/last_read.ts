@@ -1,7 +1,7 @@
 // What a job has found under its key.
-import { type Claim, fingerprintOf } from "../leases/claim.ts";
+import { type Claim, type ClaimRead, fingerprintOf } from "../leases/claim.ts";
 import type { JobOptions } from "./job_options.ts";
-import type { JobRecord } from "./record.ts";
+import { type JobRecord, parseRecord } from "./record.ts";
 import type { RunStatus } from "./run_classifier.ts";
 
 export interface LastRead {
@@ -10,9 +10,14 @@ export interface LastRead {
   readonly status: RunStatus;
   /** Whether the record is known to belong to a different job. */
   readonly isOtherJob: boolean;
-  /** Whether a service or a lock of the library holds the key. */
+  /** Whether a service or a lock holds the key. */
   readonly isService: boolean;
   readonly atMs: number;
+}
+
+/** A session that locks the key may keep the last record as its value, which then says nothing about the holder. */
+export function recordOf({ value, claim }: ClaimRead & { outcome: "value" }): JobRecord | null {
+  return value === null || claim?.keyLease !== undefined ? null : parseRecord(value);
 }
 
 export function belongsToOtherJob(record: JobRecord | null, claim: Claim | undefined, options: JobOptions): boolean {

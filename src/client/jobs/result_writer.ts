@@ -1,9 +1,10 @@
-import type { GetOutcome, ProposeOutcome } from "../client.ts";
-import type { Claim } from "../leases/claim.ts";
+import type { ProposeOutcome } from "../client.ts";
+import type { Claim, ClaimRead } from "../leases/claim.ts";
 import { renewalMs } from "../leases/election.ts";
 import type { Step } from "./contender.ts";
 import type { JobOptions } from "./job_options.ts";
-import { formatRecord, type JobRecord, parseRecord, type RunId } from "./record.ts";
+import { recordOf } from "./last_read.ts";
+import { formatRecord, type JobRecord, type RunId } from "./record.ts";
 
 /** Delay before retrying a read or write that timed out. */
 const RETRY_MS = 1000;
@@ -63,13 +64,13 @@ export class ResultWriter {
     return { kind: "write", value, condition: { expectInstance: this.#instance }, timeoutMs, claim };
   }
 
-  onRead(found: GetOutcome, nowMs: number): void {
+  onRead(found: ClaimRead, nowMs: number): void {
     if (found.outcome !== "value") {
       this.#reason = found.reason;
       this.#retryAtMs = nowMs + RETRY_MS;
       return;
     }
-    const record = found.value === null ? null : parseRecord(found.value);
+    const record = recordOf(found);
     if (record?.run?.token !== this.ended.run.token) {
       this.#reason = `${record?.name ?? "another host"} has taken over`;
       this.warnIfUnrecorded();

@@ -1,7 +1,7 @@
 import type { ProposeOutcome } from "../client.ts";
 import type { ClaimRead } from "../leases/claim.ts";
 import { type Contender, type ContenderOptions, ELECT_EXIT, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
-import { DISPLACED, Election, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
+import { DISPLACED, Election, keyLeaseNotice, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
 import { clearingNotice, keyOfJobNotice, silenceNotice } from "./notices.ts";
 import { parseRecord } from "./record.ts";
 
@@ -104,6 +104,7 @@ export class Service implements Contender {
     this.#reason = this.#election.isOverdue
       ? silenceNotice(this.#holder!, instanceNumber, this.#election, this.options)
       : `${this.#holder ?? "nobody"} holds the lease`;
+    if (found.claim?.keyLease !== undefined) this.#reason = keyLeaseNotice(found.claim.keyLease);
     this.options.log(`candidate: ${this.#reason}`, false);
   }
 

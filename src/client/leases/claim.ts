@@ -56,6 +56,11 @@ export function grantFor(claim: Claim | undefined): GrantStep | null {
   return { op: "grant", lease, name, ttlMs: ttlMs + LEASE_MARGIN_MS, behavior: "release", endsWhenEmpty: true };
 }
 
+/** Returns the key lease or Consul session that holds a key. One that only states an election's ttl does not count. */
+export function keyLeaseOf({ lease }: KeyAttributes): string | undefined {
+  return LEASE_ID.test(lease ?? "") ? undefined : lease;
+}
+
 /**
  * Returns a key's claim; `undefined` for ordinary data. A service before release 0.4 has no flags, and so looks like
  * ordinary data.

@@ -52,6 +52,11 @@ export function renewalMs(ttlMs: number): number {
 export const DISPLACED =
   "the key changed while the lease was valid: it was written or deleted, its key lease was revoked, or the cluster was recovered. If another holder took over, the two may have overlapped";
 
+/** Why a contender waits without a limit. */
+export function keyLeaseNotice(id: string): string {
+  return `the Consul session or key lease ${id} holds the key`;
+}
+
 /** What a key tells about the ttl of its holder. */
 export interface HolderTtl {
   readonly ttlMs: number;
@@ -59,6 +64,8 @@ export interface HolderTtl {
   readonly isAssumed?: true;
   /** Set for `acquire` and `terms`, which renew only three times per ttl. */
   readonly isLibrary?: true;
+  /** The key lease or Consul session that holds the key. Its renewals leave the key unchanged, but its end does not. */
+  readonly keyLease?: string;
 }
 
 /** Permission to run the command. */
@@ -160,6 +167,7 @@ export class Election {
   }
 
   #observeNewWrite(instanceNumber: number | null, nowMs: number, holder: HolderTtl | undefined): ObservedWrite {
+    if (holder?.keyLease !== undefined) return { instanceNumber, sinceMs: nowMs, ttlMs: 0, takeAtMs: Infinity };
     const before = this.#seen;
     const gapsMs = before?.gapsMs === undefined ? [] : [...before.gapsMs.slice(-2), nowMs - before.sinceMs];
     const isGuess = holder === undefined || holder.isAssumed === true;

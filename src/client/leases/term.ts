@@ -8,7 +8,7 @@ import type { WatchEvent } from "../api/outcomes.ts";
 import { type ValueCalls, withinOneCluster } from "../calls/same_cluster.ts";
 import { within } from "../../system/platform/within.ts";
 import { Deadline } from "./clock.ts";
-import { type Condition, DISPLACED, Election, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
+import { type Condition, DISPLACED, Election, keyLeaseNotice, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
 import { HolderWrites, type LastRead } from "./holder_writes.ts";
 import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
 
@@ -168,6 +168,7 @@ export class Term {
     this.#obstacle = value === null
       ? "the claim has not succeeded"
       : `${holder} holds it (to replace a dead holder, wait more than ${Math.ceil(this.#election.holderTtlMs)} ms)`;
+    if (found.claim?.keyLease !== undefined) this.#obstacle = keyLeaseNotice(found.claim.keyLease);
     // If watching fails, the next read still shows a release.
     if (value !== null && this.#watching === null) this.#watch(nodeInstanceNumber).catch(() => {});
   }
@@ -199,6 +200,7 @@ export class Term {
         this.abandon(`a write takes ${tookMs} ms, more than a quarter of ttlMs; raise it`);
       }
     } else if (outcome.outcome === "not_chosen") {
+      if ("failure" in outcome) this.#obstacle = outcome.reason;
       const isTransient = outcome.cause === "condition" || outcome.cause === "busy";
       if (this.#isHeld && outcome.cause === "condition") this.abandon(`${outcome.reason}; ${DISPLACED}`);
       else if (this.#isHeld || !isTransient) this.abandon(outcome.reason);

@@ -98,6 +98,12 @@ export interface Rules {
    * @internal
    */
   readonly reclaimsFailedTimers?: boolean;
+  /**
+   * Whether the claim of an election fails during a lock delay, which a contender cannot read.
+   *
+   * @internal
+   */
+  readonly delaysElections?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
@@ -172,7 +178,12 @@ const VERSION_5: Rules = { ...VERSION_4, carriesOutputs: true };
 const VERSION_6: Rules = { ...VERSION_5, keepsRefusalCodes: true, namesTokens: true, hasBuiltIns: true };
 
 /** Protocol version 7, from release 0.8. Its state is saved in format 5 too. */
-const VERSION_7: Rules = { ...VERSION_6, detectsRuntimeErrors: true, reclaimsFailedTimers: true };
+const VERSION_7: Rules = {
+  ...VERSION_6,
+  detectsRuntimeErrors: true,
+  reclaimsFailedTimers: true,
+  delaysElections: true,
+};
 
 /** The rules in version order. Never change a released version; append a new one. */
 const VERSIONS: readonly Rules[] = [VERSION_1, VERSION_2, VERSION_3, VERSION_4, VERSION_5, VERSION_6, VERSION_7];

@@ -1,0 +1,66 @@
+// Keeps sessions from locking the key of an election. The store cannot: an election's holder needs no key lease, and
+// only a contender's clock can tell that it has died.
+import { claimOf, keyLeaseOf } from "../../client/leases/claim.ts";
+import { keyValueOf } from "../../node/state/store/row.ts";
+import type { KeyConditions, KeyValue } from "../../node/state/store/steps.ts";
+import type { Access } from "../http/access/access.ts";
+import { hasCopy } from "../http/node_view.ts";
+import type { StoreOptions } from "../http/store.ts";
+import { commit, failureOf } from "./protocol.ts";
+
+/** Maximum number of holders that a node times. Forgetting one only restarts the wait. */
+const MAX_HOLDERS = 10_000;
+
+/** The last write of an election's holder, and when this node first saw it. */
+interface Holder extends Pick<KeyValue, "revision" | "createRevision"> {
+  readonly ttlMs: number;
+  readonly sinceMs: number;
+}
+
+const holdersByNode = new WeakMap<StoreOptions["node"], Map<string, Holder>>();
+
+/**
+ * Returns a condition that fails if an election takes the key before the lock does; `null` if one holds it now. With
+ * `mayBeStale`, it comes from this node's copy where possible, which saves a read.
+ */
+export async function lockCondition(access: Access, key: string, mayBeStale: boolean): Promise<KeyConditions | null> {
+  const options = access.read({ key });
+  const isLocal = mayBeStale && hasCopy(options.node);
+  const row = isLocal ? options.node.state.store!.rows.get(key) : undefined;
+  const found = isLocal ? row && keyValueOf(row) : await readKey(options, key);
+  if (found === undefined) return { ifRevision: 0 };
+  if (keyLeaseOf(found) !== undefined) return { ifLease: found.lease! };
+  if (mayBeAlive(options, found)) return isLocal ? await lockCondition(access, key, false) : null;
+  if (found.lease === undefined || !claimOf(found.value, found)) return { ifRevision: found.revision };
+  // The key lease that states a dead holder's ttl would block the lock for another hour.
+  await commit(access, [{ op: "delete", key, ifRevision: found.revision }]);
+  return { ifRevision: 0 };
+}
+
+async function readKey({ reads }: StoreOptions, key: string): Promise<KeyValue | undefined> {
+  const found = await reads.entry(key, false);
+  // A state machine that refuses the read has no elections on this key.
+  if (found.outcome === "refused" && found.cause !== "busy") return undefined;
+  if (found.outcome !== "value") throw failureOf(found);
+  const [entry] = found.entries;
+  return entry && { ...entry, value: entry.text ?? "" };
+}
+
+/** Like any contender, presumes a holder dead once it has seen the same write for the holder's whole ttl. */
+function mayBeAlive({ node, client }: StoreOptions, found: KeyValue): boolean {
+  const claim = claimOf(found.value, found);
+  if (!claim?.ttlMs) return false;
+  const holders = holdersByNode.get(node) ?? new Map<string, Holder>();
+  holdersByNode.set(node, holders);
+  const { key, revision, createRevision } = found;
+  const id = `${client.clusterId} ${key}`;
+  const last = holders.get(id);
+  if (last?.revision === revision) return performance.now() < last.sinceMs + last.ttlMs;
+  // A lagging copy must not restart the wait.
+  if (last !== undefined && last.revision > revision) return true;
+  // Revoking the key lease erases the ttl, but the holder may still rely on it.
+  const erasedMs = claim.isAssumed && last?.createRevision === createRevision ? last.ttlMs : 0;
+  holders.set(id, { revision, createRevision, ttlMs: Math.max(claim.ttlMs, erasedMs), sinceMs: performance.now() });
+  if (holders.size > MAX_HOLDERS) holders.delete(holders.keys().next().value!);
+  return true;
+}

@@ -1,0 +1,65 @@
+// Elections on a key that a Consul session, which is a key lease, has locked.
+import { LeaseError } from "../../../src/client/client.ts";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
+import { systemTest } from "../../permissions.ts";
+import { Hosts } from "./hosts.ts";
+
+const ttlMs = 2000;
+/** A session may keep the value that it has found, and this one says that the key is free. */
+const value = "over 1 h 2020-01-31T03:00:00Z 5f3a91c2";
+
+async function startLocked(behavior: "release" | "delete") {
+  const hosts = await Hosts.create();
+  await hosts.advance(3000);
+  const run = <T>(promise: Promise<T>): Promise<T> => hosts.runtime.run(promise);
+  const client = await run(hosts.servers.client());
+  await run(client.kv.txn([
+    { op: "grant", lease: "session", behavior, lockDelayMs: 6000 },
+    { op: "set", key: "it", value, lease: "session", acquire: true },
+  ]));
+  return Object.assign(hosts, { run, client });
+}
+
+for (const kind of ["acquire", "service", "job"] as const) {
+  for (const behavior of ["release", "delete"] as const) {
+    systemTest(`${kind} waits for a session and for its lock delay (behavior: ${behavior})`, async () => {
+      await using hosts = await startLocked(behavior);
+      const { client, run } = hosts;
+      let isHeld = false;
+      if (kind === "acquire") client.acquire("it", { ttlMs }).then(() => isHeld = true, () => {});
+      else await hosts[kind]("a", {}, { ttlMs, waitMs: 60_000 });
+      const hasStarted = () => isHeld || hosts.runs.length > 0;
+      await hosts.advance(3 * ttlMs);
+      assert(!hasStarted(), "the session holds the key");
+      const revoked = await run(client.kv.revoke("session"));
+      await hosts.advance(5900);
+      assert(!hasStarted(), "the lock delay runs");
+      const later = await run(client.propose("x"));
+      assert(Object(later).instanceNumber < Object(revoked).instanceNumber + 60, "the claims have no pause");
+      await hosts.advance(5000);
+      assert(hasStarted());
+    });
+  }
+}
+
+systemTest("contenders that give up name the session, and its release causes no lock delay", async () => {
+  await using hosts = await startLocked("release");
+  const { client, run } = hosts;
+  for (const kind of ["service", "job"] as const) {
+    const contender = await hosts[kind]("a", {}, { ttlMs, waitMs: 5000 });
+    assertEquals(await run(contender.left), 124);
+    assertStringIncludes(contender.warnings.at(-1)!, "lease session holds");
+  }
+  const acquire = () => run(client.acquire("it", { ttlMs, timeoutMs: 3000 }));
+  await assertRejects(acquire, LeaseError, "lease session holds");
+  assertEquals((await run(client.kv.put("it", "", { ifLease: "session" }))).outcome, "chosen");
+  await acquire();
+});
+
+systemTest("acquire waits until a key with a TTL has expired", async () => {
+  await using hosts = await startLocked("release");
+  const { client, run } = hosts;
+  await run(client.kv.put("native", "x", { ttlMs: 6000, ifRevision: 0 }));
+  await assertRejects(() => run(client.acquire("native", { ttlMs, timeoutMs: 5000 })), LeaseError, "holds the key");
+  await run(client.acquire("native", { ttlMs, timeoutMs: 5000 }));
+});
