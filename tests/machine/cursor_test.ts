@@ -1,6 +1,7 @@
 import { collection, defineMachine, type Key, type Range } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
+import { MachineCluster, NAMES } from "./machine_cluster.ts";
 
 const Files = defineMachine({
   name: "files",
@@ -59,4 +60,18 @@ Deno.test("an index refuses a cursor that lacks the index key", () => {
   const files = new Files();
   assertThrows(() => files.ask("index", { cursor: 7 }), Error, "must be a list");
   assertThrows(() => files.ask("index", { prefix: ["ann"], cursor: ["docs"] }), Error, "must start with the prefix");
+});
+
+Deno.test("with everyNode, a cursor fails as on a node of 0.7 until protocol version 7", () => {
+  const Machine = defineMachine({
+    name: "files",
+    everyNode: true,
+    collections: { files: collection() },
+    commands: { page: ({ files }) => files.scan({ cursor: undefined }) },
+  });
+  const cluster = new MachineCluster(Machine, {}, { newestVersion: 6 });
+  const refusal = "scan has no option cursor: use prefix, from, after, before, limit or reverse";
+  assertEquals(cluster.command("page").text, refusal);
+  cluster.restart(NAMES);
+  assertEquals(cluster.command("page").outcome, "chosen");
 });

@@ -14,11 +14,13 @@ export function scanRange(
   range?: Range<Key>,
   encodeCursor: (cursor: unknown) => string = encodeKey,
 ): readonly Item[] {
-  const { prefix, from, after = null, before = null, cursor = null, limit = Infinity, reverse = null, ...rest } =
-    range ?? {};
+  const { prefix, from, after = null, before = null, limit = Infinity, reverse = null, ...rest } = range ?? {};
   for (const name in rest) {
-    throw machineFailure(`scan has no option ${name}: use prefix, from, after, before, cursor, limit or reverse`);
+    if (name === "cursor" && keys.hasCursors) continue;
+    const bounds = `prefix, from, after, before${keys.hasCursors ? ", cursor" : ""}`;
+    throw machineFailure(`scan has no option ${name}: use ${bounds}, limit or reverse`);
   }
+  const { cursor = null } = rest;
   if (!(limit >= 0 && Math.floor(limit) === limit)) {
     throw machineFailure(`the limit of a scan must be a whole number from 0, not ${JSON.stringify(limit)}`);
   }

@@ -99,6 +99,12 @@ export interface Rules {
    */
   readonly reclaimsFailedTimers?: boolean;
   /**
+   * Whether a command that runs on every node may scan with a `cursor`.
+   *
+   * @internal
+   */
+  readonly hasCursors?: boolean;
+  /**
    * Whether the claim of an election fails during a lock delay, which a contender cannot read.
    *
    * @internal
@@ -182,6 +188,7 @@ const VERSION_7: Rules = {
   ...VERSION_6,
   detectsRuntimeErrors: true,
   reclaimsFailedTimers: true,
+  hasCursors: true,
   delaysElections: true,
 };
 

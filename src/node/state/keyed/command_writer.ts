@@ -158,6 +158,7 @@ export class CommandWriter extends DirectWriter {
   #workspace(): Workspace {
     const keys = new Workspace(this.store.rows, true);
     keys.lacksTimers = !this.limits.rules.carriesOutputs;
+    keys.hasCursors = this.limits.rules.hasCursors ?? false;
     keys.hasBuiltIns = this.limits.rules.hasBuiltIns ?? false;
     return keys;
   }

@@ -29,6 +29,7 @@ export class Workspace implements Keys {
   /** The weight of what the call has read and written. */
   weight = 0;
   lacksTimers = false;
+  hasCursors = true;
   /** See `Rules`. */
   hasBuiltIns = false;
   /** Lets the node end a page of a migration sooner. */
