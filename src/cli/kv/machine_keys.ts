@@ -14,7 +14,8 @@ export function adviceForInternalKey(key: string, isPrefix: boolean): string | n
   }
   const folder = [TIMER_PREFIX, FAILED_PREFIX].find((prefix) => key.startsWith(prefix) && key !== prefix);
   if (folder !== undefined && !isPrefix) return `to cancel this timer: ${cancel({ id: key.slice(folder.length) })}`;
-  if (key.startsWith(ALL_TIMERS)) return `to cancel a command's timers: ${cancel({ name: "COMMAND", state: "all" })}`;
+  const state = key.startsWith(`${ALL_TIMERS}_`) ? "failed" : "pending";
+  if (key.startsWith(ALL_TIMERS)) return `to cancel a command's ${state} timers: ${cancel({ name: "COMMAND", state })}`;
   const isInternal = key.startsWith(`${MACHINE_PREFIX}.`) || (key === MACHINE_PREFIX && !isPrefix);
   return isInternal ? "the nodes maintain this key themselves, and only a restore replaces it" : null;
 }
