@@ -51,7 +51,7 @@ function validateCall(kind: string, call: unknown, text: string, names: readonly
   }
   const hasExtraArguments = Array.isArray(call) && call.length > 2;
   // The refusal of a command may be replicated, so its text must not change.
-  const shown = kind === "query" && !hasExtraArguments ? withoutArgument(text) : text;
+  const shown = kind === "query" ? withoutArgument(text) + (hasExtraArguments ? " with several arguments" : "") : text;
   const quoted = shown.length > MAX_QUOTED ? `${shown.slice(0, MAX_QUOTED)}...` : shown;
   throw new RefusalError({
     code: hasExtraArguments ? "argument" : "unknown_name",

@@ -92,3 +92,11 @@ for (const [kind, Machine] of Object.entries(MACHINES)) {
     );
   });
 }
+
+Deno.test("a query's misuse of a collection is logged, and surplus arguments are not repeated", () => {
+  const cluster = new MachineCluster(defineMachine({ ...keyed, queries: { half: ({ orders }) => orders.get(0.5) } }));
+  const answers = ['["half"]', '["half","secret",1]'].map((key) => cluster.get("A", { key }));
+  cluster.run(500);
+  assertEquals(cluster.logged("mistake in the query half: a key must be").length, 1);
+  assertStringIncludes(Object(answers[1]![0]).reason, ': ["half"] with several arguments is no query');
+});

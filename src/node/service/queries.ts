@@ -7,7 +7,7 @@ import type { InternalParts } from "../replica/internal_parts.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { ClusterTime } from "../replica/cluster_time.ts";
 import type { ReadSet } from "../state/keyed/read_set.ts";
-import { describeBuiltInError } from "../state/machine_errors.ts";
+import { describeThrown, refusalOf } from "../state/machine_errors.ts";
 
 /** Maximum number of a token's requests that wait for their turn. */
 const MAX_WAITING = 4096;
@@ -106,8 +106,8 @@ export class Queries {
       const { env, out } = this.node;
       const name = nameOf(call.text);
       if (env.now() < (this.#quietUntilMs.get(name) ?? -Infinity)) return;
-      const mistake = describeBuiltInError(error);
-      if (mistake === null) return;
+      if (refusalOf(error).code !== "machine_failed") return;
+      const mistake = describeThrown(error);
       setBounded(this.#quietUntilMs, name, env.now() + LOG_INTERVAL_MS, MAX_LOGGED_NAMES);
       out.put({ kind: "trouble", text: `the state machine has made a mistake in the query ${name}: ${mistake}` });
     }
