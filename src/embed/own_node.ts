@@ -8,6 +8,7 @@ import { parseAddress } from "../system/net/addresses.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import type { NodeEvent } from "../server/host/log.ts";
 import type { Server } from "../server/host/server.ts";
+import { sleep } from "../system/platform/steady_timers.ts";
 
 /**
  * How long startup waits for the node to be ready. One with a full disk never is, and the client's calls then report
@@ -55,7 +56,7 @@ export async function untilReady({ node, finished }: Server): Promise<void> {
   const isReady = () =>
     node.peers.length > 0 ||
     (!node.state.members.isFounding && node.mayVoteFor(node.name) && !node.machines.isDueAtOnce && !awaitsProtocol());
-  while (!isReady() && performance.now() < untilMs) await new Promise((resolve) => setTimeout(resolve, 1));
+  while (!isReady() && performance.now() < untilMs) await sleep(1);
   const { upgradeFailure } = node.state.runner;
   if (node.peers.length > 0) return;
   if (upgradeFailure === null) return isReady() ? await untilMigrated({ node, finished }) : undefined;
@@ -74,7 +75,7 @@ async function untilMigrated({ node, finished }: Pick<Server, "node" | "finished
   finished.then(() => hasEnded = true);
   const isUnavailable = () => rollout.hindrance !== null || node.state[DATA_VERSION]!.layout.unfilled.length > 0;
   while (!hasEnded && rollout.work !== null && rollout.failure === null && isUnavailable()) {
-    await new Promise((resolve) => setTimeout(resolve, 1));
+    await sleep(1);
   }
   const { failure, hindrance } = rollout;
   if (hindrance?.kind === "older" || hindrance?.kind === "mistake") {

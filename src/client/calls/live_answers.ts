@@ -1,7 +1,7 @@
 // Follows the answer of a query: one linearizable read, and then long polls that say which answer the client has.
 import { hashOfAnswer, isBehind } from "../../node/protocol/answer_order.ts";
 import type { ClientResponse, SeenAnswer } from "../../node/protocol/requests.ts";
-import { platform } from "../../system/platform/platform.ts";
+import { startSteadyTimer } from "../../system/platform/steady_timers.ts";
 import { tokenIn } from "../api/on_behalf.ts";
 import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../api/options.ts";
 import type { GetOutcome } from "../api/outcomes.ts";
@@ -123,7 +123,7 @@ export class LiveAnswers {
     if (atMs <= performance.now()) return;
     let stopTimer = (): void => {};
     await untilAborted(
-      new Promise<void>((wake) => stopTimer = platform.startTimer(atMs - performance.now(), wake)),
+      new Promise<void>((wake) => stopTimer = startSteadyTimer(atMs - performance.now(), wake)),
       signal,
     );
     stopTimer();

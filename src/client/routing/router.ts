@@ -21,6 +21,7 @@ import { isLongPoll } from "../transport/retry_timing.ts";
 import { SessionPool } from "./sessions.ts";
 import { SocketLink } from "../transport/socket_link.ts";
 import type { Link, Pending } from "../transport/link.ts";
+import { sleep } from "../../system/platform/steady_timers.ts";
 
 /** How long to look for a node that is not in the configuration, in milliseconds. */
 const DISCOVERY_MS = 1000;
@@ -139,7 +140,7 @@ export class Router {
 
   /** Returns the details of the refusal for a call that has had no effect, because the local node stops. */
   async stopRefusal(): Promise<{ reason: string; cause: "busy"; code: OutcomeCode }> {
-    await pause(STOPPED_PAUSE_MS);
+    await sleep(STOPPED_PAUSE_MS, true);
     const reason = `node ${this.exchange.options.local?.name} is shutting down: try again at another node`;
     return { reason, cause: "busy", code: "unavailable" };
   }

@@ -1,4 +1,5 @@
 import { platform } from "../../system/platform/platform.ts";
+import { sleep } from "../../system/platform/steady_timers.ts";
 
 /** The period of the shared timer: half of the shortest retransmission delay. */
 const PERIOD_MS = 25;
@@ -59,6 +60,5 @@ export class CallTimers {
   }
 }
 
-export function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => platform.startTimer(ms, resolve));
-}
+/** The wait before a retry. Unlike a call's timeout, it ends even if a test has stopped its fake clock. */
+export const pause: (ms: number) => Promise<void> = sleep;

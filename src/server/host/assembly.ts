@@ -39,6 +39,7 @@ import { CapacityMonitor } from "./capacity_monitor.ts";
 import { HealthMonitor } from "./health_monitor.ts";
 import { HostGauge, volatileFileSystemOf } from "./host_gauge.ts";
 import { DEFAULT_SIZES } from "../../node/replica/sizes.ts";
+import { sleep } from "../../system/platform/steady_timers.ts";
 
 /** The node class and the state machine that a server runs. */
 export interface Composition {
@@ -151,7 +152,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   if (large !== null) {
     log.event({ kind: "notice", text: `node ${name} loads ${large}, and then opens its port` });
     // Loading blocks the event loop, so the log needs a turn first.
-    await new Promise((resolve) => setTimeout(resolve));
+    await sleep(0);
   }
   const state = saver.load(options.join === true);
   try {

@@ -1,6 +1,7 @@
 import { type Diagnostic, isDivergence, isStall, stopsRollout } from "../../node/protocol/diagnostic.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import { startSteadyTimer } from "../../system/platform/steady_timers.ts";
 
 /** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */
 const SILENT_INTERVALS = 6;
@@ -46,9 +47,13 @@ export class ClusterLog {
 
   /** Checks now, and then periodically until the node has finished. */
   watchUntil(finished: Promise<unknown>): void {
-    this.check();
-    const checks = setInterval(() => this.check(), CHECK_MS);
-    finished.then(() => clearInterval(checks));
+    let cancel: () => void;
+    const repeat = (): void => {
+      cancel = startSteadyTimer(CHECK_MS, repeat);
+      this.check();
+    };
+    repeat();
+    finished.then(() => cancel());
   }
 
   check(): void {

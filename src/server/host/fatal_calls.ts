@@ -14,6 +14,7 @@ import { anything, flag, listOf, openRecord, orNull, record, text } from "../../
 import { CallMarker } from "../../system/storage/call_marker.ts";
 import { sourceHash } from "./source_hash.ts";
 import type { Watchdog } from "./watchdog.ts";
+import { nextTurn } from "../../system/platform/steady_timers.ts";
 
 /** How long a call is refused after each failed trial. The first is short, because a kill may have hit the trial. */
 const REFUSED_MINUTES = [1, 10, 60, 360];
@@ -50,7 +51,7 @@ export class FatalCalls implements CallGuard {
   #limitMs = Infinity;
   /** The refusals, by the ID of a call or by a name. */
   readonly #bans = new Map<number | string, Readonly<{ subject: string; untilMs: number }>>();
-  #nextTurn: ReturnType<typeof setImmediate> | undefined;
+  #cancelTurn: (() => void) | undefined;
 
   constructor(private readonly nodeName: string, statePath: string, private readonly wallMs: () => number = Date.now) {
     this.#marker = new CallMarker(statePath);
@@ -87,7 +88,7 @@ export class FatalCalls implements CallGuard {
     this.#marker.add([...ids]);
     this.#limitMs = limitMs;
     this.#watchdog?.set(limitMs);
-    this.#nextTurn ??= setImmediate(() => this.#endTurn());
+    this.#cancelTurn ??= nextTurn(() => this.#endTurn());
   }
 
   repeats(): void {
@@ -143,8 +144,8 @@ export class FatalCalls implements CallGuard {
   }
 
   #endTurn(): void {
-    clearImmediate(this.#nextTurn);
-    this.#nextTurn = undefined;
+    this.#cancelTurn?.();
+    this.#cancelTurn = undefined;
     this.#watchdog?.set(Infinity);
     this.#marker.clear();
     if (this.#trial === null) return;

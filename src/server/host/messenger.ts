@@ -8,6 +8,7 @@ import { serverPlatform } from "../../system/platform/server_platform.ts";
 import { InboundFilter, type InboundOptions } from "./inbound_filter.ts";
 import { LOCAL, ResponseBatcher } from "./response_batcher.ts";
 import { type Counts, Transport } from "./transport.ts";
+import { nextTurn } from "../../system/platform/steady_timers.ts";
 
 /** The traffic since the start of the process. */
 export interface Traffic extends Counts {
@@ -54,13 +55,13 @@ export class Messenger {
       const { received } = this.traffic;
       for (let step = 0; step < RECEIVE_TICKS; step++) await null;
       if (this.traffic.received === received) this.#deliver();
-      else setImmediate(this.#deliver);
+      else nextTurn(this.#deliver);
     };
     return this.transport.run((bytes, from, connection) => {
       const inputs = this.inbound.accept(bytes, from, connection);
       if (this.#burst.length === 0 && inputs.length > 0) {
         if (connection === null && serverPlatform.runtime === "deno") deliverSoon();
-        else setImmediate(this.#deliver);
+        else nextTurn(this.#deliver);
       }
       if (connection === null && inputs[0]?.kind === "request") this.#requestDatagrams++;
       if (this.#burst.push(...inputs) >= MAX_BURST) this.#deliver();
@@ -76,7 +77,7 @@ export class Messenger {
     return (request) => {
       if (log.showsMessages) log.received(LOCAL, request);
       // The requests of one event loop turn share a save or a poll.
-      if (this.#burst.push({ kind: "request", from, request }) === 1) setImmediate(this.#deliver);
+      if (this.#burst.push({ kind: "request", from, request }) === 1) nextTurn(this.#deliver);
     };
   }
 

@@ -5,6 +5,7 @@ import { isNamed, isOutOfDescriptors, osReason } from "../platform/errors.ts";
 import type { ByteStream, TcpListener } from "../platform/runtime.ts";
 import { serverPlatform } from "../platform/server_platform.ts";
 import { ReadPacer } from "./read_pacer.ts";
+import { nextTurn, sleep } from "../platform/steady_timers.ts";
 
 /** Maximum number of connections that have not sent a valid message yet. Beyond it, the oldest is evicted. */
 export const MAX_UNVERIFIED = 32;
@@ -91,7 +92,7 @@ export class ConnectionListener {
 
   async #accept(): Promise<void> {
     for (let count = 1;; count++) {
-      if (count % ACCEPTS_PER_TURN === 0) await new Promise((resolve) => setImmediate(resolve));
+      if (count % ACCEPTS_PER_TURN === 0) await new Promise<void>(nextTurn);
       let accepted: ByteStream;
       try {
         accepted = await this.listener.accept();
@@ -99,14 +100,14 @@ export class ConnectionListener {
         if (isNamed(error, "BadResource", "Interrupted")) return;
         if (isOutOfDescriptors(error)) this.#shedConnections();
         // The client disconnected before the accept, or file descriptors ran out.
-        await new Promise((resolve) => setTimeout(resolve, 10));
+        await sleep(10);
         continue;
       }
       this.#register(accepted);
       // During a burst, first lines have often arrived but not been read yet, so wait before evicting.
       const untilMs = (this.#evictionCandidate()?.usedAtMs ?? -Infinity) + GRACE_MS;
       while (performance.now() < untilMs && this.#evictionCandidate() !== undefined) {
-        await new Promise((resolve) => setTimeout(resolve, 1));
+        await sleep(1);
       }
     }
   }

@@ -11,6 +11,7 @@ import {
 import type { DatagramSocket } from "./datagram_socket.ts";
 import { ConfigurationError, isNamed, UsageError } from "../platform/errors.ts";
 import { serverPlatform } from "../platform/server_platform.ts";
+import { sleep } from "../platform/steady_timers.ts";
 
 /** Interval between DNS lookups of the node's own host name. */
 export const RESOLVE_INTERVAL_MS = 2000;
@@ -47,8 +48,7 @@ export class Listener {
 
   /** Resolves the listen address, retrying indefinitely: services often start before the network is up. */
   async find(): Promise<readonly Deno.NetAddr[]> {
-    const { name, pause = () => new Promise<void>((resolve) => setTimeout(resolve, RESOLVE_INTERVAL_MS)) } =
-      this.options;
+    const { name, pause = () => sleep(RESOLVE_INTERVAL_MS) } = this.options;
     while (true) {
       const found = await this.#lookUp();
       if (!(found instanceof Error)) return found;

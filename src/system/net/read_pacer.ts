@@ -1,3 +1,5 @@
+import { nextTurn } from "../platform/steady_timers.ts";
+
 /** How many bytes from clients a node processes per turn of the event loop. */
 export const TURN_BYTES = 128 * 1024;
 
@@ -7,7 +9,7 @@ export class ReadPacer {
   readonly #waiting: { readonly bytes: number; readonly resolve: () => void }[] = [];
 
   /** `later` begins the next turn. */
-  constructor(private readonly later: (next: () => void) => void = (next) => setImmediate(next)) {}
+  constructor(private readonly later: (next: () => void) => void = nextTurn) {}
 
   get isBusy(): boolean {
     return this.#waiting.length > 0;

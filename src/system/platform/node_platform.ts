@@ -5,7 +5,8 @@ import * as fs from "node:fs";
 import type { Socket } from "node:net";
 import process from "node:process";
 import { connectTls } from "./deno_streams.ts";
-import { type ByteStream, type DatagramSocket, type Platform, startTimeout } from "./runtime.ts";
+import type { ByteStream, DatagramSocket, Platform } from "./runtime.ts";
+import { startTimeout } from "./steady_timers.ts";
 
 export const platform: Platform = {
   os: process.platform === "win32" ? "windows" : process.platform,

@@ -4,7 +4,8 @@
 // Deno can also use the modules of Node. But a UDP round trip takes 50 us with its own socket and 150 us with
 // `node:dgram`, and loading `node:fs` doubles the start-up time of a command.
 import { connectTls, streamOf } from "./deno_streams.ts";
-import { type Platform, startTimeout } from "./runtime.ts";
+import type { Platform } from "./runtime.ts";
+import { startTimeout } from "./steady_timers.ts";
 
 export type { ByteStream, DatagramSocket, Platform } from "./runtime.ts";
 

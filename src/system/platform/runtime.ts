@@ -70,11 +70,6 @@ export interface ServerPlatform {
   throwOnInterruption?(run: () => void): void;
 }
 
-export function startTimeout(delayMs: number, fire: () => void): () => void {
-  const timer = setTimeout(fire, delayMs);
-  return () => clearTimeout(timer);
-}
-
 /** Resolves a path against the working directory. Few commands need that, so the module is loaded late. */
 export async function absolutePath(path: string): Promise<string> {
   return (await import("node:path")).resolve(path);

@@ -1,3 +1,5 @@
+import { startSteadyTimer } from "./steady_timers.ts";
+
 export interface SystemTimers {
   set(fire: () => void, delayMs: number): unknown;
   clear(id: unknown): void;
@@ -7,8 +9,8 @@ export interface SystemTimers {
 
 export const SYSTEM_TIMERS: SystemTimers = {
   now: () => performance.now(),
-  set: (fire, delayMs) => setTimeout(fire, delayMs),
-  clear: (id) => clearTimeout(id as ReturnType<typeof setTimeout>),
+  set: (fire, delayMs) => startSteadyTimer(delayMs, fire),
+  clear: (cancel) => (cancel as (() => void) | undefined)?.(),
 };
 
 interface Timer {
