@@ -23,6 +23,7 @@ export function reportDryRun(
   terminal: Terminal,
   { json, seed }: { readonly json: boolean; readonly seed?: string | undefined },
   createDeployed?: () => StateMachine,
+  finishPromises?: () => void,
 ): Failure | null {
   const lostChanges = new Map<string, LostChange>();
   const late = new Set<string>();
@@ -35,6 +36,8 @@ export function reportDryRun(
   const { mistake, isGuessed, tallies } = withStubbedTimers(() =>
     dryRun(migrations.createMachine, createDeployed, altered)
   );
+  // Endless promises are a bug too, so they must show before the verdict.
+  finishPromises?.();
   if (mistake === null && migrations.untried.length > 0) {
     const why = createDeployed ? NO_OLD_DATA : "Name the deployed file with --from OLD.ts";
     terminal.note(`note: migrations not tested: ${migrations.untried.join(", ")}. ${why}`);

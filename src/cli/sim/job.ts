@@ -15,7 +15,7 @@ import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
 
 import { definitionOf } from "./machine_definition.ts";
 import { loadDeployed } from "./migrations.ts";
-import { endsInTime } from "./time_limit.ts";
+import { awaitPromisesOf, endsInTime, withPromiseLimit } from "./time_limit.ts";
 
 /** The options of the storms, as plain data for a worker. */
 export interface SimJob {
@@ -52,6 +52,7 @@ export interface SeedOutcome {
 /** Returns the cluster to simulate. Rejects with a `ConfigurationError` if the user's file cannot be simulated. */
 export async function loadSubject({ bug, nodeFile, fromFile, master, nodes, faults }: SimJob): Promise<Subject> {
   const composition = await loadComposition(nodeFile ?? undefined, master);
+  if (nodeFile !== null) await awaitPromisesOf(nodeFile);
   // The checkers inspect the node's internals.
   if (!(composition.nodeClass.prototype instanceof ReplicatedValue)) {
     throw new ConfigurationError(
@@ -59,7 +60,7 @@ export async function loadSubject({ bug, nodeFile, fromFile, master, nodes, faul
         "compose it from the classes of src/mod.ts, as in: export default class MyNode extends Resolution(...) {}",
     );
   }
-  const clash = nodeFile === null ? null : clashInSample(composition);
+  const clash = nodeFile === null ? null : await withPromiseLimit(() => clashInSample(composition));
   if (clash !== null) throw new ConfigurationError(`${nodeFile}: ${clash}`);
   const machine = bug === null ? composition.createMachine?.() : undefined;
   const definition = machine === undefined ? null : definitionOf(machine);
@@ -104,8 +105,10 @@ function clashInSample({ nodeClass, createMachine }: Composition): string | null
 /** Runs the storms of consecutive seeds in one block. */
 export async function runSeeds(search: Search, { first, count }: Seeds): Promise<SeedOutcome[]> {
   // Stub the timers, because a real one would call a node long after its storm has ended.
-  const outcomes = withStubbedTimers(() =>
-    Array.from({ length: count }, (_, index) => ({ seed: first + index, result: search.run(first + index) }))
+  const outcomes = await withPromiseLimit(() =>
+    withStubbedTimers(() =>
+      Array.from({ length: count }, (_, index) => ({ seed: first + index, result: search.run(first + index) }))
+    )
   );
   // Wait a turn, so that an error from a user's async method is reported before the outcomes are.
   await nextTurn();

@@ -9,6 +9,7 @@ import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import type { Build } from "../../sim/storms/subject.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { definitionOf } from "./machine_definition.ts";
+import { awaitPromisesOf } from "./time_limit.ts";
 
 /** Loads the build that `machine` is to replace. */
 export async function loadDeployed(path: string, machine: StateMachine | undefined): Promise<Build> {
@@ -17,6 +18,7 @@ export async function loadDeployed(path: string, machine: StateMachine | undefin
   }
   const { name }: KeyedFunctions = Object(machine).definition;
   const deployed = (await loadComposition(path, false)).createMachine?.();
+  await awaitPromisesOf(path);
   // A deployed machine has its upgrades behind it.
   const { previous: _, upgrade: __, ...definition }: KeyedFunctions = Object(deployed).definition ?? {};
   if (definition.name !== name || !definition.collections || definition.everyNode) {

@@ -17,6 +17,7 @@ import { type Shard, sweep } from "./pool.ts";
 import { type Finding, findingLines, labCommand, replayCommand, shrinkFailure } from "./finding.ts";
 import { asyncWarnings, superHints } from "../../server/user_code/overrides.ts";
 import { blamingUserFile, runWarnings } from "./mistakes.ts";
+import { withPromiseLimit } from "./time_limit.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
 import type { Terminal } from "../shared/terminal.ts";
@@ -110,7 +111,10 @@ async function runJob(job: SimJob, range: Range, given: Options, terminal: Termi
   // Dry-run a keyed machine even with --seed: shrinking the storm can take minutes, and the dry run may show the bug at
   // once.
   if (nodeFile !== null && createMachine !== undefined && (given.seed === undefined || isKeyed(subject))) {
-    if (reportDryRun(createMachine, nodeFile, terminal, given, deployed?.createMachine) !== null) return EXIT.no;
+    const failure = await withPromiseLimit((finishPromises) =>
+      reportDryRun(createMachine, nodeFile, terminal, given, deployed?.createMachine, finishPromises)
+    );
+    if (failure !== null) return EXIT.no;
   }
   const beginMs = performance.now();
   const summary = await runStorms(job, subject, range);

@@ -1,7 +1,21 @@
+import { cpuUsage } from "node:process";
+import { isMainThread } from "node:worker_threads";
+import { Watchdog } from "../../server/host/watchdog.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
 import { runWithin } from "../../system/platform/run_within.ts";
 
 /** The time limit after any call has timed out. It is short because shrinking repeats that call many times. */
 const SHRINKING_MS = 200;
+
+/** Promises may run this much longer than the code that has left them behind. A server's watchdog allows as much. */
+const PROMISES_MS = 5000;
+/** Promises that were interrupted after less processor time than this have only met a pause of the process. */
+const PAUSED_CPU_MS = 250;
+const ADVICE = "Look for an async function or a .then() callback that loops or calls itself without end.";
+
+/** No public API can interrupt promises. If a later Deno drops this one, they just run without a limit. */
+const runMicrotasks: () => void = Reflect.get(Deno, Reflect.get(Deno, "internal"))?.core?.runMicrotasks ?? (() => {});
 
 let hasTimedOut = false;
 
@@ -15,4 +29,45 @@ export function endsInTime(limitMs: number, call: () => void): boolean {
   const tookMs = runWithin(hasTimedOut ? Math.min(limitMs, SHRINKING_MS) : limitMs, call) ?? Infinity;
   hasTimedOut ||= tookMs === Infinity;
   return tookMs !== Infinity;
+}
+
+/**
+ * Calls `run`, and then runs the promises that the user's code has left behind; `run` may also do that earlier. Rejects
+ * if they do not end, because they would block the event loop, and with it Ctrl+C.
+ */
+export function withPromiseLimit<T>(run: (finishPromises: () => void) => T): Promise<T> {
+  const runAndFinish = (): T => {
+    const startMs = performance.now();
+    const finish = (): void => finishPromises(PROMISES_MS + performance.now() - startMs);
+    try {
+      return run(finish);
+    } finally {
+      finish();
+    }
+  };
+  // Microtasks cannot be run from a microtask. In a timer, the queue also has none of ours that could be discarded.
+  return new Promise((resolve) => setTimeout(() => resolve(Promise.try(runAndFinish))));
+}
+
+/** Runs the queued microtasks. At the limit, it discards the rest and throws. */
+function finishPromises(limitMs: number): void {
+  const before = cpuUsage();
+  const hasEnded = Number.isFinite(runWithin(limitMs, () => runMicrotasks()));
+  if (hasEnded || cpuUsage(before).user / 1000 < PAUSED_CPU_MS) return;
+  const reason = `your code has left promises behind that were still running after ${Math.floor(limitMs / 1000)} s`;
+  throw new ConfigurationError(`${reason}, which would block a node. ${ADVICE}`);
+}
+
+/**
+ * Waits for the promises that a file has started while it was loaded. They are already running, so nothing can
+ * interrupt them, and the process is killed if they do not end.
+ */
+export async function awaitPromisesOf(path: string): Promise<void> {
+  // A worker only loads files that have passed this test.
+  if (!isMainThread) return;
+  const reason = `sim kills itself, because loading ${path} has started promises that do not end`;
+  const watchdog = new Watchdog(escapeForTerminal(`error: ${reason}. ${ADVICE}`));
+  watchdog.set(PROMISES_MS);
+  await new Promise((resolve) => setTimeout(resolve));
+  watchdog.close();
 }

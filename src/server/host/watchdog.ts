@@ -13,7 +13,7 @@ const LAST_WORDS = "error: the node kills itself, because a call of its state ma
  * further file. Deno lets a process signal itself without a permission.
  */
 const THREAD = `
-  const { workerData: leftMs } = require("node:worker_threads");
+  const { workerData: { leftMs, lastWords } } = require("node:worker_threads");
   let lastUsage = process.cpuUsage();
   setInterval(() => {
     const usedMs = Math.min(Math.floor(process.cpuUsage(lastUsage).user / 1000), ${TICK_MS});
@@ -22,7 +22,7 @@ const THREAD = `
     const beforeMs = Atomics.sub(leftMs, 0, usedMs);
     if (beforeMs <= 0 || beforeMs > usedMs) return;
     try {
-      require("node:fs").writeSync(2, "${LAST_WORDS}\\n");
+      require("node:fs").writeSync(2, lastWords + "\\n");
     } finally {
       process.kill(process.pid, "SIGKILL");
     }
@@ -32,7 +32,11 @@ const THREAD = `
 export class Watchdog {
   /** Zero or less while the watchdog is disarmed. */
   readonly #leftMs = new Int32Array(new SharedArrayBuffer(4));
-  readonly #thread = new Worker(THREAD, { eval: true, workerData: this.#leftMs });
+  readonly #thread: Worker;
+
+  constructor(lastWords: string = LAST_WORDS) {
+    this.#thread = new Worker(THREAD, { eval: true, workerData: { leftMs: this.#leftMs, lastWords } });
+  }
 
   /** Starts the countdown anew, or stops it if the limit is `Infinity`. The limit's own timer fires a little late. */
   set(limitMs: number): void {
