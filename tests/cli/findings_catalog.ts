@@ -440,8 +440,9 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Start the other members, and wait.",
   },
   waiting_timers: {
-    meaning: "Due timers cannot run, because the store is full, a migration is in progress or their command is " +
-      "suspended. Recurring commands also wait until the cluster has protocol version 6.",
+    meaning: "Due timers cannot run, because the store is full, a migration is in progress, their command is " +
+      "suspended, or they await a second try after the time limit. " +
+      "Recurring commands also wait until the cluster has protocol version 6.",
     fails: [],
     next: "Remove the cause that the finding names. They then run by themselves.",
   },

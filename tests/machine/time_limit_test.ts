@@ -335,40 +335,32 @@ Deno.test("a command that is interrupted because the host was paused runs again"
   assertEquals([cluster.command("add", 0).outcome, cluster.everywhere("count"), pauses], ["chosen", 1, -1]);
 });
 
-Deno.test("a timer's failure is final, unlike a command's, so even a short pause counts", () => {
-  const finals: boolean[] = [];
-  let pause = () => {};
-  const Machine = defineMachine({
-    name: "pages",
-    timeLimitMs: 100,
-    collections: { pages: collection<number, boolean>() },
-    commands: {
-      purge({ pages }, page: number, { now }, timers) {
-        pause();
-        pages.set(page, true);
-        if (page === 1) timers.schedule(now, "purge", 2);
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`a timer that is stopped once runs again, and an endless one fails, ${mode}`, () => {
+    let pauses = 0;
+    const Machine = defineMachine({
+      name: "pages",
+      collections: { pages: collection<number, boolean>() },
+      commands: {
+        plan: (_, page: number, { now }, timers) => timers.schedule(now + 10, "purge", page),
+        purge({ pages }, page: number) {
+          afterRun(() => pauses--);
+          if (pauses > 0) spend(6000);
+          pages.set(page, true);
+        },
       },
-    },
-    queries: { count: ({ pages }) => pages.scan().length },
+      queries: { done: ({ pages }) => pages.scan().map(([page]) => page) },
+    });
+    const cluster = new InterruptingCluster(Machine, { nodeClass });
+    for (const page of [1, 2]) {
+      pauses = page === 1 ? 1 : Infinity;
+      cluster.command("plan", page);
+      cluster.run(40_000);
+    }
+    assertEquals(cluster.everywhere("done"), [1]);
+    assertEquals(cluster.everywhere(".timers", { state: "failed" }).timers[0].call, ["purge", 2]);
   });
-  const cluster = new MachineCluster(Machine, {}, {
-    runWithin(_, run, isFinal) {
-      pause = () => void finals.push(isFinal!());
-      run(() => 0);
-      return 0;
-    },
-  });
-  cluster.command("purge", 1);
-  assertEquals(cluster.everywhere("count"), 2);
-  assertEquals([...new Set(finals)], [false, true]);
-
-  const workAndSleep = (elapsedMs: () => number) => {
-    while (elapsedMs() < 60);
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
-  };
-  // The garbage collector's threads may use the processor during one sleep.
-  assert([1, 2, 3].some(() => runWithin(200, workAndSleep, () => true) === null));
-});
+}
 
 systemTest("runWithin takes a late interruption for a pause, although the call has computed before it", () => {
   const workAndPause = (elapsedMs: () => number) => {

@@ -164,7 +164,7 @@ Deno.test("timers that throw or loop are logged, and one whose command is missin
   const { grow: _, ...commands } = Alarms.definition.commands;
   cluster.Machine = defineMachine({ ...Alarms.definition, version: 2, previous: Alarms, commands });
   cluster.restart(NAMES);
-  cluster.run(6000);
+  cluster.run(11_000);
   assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["a"], 1]);
   const log = cluster.logged("has failed").join("\n");
   for (const reason of [/"fail","a".*out of order/, /"loop".*after 300 ms/]) assertMatch(log, reason);
@@ -231,8 +231,9 @@ Deno.test("a backlog of endless timers leaves the nodes and other timers most of
   cluster.command("set", [20, "ring", "a"]);
   assert(cluster.runUntil(() => cluster.node("A").state.read('["labels"]') !== "[]", 2000));
   cluster.run(11_000);
-  // Three in a row, and then one in eleven times the limit.
-  assertEquals(timersOf(cluster), 94);
+  // Three in a row, and then one in eleven times the limit. The first two of these six runs leave their timers a
+  // second try.
+  assertEquals(timersOf(cluster), 96);
 });
 
 Deno.test("a timer waits while a restore has closed the machine", () => {

@@ -128,16 +128,11 @@ export interface NodeOptions {
   };
   /**
    * Calls `run`, and returns how long it took, in milliseconds. At the limit it interrupts it, and returns `Infinity`,
-   * or `null` if the process seems to have been paused. `isFinal` says that nobody would repeat the interrupted call,
-   * so that even a short pause counts. Without this option, a state machine's calls have no time limit.
+   * or `null` if the process was paused for most of that time. Without it, a state machine's calls have no time limit.
    *
    * @internal
    */
-  readonly runWithin?: (
-    limitMs: number,
-    run: (elapsedMs: () => number) => void,
-    isFinal?: () => boolean,
-  ) => number | null;
+  readonly runWithin?: (limitMs: number, run: (elapsedMs: () => number) => void) => number | null;
   /**
    * Refuses the calls of a state machine that keep ending the process.
    *

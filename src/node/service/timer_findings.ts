@@ -19,7 +19,10 @@ const WAITS: Readonly<Record<string, readonly [reason: string, next: string]>> =
     `deploy it again, or redirect them: paxos propose '[".timers.retry",{"name":"OLD","as":"NEW"}]'`,
   ],
   no_room: ["the store has no room for their writes", "delete keys, or raise the quota"],
-  unavailable: ["they need an index or an item that a migration has yet to complete", "wait for the migration"],
+  unavailable: [
+    "they need an index or an item that a migration has yet to complete, or have exceeded the time limit once",
+    "wait for the migration, or for their second try",
+  ],
   suspended: ["that command is suspended", "fix the command; the log says what it has done"],
   protocol: ["recurring commands need protocol version 6", "upgrade all nodes"],
 };

@@ -247,7 +247,7 @@ export class Execution {
         const mayOpen = isMigration(update) && this.rollout.hindrance !== null;
         if (isFull || update.restores || mayOpen || usedMs >= SLICE_MS) return;
       }
-    }, () => running?.timer !== undefined);
+    });
     runner.revert(version);
     if (tookMs >= SLOW_MS) this.timeLimit.noteSlow("command", (running ?? done.at(-1)?.[0])?.value ?? "", tookMs);
     if (running !== undefined) {
@@ -307,7 +307,7 @@ export class Execution {
       const tookMs = this.timeLimit.run(limitMs, () => {
         runner.revert(version);
         output = speculateUpgrade(state, { instanceNumber, now });
-      }, () => true);
+      });
       this.scheduler.charge({ kind: "migration", text: call }, Math.min(tookMs, limitMs));
       runner.revert(version);
       if (this.room.refusalToSave(outputBytes(output)) !== null) {

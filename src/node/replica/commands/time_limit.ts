@@ -48,10 +48,10 @@ export class TimeLimit {
    * which case no `catch` or `finally` in it has run. If the host was paused meanwhile, `code` is called again, so it
    * must begin by discarding what it has done.
    */
-  run(limitMs: number, code: (elapsedMs: () => number) => void, isFinal?: () => boolean): number {
+  run(limitMs: number, code: (elapsedMs: () => number) => void): number {
     const { callGuard, runWithin } = this.node.options;
     if (runWithin === undefined) return (code(() => 0), 0);
-    const tookMs = runWithin(limitMs, code, isFinal);
+    const tookMs = runWithin(limitMs, code);
     if (tookMs !== null) return tookMs;
     callGuard?.repeats?.();
     return runWithin(limitMs, code) ?? Infinity;
@@ -119,11 +119,18 @@ export class TimeLimit {
    */
   refuse(kind: Kind, call: string, timer?: string): Refusal {
     const name = `the ${kind} ${nameOf(call)}`;
-    const overlong = { id: timer ?? this.#idOf(kind, call), name, text: REFUSALS.overlong(name, this.#limitMs).text };
+    const isRetry = timer !== undefined && this.#overlong.has(timer);
+    // With an ID of its own, a timer's second try counts towards a suspension too.
+    const id = isRetry ? `${timer} again` : timer ?? this.#idOf(kind, call);
+    const overlong = { id, name, text: REFUSALS.overlong(name, this.#limitMs).text };
     // Add the limit, because the node's clock was frozen during the call.
     this.remember(overlong, this.node.env.now() + this.#limitMs);
     tellPeers(this.node, overlongSync(this.node.instanceNumber, overlong));
-    return { code: "overlong", text: overlong.text };
+    // A short pause, or one of a whole VM, looks like a slow call, and no client repeats a timer. So it waits for one
+    // more try. Running it again at once would outlast its reservation, and the peers would start it too.
+    const isDeferred = !isRetry && id.startsWith(TIMER_PREFIX) && this.node.state.rules.hasBuiltIns &&
+      !this.isSuspended(kind, call);
+    return { code: isDeferred ? "unavailable" : "overlong", text: overlong.text };
   }
 
   /** Logs an overlong call, and refuses it for a while. */
