@@ -61,8 +61,10 @@ function isTimeVirtual(): boolean {
 function cancellerOf(handle: ReturnType<typeof setTimeout>): Cancel {
   const clear = clearTimeout;
   return () => {
+    // On Deno, the mocks of `node:test` disable even a `clearTimeout` that was saved earlier.
+    if (isReal(handle) && typeof handle.close === "function") return void handle.close();
     // A fake that has been removed may throw, and its successor may have given the handle to another timer.
-    if (clear === clearTimeout || isReal(handle)) clear(handle);
+    if (clear === clearTimeout) clear(handle);
   };
 }
 
