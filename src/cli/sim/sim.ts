@@ -9,14 +9,15 @@ import type { Subject } from "../../sim/storms/subject.ts";
 import { traceStorm } from "../../sim/report/trace.ts";
 import { type Given, integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT, JSON_OUTPUT } from "../shared/command.ts";
-import { colours, escapeForTerminal } from "../../system/platform/escape.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { Progress } from "../shared/progress.ts";
 import { loadSubject, type SeedOutcome, type Seeds, type SimJob } from "./job.ts";
 import { reportDryRun } from "./dry_run_report.ts";
 import { type Shard, sweep } from "./pool.ts";
-import { type Finding, findingLines, labCommand, replayCommand, shrinkFailure } from "./finding.ts";
+import { type Finding, labCommand, shrinkFailure } from "./finding.ts";
 import { asyncWarnings, superHints } from "../../server/user_code/overrides.ts";
 import { blamingUserFile, runWarnings } from "./mistakes.ts";
+import { report, type Summary, toJson } from "./summary.ts";
 import { withPromiseLimit } from "./time_limit.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
@@ -34,16 +35,6 @@ const SHORT_RUN_EVENTS = 20;
 const EXTRA_SEEDS = 200;
 /** Maximum failures to shrink per block of seeds. Storms in one block give similar counterexamples. */
 const SHRINKS_PER_BLOCK = 4;
-
-/** The work done so far. */
-interface Summary {
-  seeds: number;
-  events: number;
-  virtualMs: number;
-  last: SeedOutcome | null;
-  finding: Finding | null;
-  interrupted: boolean;
-}
 
 const DESCRIPTION = {
   name: "sim",
@@ -255,34 +246,4 @@ function lengthOf({ shrunk }: Finding): number {
 
 function writeTrace(path: string, { seed, result }: SeedOutcome, subject: Subject, { bug }: SimJob): void {
   writeTraceFile(path, (write) => withStubbedTimers(() => traceStorm(result.genes, subject, { seed, bug }, write)));
-}
-
-function toJson({ seeds, events, virtualMs, finding }: Summary, job: SimJob, wallMs: number): unknown {
-  const violations = finding === null ? [] : [{
-    seed: finding.seed,
-    kind: finding.result.violation!.kind,
-    message: finding.result.violation!.message,
-    replay: replayCommand(finding.seed, job),
-  }];
-  return { seeds, events, virtual_ms: Math.round(virtualMs), wall_ms: Math.round(wallMs), violations };
-}
-
-function report(
-  { seeds, events, virtualMs, finding, interrupted }: Summary,
-  job: SimJob,
-  subject: Subject,
-  wallMs: number,
-  terminal: Terminal,
-): void {
-  const bug = findBug(job.bug ?? "");
-  const style = { escape: escapeForTerminal, ...colours(terminal.isInteractive, terminal.env("NO_COLOR")) };
-  for (const line of finding === null ? [] : [...findingLines(finding, job, bug, subject, style), ""]) {
-    terminal.print(line);
-  }
-  const done = `${seeds} seed${seeds === 1 ? "" : "s"}, ${events} events, ` +
-    `${(virtualMs / 60_000).toFixed(1)} virtual minutes in ${(wallMs / 1000).toFixed(1)} s`;
-  const end = interrupted ? ", interrupted" : "";
-  if (finding !== null) terminal.print(`${done}${end}: seed ${finding.seed} breaks a rule.`);
-  else if (job.bug === null) terminal.print(`${done}${end}: no rule was broken.`);
-  else terminal.print(`${done}${end}: the bug ${job.bug} was not found. More seeds may find it: --seeds N.`);
 }
