@@ -355,7 +355,8 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     for (const page of [1, 2]) {
       pauses = page === 1 ? 1 : Infinity;
       cluster.command("plan", page);
-      cluster.run(40_000);
+      // The third stop suspends the command for 50 s.
+      cluster.run(page === 1 ? 15_000 : 80_000);
     }
     assertEquals(cluster.everywhere("done"), [1]);
     assertEquals(cluster.everywhere(".timers", { state: "failed" }).timers[0].call, ["purge", 2]);
