@@ -7,6 +7,8 @@ export function keepsWait(first: string, second: string, withinMs: number): Edit
     ["this.#waitOneLease(); //", 'this.#waitOneLease("restart"); //'],
     ["name) this.#waitOneLease()", 'name) this.#waitOneLease("renewal")'],
     ["isMaster) this.#waitOneLease()", 'isMaster) this.#waitOneLease("snapshot")'],
+    // A lease of its own ends the wait, so there is none left to keep.
+    ["+ MASTER_MS;", "+ MASTER_MS; this.reason = null;"],
     [
       "#waitOneLease(): void {",
       `#waitOneLease(reason): void {
