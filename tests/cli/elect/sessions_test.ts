@@ -47,7 +47,8 @@ systemTest("contenders that give up name the session, and its release causes no 
   const { client, run } = hosts;
   for (const kind of ["service", "job"] as const) {
     const contender = await hosts[kind]("a", {}, { ttlMs, waitMs: 5000 });
-    assertEquals(await run(contender.left), 124);
+    await hosts.advance(6000);
+    assertEquals(contender.code, 124);
     assertStringIncludes(contender.warnings.at(-1)!, "lease session holds");
   }
   const acquire = () => run(client.acquire("it", { ttlMs, timeoutMs: 3000 }));
