@@ -34,7 +34,10 @@ export function describeThrown(error: unknown): string {
   return describeBuiltInError(error) ?? refusalOf(error).text;
 }
 
-/** Returns the message and innermost source position of an error of the language or runtime; `null` for a deliberate refusal. */
+/**
+ * Returns the message and innermost source position of an error of the language or runtime; `null` for a deliberate
+ * refusal.
+ */
 export function describeBuiltInError(error: unknown): string | null {
   if (!isBuiltIn(error) && !isFromRuntime(error)) return null;
   const place = framesOf(error).find((frame) => !RUNTIME_FRAME.test(frame))?.trim();

@@ -34,7 +34,9 @@ export type Item = readonly [key: string, value: string, ...rest: unknown[]];
 export interface Keys {
   /** Set before protocol version 5. A command that uses timers must then fail, as it does on a node of 0.5. */
   readonly lacksTimers?: boolean;
-  /** Unless this is set, a node before 0.8 may run the same call, so a scan with a `cursor` must fail as it does there. */
+  /**
+   * Unless this is set, a node before 0.8 may run the same call, so a scan with a `cursor` must fail as it does there.
+   */
   readonly hasCursors?: boolean;
   get(key: string): string | null;
   set(key: string, value: string | null): void;
