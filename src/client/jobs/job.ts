@@ -139,9 +139,7 @@ export class Job implements Contender {
     this.#noteFailure(`cannot write the value: ${outcome.reason}`);
     this.#wasRefused ||= outcome.outcome === "not_chosen" && outcome.cause === "no_room";
     this.#needsRead = true;
-    // A read does not show a lock delay, so the next claim would follow without a pause.
-    const isDelayed = "failure" in outcome && outcome.failure === "locked";
-    this.#election.notObserved(outcome.outcome === "unknown" || isDelayed ? nowMs : -Infinity);
+    this.#election.notObserved(outcome.outcome === "unknown" ? nowMs : -Infinity);
   }
 
   onExit(code: number | null, nowMs: number): void {
@@ -205,7 +203,7 @@ export class Job implements Contender {
     const status = isService ? { kind: "busy", isOurs: false } as const : stored;
     const before = this.#lastRead;
     this.#lastRead = { instanceNumber, record, status, isOtherJob, isService, atMs: nowMs };
-    if (isService && !before?.isService) log(keyOfServiceNotice(key, value!), true);
+    if (isService && !before?.isService && claim.keyLease === undefined) log(keyOfServiceNotice(key, value!), true);
     if (status.kind === "done") {
       // Without a fingerprint, which releases up to 0.4 do not write, the record may belong to a different job.
       const isDoubtful = isNameAmbiguous && claim?.fingerprint === undefined && record!.name !== name;

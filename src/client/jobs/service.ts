@@ -103,7 +103,7 @@ export class Service implements Contender {
     }
     this.#reason = this.#election.isOverdue
       ? silenceNotice(this.#holder!, instanceNumber, this.#election, this.options)
-      : `${this.#holder ?? "nobody"} holds the lease`;
+      : `${this.#holder === "" ? "an empty value" : this.#holder ?? "nobody"} holds the lease`;
     if (found.claim?.keyLease !== undefined) this.#reason = keyLeaseNotice(found.claim.keyLease);
     this.options.log(`candidate: ${this.#reason}`, false);
   }

@@ -1,7 +1,6 @@
 // Writes and reads the key of an election with its `Claim`, whose flags also let `paxos restore` tell a holder from
 // data.
 import { ELECTION_FLAGS } from "../../node/state/store/row.ts";
-import { withoutFailedStep } from "../../node/protocol/legacy_wording.ts";
 import type { KvClient } from "../kv/kv.ts";
 import { DEFAULT_TIMEOUT_MS, type GetOptions, type ProposeOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
@@ -89,7 +88,8 @@ export class HolderWrites implements ValueCalls {
     // fails anyway.
     const entry = row?.outcome === "value" ? row.entry : null;
     const holder = `${entry?.createRevision} ${value}`;
-    const keyLease = keyLeaseOf(entry ?? {});
+    // A key that merely expires is ordinary data.
+    const keyLease = entry?.lockIndex ? keyLeaseOf(entry) : undefined;
     let claim: Claim | undefined = keyLease === undefined ? claimOf(value, entry ?? {}) : { ttlMs: 0, keyLease };
     // Keep the ttl that was read earlier for this holder. Revoking the key lease erases it, but the holder may still
     // rely on it.
@@ -161,8 +161,6 @@ export class HolderWrites implements ValueCalls {
     }
     if (outcome.outcome === "chosen") return { ...outcome, ...attached, isPublished: !step || attached !== null };
     if (outcome.outcome !== "not_chosen" || outcome.cause === "busy") return outcome;
-    // A plain write would ignore the lock delay.
-    if (outcome.failure === "locked") return { ...outcome, reason: withoutFailedStep(outcome.reason) };
     return outcome.unsupported ? "unsupported" : outcome.cause === "no_room" ? "no_room" : "rejected";
   }
 

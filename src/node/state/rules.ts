@@ -104,12 +104,6 @@ export interface Rules {
    * @internal
    */
   readonly hasCursors?: boolean;
-  /**
-   * Whether the claim of an election fails during a lock delay, which a contender cannot read.
-   *
-   * @internal
-   */
-  readonly delaysElections?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
@@ -189,7 +183,6 @@ const VERSION_7: Rules = {
   detectsRuntimeErrors: true,
   reclaimsFailedTimers: true,
   hasCursors: true,
-  delaysElections: true,
 };
 
 /** The rules in version order. Never change a released version; append a new one. */

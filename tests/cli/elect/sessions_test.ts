@@ -14,7 +14,7 @@ async function startLocked(behavior: "release" | "delete") {
   const run = <T>(promise: Promise<T>): Promise<T> => hosts.runtime.run(promise);
   const client = await run(hosts.servers.client());
   await run(client.kv.txn([
-    { op: "grant", lease: "session", behavior, lockDelayMs: 6000 },
+    { op: "grant", lease: "session", behavior },
     { op: "set", key: "it", value, lease: "session", acquire: true },
   ]));
   return Object.assign(hosts, { run, client });
@@ -22,7 +22,7 @@ async function startLocked(behavior: "release" | "delete") {
 
 for (const kind of ["acquire", "service", "job"] as const) {
   for (const behavior of ["release", "delete"] as const) {
-    systemTest(`${kind} waits for a session and for its lock delay (behavior: ${behavior})`, async () => {
+    systemTest(`${kind} waits until a session has ended (behavior: ${behavior})`, async () => {
       await using hosts = await startLocked(behavior);
       const { client, run } = hosts;
       let isHeld = false;
@@ -31,18 +31,14 @@ for (const kind of ["acquire", "service", "job"] as const) {
       const hasStarted = () => isHeld || hosts.runs.length > 0;
       await hosts.advance(3 * ttlMs);
       assert(!hasStarted(), "the session holds the key");
-      const revoked = await run(client.kv.revoke("session"));
-      await hosts.advance(5900);
-      assert(!hasStarted(), "the lock delay runs");
-      const later = await run(client.propose("x"));
-      assert(Object(later).instanceNumber < Object(revoked).instanceNumber + 60, "the claims have no pause");
+      await run(client.kv.revoke("session"));
       await hosts.advance(5000);
       assert(hasStarted());
     });
   }
 }
 
-systemTest("contenders that give up name the session, and its release causes no lock delay", async () => {
+systemTest("contenders that give up name the session, and its release frees the key", async () => {
   await using hosts = await startLocked("release");
   const { client, run } = hosts;
   for (const kind of ["service", "job"] as const) {
@@ -57,10 +53,10 @@ systemTest("contenders that give up name the session, and its release causes no 
   await acquire();
 });
 
-systemTest("acquire waits until a key with a TTL has expired", async () => {
+systemTest("acquire replaces a value that has a TTL, but is no lock", async () => {
   await using hosts = await startLocked("release");
   const { client, run } = hosts;
-  await run(client.kv.put("native", "x", { ttlMs: 6000, ifRevision: 0 }));
-  await assertRejects(() => run(client.acquire("native", { ttlMs, timeoutMs: 5000 })), LeaseError, "holds the key");
+  await run(client.kv.put("native", "x", { ttlMs: 60_000, ifRevision: 0 }));
+
   await run(client.acquire("native", { ttlMs, timeoutMs: 5000 }));
 });

@@ -9,7 +9,7 @@ import type { KeyAttributes, SetStep, Step } from "./steps.ts";
 import type { Provisional, Store } from "./store.ts";
 import { type FailedStep, type Outcome, type Refusal, type RefusalCode, REFUSALS, STEP_FAILURES } from "../refusals.ts";
 import { isStandIn } from "../stand_in.ts";
-import { attributesOf, isElectionFlags, isUnchanged, pickContent } from "./row.ts";
+import { attributesOf, isUnchanged, pickContent } from "./row.ts";
 import { lockFailure, unmetCondition } from "./conditions.ts";
 import type { StoreSize, Writer } from "./writer.ts";
 
@@ -212,8 +212,6 @@ function set(writer: Writer, step: SetStep): FailedStep | Refusal | null {
   const isNewHolder = acquire === true && holder !== lease;
   const locked = isNewHolder ? lockFailure(key, holder, store) : null;
   if (locked !== null) return fail(locked);
-  const isClaim = step.ifRevision !== undefined && isElectionFlags(step.flags);
-  if (isClaim && writer.limits.rules.delaysElections && store.isDelayed(key)) return fail(STEP_FAILURES.delayed(key));
   let attributes: Draft<KeyAttributes> | undefined = pickContent(step);
   if (lease !== undefined) (attributes ??= {}).lease = lease;
   if (isNewHolder || lockIndex > 0) (attributes ??= {}).lockIndex = lockIndex + Number(isNewHolder);
