@@ -1,4 +1,4 @@
-// Keeps sessions from locking the key of an election. The store cannot: an election's holder needs no key lease, and
+// Finds out whether an election holds a key. The store cannot: an election's holder needs no key lease, and
 // only a contender's clock can tell that it has died.
 import { claimOf, keyLeaseOf } from "../../client/leases/claim.ts";
 import { keyValueOf } from "../../node/state/store/row.ts";
@@ -6,7 +6,7 @@ import type { KeyConditions, KeyValue } from "../../node/state/store/steps.ts";
 import type { Access } from "../http/access/access.ts";
 import { hasCopy } from "../http/node_view.ts";
 import type { StoreOptions } from "../http/store.ts";
-import { commit, failureOf } from "./protocol.ts";
+import { failureOf } from "./protocol.ts";
 
 /** Maximum number of holders that a node times. Forgetting one only restarts the wait. */
 const MAX_HOLDERS = 10_000;
@@ -19,22 +19,25 @@ interface Holder extends Pick<KeyValue, "revision" | "createRevision"> {
 
 const holdersByNode = new WeakMap<StoreOptions["node"], Map<string, Holder>>();
 
-/**
- * Returns a condition that fails if an election takes the key before the lock does; `null` if one holds it now. With
- * `mayBeStale`, it comes from this node's copy where possible, which saves a read.
- */
-export async function lockCondition(access: Access, key: string, mayBeStale: boolean): Promise<KeyConditions | null> {
+/** What a session needs to know before it locks a key. */
+export interface KeyState {
+  /** Fails if an election takes the key meanwhile. */
+  readonly condition: KeyConditions;
+  /** `abandoned` if the key lease that states a dead holder's ttl remains, and would block the lock for an hour. */
+  readonly election: "none" | "alive" | "ended" | "abandoned";
+}
+
+/** With `mayBeStale`, this uses the node's own copy where possible, which saves a read. */
+export async function inspectKey(access: Access, key: string, mayBeStale: boolean): Promise<KeyState> {
   const options = access.read({ key });
   const isLocal = mayBeStale && hasCopy(options.node);
   const row = isLocal ? options.node.state.store!.rows.get(key) : undefined;
   const found = isLocal ? row && keyValueOf(row) : await readKey(options, key);
-  if (found === undefined) return { ifRevision: 0 };
-  if (keyLeaseOf(found) !== undefined) return { ifLease: found.lease! };
-  if (mayBeAlive(options, found)) return isLocal ? await lockCondition(access, key, false) : null;
-  if (found.lease === undefined || !claimOf(found.value, found)) return { ifRevision: found.revision };
-  // The key lease that states a dead holder's ttl would block the lock for another hour.
-  await commit(access, [{ op: "delete", key, ifRevision: found.revision }]);
-  return { ifRevision: 0 };
+  const condition = { ifRevision: found?.revision ?? 0 };
+  if (found && keyLeaseOf(found) !== undefined) return { condition: { ifLease: found.lease! }, election: "none" };
+  if (!found || !claimOf(found.value, found)) return { condition, election: "none" };
+  if (!mayBeAlive(options, found)) return { condition, election: found.lease === undefined ? "ended" : "abandoned" };
+  return isLocal ? await inspectKey(access, key, false) : { condition, election: "alive" };
 }
 
 async function readKey({ reads }: StoreOptions, key: string): Promise<KeyValue | undefined> {

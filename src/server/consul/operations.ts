@@ -3,10 +3,8 @@ import type { KvStep } from "../../client/client.ts";
 import type { Access } from "../http/access/access.ts";
 import type { Draft } from "../../node/state/draft.ts";
 import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
-import { STEP_FAILURES } from "../../node/state/refusals.ts";
-import { isCustomized } from "../../node/state/values.ts";
-import { lockCondition } from "./elections.ts";
-import { commit, type Committed } from "./protocol.ts";
+import { commitWithLocks } from "./locks.ts";
+import type { Committed } from "./protocol.ts";
 
 export interface Operation {
   readonly verb: string;
@@ -27,10 +25,6 @@ export const DELETES: readonly string[] = ["delete", "delete-cas", "delete-tree"
  * without a quota.
  */
 const MAX_PREFIX_LENGTH = 100;
-
-/** How often a key may change just before its lock until it counts as constantly written, and until the lock fails. */
-const BUSY_CONFLICTS = 5;
-const MAX_CONFLICTS = 20;
 
 /**
  * Returns the operations' common prefix and the keys and prefixes `within` it, so that one atomic read can fetch all
@@ -81,36 +75,6 @@ function stepOf({ verb, key, value, flags, index, session }: Operation, keepRevi
   }
 }
 
-/** Adds `lockCondition` to each lock, or returns why one cannot be had. `conflicts` counts the failed conditions. */
-async function guardLocks(access: Access, steps: readonly KvStep[], conflicts: number): Promise<KvStep[] | Committed> {
-  const guarded = [...steps];
-  for (const [index, step] of steps.entries()) {
-    if (step.op !== "set" || !step.acquire) continue;
-    const { key } = step;
-    // A condition would see the transaction's own write, and a customized machine may not support it.
-    const canCheck = !isCustomized(access.cluster().node.state.machine) &&
-      !steps.slice(0, index).some((earlier) => writes(earlier, key));
-    const condition = await lockCondition(access, key, canCheck && conflicts === 0);
-    if (condition === null) return lockedAt(index, `an election holds the key ${JSON.stringify(key)}`);
-    if (!canCheck) continue;
-    const { ifLease: holder = step.lease!, ifRevision } = condition;
-    // Another session has won the race, and may have passed the lock on before a further attempt arrives.
-    if (conflicts > 0 && holder !== step.lease) return lockedAt(index, STEP_FAILURES.held(key, holder)[1]);
-    // Constant writes must not starve the lock. They keep elections from taking over too.
-    guarded[index] = { ...step, ...(ifRevision && conflicts >= BUSY_CONFLICTS ? { ifExists: true } : condition) };
-  }
-  return guarded;
-}
-
-function lockedAt(failedStep: number, reason: string): Committed {
-  return { outcome: "not_chosen", cause: "condition", failure: "locked", failedStep, reason, node: null };
-}
-
-function writes(step: KvStep, key: string): boolean {
-  if (step.op === "delete" && step.prefix) return key.startsWith(step.key);
-  return (step.op === "set" || step.op === "delete") && step.key === key;
-}
-
 /** Applies all operations or none. With `keepsRevisions`, a write that changes nothing keeps the key's index. */
 export async function execute(
   access: Access,
@@ -118,14 +82,11 @@ export async function execute(
   keepsRevisions: boolean = access.cluster().node.state.rules.keepsRevisions,
 ): Promise<Committed> {
   const steps = operations.map((operation) => stepOf(operation, keepsRevisions));
-  for (let conflicts = 0;;) {
-    const guarded = await guardLocks(access, steps, conflicts);
-    const outcome = Array.isArray(guarded) ? await commit(access, guarded) : guarded;
-    if (outcome.outcome === "chosen") return outcome;
+  while (true) {
+    const outcome = await commitWithLocks(access, steps);
+    if (outcome.outcome === "chosen" || outcome.failure !== "missing") return outcome;
     const { verb, key } = operations[outcome.failedStep!]!;
-    const isConflict = verb === "lock" && (outcome.failure === "missing" || outcome.failure === "mismatch");
-    if (isConflict && ++conflicts < MAX_CONFLICTS) continue;
-    if (verb !== "delete-cas" || outcome.failure !== "missing") return outcome;
+    if (verb !== "delete-cas") return outcome;
     // In Consul, `delete-cas` succeeds if the key is absent, so retry with a check for absence. If the key has been
     // created meanwhile, it has a new index, and the operation is right to fail.
     steps[outcome.failedStep!] = { op: "check", key, ifExists: false };

@@ -15,14 +15,14 @@ async function start() {
   const client = await run(hosts.servers.client());
   await run(client.kv.txn([{ op: "grant", lease: "session" }]));
   /** `interfere` runs between each look at the key and the write. */
-  async function lock(interfere?: () => Promise<unknown>): Promise<boolean> {
+  async function lock(interfere?: () => Promise<unknown>, verbs = ["lock"]): Promise<boolean> {
     const txn: typeof client.kv.txn = async (steps) => {
       await interfere?.();
       return await client.kv.txn(steps);
     };
     const access = fullAccess(pollsOf(hosts.servers.running.get("A")!.node, { kv: { ...client.kv, txn } }));
-    const operation = { verb: "lock", key: "it", value: new Uint8Array(), flags: "0", index: 0, session: "session" };
-    return (await run(execute(access, [operation]))).outcome === "chosen";
+    const operation = { key: "it", value: new Uint8Array(), flags: "0", index: 0, session: "session" };
+    return (await run(execute(access, verbs.map((verb) => ({ ...operation, verb }))))).outcome === "chosen";
   }
   return Object.assign(hosts, { run, client, lock });
 }
@@ -39,6 +39,8 @@ for (const [kind, ttlMs] of [["service", 10_000], ["service", 3000], ["job", 300
     await hosts.advance(ttlMs - 100);
     assert(!await hosts.lock());
     await hosts.advance(200);
+    assert(!await hosts.lock(undefined, ["lock", "check-not-exists"]));
+    assert(Object(await hosts.run(hosts.client.kv.get("it"))).entry, "a failed transaction has deleted the key");
     assert(await hosts.lock());
   });
 }
@@ -52,10 +54,13 @@ systemTest("a session locks the key of a finished job at once", async () => {
 systemTest("a lock fails if an election overtakes it, but not because of constant plain writes", async () => {
   await using hosts = await start();
   const { client: { kv }, lock, run } = hosts;
+  const elect = () => kv.txn([{ op: "set", key: "it", value: "holder", flags: flagsFor(undefined) }]);
   for (const before of [null, {}, { lease: "session" }]) {
     if (before !== null) await run(kv.put("it", "old", before));
-    assert(!await lock(() => kv.txn([{ op: "set", key: "it", value: "holder", flags: flagsFor(undefined) }])));
+    assert(!await lock(elect));
   }
+  await run(kv.delete("it"));
+  assert(!await lock(elect, ["set", "lock"]));
   await run(kv.delete("it"));
   assert(await lock(() => kv.put("it", "data")));
 });
@@ -69,6 +74,7 @@ systemTest("?acquire and the verb lock fail until client.acquire has released th
   assertEquals((await ask(a, "PUT", `kv/k?acquire=${Session}`)).text, "false");
   assertEquals((await txn("lock")).status, 409);
   assertEquals((await txn("set", "lock")).json.Errors, [{ OpIndex: 1, What: 'an election holds the key "k"' }]);
+  assertEquals((await ask(a, "PUT", `kv/k?acquire=${crypto.randomUUID()}`)).status, 500);
   await held.release();
   assertEquals((await txn("set", "lock", "unlock", "lock")).status, 200);
   assertEquals((await ask(a, "PUT", `kv/k?acquire=${Session}`)).text, "true");
