@@ -55,7 +55,8 @@ function isReal(handle: unknown): boolean {
 
 /** A test that fakes the monotonic clock too is a simulation, which real timers would make nondeterministic. */
 function isTimeVirtual(): boolean {
-  return Object.hasOwn(performance, "now");
+  // A restored mock leaves the original behind as an own property.
+  return performance.now !== Object.getPrototypeOf(performance)?.now;
 }
 
 function cancellerOf(handle: ReturnType<typeof setTimeout>): Cancel {
