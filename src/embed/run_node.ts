@@ -22,6 +22,7 @@ import { defaultStateDir, loadConfiguration, parseConfiguration } from "../syste
 import { forNode } from "../system/config/environment.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import type { NodeEvent } from "../server/host/log.ts";
+import { escapeForTerminal } from "../system/platform/escape.ts";
 import { platform } from "../system/platform/platform.ts";
 import { Resources } from "../system/platform/resources.ts";
 import { absolutePath } from "../system/platform/runtime.ts";
@@ -182,6 +183,9 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     if (options.log) log({ ...event });
     else if (event.kind === "notice" && event.change === COMMANDS_RUN_ONCE) {
       console.error(`Node ${name}: ${event.text}`);
+    } else if (event.kind === "trouble" && event.code === "query_failed") {
+      // Its caller does not get the cause.
+      console.error(escapeForTerminal(`Node ${name}: ${event.text}`));
     }
   };
   const server = await Server.start({

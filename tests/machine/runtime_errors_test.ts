@@ -3,9 +3,11 @@ import { strictEqual } from "node:assert";
 import { createHash } from "node:crypto";
 import { runInNewContext } from "node:vm";
 import { gunzipSync } from "node:zlib";
+import { runNode } from "../../src/embed/run_node.ts";
 import { collection, defineMachine, Refusal } from "../../src/machine/machine.ts";
 import { describeThrown, refusalOf } from "../../src/node/state/machine_errors.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 
 const readMissingFile = () => Deno.readTextFileSync(new URL("missing", import.meta.url));
@@ -76,7 +78,11 @@ for (const [kind, Machine] of Object.entries(MACHINES)) {
 
   Deno.test(`a query's bug is logged once, and no failure repeats its argument, with ${kind}`, () => {
     const cluster = new MachineCluster(Machine);
-    const endings = { broken: "failed with a TypeError", refuse: "please log in", unknown: "broken, refuse" };
+    const endings = {
+      broken: "failed with a TypeError: see the log of node A",
+      refuse: "please log in",
+      unknown: "broken, refuse",
+    };
     for (const [name, ending] of [...Object.entries(endings), ...Object.entries(endings)]) {
       const answers = cluster.get("A", { key: JSON.stringify([name, "secret"]) });
       cluster.runUntil(() => answers.length > 0);
@@ -99,4 +105,15 @@ Deno.test("a query's misuse of a collection is logged, and surplus arguments are
   cluster.run(500);
   assertEquals(cluster.logged("mistake in the query half: a key must be").length, 1);
   assertStringIncludes(Object(answers[1]![0]).reason, ': ["half"] with several arguments is no query');
+});
+
+systemTest("an embedded node without a log prints the cause of a query's bug", async () => {
+  const { error } = console;
+  const printed: string[] = [];
+  using _ = { [Symbol.dispose]: () => console.error = error };
+  console.error = (line) => void printed.push(line);
+  await using node = await runNode({ machine: MACHINES.collections });
+  await node.client.get({ key: '["broken"]' });
+  await node.stop();
+  assertStringIncludes(printed.join(), "headline");
 });

@@ -191,7 +191,7 @@ export type Effect =
     readonly kind: "trouble";
     readonly text: string;
     /** Identifies the warnings that a host may want to act on. */
-    readonly code?: "other_keys" | "overlong_call";
+    readonly code?: "other_keys" | "overlong_call" | "query_failed";
     /** For `overlong_call`, the refusal that the caller gets. */
     readonly reason?: string;
     /** Whether the node is about to replace a store that may be the only right one. */

@@ -109,7 +109,8 @@ export class Queries {
       if (refusalOf(error).code !== "machine_failed") return;
       const mistake = describeThrown(error);
       setBounded(this.#quietUntilMs, name, env.now() + LOG_INTERVAL_MS, MAX_LOGGED_NAMES);
-      out.put({ kind: "trouble", text: `the state machine has made a mistake in the query ${name}: ${mistake}` });
+      const text = `the state machine has made a mistake in the query ${name}: ${mistake}`;
+      out.put({ kind: "trouble", code: "query_failed", text });
     }
   }
 

@@ -2,7 +2,7 @@ import type { ReplyCode } from "../protocol/responses.ts";
 import { attributesOf } from "../state/store/row.ts";
 import { ALL_VALUES, excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { isQuery, withoutArgument } from "../state/keyed/program.ts";
-import { describeThrown, refusalOf } from "../state/machine_errors.ts";
+import { describeBuiltInError, describeThrown, refusalOf } from "../state/machine_errors.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { ClientResult, QueryPosition, RedirectedResult, ValueResult } from "../protocol/requests.ts";
 import { valueBytes } from "../state/sizes.ts";
@@ -55,9 +55,10 @@ export function refuseUnreadable(node: ChainView, asker: Asker, key: string, err
   // A query's argument may be a secret, and `Queries` logs its bugs. A class has no queries, and no policy.
   const isCall = runsCode(node, key) && node.state.runner.policyOf() !== null;
   const [subject, why] = isCall ? [withoutArgument(key), text] : [key, describeThrown(error)];
+  const advice = isCall && describeBuiltInError(error) !== null ? `: see the log of node ${node.name}` : "";
   respond(node, asker, {
     result: "refused",
-    reason: `the state machine cannot read ${JSON.stringify(subject)}: ${why}`,
+    reason: `the state machine cannot read ${JSON.stringify(subject)}: ${why}${advice}`,
     cause: "refused",
     code: attributesOf(node.state.store?.rows.get(key)).binary
       ? "binary_value"
