@@ -65,7 +65,7 @@ const DESCRIPTION = {
     "after which the cluster must recover. The same seed always gives the same storm. A run that violates an invariant is shrunk " +
     "to the few events that matter.",
     "For an exhaustive search of a small cluster, use `paxos check`.",
-    "Exit codes: 0 no violation, 1 a violation was found, 3 interrupted.",
+    "Exit codes: 0 no violation, 1 a violation was found, 2 invalid arguments or code that cannot be simulated, 3 interrupted.",
   ],
   examples: {
     "paxos sim": "a thousand storms",
