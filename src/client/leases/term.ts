@@ -200,7 +200,6 @@ export class Term {
         this.abandon(`a write takes ${tookMs} ms, more than a quarter of ttlMs; raise it`);
       }
     } else if (outcome.outcome === "not_chosen") {
-      if ("failure" in outcome) this.#obstacle = outcome.reason;
       const isTransient = outcome.cause === "condition" || outcome.cause === "busy";
       if (this.#isHeld && outcome.cause === "condition") this.abandon(`${outcome.reason}; ${DISPLACED}`);
       else if (this.#isHeld || !isTransient) this.abandon(outcome.reason);
