@@ -53,10 +53,12 @@ async function guardLocks(
     if (election === "alive") {
       // The steps still run, so that an earlier failure, such as an invalid session, is the one reported.
       const refusal = `an election holds the key ${JSON.stringify(key)}`;
-      return [...guarded, { step: { op: "check", key, ifExists: false }, index, refusal }];
+      guarded.push({ step: { op: "check", key, ifExists: false }, index, refusal });
+      continue;
     }
     if (election === "none" && !isPlain) continue;
-    if (election === "abandoned") guarded.splice(-1, 0, { step: { op: "delete", key }, index });
+    // A plain write detaches the dead holder's key lease.
+    if (election === "abandoned") guarded.splice(-1, 0, { step: { op: "set", key, value: "" }, index });
     // Constant writes must not starve the lock. They keep elections from taking over too.
     const isBusy = election === "none" && condition.ifRevision && conflicts >= BUSY_CONFLICTS;
     const required = isBusy ? { ifExists: true } : condition;

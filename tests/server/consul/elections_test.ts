@@ -39,9 +39,12 @@ for (const [kind, ttlMs] of [["service", 10_000], ["service", 3000], ["job", 300
     await hosts.advance(ttlMs - 100);
     assert(!await hosts.lock());
     await hosts.advance(200);
+    const read = async () => Object(await hosts.run(hosts.client.kv.get("it"))).entry;
+    const { revision, createRevision } = await read();
     assert(!await hosts.lock(undefined, ["lock", "check-not-exists"]));
-    assert(Object(await hosts.run(hosts.client.kv.get("it"))).entry, "a failed transaction has deleted the key");
+    assertEquals((await read()).revision, revision);
     assert(await hosts.lock());
+    assertEquals((await read()).createRevision, createRevision);
   });
 }
 
