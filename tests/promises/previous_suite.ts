@@ -260,4 +260,16 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       reason: "a further line shows the finding's code; today's suite has the same test",
     },
   ],
+  "0.7": [
+    {
+      file: "tests/cli/run_test.ts",
+      test: "commands.md matches the output of `deno task generate commands`",
+      reason: "the help of sim lists exit code 2, which the old page lacks",
+    },
+    {
+      file: "tests/project/protocol_test.ts",
+      test: "a real node answers every datagram of the example conversation as shown",
+      reason: "its scripted peers claim protocol version 7, so the node upgrades; today's suite has the same test",
+    },
+  ],
 };
