@@ -365,4 +365,4 @@ export type { FormerName } from "./node/replica/compat/released_types.ts";
 export type { Context } from "./node/replica/context.ts";
 export type { WithNode } from "./node/replica/parts.ts";
 export type { SessionOwner } from "./node/state/deprecated.ts";
-export type { ReadSet } from "./node/state/keyed/read_set.ts";
+export type { ReadSet } from "./node/machine/replicated/read_set.ts";

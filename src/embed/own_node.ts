@@ -1,7 +1,6 @@
 // Connects a program to the node that it runs.
 import { PaxosClient } from "../client/client.ts";
 import type { LocalNode } from "../client/api/local_node.ts";
-import { PARTS } from "../node/replica/context.ts";
 import { DATA_VERSION } from "../node/state/chain_state.ts";
 import type { ClusterConfiguration } from "../system/config/configuration.ts";
 import { parseAddress } from "../system/net/addresses.ts";
@@ -9,6 +8,7 @@ import { ConfigurationError } from "../system/platform/errors.ts";
 import type { NodeEvent } from "../server/host/log.ts";
 import type { Server } from "../server/host/server.ts";
 import { sleep } from "../system/platform/steady_timers.ts";
+import { keyedRuntimeOf } from "../node/machine/keyed/keyed_runtime.ts";
 
 /**
  * How long startup waits for the node to be ready. One with a full disk never is, and the client's calls then report
@@ -52,7 +52,8 @@ export function catchingErrors(log?: (event: NodeEvent) => unknown): (event: Nod
 export async function untilReady({ node, finished }: Server): Promise<void> {
   let untilMs = performance.now() + node.settings.leaseWindowMs + READY_TIMEOUT_MS;
   finished.then(() => untilMs = 0);
-  const awaitsProtocol = () => !node.state.rules.hasBuiltIns && node[PARTS].rollout.hindrance?.kind === "newer";
+  const awaitsProtocol = () =>
+    !node.state.rules.hasBuiltIns && keyedRuntimeOf(node)?.rollout.hindrance?.kind === "newer";
   const isReady = () =>
     node.peers.length > 0 ||
     (!node.state.members.isFounding && node.mayVoteFor(node.name) && !node.machines.isDueAtOnce && !awaitsProtocol());
@@ -70,7 +71,8 @@ export async function untilReady({ node, finished }: Server): Promise<void> {
  * switch, the node must run, because a repair needs it.
  */
 async function untilMigrated({ node, finished }: Pick<Server, "node" | "finished">): Promise<void> {
-  const { rollout } = node[PARTS];
+  const rollout = keyedRuntimeOf(node)?.rollout;
+  if (rollout === undefined) return;
   let hasEnded = false;
   finished.then(() => hasEnded = true);
   const isUnavailable = () => rollout.hindrance !== null || node.state[DATA_VERSION]!.layout.unfilled.length > 0;

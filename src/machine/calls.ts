@@ -1,7 +1,7 @@
 // The encoding of commands and queries: `["add",{"item":"chair"}]`, or a bare name if there is no argument.
 import type { Command } from "../node/state/state_machine.ts";
 import { tryParse } from "../node/state/json.ts";
-import { withoutArgument } from "../node/state/keyed/program.ts";
+import { withoutArgument } from "../node/state/calls.ts";
 import { invalidArgument, RefusalError } from "../node/state/refusals.ts";
 
 export type Call = readonly [name: string, argument?: unknown];

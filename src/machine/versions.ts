@@ -12,7 +12,7 @@ import {
   type VersionedMachine,
   VERSIONS,
 } from "../node/state/state_machine.ts";
-import { PROGRAM, type Program, programOf } from "../node/state/keyed/program.ts";
+import { PROGRAM, type Program, programOf } from "../node/machine/replicated/program.ts";
 import type { Edition, RunPolicy } from "./definition.ts";
 import { FunctionMachine } from "./functions.ts";
 import { KeyedMachine } from "./keyed/keyed_machine.ts";

@@ -1,5 +1,5 @@
 // The stock example with MachineRunner's safeguards patched out, except for the size check after each entry.
-import { MachineRunner } from "../../src/node/state/machine_runner.ts";
+import { MachineRunner } from "../../src/node/machine/replicated/machine_runner.ts";
 
 const { keep } = MachineRunner.prototype;
 MachineRunner.prototype.begin = () => {};

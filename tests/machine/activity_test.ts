@@ -1,6 +1,6 @@
 import { runNode } from "../../src/embed/run_node.ts";
 import { collection, defineMachine } from "../../src/machine/machine.ts";
-import { activityOf } from "../../src/node/service/activity.ts";
+import { activityOf } from "../../src/server/http/node_view.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { TestTokens } from "../server/http/access.ts";

@@ -1,5 +1,5 @@
-import { IDEMPOTENCY_PREFIX } from "../../src/node/state/keyed/kept_answers.ts";
-import { TIME_DIGITS, TIMER_PREFIX } from "../../src/node/state/keyed/timer_rows.ts";
+import { IDEMPOTENCY_PREFIX } from "../../src/node/machine/replicated/kept_answers.ts";
+import { TIME_DIGITS, TIMER_PREFIX } from "../../src/node/machine/replicated/timer_rows.ts";
 import type { Step } from "../../src/node/state/store/steps.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES, START_MS } from "./machine_cluster.ts";

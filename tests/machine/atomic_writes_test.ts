@@ -1,8 +1,8 @@
 // A command may catch the error of a write, and then commits whatever that has left behind.
 import { collection, defineMachine, each } from "../../src/machine/machine.ts";
-import { LAYOUT_KEY } from "../../src/node/state/keyed/layout.ts";
-import { programOf } from "../../src/node/state/keyed/program.ts";
-import { Workspace } from "../../src/node/state/keyed/workspace.ts";
+import { LAYOUT_KEY } from "../../src/node/machine/replicated/layout.ts";
+import { programOf } from "../../src/node/machine/replicated/program.ts";
+import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 

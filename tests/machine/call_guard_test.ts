@@ -1,6 +1,6 @@
 // How a node uses its host's record of fatal calls.
 import { collection, defineMachine } from "../../src/machine/machine.ts";
-import type { CallGuard } from "../../src/node/replica/commands/call_guard.ts";
+import type { CallGuard } from "../../src/node/replica/call_guard.ts";
 import { REFUSALS } from "../../src/node/state/refusals.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";

@@ -6,6 +6,7 @@ import { PARTS } from "../../src/node/replica/context.ts";
 import { DATA_VERSION } from "../../src/node/state/chain_state.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
+import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
 
 const Plain = defineMachine({
   name: "counter",
@@ -129,7 +130,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     const cluster = new Deployment(First, options);
     const [first, second] = cluster.order;
     cluster.deploy(Failing, first, second);
-    assert(cluster.node(first)[PARTS].rollout.failure !== null);
+    assert(keyedRuntimeOf(cluster.node(first))!.rollout.failure !== null);
     const { handovers } = cluster;
     cluster.run(15_000);
     cluster.expect("ok");

@@ -1,6 +1,6 @@
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { shortageFindings } from "../../src/node/service/shortages.ts";
-import { bytesByToken, chargeChanges } from "../../src/node/state/keyed/command_bytes.ts";
+import { bytesByToken, chargeChanges } from "../../src/node/machine/replicated/command_bytes.ts";
 import { type Share, Store } from "../../src/node/state/store/store.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";

@@ -1,7 +1,7 @@
 import { runNode } from "../../src/embed/run_node.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
 import type { ProposedResult } from "../../src/node/protocol/requests.ts";
-import { IDEMPOTENCY_PREFIX, KeptAnswers } from "../../src/node/state/keyed/kept_answers.ts";
+import { IDEMPOTENCY_PREFIX, KeptAnswers } from "../../src/node/machine/replicated/kept_answers.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 import { repeatedTest, scaledTest, systemTest } from "../permissions.ts";

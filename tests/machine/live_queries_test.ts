@@ -3,8 +3,8 @@ import { collection, defineMachine, type Range } from "../../src/machine/machine
 import { Random } from "../../src/machine/random.ts";
 import { hashOfAnswer } from "../../src/node/protocol/answer_order.ts";
 import type { ValueResult } from "../../src/node/protocol/requests.ts";
-import { MAX_LIVE_WEIGHT } from "../../src/node/service/watch/live_queries.ts";
-import { Workspace } from "../../src/node/state/keyed/workspace.ts";
+import { MAX_LIVE_WEIGHT } from "../../src/node/machine/calls/live_queries.ts";
+import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, START_MS } from "./machine_cluster.ts";
 import { Cents, Euros } from "./shops.ts";

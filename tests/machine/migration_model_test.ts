@@ -1,10 +1,10 @@
 // Runs commands, pages of migrations and deploys in random order, beside a model that converts everything at once.
 import { collection, defineMachine, each, type MigrationStep, walk } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
-import { closesMachine, LAYOUT_KEY, parseLayout } from "../../src/node/state/keyed/layout.ts";
-import { Overlay } from "../../src/node/state/keyed/overlay.ts";
-import { programOf } from "../../src/node/state/keyed/program.ts";
-import { Workspace } from "../../src/node/state/keyed/workspace.ts";
+import { closesMachine, LAYOUT_KEY, parseLayout } from "../../src/node/machine/replicated/layout.ts";
+import { Overlay } from "../../src/node/machine/keyed/overlay.ts";
+import { programOf } from "../../src/node/machine/replicated/program.ts";
+import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import { markOf } from "../../src/node/state/refusals.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
 import { assert, assertEquals } from "../assert.ts";

@@ -1,5 +1,5 @@
 import { collection, defineMachine, each, eachTimer, migrate, setTime, walk } from "../../src/machine/machine.ts";
-import { migrationUpdate } from "../../src/node/state/keyed/built_ins.ts";
+import { migrationUpdate } from "../../src/node/machine/replicated/built_ins.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { ByPrice, Cents, Euros } from "./shops.ts";
 

@@ -3,7 +3,7 @@ import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { decodeState, encodeState } from "../../src/node/replica/node_state.ts";
 import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/node/state/limits.ts";
 import { Bandwidth } from "../../src/sim/world/bandwidth.ts";
-import { speculate } from "../../src/node/state/speculation.ts";
+import { ObjectSpeculation } from "../../src/node/machine/classic/speculation.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { recoveredState } from "../../src/system/storage/recovery.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
@@ -124,7 +124,11 @@ Deno.test("a subclass that overrides apply sees every command on every node", ()
 Deno.test("commands that run for the first entry leave the snapshot of protocol version 1 as it is", () => {
   const { state } = new VirtualCluster({ version: 1, createMachine: () => new Single() }).node("A");
   const { machine } = state.save();
-  speculate(state, 0).run({ value: '["pad",1]', session: [0, "s", 1] }, { instanceNumber: 1, position: 0, now: 0 });
+  new ObjectSpeculation(state).run({ value: '["pad",1]', session: [0, "s", 1] }, {
+    instanceNumber: 1,
+    position: 0,
+    now: 0,
+  });
   assertEquals(machine, {});
 });
 

@@ -3,9 +3,8 @@ import { codeOf, findingsOf, noticesOf } from "../../src/client/diagnosis/findin
 import { summaryOf } from "../../src/client/diagnosis/summary.ts";
 import { collection, defineMachine, each, eachTimer } from "../../src/machine/machine.ts";
 import type { StatusResult } from "../../src/node/protocol/requests.ts";
-import { partsOf } from "../../src/node/service/service_parts.ts";
-import { migrationUpdate } from "../../src/node/state/keyed/built_ins.ts";
-import { LAYOUT_KEY, NO_LAYOUT } from "../../src/node/state/keyed/layout.ts";
+import { migrationUpdate } from "../../src/node/machine/replicated/built_ins.ts";
+import { LAYOUT_KEY, NO_LAYOUT } from "../../src/node/machine/replicated/layout.ts";
 import { ClusterLog } from "../../src/server/host/cluster_log.ts";
 import { publicStatus } from "../../src/server/http/findings.ts";
 import { Health } from "../../src/server/http/health.ts";
@@ -14,6 +13,8 @@ import { IdleFilter } from "../../src/server/logs/idle_filter.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { ByPrice, Cents, Euros } from "./shops.ts";
+import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
+import type { Update } from "../../src/node/state/entry.ts";
 
 function deploy(cluster: MachineCluster, Machine: MachineCluster["Machine"], ...names: string[]) {
   cluster.Machine = Machine;
@@ -113,7 +114,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, "C ready, status fails: migration_mistake", "orders.byEmail was changed");
     assertEquals(NAMES.map((name) => changesLoggedBy(cluster, name)), [["trouble"], ["trouble"], ["ready"]]);
     assertEquals(cluster.command("put", [7, "ann", 100]).outcome, "chosen");
-    assertEquals(partsOf(nodeOf(cluster, "A")).routing.peerForQuery('["of","ann"]'), "C");
+    assertEquals(keyedRuntimeOf(nodeOf(cluster, "A"))!.routing.peerForQuery('["of","ann"]'), "C");
     deploy(cluster, indexedBy((renamed) => [renamed.email]), "A", "B");
     await assertSeen(cluster, "ABC ready, nothing fails: ");
   });
@@ -128,7 +129,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     }
     await assertSeen(cluster, "C ready, status fails: switch_failed", "_machine/orders/", "negative", "--repair");
     assert((await observe(cluster)).text.includes("version 1; a majority has a new file, but the switch"));
-    assert(partsOf(nodeOf(cluster, "B")).rollout.hindrance!.next.includes("has failed"));
+    assert(keyedRuntimeOf(nodeOf(cluster, "B"))!.rollout.hindrance!.next.includes("has failed"));
     assertEquals(changesLoggedBy(cluster, "B"), []);
     deploy(cluster, Euros, "B");
     await assertSeen(cluster, "ABC ready, nothing fails: newer_file");
@@ -234,9 +235,9 @@ Deno.test("the 503 of a command has its cause, like that of a query", () => {
 Deno.test("pages count neither towards a busy machine nor towards a suspension", () => {
   const cluster = new MachineCluster(defineMachine({ ...Euros.definition, timeLimitMs: 10_000 }));
   const node = nodeOf(cluster, "A");
-  const { scheduler, timeLimit } = partsOf(node);
+  const { scheduler, timeLimit } = keyedRuntimeOf(node)!.calls;
   const { value, timer } = migrationUpdate(1);
-  scheduler.usage.add("pages", { kind: "timer", text: value! }, 9000);
+  scheduler.usage.add("pages", { kind: "upkeep", text: value! }, 9000);
   for (const laterMs of [0, 60_000, 180_000]) {
     timeLimit.remember({ id: timer!, name: "the command .migrate", text: "stopped" }, node.env.now() + laterMs);
   }
@@ -253,8 +254,9 @@ Deno.test("a switch that lacks room says so", async () => {
 });
 
 Deno.test("the text log hides a page, unless its entry has a command too", () => {
-  const page = migrationUpdate(2);
+  const page: Update = migrationUpdate(2);
   const isHidden = (...updates: typeof page[]) =>
     new IdleFilter().filter({ kind: "chosen", instanceNumber: 1, entry: { updates }, results: [] } as never) === null;
-  assertEquals([isHidden(page), isHidden(page, { value: "put", session: [0, "a", 1] })], [true, false]);
+  assertEquals(isHidden(page), true);
+  assertEquals(isHidden(page, { value: "put", session: [0, "a", 1] }), false);
 });

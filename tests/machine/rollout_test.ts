@@ -1,6 +1,6 @@
 import { collection, defineMachine, each, eachTimer, type MigrationStep } from "../../src/machine/machine.ts";
 import { DEFAULT_SIZES } from "../../src/node/replica/sizes.ts";
-import { OUTPUTS_REFUSAL } from "../../src/node/replica/versions/machine_versions.ts";
+import { OUTPUTS_REFUSAL } from "../../src/node/machine/versions/machine_versions.ts";
 import { DATA_VERSION } from "../../src/node/state/chain_state.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";

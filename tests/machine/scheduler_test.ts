@@ -2,6 +2,7 @@ import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
+import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
 
 let runs = 0;
 
@@ -154,7 +155,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.command("plan", [1, 1000, "order", null]);
     cluster.write({ value: null, steps: [], quota: cluster.node("A").state.stateBytes });
     assert(cluster.runUntil(() => countOf(cluster, "orders") === 2, 1100));
-    const waiting = () => [...cluster.node(firstOf(cluster))[PARTS].dueTimers.waiting];
+    const waiting = () => [...keyedRuntimeOf(cluster.node(firstOf(cluster)))!.background.waiting];
     assertEquals(waiting(), [["note", "no_room"]]);
     cluster.write({ value: null, steps: [], quota: 10_000_000 });
     cluster.run(7000);
@@ -167,7 +168,7 @@ Deno.test("any number of timers of a suspended command delay no other", () => {
   cluster.command("plan", [5000, 1000, "loop", null]);
   cluster.command("plan", [1, 20_000, "order", null]);
   assert(cluster.runUntil(() => countOf(cluster, "orders") === 1, 20_200));
-  assertEquals([...cluster.node("B")[PARTS].dueTimers.waiting], [["loop", "suspended"]]);
+  assertEquals([...keyedRuntimeOf(cluster.node("B"))!.background.waiting], [["loop", "suspended"]]);
 });
 
 /** Returns a cluster in which timers for a command that it lacks fall due in half a second. */
@@ -280,7 +281,7 @@ Deno.test("slow queries and timers wait for the retry of a refused write, and th
     else for (let count = 0; count < 9; count++) ask(cluster, master, ["report", [1200, count]]);
     cluster.runUntil(() => runs === 2);
     cluster.run(1210);
-    cluster.node(master)[PARTS].scheduler.awaitRetry();
+    cluster.node(master)[PARTS].runtime.pacing.awaitRetry();
     cluster.run(1400);
     assertEquals(runs, 2, kind);
     assert(cluster.runUntil(() => runs === 9, 15_000), kind);

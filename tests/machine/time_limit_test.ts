@@ -243,10 +243,10 @@ Deno.test("a node that is about to stop uses its reservation, and makes no other
   const master = cluster.node(cluster.masters[0]!);
   const answers = ["add", "rebuild"].map((name) => cluster.propose(master.name, JSON.stringify([name, 60])));
   assert(cluster.runUntil(() => master.paxos.proposer.accept !== null));
-  assert(master[PARTS].execution.reservation.leave());
+  assert(master[PARTS].runtime.leave());
   assert(cluster.runUntil(() => answers.every(({ length }) => length > 0), 1000));
   const reservations = [...cluster.chain.values()].filter(({ reservedBy }) => reservedBy);
-  assertEquals([master[PARTS].execution.reservation.leave(), reservations.length], [false, 1]);
+  assertEquals([master[PARTS].runtime.leave(), reservations.length], [false, 1]);
 });
 
 Deno.test("only a command that may be slow, under a high time limit, costs an instance for its reservation", () => {
@@ -286,8 +286,8 @@ Deno.test("the copies of a request that arrive during its slow query do not run 
   cluster.request("A", request);
   cluster.run(1000);
   assertEquals(ran, ["A", "A", "A"]);
-  const timeLimit = cluster.node("A")[PARTS].timeLimit;
-  assertEquals([timeLimit.takeCauseOf(1000), timeLimit.takeCauseOf(1000)], ["the query count", null]);
+  const { reports } = cluster.node("A")[PARTS].runtime;
+  assertEquals([reports.takeCauseOf(1000), reports.takeCauseOf(1000)], ["the query count", null]);
 });
 
 Deno.test("a slow command that no session records holds up no other", () => {

@@ -1,5 +1,6 @@
 // Structural rules for the source tree: layering, purity and import cycles.
 import { importsOf, type Token, tokensOf } from "../support/source.ts";
+import { bypassesRuntime, checkMachineImport, isBesideRuntime, REPLICATED } from "./runtime_boundary.ts";
 
 /** File contents by path from the repository root. */
 export type Files = ReadonlyMap<string, string>;
@@ -16,6 +17,7 @@ const STRATEGIES = "paxos/strategies";
 const STATE = "node/state";
 const PROTOCOL = "node/protocol";
 const REPLICA = "node/replica";
+const MACHINE = "node/machine";
 const WIRE = "node/wire";
 const PLATFORM = "system/platform";
 const NET = "system/net";
@@ -44,6 +46,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   [STATE]: [CHAIN],
   [PROTOCOL]: [INSTANCE, CHAIN, STATE],
   [REPLICA]: [INSTANCE, CHAIN, STATE, PROTOCOL],
+  [MACHINE]: NODE,
   "node/service": [INSTANCE, ...NODE],
   "node/strategies": [INSTANCE, STRATEGIES, ...NODE],
   [WIRE]: [INSTANCE, STATE, PROTOCOL],
@@ -61,15 +64,15 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   [JOBS]: [PLATFORM, "client"],
   "client/backup": [...NODE, WIRE, PLATFORM, CONFIG, STORAGE, "client", JOBS],
   "client/diagnosis": [STATE, PROTOCOL, "node/service", ...SYSTEM, "client"],
-  [HOST]: [...CONSENSUS, ...SYSTEM, STORAGE, "version.ts"],
+  [HOST]: [...CONSENSUS, MACHINE, ...SYSTEM, STORAGE, "version.ts"],
   "server/user_code": [STATE, "mod.ts", "machine", PLATFORM, CONFIG, HOST],
   [HTTP]: [INSTANCE, STATE, PROTOCOL, REPLICA, "node/service", WIRE, ...SYSTEM, HOST, "client", JOBS, "version.ts"],
   "server/consul": [STATE, PROTOCOL, WIRE, NET, SECURITY, "client", HTTP, "version.ts"],
   "server/logs": [STATE, PROTOCOL, REPLICA, "node/service", PLATFORM, HOST, HTTP],
   "server/ui": [STATE, JOBS],
   // Of HTTP, it uses only health and metrics. The server itself would fail the check for Node.js.
-  "embed": [STATE, REPLICA, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "client"],
-  "sim": [...CONSENSUS, "machine"],
+  "embed": [STATE, REPLICA, MACHINE, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "client"],
+  "sim": [...CONSENSUS, MACHINE, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
   "sim/model_checker": [...CONSENSUS, "machine", "sim"],
   // The exercises extend the standalone chain. They borrow the simulator's random numbers and event queue.
@@ -77,7 +80,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "learn/lab": [...CONSENSUS, "machine", "server/ui", "sim", "sim/model_checker", "learn/exercises"],
   "version.ts": [],
   "cli": [
-    ...[...CONSENSUS, "machine", ...SYSTEM, STORAGE, "system/processes"],
+    ...[...CONSENSUS, MACHINE, "machine", ...SYSTEM, STORAGE, "system/processes"],
     ...["client", JOBS, "client/backup", "client/diagnosis"],
     ...[HOST, "server/user_code", HTTP, "server/consul", "server/logs"],
     ...["sim", "sim/model_checker", "learn/exercises", "learn/lab", "version.ts"],
@@ -93,7 +96,7 @@ const FORMER_PATHS: readonly string[] = ["src/node.ts", "src/runtime/run_node.ts
 /** The deterministic layers: no I/O, clock, randomness or await. */
 export const PURE: readonly string[] = [
   ...CONSENSUS,
-  ...["paxos/core.ts", "machine", "sim", "sim/model_checker", "learn/exercises"],
+  ...["paxos/core.ts", MACHINE, "machine", "sim", "sim/model_checker", "learn/exercises"],
 ];
 /** The layers that may import `node:` modules. */
 const USES_NODE_MODULES = [
@@ -162,6 +165,7 @@ const PROCESS_CONTROL = /^(exit|exitCode|abort|kill|on|once|addListener|prependL
 
 /** `src/paxos/instance/learner.ts` is in layer `paxos/instance`, `src/cli/kv/put.ts` in `cli`. */
 export function layerOf(path: string): string {
+  if (path.startsWith(REPLICATED)) return STATE;
   const [group, part] = path.replace(/^src\//, "").split("/");
   return `${group}/${part}` in LAYERS ? `${group}/${part}` : group!;
 }
@@ -278,12 +282,14 @@ function checkImport(path: string, specifier: string): string | null {
     return "it imports the whole chain: use ChainView";
   }
   if (from === HTTP && NODE_INTERNALS.test(target) && path !== NODE_VIEW) return "it imports the node: use NodeView";
+  if (isBesideRuntime(path) && target.startsWith(`src/${MACHINE}/`)) return checkMachineImport(path, target);
   if (from === to || LAYERS[from]?.includes(to)) return null;
   return `${from} must not import ${to} (${specifier})`;
 }
 
 function checkToken(path: string, { text }: Token, before?: Token, beforeThat?: Token): string | null {
   const layer = layerOf(path);
+  if (bypassesRuntime(path, text)) return `it uses ${text} of the replicated state: ask the Runtime`;
   if (PURE.includes(layer)) {
     if (["async", "await", "Date"].includes(text)) return `${text} in a pure layer`;
     if (text === "random" && before?.text === "." && beforeThat?.text === "Math") return "Math.random in a pure layer";

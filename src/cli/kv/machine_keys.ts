@@ -1,7 +1,7 @@
 // Says how to change a key that belongs to a state machine.
-import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
-import { isRecurrenceKey } from "../../node/state/keyed/recurrences.ts";
-import { ALL_TIMERS, DROPPED_KEY, FAILED_PREFIX, TIMER_PREFIX } from "../../node/state/keyed/timer_rows.ts";
+import { MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
+import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
+import { ALL_TIMERS, DROPPED_KEY, FAILED_PREFIX, TIMER_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
 import { quoted } from "../../system/platform/shell.ts";
 
 const cancel = (selection: object): string => `paxos propose ${quoted(JSON.stringify([".timers.cancel", selection]))}`;

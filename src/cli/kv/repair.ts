@@ -1,7 +1,7 @@
 // `kv put --repair` and `kv del --repair`, which send a keyed machine's built-in command.
 import { tryParse } from "../../node/state/json.ts";
-import { REPAIR } from "../../node/state/keyed/built_ins.ts";
-import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import { REPAIR } from "../../node/machine/replicated/built_ins.ts";
+import { MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { refuseSeveral } from "../shared/arguments.ts";

@@ -2,7 +2,7 @@
 import { findNonJson } from "../../machine/keyed/plain_json.ts";
 import { tryParse } from "../../node/state/json.ts";
 import { markOf } from "../../node/state/refusals.ts";
-import type { MachineRunner } from "../../node/state/machine_runner.ts";
+import type { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { runWithin } from "../../system/platform/run_within.ts";

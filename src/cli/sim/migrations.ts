@@ -2,7 +2,7 @@
 import type { KeyedFunctions } from "../../machine/keyed/keyed_machine.ts";
 import { defineMachine } from "../../machine/machine.ts";
 import type { DeclaredStep } from "../../machine/migrations/build.ts";
-import { programOf } from "../../node/state/keyed/program.ts";
+import { programOf } from "../../node/machine/replicated/program.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
 import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";

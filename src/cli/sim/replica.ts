@@ -1,5 +1,5 @@
-import { PROGRAM, programOf } from "../../node/state/keyed/program.ts";
-import { MachineRunner } from "../../node/state/machine_runner.ts";
+import { PROGRAM, programOf } from "../../node/machine/replicated/program.ts";
+import { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
 import type { Rules } from "../../node/state/rules.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 

@@ -4,7 +4,7 @@ import { namesQuery, watchQuery } from "../../client/calls/live_query.ts";
 import { routerOf } from "../../client/calls/drain.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
 import { FALLBACK_GAP } from "../../node/protocol/instance_numbers.ts";
-import { isQuery } from "../../node/state/keyed/program.ts";
+import { isQuery } from "../../node/state/calls.ts";
 import { integerInRange, refuseSeveral } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";

@@ -1,12 +1,12 @@
 // The header of a keyed machine's items names the machine, unless a restore has closed it.
-import { headerOf, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
-import { LAYOUT_KEY, parseClosedHeader } from "../../node/state/keyed/layout.ts";
+import { headerOf, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
+import { LAYOUT_KEY, parseClosedHeader } from "../../node/machine/replicated/layout.ts";
 import type { RunningMachine } from "../../node/state/state_machine.ts";
 import { tryParse } from "../../node/state/json.ts";
 import type { Backup, Item, Items } from "./item.ts";
-import { isRecurrenceKey } from "../../node/state/keyed/recurrences.ts";
-import { DROPPED_KEY, FAILED_PREFIX } from "../../node/state/keyed/timer_rows.ts";
-import { IDEMPOTENCY_PREFIX } from "../../node/state/keyed/kept_answers.ts";
+import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
+import { DROPPED_KEY, FAILED_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
+import { IDEMPOTENCY_PREFIX } from "../../node/machine/replicated/kept_answers.ts";
 
 /** Returns the first item under the machine's prefix. That is the header, if there is one. */
 export function firstOfMachine(source: Pick<Items, "items">): Item | undefined {

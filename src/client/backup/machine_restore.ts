@@ -6,7 +6,7 @@
 // header to have its ID, so a later restore stops an earlier one.
 import type { CallOptions, KvStep, KvWriteOutcome, PaxosClient } from "../client.ts";
 import { RESTORES } from "../calls/writes.ts";
-import { headerOf, MACHINE_PREFIX as key } from "../../node/state/keyed/program.ts";
+import { headerOf, MACHINE_PREFIX as key } from "../../node/machine/replicated/program.ts";
 import { valueBytes } from "../../node/state/sizes.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import {
@@ -18,9 +18,9 @@ import {
   parseLayout,
   plainBuild,
   versionIn,
-} from "../../node/state/keyed/layout.ts";
-import { timerOf } from "../../node/state/keyed/timer_calls.ts";
-import { FAILED_PREFIX } from "../../node/state/keyed/timer_rows.ts";
+} from "../../node/machine/replicated/layout.ts";
+import { timerOf } from "../../node/machine/replicated/timer_calls.ts";
+import { FAILED_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
 import type { Item, Items } from "./item.ts";
 import { headerProblem, isBookkeeping, isTiedToState, machineOf } from "./machine_header.ts";
 import { orThrow, pairedWith, ReadError, type StoredItem } from "./store_contents.ts";

@@ -8,7 +8,7 @@ import { entryOf } from "../kv/encoding.ts";
 import { DEFAULT_TIMEOUT_MS } from "../api/options.ts";
 import { compareKeys } from "../../node/state/store/key_order.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../node/state/limits.ts";
-import { headerOf, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import { headerOf, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { revisionAt } from "../../node/state/store/steps.ts";
 import { namesHolder } from "./holders.ts";
 import type { Item, OnProgress, Origin } from "./item.ts";

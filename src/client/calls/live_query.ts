@@ -1,7 +1,7 @@
 // Live queries as streams. The client loads this module with the first of them.
 import type { ClientResponse } from "../../node/protocol/requests.ts";
 import { tryParse } from "../../node/state/json.ts";
-import { isQuery } from "../../node/state/keyed/program.ts";
+import { isQuery } from "../../node/state/calls.ts";
 import { queryTooLong } from "../../node/state/limits.ts";
 import type { WatchOptions } from "../api/options.ts";
 import { WatchRefusedError } from "../api/outcomes.ts";

@@ -1,5 +1,5 @@
-import { type Layout, LAYOUT_KEY, parseLayout } from "../../node/state/keyed/layout.ts";
-import type { Keys } from "../../node/state/keyed/program.ts";
+import { type Layout, LAYOUT_KEY, parseLayout } from "../../node/machine/replicated/layout.ts";
+import type { Keys } from "../../node/machine/replicated/program.ts";
 import { buildOf, type DeclaredBuild } from "../migrations/build.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
 import { StoredCollection } from "./collection.ts";

@@ -1,5 +1,5 @@
 import { fromJson } from "../../node/state/json.ts";
-import { atomically } from "../../node/state/keyed/program.ts";
+import { atomically } from "../../node/machine/replicated/program.ts";
 import type { Collection, Key, Range } from "./definition.ts";
 import type { Items } from "./items.ts";
 import { decodeKey, encodeKey } from "./key_encoding.ts";

@@ -2,8 +2,8 @@
 // the item's ID. Each item also has a record of its entries, so removing them runs no code on its old value.
 import { machineFailure } from "../../node/state/refusals.ts";
 import { fromJson } from "../../node/state/json.ts";
-import type { Layout } from "../../node/state/keyed/layout.ts";
-import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import type { Layout } from "../../node/machine/replicated/layout.ts";
+import { MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { keyError } from "../../node/state/limits.ts";
 import { synchronous } from "../handlers.ts";
 import type { Key, Range } from "./definition.ts";

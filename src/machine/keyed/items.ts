@@ -1,4 +1,4 @@
-import { type Keys, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import { type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 
 /** The rows of one collection. An item's `id` is its encoded key, and its `text` is JSON. */
 export class Items {

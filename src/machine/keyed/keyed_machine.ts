@@ -1,8 +1,9 @@
 import type { Update } from "../../node/state/entry.ts";
-import { CommandWriter } from "../../node/state/keyed/command_writer.ts";
-import { headerOf, isQuery, PROGRAM, type Program } from "../../node/state/keyed/program.ts";
-import { timersIn } from "../../node/state/keyed/timer_rows.ts";
-import { Workspace } from "../../node/state/keyed/workspace.ts";
+import { CommandWriter } from "../../node/machine/replicated/command_writer.ts";
+import { headerOf, PROGRAM, type Program } from "../../node/machine/replicated/program.ts";
+import { isQuery } from "../../node/state/calls.ts";
+import { timersIn } from "../../node/machine/replicated/timer_rows.ts";
+import { Workspace } from "../../node/machine/replicated/workspace.ts";
 import { DEFAULT_QUOTA_BYTES, MAX_KEYED_RESULT_BYTES } from "../../node/state/limits.ts";
 import { describeThrown, refusalOf } from "../../node/state/machine_errors.ts";
 import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
@@ -24,8 +25,8 @@ import { repair } from "./repair.ts";
 import type { KeyedDefinition, Schema, Timers } from "./definition.ts";
 import { timersOf } from "./timers.ts";
 import { periodsOf } from "./recurring.ts";
-import { dueWork, unavailable } from "../../node/state/keyed/data_version.ts";
-import { migrationUpdate, recurrenceUpdate } from "../../node/state/keyed/built_ins.ts";
+import { dueWork, unavailable } from "../../node/machine/replicated/data_version.ts";
+import { migrationUpdate, recurrenceUpdate } from "../../node/machine/replicated/built_ins.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
 

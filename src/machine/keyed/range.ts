@@ -1,5 +1,5 @@
 import { machineFailure } from "../../node/state/refusals.ts";
-import type { Item, Keys } from "../../node/state/keyed/program.ts";
+import type { Item, Keys } from "../../node/machine/replicated/program.ts";
 import { endOfPrefix, isBefore } from "../../node/state/store/key_order.ts";
 import type { Key, Range } from "./definition.ts";
 import { encodeKey, encodeSuccessor } from "./key_encoding.ts";

@@ -1,6 +1,6 @@
 import { fromJson } from "../../node/state/json.ts";
-import { hindranceOf, LAYOUT_KEY, versionIn } from "../../node/state/keyed/layout.ts";
-import { type Keys, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import { hindranceOf, LAYOUT_KEY, versionIn } from "../../node/machine/replicated/layout.ts";
+import { type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import { invalidArgument, quote } from "../../node/state/refusals.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";

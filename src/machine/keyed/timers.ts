@@ -1,5 +1,5 @@
-import { atomically, type Keys } from "../../node/state/keyed/program.ts";
-import { TIME_DIGITS, TIMER_PREFIX } from "../../node/state/keyed/timer_rows.ts";
+import { atomically, type Keys } from "../../node/machine/replicated/program.ts";
+import { TIME_DIGITS, TIMER_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../node/state/limits.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
 import { revisionAt } from "../../node/state/store/steps.ts";

@@ -1,5 +1,5 @@
 // Validates the `migrations` of a definition.
-import type { Build, PlannedStep } from "../../node/state/keyed/program.ts";
+import type { Build, PlannedStep } from "../../node/machine/replicated/program.ts";
 import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
 import type { DeclaredIndex } from "../keyed/indexes.ts";
 

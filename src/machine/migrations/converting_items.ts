@@ -3,8 +3,8 @@
 // Revisions could not tell the two apart, because a restore changes them.
 import { machineFailure } from "../../node/state/refusals.ts";
 import { fromJson } from "../../node/state/json.ts";
-import type { PendingStep } from "../../node/state/keyed/layout.ts";
-import { type Keys, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import type { PendingStep } from "../../node/machine/replicated/layout.ts";
+import { type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { keyError } from "../../node/state/limits.ts";
 import { isBefore } from "../../node/state/store/key_order.ts";
 import { synchronous } from "../handlers.ts";

@@ -1,5 +1,5 @@
-import { headerOf, MACHINE_PREFIX, programOf } from "../../node/state/keyed/program.ts";
-import { TIME_DIGITS, TIMER_PREFIX } from "../../node/state/keyed/timer_rows.ts";
+import { headerOf, MACHINE_PREFIX, programOf } from "../../node/machine/replicated/program.ts";
+import { TIME_DIGITS, TIMER_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
 import { PLACE, type StateMachine, VERSIONS } from "../../node/state/state_machine.ts";
 import type { Key } from "../keyed/definition.ts";
 import { encodeKey } from "../keyed/key_encoding.ts";

@@ -1,9 +1,15 @@
 import { fromJson } from "../../node/state/json.ts";
-import { closesMachine, type Layout, LAYOUT_KEY, type PendingStep, versionIn } from "../../node/state/keyed/layout.ts";
-import { headerOf, type Keys, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
-import { isRecurrenceKey } from "../../node/state/keyed/recurrences.ts";
-import { timerOf } from "../../node/state/keyed/timer_calls.ts";
-import { ALL_TIMERS } from "../../node/state/keyed/timer_rows.ts";
+import {
+  closesMachine,
+  type Layout,
+  LAYOUT_KEY,
+  type PendingStep,
+  versionIn,
+} from "../../node/machine/replicated/layout.ts";
+import { headerOf, type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
+import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
+import { timerOf } from "../../node/machine/replicated/timer_calls.ts";
+import { ALL_TIMERS } from "../../node/machine/replicated/timer_rows.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
 import type { Moment } from "../definition.ts";

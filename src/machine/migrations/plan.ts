@@ -1,8 +1,8 @@
 // The order of the pending steps: those up to the last one that closes the machine, then the indexes, then the
 // remaining conversions. An index is computed from the items as they will be, so it can serve before they have been
 // rewritten.
-import { closesMachine, type Layout, type PendingStep } from "../../node/state/keyed/layout.ts";
-import type { Build } from "../../node/state/keyed/program.ts";
+import { closesMachine, type Layout, type PendingStep } from "../../node/machine/replicated/layout.ts";
+import type { Build } from "../../node/machine/replicated/program.ts";
 import { fnv1a } from "../../node/state/hash.ts";
 import type { Catalog } from "../keyed/catalog.ts";
 

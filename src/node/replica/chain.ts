@@ -59,8 +59,8 @@ export class Chain extends Parts {
   override nextEntry(): Entry | null {
     let entry = this.proposals.nextEntry(this.state.members, this[PARTS].entrySize.maxBytes);
     entry = this.memberChanges.addTo(entry);
-    entry = this[PARTS].dueTimers.addTo(entry);
-    // After the timers: a shortage limits their commands too, and is stated only in an entry with `updates`.
+    entry = this[PARTS].runtime.addTo(entry);
+    // After the runtime: a shortage limits its commands too, and is stated only in an entry with `updates`.
     entry = this[PARTS].room.screen(entry);
     // A skip displaces all of the above. What follows may travel with it.
     entry = this.instanceSkip.replace(entry);
@@ -107,7 +107,7 @@ export class Chain extends Parts {
 
   /** Corrects the estimate of the round trip, unless the sample includes a slice of the state machine's calls. */
   override measureRoundTrip(askedAtMs: number): void {
-    if (askedAtMs >= this[PARTS].scheduler.busyUntilMs) this.heartbeats.roundTrips.quorumAnswered(askedAtMs);
+    if (askedAtMs >= this[PARTS].runtime.pacing.busyUntilMs) this.heartbeats.roundTrips.quorumAnswered(askedAtMs);
   }
 
   /** Picks the peers in turn, and none while the traffic shows that this node is up to date. */
@@ -169,7 +169,7 @@ export class Chain extends Parts {
     const reason = reasonToDrop(this, from, message);
     if (reason !== null) return this.out.drop(`${message.type}: ${reason.text}`, reason.isRoutine);
     if ("proposalId" in message) {
-      this[PARTS].scheduler.expectMessages();
+      this[PARTS].runtime.pacing.expectMessages();
       if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
       return super.receive(from, message);
     }
@@ -189,7 +189,7 @@ export class Chain extends Parts {
 
   /** Proposes the pending entry, unless the host needs a turn first. */
   override offer(): void {
-    if (!this[PARTS].scheduler.holdsEntries) super.offer();
+    if (!this[PARTS].runtime.pacing.holdsEntries) super.offer();
   }
 
   /** Checks this node's own entry, runs its commands, and records the promises behind the accept. */
@@ -198,8 +198,8 @@ export class Chain extends Parts {
     if (message !== null && proposer.free) {
       // The value may still change, because nobody has seen the accept yet, not even this node's acceptor.
       // A program's own queue need not extend `PendingUpdates`.
-      let value = this.proposals[RECHECK]?.(message.value) ?? message.value;
-      if (this.state.runner.wantsTime) value = this[PARTS].execution.complete(value, this[PARTS].entrySize.maxBytes);
+      const checked = this.proposals[RECHECK]?.(message.value) ?? message.value;
+      const value = this[PARTS].runtime.complete(checked, this[PARTS].entrySize.maxBytes);
       if (value !== message.value) message = proposer.accept = { ...message, value };
     }
     if (message !== null) this.decisions.proposed(message.proposalId);
@@ -242,12 +242,7 @@ export class Chain extends Parts {
     if (next > instanceNumber + 1) this.state.store?.contents.record([next - 1, []]);
     history?.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);
-    this[PARTS].scheduler.decided();
-    this[PARTS].scheduler.counts.applied(this.#results);
-    this[PARTS].execution.applied(entry, this.#results);
-    this[PARTS].rollout.applied(this.#results);
-    this[PARTS].upkeep.applied(this.#results);
-    this[PARTS].dueTimers.applied(entry, this.#results);
+    this[PARTS].runtime.applied(entry, this.#results);
     return { results: this.#results, next };
   }
 
@@ -257,8 +252,7 @@ export class Chain extends Parts {
     const { clusterId } = this.state;
     super.catchUp(from, message);
     this.stateChecksums.clear();
-    this[PARTS].execution.reservation.expire();
-    this[PARTS].scheduler.decided();
+    this[PARTS].runtime.skipped();
     if (message.snapshot.clusterId !== clusterId) lifecycle.enterCluster(this);
     this.clients.skipped();
     lifecycle.resumeWaitingWork(this);

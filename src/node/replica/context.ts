@@ -7,6 +7,7 @@ import type { Sizes } from "./sizes.ts";
 import type { Links } from "./links.ts";
 import type { V1Peers } from "./compat/protocol_v1.ts";
 import type { OutdatedPeers } from "./compat/outdated_peers.ts";
+import type { Runtime } from "../machine/runtime.ts";
 
 /**
  * The key of a node's `InternalParts`. A node can get no new named field, because a subclass may use any name.
@@ -29,6 +30,8 @@ export interface SharedParts {
   readonly v1Peers: V1Peers;
   /** The peers that an upgrade has left behind. */
   readonly outdatedPeers: OutdatedPeers;
+  /** Runs the user's code. Do not keep it, because it changes with the kind of the machine's active version. */
+  readonly runtime: Runtime;
 }
 
 /**

@@ -100,9 +100,9 @@ function routeSync(node: Parts, from: string, message: SyncMessage): void {
     case "heartbeat":
       return node.heartbeats.receive(from, sync.hello);
     case "run":
-      return node[PARTS].execution.receive(sync.run);
+      return node[PARTS].runtime.receive({ run: sync.run });
     case "overlong":
-      return node[PARTS].timeLimit.remember(sync.overlong);
+      return node[PARTS].runtime.receive({ overlong: sync.overlong });
     default:
       // `Chain.receive` has already learned a decision. `StableLeader`, `screen`, `Identity` and `FlowControl` take the
       // other kinds earlier. One that gets here, as a forward does in a node without that strategy, is only a position.

@@ -3,9 +3,6 @@ import { Forecast } from "../state/forecast.ts";
 import { FORECAST } from "./pending_updates.ts";
 import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
-import { TIMER_DUE } from "./commands/due_timers.ts";
-import { RESERVATION_CHECK, RESERVATION_ENDS } from "./commands/reservation.ts";
-import { NEXT_SLICE } from "./commands/scheduler.ts";
 import { LINKS_CHANGED } from "./links.ts";
 import type { NodeState } from "./node_state.ts";
 import type { TimerName } from "./outbox.ts";
@@ -20,7 +17,7 @@ export function startParts(node: Parts): void {
   node.clients.skipped();
   node.idleSessions.review();
   node[PARTS].room.measure();
-  reviewTime(node);
+  node[PARTS].runtime.review();
   node.copies.start();
   node.rollbackDetector.start();
   node.voter.start();
@@ -47,10 +44,7 @@ export function dispatchTimer(node: Parts, name: TimerName): void {
     node.expectReplies(node[PARTS].links?.silentPeers ?? []);
     node.offerSoon();
   }
-  if (name === RESERVATION_ENDS) node[PARTS].execution.reservation.expire();
-  if (name === RESERVATION_CHECK) node[PARTS].execution.reservation.check();
-  if (name === NEXT_SLICE) node[PARTS].scheduler.nextSlice();
-  if (name === TIMER_DUE || name === RESERVATION_ENDS || name === "sync") reviewTime(node);
+  node[PARTS].runtime.timerFired(name);
   node.clients.timerFired(name);
   if (name !== "sync") return;
   node[PARTS].room.measure();
@@ -74,16 +68,8 @@ export function resumeWaitingWork(node: Parts): void {
   node.idleSessions.review();
   node.quorumCheck.review();
   node.voter.review();
-  reviewTime(node);
+  node[PARTS].runtime.review();
   node.offerSoon();
-}
-
-function reviewTime(node: Parts): void {
-  if (!node.state.runner.wantsTime) return;
-  node.time.review?.();
-  node[PARTS].rollout.sampleIndexes(node[PARTS].timeLimit);
-  node[PARTS].rollout.announce();
-  node[PARTS].dueTimers.review();
 }
 
 /** Called when a snapshot has brought a cluster ID. The peers have ignored all earlier heartbeats. */

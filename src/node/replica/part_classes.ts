@@ -1,7 +1,5 @@
 // The parts whose classes a node can exchange, by overriding `partClasses`.
 import { ClusterTime } from "./cluster_time.ts";
-import { Execution } from "./commands/execution.ts";
-import { Scheduler } from "./commands/scheduler.ts";
 import { Bootstrap } from "./membership/bootstrap.ts";
 import { CopyDetector } from "./membership/copy_detector.ts";
 import { Identity } from "./membership/identity.ts";
@@ -15,11 +13,11 @@ import { QuorumCheck } from "./peers/quorum_check.ts";
 import { StateChecksums } from "./peers/state_checksums.ts";
 import { Donor } from "./transfer/donor.ts";
 import { Transfer } from "./transfer/transfer.ts";
-import { MachineVersions } from "./versions/machine_versions.ts";
+import { MachineVersions } from "../machine/versions/machine_versions.ts";
 import { Upgrade } from "./versions/upgrade.ts";
-import { Rollout } from "./versions/rollout.ts";
 import { Room } from "./room/room.ts";
 import { V1Peers } from "./compat/protocol_v1.ts";
+import { RUNTIME_CLASSES } from "../machine/runtimes.ts";
 
 export const DEFAULT_CLASSES = {
   Heartbeats,
@@ -29,9 +27,7 @@ export const DEFAULT_CLASSES = {
   ClusterTime,
   V1Peers,
   Room,
-  Scheduler,
-  Execution,
-  Rollout,
+  ...RUNTIME_CLASSES,
   Upgrade,
   MachineVersions,
   Bootstrap,

@@ -4,7 +4,6 @@ import type { Entry } from "../state/entry.ts";
 import { Members } from "../state/members.ts";
 import type { ClusterTime } from "./cluster_time.ts";
 import { type Context, PARTS, type Verdict } from "./context.ts";
-import { TIMER_DUE } from "./commands/due_timers.ts";
 import { Decisions } from "./decisions.ts";
 import { IdleSessions } from "./idle_sessions.ts";
 import { InstanceSkip } from "./instance_skip.ts";
@@ -33,7 +32,7 @@ import { randomId, type StorageIdentity } from "./storage_id.ts";
 import type { Donor } from "./transfer/donor.ts";
 import type { Transfer } from "./transfer/transfer.ts";
 import { FirstQuota } from "./versions/first_quota.ts";
-import type { MachineVersions } from "./versions/machine_versions.ts";
+import type { MachineVersions } from "../machine/versions/machine_versions.ts";
 import type { Upgrade } from "./versions/upgrade.ts";
 import { PaxosInstance } from "../../paxos/instance/instance.ts";
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";
@@ -135,9 +134,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       ...this.copies.tell(to),
       ...this[PARTS].room.tell(to),
       ...this.machines.code.tell(),
-      ...this[PARTS].upkeep.tell(),
-      ...this[PARTS].rollout.tell(),
-      ...this[PARTS].routing.tell(known),
+      ...this[PARTS].runtime.tell(known),
       ...this.identity.succession.tell(),
     }),
     hear: (from, hello) => {
@@ -145,9 +142,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       this.identity.succession.hear(from, hello);
       this.rollbackDetector.hear(from, hello);
       this.stateChecksums.compare(from);
-      this[PARTS].routing.heard(from);
-      // This heartbeat may have completed the majority.
-      if (this[PARTS].rollout.work === "switch") this.#node.out.setTimer(TIMER_DUE, 0);
+      this[PARTS].runtime.hear(from);
     },
   });
   /** Tracks whether a majority is reachable. */
@@ -251,7 +246,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    *
    * @internal
    */
-  readonly [PARTS]: InternalParts = buildInternalParts(this.#node, this.#classes, this.heartbeats, this.time);
+  readonly [PARTS]: InternalParts = buildInternalParts(this, this.#classes);
 
   // Former names.
 

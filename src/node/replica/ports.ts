@@ -1,5 +1,5 @@
 // The interface between a node and its host: inputs, effects and the clock.
-import type { CallGuard } from "./commands/call_guard.ts";
+import type { CallGuard } from "./call_guard.ts";
 import type { Entry } from "../state/entry.ts";
 import type { PeerMessage } from "../protocol/messages.ts";
 import type { NodeState } from "./node_state.ts";

@@ -14,7 +14,7 @@ import type { Reads } from "./reads.ts";
 import { respondList } from "./store_replies.ts";
 import { ADD_QUERY, REVIEW_QUERIES, type Watchers } from "./watchers.ts";
 import { Writes } from "./writes.ts";
-import { partsOf } from "./service_parts.ts";
+import { partsOf, runtimeOf } from "./service_parts.ts";
 
 /** Maximum number of remembered client addresses. A removal follows its status request at once, so a few are enough. */
 const MAX_ADDRESSES = 64;
@@ -128,7 +128,7 @@ export class Clients implements Service {
   /** Notifies the handlers that an instance was applied. */
   applied(results: readonly UpdateResult[]): void {
     this.node.watchers.applied(results);
-    partsOf(this.node).liveQueries.applied();
+    runtimeOf(this.node).queries.live?.applied();
     const { size } = this.node.proposals;
     this.writes.applied(results);
     if (this.node.proposals.size < size) partsOf(this.node).progress.settled();
@@ -139,7 +139,7 @@ export class Clients implements Service {
   /** Notifies the handlers that the node started or installed a snapshot. */
   skipped(): void {
     this.node.watchers.skipped();
-    partsOf(this.node).liveQueries.skipped();
+    runtimeOf(this.node).queries.live?.skipped();
     const { size } = this.node.proposals;
     this.writes.skipped();
     if (this.node.proposals.size < size) partsOf(this.node).progress.settled();
@@ -160,7 +160,6 @@ export class Clients implements Service {
     if (timer === "poll") this.node.reads.timePasses();
     if (timer === "expiry") this.node.leaseExpiry?.schedule();
     if (timer === "outvoted") this.node.watchers.handOver();
-    if (timer === "live queries") partsOf(this.node).liveQueries.runDue();
     if (timer === "live review") this.node.watchers[REVIEW_QUERIES]();
     if (timer === "status") this.node.health.review();
     if (timer === "sync") partsOf(this.node).progress.review(null);

@@ -5,18 +5,13 @@ import { STATUS_POLLS } from "../protocol/positions.ts";
 import type { Poll } from "../replica/peers/polls.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { PeerReport, StatusResult, StoreUsage } from "../protocol/requests.ts";
-import { type Diagnostic, diagnostic, type ShortageCode } from "../protocol/diagnostic.ts";
-import { bytesByToken } from "../state/keyed/command_bytes.ts";
-import { reclaimableIn } from "../state/keyed/failed_timers.ts";
+import { type Diagnostic, diagnostic } from "../protocol/diagnostic.ts";
 import { storeOf } from "../state/values.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
-import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "./rollout_report.ts";
-import { partsOf } from "./service_parts.ts";
-import { OVERLONG_ADVICE } from "../state/refusals.ts";
-import { timerReport } from "./timer_findings.ts";
+import { partsOf, runtimeOf } from "./service_parts.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
@@ -26,9 +21,6 @@ export const SILENT_INTERVALS = 4;
 
 /** Maximum number of status requests waiting on a poll. Further ones are answered without polling. */
 const MAX_PENDING = 64;
-
-/** Maximum number of suspended calls in a status, which must fit in a datagram. */
-const MAX_SUSPENDED = 8;
 
 /** @internal */
 export const MAY_DECIDE: unique symbol = Symbol("may decide");
@@ -88,7 +80,7 @@ export class Health {
   ask(asker: Asker, reach: boolean): void {
     if (this.#pending.has(asker.requestId)) return;
     if (!reach || this.#pending.size >= MAX_PENDING) return respond(this.node, asker, this.status(null));
-    partsOf(this.node).scheduler.expectMessages(REACH_MS);
+    runtimeOf(this.node).pacing.expectMessages(REACH_MS);
     this.#beginPoll(asker);
     this.review();
   }
@@ -122,7 +114,7 @@ export class Health {
     const { value } = defaultKeyValue(node);
     // Clients ask for a plain status often, so that one stays small.
     const programs = poll === null ? [] : this.#programs();
-    const timers = timerReport(node.state, partsOf(node).dueTimers.waiting);
+    const { machine, timers, troubles } = runtimeOf(node).reports.status(this.#awaitedPeers);
     const noQuota = whyNoQuota(node);
     const timeAheadMs = node.time?.[AHEAD_MS];
     partsOf(this.node).progress.review(poll);
@@ -142,12 +134,12 @@ export class Health {
       members: members.save().members,
       peers: node.peers.map((name) => this.#peerReport(name, poll)),
       voters: this.#voters(poll),
-      troubles: this.#diagnostics(),
+      troubles: this.#diagnostics(troubles),
       rules: node.upgrade.report,
       ...(programs.length > 0 && { programs }),
-      ...machineReport(node),
+      ...(machine === undefined ? node.machines.report : { machine }),
       ...this.size,
-      ...(timers !== null && { timers }),
+      ...(timers !== undefined && { timers }),
       ...(noQuota !== null && { noQuota }),
       ...(timeAheadMs !== undefined && { timeAheadMs }),
     };
@@ -161,21 +153,9 @@ export class Health {
   get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals"> {
     const transfer = this.node.transfer.report;
     const usage = this.#usage();
-    const { room, scheduler, timeLimit } = partsOf(this.node);
+    const { room, runtime } = partsOf(this.node);
     const noRoom = room.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES);
-    const suspended = timeLimit.suspended.slice(0, MAX_SUSPENDED);
-    const refusals = [
-      ...partsOf(this.node).refusals.list(),
-      ...scheduler.usage.findings,
-      ...fileFindings(this.node, this.#awaitedPeers),
-      ...sourceFindings(this.node),
-      ...suspended.map((name) => ({
-        code: "call_suspended" satisfies ShortageCode,
-        text: `node ${this.node.name} has suspended ${name}, which keeps exceeding its time limit`,
-        next: OVERLONG_ADVICE,
-      })),
-      ...(this.node.options.callGuard?.findings.slice(0, MAX_SUSPENDED) ?? []),
-    ];
+    const refusals = [...partsOf(this.node).refusals.list(), ...runtime.reports.findings(this.#awaitedPeers)];
     const lacks = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
     return { usage, ...(transfer !== null && { transfer }), ...lacks };
   }
@@ -199,9 +179,8 @@ export class Health {
   }
 
   #usage(): StoreUsage {
-    const { machine, stateBytes, rules, quota, runner } = this.node.state;
+    const { machine, stateBytes, rules, quota } = this.node.state;
     const store = storeOf(machine);
-    const reclaimable = runner.program && store && reclaimableIn(store.contents, { rules, quota });
     return {
       bytes: stateBytes,
       maxBytes: quota ?? rules.maxStateBytes,
@@ -210,8 +189,7 @@ export class Health {
       leases: store?.contents.liveLeases ?? 0,
       leaseBytes: store?.leases.bytes ?? 0,
       maxLeaseBytes: maxLeaseBytesOf(quota),
-      ...(reclaimable && reclaimable.keys > 0 && { reclaimable }),
-      ...(store?.commandBytes && { commandBytes: bytesByToken(store.commandBytes) }),
+      ...runtimeOf(this.node).reports.usage(),
     };
   }
 
@@ -231,7 +209,7 @@ export class Health {
     return { name, heardMs, answers: poll === null ? null : poll.answers.has(name) };
   }
 
-  #diagnostics(): Diagnostic[] {
+  #diagnostics(runtimeTroubles: readonly Diagnostic[]): Diagnostic[] {
     const { name, voter, upgrade, machines, paxos: { proposer: { exhausted, highestNumber } } } = this.node;
     const text =
       `node ${name} can propose nothing: it has seen proposal number ${highestNumber}, the highest there is, ` +
@@ -244,7 +222,7 @@ export class Health {
       ...voter.troubles,
       ...upgrade.troubles,
       ...machines.troubles,
-      ...rolloutTroubles(this.node, this.#awaitedPeers),
+      ...runtimeTroubles,
       ...quotaTroubles(this.node),
       ...this.node.stateChecksums.troubles,
       ...(exhausted ? [diagnostic("proposals_exhausted", null, text, "find out which peer sent it")] : []),

@@ -1,9 +1,9 @@
 // Explains to an operator why the cluster cannot have a quota, or why its store is full.
 import { type Diagnostic, diagnostic } from "../protocol/diagnostic.ts";
 import { holdsQuota } from "../replica/peers/heartbeats.ts";
-import { USUAL_MACHINE } from "../state/state_machine.ts";
-import { isCustomized, storeOf } from "../state/values.ts";
+import { isCustomized } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
+import { runtimeOf } from "./service_parts.ts";
 
 const HOW_TO_HOLD = "with paxos serve or runNode, and without a state machine that overrides save or restore";
 
@@ -27,15 +27,9 @@ export function whyNoQuota(node: ChainView): string | null {
 }
 
 function firstQuotaObstacle(node: ChainView): string | null {
-  const { machine, runner, rules, version } = node.state;
-  if (storeOf(machine) === null || (runner.identity !== USUAL_MACHINE && runner.program === null)) {
-    return "a quota needs the built-in store, and this cluster runs a custom state machine: " +
-      "move its state into collections, or keep large data in another cluster";
-  }
-  if (runner.hasOwnState) {
-    return "the cluster's subclass of Values overrides save or restore, so every commit saves all keys: " +
-      "keep its state in keys, and remove these methods";
-  }
+  const { rules, version } = node.state;
+  const obstacle = runtimeOf(node).reports.quotaObstacle();
+  if (obstacle !== null) return obstacle;
   if (rules.defaultQuota === 0) {
     const lacking = node.upgrade.lacking(4);
     const advice = lacking.length === 0 ? "wait for the upgrade" : `start or upgrade ${lacking.join(", ")}`;
@@ -64,17 +58,15 @@ export function quotaTroubles(node: ChainView): Diagnostic[] {
 }
 
 /** Returns what to do about an update that has found the store full; `null` for a machine without a store. */
-export function adviceForFullStore(
-  { state: { store, quota, rules, runner } }: ChainView,
-  code?: string,
-): string | null {
+export function adviceForFullStore(node: ChainView, code?: string): string | null {
+  const { store, quota, rules } = node.state;
   if (store === null) return null;
   if (code === "answers_full") return "raise the quota or wait until some expire, and lower idempotencyTtlMs";
   if (code === "leases_full") return "revoke unused leases, which `paxos lease list` shows, or let keys share one";
   const failures = store.contents.failedTimers.count > 0 && !rules.reclaimsFailedTimers
     ? "cancel the failed timers, "
     : "";
-  const free = runner.program === null ? "delete keys" : `${failures}delete keys, run commands that delete items`;
+  const free = runtimeOf(node).isKeyed ? `${failures}delete keys, run commands that delete items` : "delete keys";
   if (code === "too_many_keys") return `${free}, or combine small values`;
   const advice = quota === undefined ? "see why the limit is low" : "raise the quota";
   return `${free}, or ${advice} with \`paxos quota${quota === undefined ? "" : " SIZE"}\``;

@@ -1,14 +1,14 @@
 import type { ReplyCode } from "../protocol/responses.ts";
 import { attributesOf } from "../state/store/row.ts";
 import { ALL_VALUES, excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
-import { isQuery, withoutArgument } from "../state/keyed/program.ts";
+import { withoutArgument } from "../state/calls.ts";
 import { describeBuiltInError, describeThrown, refusalOf } from "../state/machine_errors.ts";
 import type { Asker } from "../replica/pending_updates.ts";
-import type { ClientResult, QueryPosition, RedirectedResult, ValueResult } from "../protocol/requests.ts";
+import type { ClientResult, RedirectedResult, ValueResult } from "../protocol/requests.ts";
 import { valueBytes } from "../state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
-import type { QueryRun } from "./queries.ts";
-import { partsOf } from "./service_parts.ts";
+import type { QueryRun } from "../machine/runtime.ts";
+import { partsOf, runtimeOf } from "./service_parts.ts";
 
 export function respond(node: ChainView, { address, requestId }: Asker, result: ClientResult): void {
   node.out.respond(address, { ...withinBudget(node, result), requestId, node: node.name });
@@ -50,10 +50,9 @@ export function refuseOverBudget(node: ChainView, asker: Asker): void {
 }
 
 /** Refuses a read for which the state machine has thrown. */
-export function refuseUnreadable(node: ChainView, asker: Asker, key: string, error: unknown): void {
+export function refuseUnreadable(node: ChainView, asker: Asker, key: string, error: unknown, isCall = false): void {
   const { code, data, text } = refusalOf(error);
-  // A query's argument may be a secret, and `Queries` logs its bugs. A class has no queries, and no policy.
-  const isCall = runsCode(node, key) && node.state.runner.policyOf() !== null;
+  // A query's argument may be a secret, and the runtime logs its bugs.
   const [subject, why] = isCall ? [withoutArgument(key), text] : [key, describeThrown(error)];
   const advice = isCall && describeBuiltInError(error) !== null ? `: see the log of node ${node.name}` : "";
   respond(node, asker, {
@@ -62,7 +61,7 @@ export function refuseUnreadable(node: ChainView, asker: Asker, key: string, err
     cause: "refused",
     code: attributesOf(node.state.store?.rows.get(key)).binary
       ? "binary_value"
-      : partsOf(node).routing.codeForClient(code, "queries", key),
+      : runtimeOf(node).routing.codeForClient(code, "queries", key),
     ...(data && { data }),
   });
 }
@@ -75,12 +74,12 @@ function answerFailedQuery(
   read: ValueResult["read"],
   error: unknown,
 ): void {
-  const { routing } = partsOf(node);
+  const { routing } = runtimeOf(node);
   const redirect = read === "local" ? null : redirection(node, routing.peerForQuery(key));
   if (redirect !== null) return respond(node, asker, redirect);
   const { code, text } = routing.refusalOfName("queries", key) ?? refusalOf(error);
   if (code === "unavailable") refuse(node, asker, "busy", text, code);
-  else refuseUnreadable(node, asker, key, error);
+  else refuseUnreadable(node, asker, key, error, true);
 }
 
 /** Responds with the local value of a key. A query may have to wait for its turn, until the deadline. */
@@ -91,24 +90,10 @@ export function respondValue(
   read: ValueResult["read"],
   deadlineMs = Infinity,
 ): void {
-  const { state, state: { runner } } = node;
-  const { budget, queries } = partsOf(node);
+  const { budget, runtime } = partsOf(node);
   if (budget.current().refusedKeys.has(key)) return refuseOverBudget(node, asker);
-  if (!runsCode(node, key)) {
-    return respondWith(node, asker, key, read, () => state.read(key, node.instanceNumber, node.time?.forQuery));
-  }
-  const send = (run: QueryRun | null): void => respondWithRun(node, asker, key, read, run);
-  if (runner.policyOf()?.timeLimitMs) queries.ask(asker, key, deadlineMs, send);
-  else send(queries.run({ kind: "query", text: key }));
-}
-
-function runsCode({ state: { runner } }: ChainView, key: string): boolean {
-  return runner.program === null ? runner.hasOwnState && key !== "" : isQuery(key);
-}
-
-/** Returns whether the key is a query of a machine from `defineMachine`, and all members can wait for its changes. */
-export function canWatchQuery({ state: { machine, rules, runner } }: ChainView, key: string): boolean {
-  return rules.hasBuiltIns === true && isQuery(key) && (runner.program !== null || "definition" in machine);
+  if (runtime.queries.ask(asker, key, deadlineMs, (run) => respondWithRun(node, asker, key, read, run))) return;
+  respondWith(node, asker, key, read, null);
 }
 
 /** `run` is `null` if the node has no time for the query. */
@@ -119,20 +104,19 @@ export function respondWithRun(
   read: ValueResult["read"],
   run: QueryRun | null,
 ): void {
-  if (run !== null) return respondWith(node, asker, key, read, run.answer, canWatchQuery(node, key) && run.ranAt);
+  if (run !== null) return respondWith(node, asker, key, read, run);
   const reason =
     `node ${node.name} is busy with other calls of the state machine: try again later, or see paxos status`;
   refuse(node, asker, "busy", reason, "over_budget");
 }
 
-/** Refuses if `answer` throws, or its result is too large. */
+/** Reads the key unless a `run` has. Refuses if that throws, or its result is too large. */
 function respondWith(
   node: ChainView,
   asker: Asker,
   key: string,
   read: ValueResult["read"],
-  answer: () => string | null,
-  ranAt: QueryPosition | false = false,
+  run: QueryRun | null,
 ): void {
   const { instanceNumber, state } = node;
   const budget = partsOf(node).budget.current();
@@ -145,11 +129,10 @@ function respondWith(
   let value: string | null;
   let decidedBy: number | null;
   try {
-    value = answer();
+    value = run === null ? state.read(key, instanceNumber, node.time?.forQuery) : run.answer();
     decidedBy = state.machine.decidedBy?.(key) ?? null;
   } catch (error) {
-    if (state.runner.program === null || !isQuery(key)) return refuseUnreadable(node, asker, key, error);
-    return answerFailedQuery(node, asker, key, read, error);
+    return run?.isCall ? answerFailedQuery(node, asker, key, read, error) : refuseUnreadable(node, asker, key, error);
   }
   if (!budget.spend(value?.length ?? 0)) {
     budget.refusedKeys.add(key);
@@ -166,7 +149,7 @@ function respondWith(
     instanceNumber: decidedBy,
     nodeInstanceNumber: instanceNumber,
     read,
-    ...(ranAt && { ranAt }),
+    ...(run !== null && runtimeOf(node).queries.canWatch(key) && { ranAt: run.ranAt }),
     requestId: asker.requestId,
     node: node.name,
   });

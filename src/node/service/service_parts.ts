@@ -1,11 +1,10 @@
-import { PARTS } from "../replica/context.ts";
+import { type Context, PARTS } from "../replica/context.ts";
 import type { InternalParts } from "../replica/internal_parts.ts";
 import { AnswerBudget } from "./answer_budget.ts";
 import type { ChainView } from "./chain_view.ts";
 import { Progress } from "./progress.ts";
-import { Queries, type QueryNode } from "./queries.ts";
-import { LiveQueries } from "./watch/live_queries.ts";
 import { RecentRefusals } from "./recent_refusals.ts";
+import type { Runtime } from "../machine/runtime.ts";
 
 /**
  * The parts in `node[PARTS]` of a node that serves clients.
@@ -15,10 +14,6 @@ import { RecentRefusals } from "./recent_refusals.ts";
 export interface ServiceParts extends InternalParts {
   /** Limits the rate of large answers. */
   readonly budget: AnswerBudget;
-  /** Runs the queries of a state machine in their turn. */
-  readonly queries: Queries;
-  /** Runs the watched queries again. */
-  readonly liveQueries: LiveQueries;
   /** Detects stalls. */
   readonly progress: Progress;
   /** Remembers the requests that were refused for lack of a resource. */
@@ -27,14 +22,11 @@ export interface ServiceParts extends InternalParts {
 
 /** Adds the parts of the service to those of the chain. */
 export function addServiceParts(
-  node: QueryNode,
+  node: Context & { readonly [PARTS]: InternalParts },
   mayDecide: () => boolean,
 ): ServiceParts {
-  const queries = new Queries(node);
   return Object.assign(node[PARTS], {
     budget: new AnswerBudget(() => node.env.now()),
-    queries,
-    liveQueries: new LiveQueries(node, queries),
     progress: new Progress(node, mayDecide),
     refusals: new RecentRefusals(() => node.env.now()),
   });
@@ -46,4 +38,8 @@ export function addServiceParts(
  */
 export function partsOf(view: ChainView): ServiceParts {
   return view.transfer.node[PARTS] as ServiceParts;
+}
+
+export function runtimeOf(view: ChainView): Runtime {
+  return partsOf(view).runtime;
 }

@@ -10,9 +10,6 @@ import type { ChainView } from "./chain_view.ts";
 import type { LeaseExpiry } from "./lease_expiry.ts";
 import { refuse, refuseOverBudget, refuseUnreadable, respond } from "./replies.ts";
 import { partsOf } from "./service_parts.ts";
-import type { Update } from "../state/entry.ts";
-import { isCommand } from "../state/keyed/program.ts";
-import { REFUSALS } from "../state/refusals.ts";
 
 /** A composition without `leaseExpiry` cannot tell the remaining time of leases. */
 type TimingNode = ChainView & { readonly leaseExpiry?: LeaseExpiry };
@@ -32,22 +29,6 @@ export function refuseWithoutStore(node: ChainView, asker: Asker): void {
   const reason = `${subject} protocol version ${needed}, and the cluster is at version ${version}`;
   if (lacking.length === 0) return refuse(node, asker, "busy", `${reason}: it is about to upgrade, so try again`);
   refuse(node, asker, "unsupported", `${reason}: start or upgrade ${lacking.join(", ")}, and see paxos status`);
-}
-
-/** Refuses an update whose idempotency key some proposer would ignore. Returns whether it did. */
-export function refuseIdempotencyKey(node: ChainView, asker: Asker, update: Update): boolean {
-  const { rules, runner, store } = node.state;
-  if (rules.hasBuiltIns && runner.program !== null && isCommand(update)) return false;
-  const reason = "idempotency keys need protocol version 6: start or upgrade all nodes, and see paxos status";
-  const { text, code } = REFUSALS.noIdempotency();
-  if (!isCommand(update)) refuse(node, asker, "refused", "only a command can have an idempotency key", "invalid");
-  else if (runner.program === null && runner.idempotencyTtlMs === 0) refuse(node, asker, "refused", text, code);
-  // This node's file has opted in, and awaits the rest of its deploy.
-  else if (runner.program === null) refuse(node, asker, "unsupported", text);
-  // A new node or cluster is about to get that version, and clients wait for what is unavailable.
-  else if (store === null) refuse(node, asker, "busy", reason, "unavailable");
-  else refuse(node, asker, "unsupported", reason);
-  return true;
 }
 
 /**

@@ -1,17 +1,6 @@
-// Reports the timers that have failed or cannot run. Callers without rights on keys may read a status, so it has the
-// names of commands, but neither arguments nor errors.
+// Explains the timers in a status that have failed or cannot run.
 import type { ShortageCode } from "../protocol/diagnostic.ts";
 import type { TimerReport } from "../protocol/responses.ts";
-import { droppedIn } from "../state/keyed/failed_timers.ts";
-import { timerOf } from "../state/keyed/timer_calls.ts";
-import { DROPPED_KEY, FAILED_PREFIX } from "../state/keyed/timer_rows.ts";
-import type { ChainState } from "../state/chain_state.ts";
-
-/** How many failed timers are read for the names of their commands. */
-const SAMPLED_ROWS = 20;
-/** A status must fit in a datagram. */
-const MAX_NAMES = 5;
-const MAX_NAME_LENGTH = 100;
 
 const WAITS: Readonly<Record<string, readonly [reason: string, next: string]>> = {
   missing: [
@@ -26,24 +15,6 @@ const WAITS: Readonly<Record<string, readonly [reason: string, next: string]>> =
   suspended: ["that command is suspended", "fix the command; the log says what it has done"],
   protocol: ["recurring commands need protocol version 6", "upgrade all nodes"],
 };
-
-const shortened = (name: unknown): string =>
-  typeof name === "string" ? name.slice(0, MAX_NAME_LENGTH).toWellFormed() : "(invalid)";
-
-/** Returns `null` without a keyed machine. `waiting` has the reason for each command whose due timers cannot run. */
-export function timerReport(state: ChainState, waiting: ReadonlyMap<string, string>): TimerReport | null {
-  const { store, rules, now, runner: { program } } = state;
-  if (program === null || store === null) return null;
-  const oldest = Iterator.from(store.rows.withPrefix(FAILED_PREFIX)).take(SAMPLED_ROWS);
-  const unscheduled = rules.hasBuiltIns ? [] : program.recurring ?? [];
-  return {
-    failed: store.contents.failedTimers.count,
-    dropped: droppedIn(store.rows.get(DROPPED_KEY)?.[1]),
-    names: [...new Set(oldest.map((row) => shortened(timerOf(row, now).call[0])))].slice(0, MAX_NAMES),
-    waiting: [...waiting, ...unscheduled.map(([name]) => [name, "protocol"] as const)]
-      .slice(0, MAX_NAMES).map(([name, reason]) => ({ name: shortened(name), reason })),
-  };
-}
 
 interface TimerFinding {
   readonly code: ShortageCode;

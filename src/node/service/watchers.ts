@@ -15,14 +15,14 @@ import type { UpdateResult } from "../state/sessions.ts";
 import { revisionAt } from "../state/store/steps.ts";
 import { overrides } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
-import { canWatchQuery, refuse, respond, respondWithRun } from "./replies.ts";
-import { partsOf } from "./service_parts.ts";
+import { refuse, respond, respondWithRun } from "./replies.ts";
 import { redirectToServingPeer } from "./availability.ts";
 import { noteLack } from "./recent_refusals.ts";
 import { refuseWithoutStore } from "./store_replies.ts";
 import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
 import { RecentWrites, updatesOf } from "./watch/recent_writes.ts";
 import { REPORTED_AGE, Subscriptions, type Target } from "./watch/subscriptions.ts";
+import { runtimeOf } from "./service_parts.ts";
 
 /**
  * The number of instances that nodes before 0.4 remember. A watcher that is half as far behind gets its new position.
@@ -133,12 +133,13 @@ export class Watchers {
     const decline = (): void =>
       refuse(node, asker, "busy", `node ${node.name} cannot watch this query now: read it instead`);
     this.#end(asker.requestId);
-    if (!canWatchQuery(node, key)) return decline();
+    const { queries } = runtimeOf(node);
+    if (!queries.canWatch(key)) return decline();
     this.#park(
       asker,
       timeoutMs,
       (wake) =>
-        partsOf(node).liveQueries.subscribe({ kind: "query", text: key, token: asker.token }, {
+        queries.live!.subscribe({ kind: "query", text: key, token: asker.token }, {
           seen,
           wake: (news) => {
             if (news === "no_room") noteLack(node, "watchers");
@@ -155,7 +156,7 @@ export class Watchers {
    */
   [REVIEW_QUERIES](): void {
     this.#sweep();
-    partsOf(this.node).liveQueries.review();
+    runtimeOf(this.node).queries.live?.review();
   }
 
   /**

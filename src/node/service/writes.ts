@@ -14,21 +14,20 @@ import { truncatedResult } from "../state/results.ts";
 import { NO_ROOM, type UpdateResult } from "../state/sessions.ts";
 import { updateBytes } from "../state/sizes.ts";
 import { revisionOf, type Step } from "../state/store/steps.ts";
-import { isCommand } from "../state/keyed/program.ts";
+import { isCommand } from "../state/calls.ts";
 import { Administration } from "./administration.ts";
 import type { ChainView } from "./chain_view.ts";
 import { deletedCountOf } from "./deletion_counts.ts";
 import { adviceForFullStore, quotaRefusal } from "./quota.ts";
 import { redirection, refuse, respond } from "./replies.ts";
-import { refuseIdempotencyKey, refuseUntilReceived, refuseWithoutStore } from "./store_replies.ts";
+import { refuseUntilReceived, refuseWithoutStore } from "./store_replies.ts";
 import { sizeError } from "./update_limits.ts";
 import { randomId } from "../replica/storage_id.ts";
 import { codeOfResult, failedStepOf, lacksIn } from "../protocol/legacy_wording.ts";
 import { refusalForRoom } from "./capacity.ts";
 import { noteLack } from "./recent_refusals.ts";
 import { WRITE_REFUSED } from "./shortages.ts";
-import { partsOf } from "./service_parts.ts";
-import { builtInOf } from "../state/keyed/built_ins.ts";
+import { partsOf, runtimeOf } from "./service_parts.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
 const SESSIONS_FULL =
@@ -82,7 +81,7 @@ export class Writes {
     if (reason !== null) return refuse(node, asker, "too_large", reason);
     const known = node.state.sessions.resultOf(update, node.instanceNumber);
     if (known !== null) return respond(this.node, asker, this.outcomeOf(known));
-    const redirect = redirection(node, node.delegate ?? partsOf(node).routing.peerForCommand(update, node));
+    const redirect = redirection(node, node.delegate ?? runtimeOf(node).routing.peerForCommand(update, node));
     if (redirect !== null) return respond(this.node, asker, redirect);
     // A refusal is final, so it must not answer the retry of an update that waits here.
     if (update.quota !== undefined && !node.proposals.all.some((other) => other.asker.requestId === asker.requestId)) {
@@ -96,12 +95,12 @@ export class Writes {
     if (!node.state.rules.keepsRevisions && steps?.some((step) => "keepRevision" in step)) {
       return refuse(node, asker, "unsupported", "keepRevision needs protocol version 4: omit it, or see paxos status");
     }
-    if (update.idempotencyKey !== undefined && refuseIdempotencyKey(node, asker, update)) return;
-    const { rules, runner } = node.state;
-    if (!rules.hasBuiltIns && runner.program !== null && isCommand(update) && builtInOf("commands", update.value)) {
-      const text = "built-in commands need protocol version 6: upgrade all nodes, and see paxos status";
-      return refuseUntilReceived(node, asker) ? undefined : refuse(node, asker, "unsupported", text);
+    if (update.idempotencyKey !== undefined && !isCommand(update)) {
+      return refuse(node, asker, "refused", "only a command can have an idempotency key", "invalid");
     }
+    const rejection = isCommand(update) ? runtimeOf(node).rejectionOf(update) : null;
+    if (rejection?.needsState && refuseUntilReceived(node, asker)) return;
+    if (rejection !== null) return refuse(node, asker, rejection.cause, rejection.text, rejection.code);
     const deadlineMs = node.env.now() + timeoutMs;
     // The token travels in the update, because another node may run it. It does not count towards the limit on size.
     const queued = token === undefined || !isCommand(update) ? update : { ...update, token };
@@ -136,7 +135,7 @@ export class Writes {
   /** Hands over the waiting commands that only a peer can run, as after a switch of the version. */
   #redirectCommands(): void {
     const { node, node: { proposals, instanceNumber } } = this;
-    const { routing } = partsOf(node);
+    const { routing } = runtimeOf(node);
     if (proposals.size === 0 || !routing.isMixed) return;
     for (const { update, asker } of proposals.all) {
       const redirect = redirection(node, routing.peerForCommand(update, node));
@@ -177,7 +176,7 @@ export class Writes {
   ): ProposedResult {
     if (expired) return { result: "proposed", outcome: "unknown", instanceNumber: null, text: EXPIRED };
     // A keyed machine limits its results itself, and keeps them whole for a retry over TCP.
-    const text = applied && this.node.state.runner.program !== null ? result ?? null : fitToDatagram(result ?? null);
+    const text = applied && runtimeOf(this.node).isKeyed ? result ?? null : fitToDatagram(result ?? null);
     if (revision !== undefined) {
       const isReplaced = (key = ""): boolean => {
         const row = this.node.state.store?.rows.get(key);
@@ -206,7 +205,7 @@ export class Writes {
       instanceNumber,
       text: cause === "no_room" ? this.#reportNoRoom(code, text!) : code === "sessions_full" ? SESSIONS_FULL : text,
       cause,
-      code: partsOf(this.node).routing.codeForClient(code ?? "machine", "commands", update.value ?? ""),
+      code: runtimeOf(this.node).routing.codeForClient(code ?? "machine", "commands", update.value ?? ""),
       ...(data && { data }),
       ...(code === "step" && update.steps && failedStepOf(text!)),
     };

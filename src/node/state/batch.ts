@@ -1,7 +1,7 @@
 import type { Entry, Output, Update } from "./entry.ts";
-import { isLong, LONG_RESULT } from "./keyed/long_results.ts";
-import { isCommand } from "./keyed/program.ts";
-import type { MachineRunner } from "./machine_runner.ts";
+import { isLong, LONG_RESULT } from "../machine/replicated/long_results.ts";
+import { isCommand } from "./calls.ts";
+import type { MachineRunner } from "../machine/replicated/machine_runner.ts";
 import type { Rules } from "./rules.ts";
 import type { Sessions, SessionsState, UpdateResult } from "./sessions.ts";
 import type { CommandPlace } from "./state_machine.ts";

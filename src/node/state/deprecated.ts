@@ -2,7 +2,7 @@
 // A `Sessions` that a program constructs itself works only inside a `ChainState`, which never asks it about the
 // machine.
 import type { Update } from "./entry.ts";
-import type { MachineRunner } from "./machine_runner.ts";
+import type { MachineRunner } from "../machine/replicated/machine_runner.ts";
 import type { Rules } from "./rules.ts";
 import type { SessionsState, UpdateResult } from "./session_records.ts";
 import type { MachineIdentity, RunningMachine, StateMachine } from "./state_machine.ts";

@@ -24,7 +24,8 @@ export interface Update extends Command {
    */
   readonly restores?: boolean;
   /**
-   * The key of the timer that this command comes from. The session is then a placeholder. Since protocol version 5.
+   * Marks a command without a client: the key of its timer, or the reserved one of an `UpkeepUpdate`. The session is
+   * then a placeholder. Since protocol version 5.
    *
    * @internal
    */

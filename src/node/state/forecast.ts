@@ -1,7 +1,8 @@
 import type { ChainState } from "./chain_state.ts";
 import type { Update } from "./entry.ts";
 import type { Footprint } from "./footprint.ts";
-import { isCommand, MACHINE_PREFIX } from "./keyed/program.ts";
+import { isCommand } from "./calls.ts";
+import { MACHINE_PREFIX } from "../machine/replicated/program.ts";
 import { commandRefusal, lockFailure, unmetCondition } from "./store/conditions.ts";
 import { attributesOf, pickContent, rowBytes, storedBytes } from "./store/row.ts";
 import { revisionOf, type Step } from "./store/steps.ts";

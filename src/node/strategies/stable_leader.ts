@@ -34,7 +34,6 @@ import type { Chain } from "../replica/chain.ts";
 import { PARTS } from "../replica/context.ts";
 import type { Outbox, TimerName } from "../replica/outbox.ts";
 import type { Entry, Update } from "../state/entry.ts";
-import { isCommand } from "../state/keyed/program.ts";
 import { reasonToDrop } from "../replica/inbound.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "../protocol/messages.ts";
 import { type ForwardedChange, forwardSync, isSync, type Sync } from "../protocol/sync.ts";
@@ -136,26 +135,16 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const leader = this.#leader;
       if (leader === null || !this.#mayHaveLeader) return null;
       if (!this.voters.includes(leader) || this.heartbeats.saveTimes.isSlow(leader)) return null;
-      if (this.#hasWorkBeyond(leader)) return null;
+      if (this[PARTS].runtime.routing.hasWorkBeyond(leader)) return null;
       if (this.isUnderLoad()) return leader;
       // Without load there is no duel to avoid, so forwarding must be faster than both phases.
       return this.heartbeats.roundTrips.isNear(leader) && !this.#hasTimedOut && !this.#hasCommands ? leader : null;
     }
 
-    /** Returns whether this node has a command or timer that it can run, and that the leader's file cannot. */
-    #hasWorkBeyond(leader: string): boolean {
-      const { dueTimers, routing } = this[PARTS];
-      if (!routing.differsFrom(leader)) return false;
-      return [dueTimers.first, ...this.proposals.all.map(({ update }) => update)].some((update) =>
-        update !== undefined && routing.mustKeepFrom(leader, update)
-      );
-    }
-
     /** A command that loops would stop the leader, and then this node as it takes over. */
     get #hasCommands(): boolean {
-      const { options, proposals, state: { runner } } = this;
-      return options.createMachine !== undefined &&
-        proposals.all.some(({ update }) => runner.program === null || isCommand(update));
+      const { runtime } = this[PARTS];
+      return this.proposals.all.some(({ update }) => runtime.isCommand(update));
     }
 
     /**
@@ -280,7 +269,8 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       // A peer that is ahead is succeeding whatever its ID, and this node's prepares would always come too late.
       const isAhead = message.instanceNumber > this.instanceNumber;
       // A peer with another file may have work that only it can do. Under load, its prepares can all come too late.
-      const mayNeedLead = message.type === "prepare" && this.#leader === null && this[PARTS].routing.differsFrom(from);
+      const mayNeedLead = message.type === "prepare" && this.#leader === null &&
+        this[PARTS].runtime.routing.differsFrom(from);
       if (isAhead || mayNeedLead || (isHighest && message.instanceNumber === this.instanceNumber)) this.#follow(from);
     }
 
@@ -312,7 +302,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       // The sender's instance number is usually stale, which is no reason to send it a snapshot.
       for (const update of updates) {
         const isNew = this.state.sessions.resultOf(update, this.instanceNumber) === null;
-        if (isNew && this[PARTS].routing.peerForCommand(update, this) === null) {
+        if (isNew && this[PARTS].runtime.routing.peerForCommand(update, this) === null) {
           this.proposals.addForwarded(update, untilMs);
         }
       }

@@ -1,5 +1,5 @@
 // Builds a server's parts from its configuration.
-import { OUTPUTS_REFUSAL } from "../../node/replica/versions/machine_versions.ts";
+import { OUTPUTS_REFUSAL } from "../../node/machine/versions/machine_versions.ts";
 import process from "node:process";
 import { blameNameClash } from "../../node/replica/compat/name_clashes.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";

@@ -6,8 +6,8 @@
 // - A suspect's next run is a trial: no call follows it in its turn, and the server holds back its effects. If the
 //   process survives, the suspicion ends. Otherwise the call is refused for a while.
 // - A refusal also ends when the code may have changed. The call stays a suspect, so a mistake costs one death.
-import type { CallGuard, CallKind } from "../../node/replica/commands/call_guard.ts";
-import { nameHashOf, nameOf } from "../../node/replica/commands/call_names.ts";
+import type { CallGuard, CallKind } from "../../node/replica/call_guard.ts";
+import { nameHashOf, nameOf } from "../../node/machine/calls/call_names.ts";
 import { fnv1a } from "../../node/state/hash.ts";
 import { type Refusal, REFUSALS } from "../../node/state/refusals.ts";
 import { anything, flag, listOf, openRecord, orNull, record, text } from "../../node/wire/shapes.ts";

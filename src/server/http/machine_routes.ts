@@ -1,7 +1,7 @@
 // `/commands/NAME` and `/queries/NAME`: the calls of a machine from `defineMachine`.
 import { queryTooLong } from "../../node/state/limits.ts";
 import type { Access, Route } from "./access/access.ts";
-import { keyOfCall, takesCalls } from "./access/calls.ts";
+import { keyOfCall } from "./access/calls.ts";
 import { failedQueryToJson, withKind } from "./json.ts";
 import { allowOnly } from "./parameters.ts";
 import { bodyOf, decodeKey, parseJson, RequestError } from "./requests.ts";
@@ -11,6 +11,7 @@ import { type ReadFailure, readFailureResponse, writeResponse } from "./store.ts
 import { refuseConditions } from "./store_routes.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { idempotencyOf } from "./idempotency_header.ts";
+import { takesCalls } from "../../node/machine/replicated/active_version.ts";
 
 export const commandRoute: Route = async (access, request, { pathname, searchParams: query }) => {
   if (request.method !== "POST") return notAllowed("POST");

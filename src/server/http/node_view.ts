@@ -13,10 +13,10 @@ import type { ReplicatedValue as Node } from "../../node/service/replicated_valu
 import { defaultKeyValue } from "../../node/service/replies.ts";
 import { RecentRefusals } from "../../node/service/recent_refusals.ts";
 import { PARTS } from "../../node/replica/context.ts";
+import type { Activity, CallType } from "../../node/protocol/activity.ts";
 
 export type { NodeState, RecentRefusals };
-export { OUTCOMES } from "../../node/replica/commands/call_counts.ts";
-export { type Activity, activityOf } from "../../node/service/activity.ts";
+export { type Activity, OUTCOMES } from "../../node/protocol/activity.ts";
 export { SILENT_INTERVALS } from "../../node/service/health.ts";
 export { shortageFindings } from "../../node/service/shortages.ts";
 export type { Target } from "../../node/service/watch/subscriptions.ts";
@@ -63,7 +63,12 @@ export function surplusMemory({ node }: ServerView): number {
 
 /** Keeps the node free of slow queries and timers until a refused client has retried. */
 export function awaitRetry(node: Node): void {
-  node[PARTS]?.scheduler.awaitRetry();
+  node[PARTS]?.runtime.pacing.awaitRetry();
+}
+
+/** Returns `null` if the machine has no commands and queries, or the node is from another copy of the library. */
+export function activityOf(node: Node, isVisible: (type: CallType, name: string) => boolean): Activity | null {
+  return node[PARTS]?.runtime.reports.activity(isVisible, node.health.isInTouch) ?? null;
 }
 
 /** Returns `false` if an interrupted step may have left half a command in the state. Ask only outside a step. */

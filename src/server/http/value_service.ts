@@ -1,7 +1,7 @@
 import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
 import { encodeValue } from "../../client/kv/encoding.ts";
 import { largeBytesOf, writeTimeoutMs } from "../../client/transport/large_writes.ts";
-import { isQuery } from "../../node/state/keyed/program.ts";
+import { isQuery } from "../../node/state/calls.ts";
 import { ALL_VALUES, keyError, tooLarge } from "../../node/state/limits.ts";
 import { instanceOf } from "../../node/state/store/steps.ts";
 import {

@@ -5,7 +5,7 @@ import { classifyPoll, UNTRACKED_POLL } from "../../node/protocol/positions.ts";
 import { type ClientRequest, type ClientResponse, PING } from "../../node/protocol/requests.ts";
 import { classifySync, isSync } from "../../node/protocol/sync.ts";
 import { setBounded } from "../../node/replica/bounded_map.ts";
-import { isMigration } from "../../node/state/keyed/built_ins.ts";
+import { isMigration } from "../../node/machine/replicated/built_ins.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
 
 /** Printed once, so that nobody takes the log for all of the traffic. */

@@ -1,10 +1,10 @@
 // Planted bugs in how a proposer runs commands.
 import { collection, defineMachine } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
-import { Execution } from "../../node/replica/commands/execution.ts";
-import type { Call } from "../../node/replica/commands/call_names.ts";
-import { Scheduler } from "../../node/replica/commands/scheduler.ts";
-import { SLOW_MS } from "../../node/replica/commands/time_limit.ts";
+import { Execution } from "../../node/machine/calls/execution.ts";
+import type { Call } from "../../node/machine/calls/call_names.ts";
+import { Scheduler } from "../../node/machine/calls/scheduler.ts";
+import { SLOW_MS } from "../../node/machine/calls/time_limit.ts";
 import { TURNS_RULE } from "../drills/turns.ts";
 import type { Subject } from "../storms/subject.ts";
 import { type BugDefinition, PLAIN, withBuggyParts } from "./bug.ts";

@@ -1,8 +1,8 @@
 // Planted bugs in deploys and migrations.
 import { collection, defineMachine, each } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
-import { Rollout } from "../../node/replica/versions/rollout.ts";
-import type { Keys } from "../../node/state/keyed/program.ts";
+import { Rollout } from "../../node/machine/keyed/rollout.ts";
+import type { Keys } from "../../node/machine/replicated/program.ts";
 import type { Build, Subject } from "../storms/subject.ts";
 import { type BugDefinition, PLAIN, withBuggyParts, withChange } from "./bug.ts";
 

@@ -1,5 +1,5 @@
 import { describeEntry } from "../../node/state/entry.ts";
-import { isCommand } from "../../node/state/keyed/program.ts";
+import { isCommand } from "../../node/state/calls.ts";
 import type { Effect } from "../../node/replica/ports.ts";
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
 import { POSITIONS, revisionAt } from "../../node/state/store/steps.ts";

@@ -1,9 +1,9 @@
-import { SLICE_MS } from "../../node/replica/commands/scheduler.ts";
-import { PARTS } from "../../node/replica/context.ts";
+import { SLICE_MS } from "../../node/machine/calls/scheduler.ts";
 import { HOLDS } from "../../node/replica/pending_updates.ts";
-import { timersIn } from "../../node/state/keyed/timer_rows.ts";
+import { timersIn } from "../../node/machine/replicated/timer_rows.ts";
 import { CALL_MS } from "../world/host.ts";
 import type { Drill } from "./drill.ts";
+import { keyedRuntimeOf } from "../../node/machine/keyed/keyed_runtime.ts";
 
 export const TURNS_RULE = "commands and due timers take turns, so that neither starves the other";
 
@@ -37,7 +37,7 @@ export function takeTurns(drill: Drill): void {
   }
   const keepWriting = driver.beginWrites(Infinity);
   // A timer may rightly wait, as for room in the store or for its command.
-  const isExcused = () => hosts.some(({ node }) => node?.[PARTS].dueTimers.waiting.size);
+  const isExcused = () => hosts.some(({ node }) => keyedRuntimeOf(node)?.background.waiting.size);
   for (let round = 0; round < ROUNDS; round++) {
     const key = nextTimer(drill);
     if (

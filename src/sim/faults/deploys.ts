@@ -1,6 +1,5 @@
 // Restarts hosts with other builds of the state machine.
 import type { Random } from "../../machine/random.ts";
-import { PARTS } from "../../node/replica/context.ts";
 import { DATA_VERSION } from "../../node/state/chain_state.ts";
 import { causeOfCode } from "../../node/state/refusals.ts";
 import type { WorldEvent } from "../world/events.ts";
@@ -8,6 +7,7 @@ import { BUILD, type Host } from "../world/host.ts";
 import type { World } from "../world/world.ts";
 import { hasHealthyQuorum } from "./losses.ts";
 import type { Plan, Span } from "./fault_profile.ts";
+import { keyedRuntimeOf } from "../../node/machine/keyed/keyed_runtime.ts";
 
 const CALLS_PER_ROLLOUT = 12;
 
@@ -58,5 +58,5 @@ export function unfinishedMigration(hosts: readonly Host[]): string | null {
 
 /** Returns whether a migration has halted at the quota, as it should. Only an operator can then make room. */
 export function lacksRoomToMigrate({ node }: Host): boolean {
-  return causeOfCode(node?.[PARTS].rollout.failure?.code) === "no_room";
+  return causeOfCode(keyedRuntimeOf(node)?.rollout.failure?.code) === "no_room";
 }

@@ -1,7 +1,7 @@
 import { fromJson } from "../../node/state/json.ts";
-import { hindranceOf, LAYOUT_KEY, parseLayout, versionIn } from "../../node/state/keyed/layout.ts";
-import { type Build, MACHINE_PREFIX, programOf } from "../../node/state/keyed/program.ts";
-import { MachineRunner } from "../../node/state/machine_runner.ts";
+import { hindranceOf, LAYOUT_KEY, parseLayout, versionIn } from "../../node/machine/replicated/layout.ts";
+import { type Build, MACHINE_PREFIX, programOf } from "../../node/machine/replicated/program.ts";
+import { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { Values } from "../../node/state/values.ts";
 import type { Subject } from "./subject.ts";

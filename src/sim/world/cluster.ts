@@ -1,5 +1,5 @@
 // The hosts of a simulated cluster.
-import { SLOW_MS } from "../../node/replica/commands/time_limit.ts";
+import { SLOW_MS } from "../../node/machine/calls/time_limit.ts";
 import type { NodeOptions } from "../../node/replica/ports.ts";
 import { ChainState } from "../../node/state/chain_state.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../node/state/limits.ts";

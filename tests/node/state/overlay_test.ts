@@ -1,5 +1,5 @@
 import { Random } from "../../../src/machine/random.ts";
-import { Overlay } from "../../../src/node/state/keyed/overlay.ts";
+import { Overlay } from "../../../src/node/machine/keyed/overlay.ts";
 import { Contents } from "../../../src/node/state/store/contents.ts";
 import { assertEquals } from "../../assert.ts";
 

@@ -135,7 +135,7 @@ systemTest("live queries", async (t) => {
       await servers.stop(client.preferredNode);
       await book("Gus");
       assertEquals((await next).value, "Gus");
-      for (const node of nodes) node[PARTS].liveQueries.subscribe = (_, { wake }) => (wake("no_room"), null);
+      for (const node of nodes) node[PARTS].runtime.queries.live!.subscribe = (_, { wake }) => (wake("no_room"), null);
       await book("Hal");
       assertEquals((await answers.next()).value, "Hal");
       const last = answers.next();

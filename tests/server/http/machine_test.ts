@@ -4,12 +4,12 @@ import { Access } from "../../../src/server/http/access/access.ts";
 import { Gate } from "../../../src/server/http/access/gate.ts";
 import { relay } from "../../../src/server/http/access/protocol.ts";
 import { collection, defineMachine } from "../../../src/machine/machine.ts";
-import { PARTS } from "../../../src/node/replica/context.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { TestTokens } from "./access.ts";
 import { HttpCluster, pollsOf } from "./service.ts";
+import { keyedRuntimeOf } from "../../../src/node/machine/keyed/keyed_runtime.ts";
 
 /** Takes 100,000 bytes as JSON, and twice that in a response. */
 const LONGEST = '"'.repeat(49_999);
@@ -216,7 +216,8 @@ systemTest("each route charges a call to the caller's token, whichever one the r
   await using cluster = await HttpCluster.start({ createMachine: () => new Notes(), tokens });
   const charged = new Set<string>();
   for (const { node } of cluster.servers.running.values()) {
-    node[PARTS].scheduler.usage.add = (_, { text, token }) => void charged.add(`${JSON.parse(text)[1]} ${token}`);
+    keyedRuntimeOf(node)!.calls.scheduler.usage.add = (_, { text, token }) =>
+      void charged.add(`${JSON.parse(text)[1]} ${token}`);
   }
   const ask = (method: string, path: string, body?: unknown) =>
     cluster.ask(method, path, {

@@ -2,17 +2,17 @@
 import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { defineMachine, type StateMachine } from "../../../src/machine/machine.ts";
 import { MasterNode } from "../../../src/mod.ts";
-import type { Call } from "../../../src/node/replica/commands/call_names.ts";
-import { Scheduler } from "../../../src/node/replica/commands/scheduler.ts";
-import { SLOW_MS } from "../../../src/node/replica/commands/time_limit.ts";
-import { PARTS } from "../../../src/node/replica/context.ts";
+import type { Call } from "../../../src/node/machine/calls/call_names.ts";
+import { Scheduler } from "../../../src/node/machine/calls/scheduler.ts";
+import { SLOW_MS } from "../../../src/node/machine/calls/time_limit.ts";
 import { Storm } from "../../../src/sim/storms/storm.ts";
 import { CALL_MS, type NodeClass } from "../../../src/sim/world/host.ts";
 import { withParts } from "../../../src/sim/world/with_parts.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
-import Conveyor from "../../machine/examples/conveyor.ts";
 import { MODES } from "../../machine/machine_cluster.ts";
 import { longTest } from "../../permissions.ts";
+import { keyedRuntimeOf } from "../../../src/node/machine/keyed/keyed_runtime.ts";
+import Conveyor from "../../machine/examples/conveyor.ts";
 
 function runDrill(Machine: new () => StateMachine, nodeClass: NodeClass) {
   const { sample, check } = definitionOf(new Machine())!;
@@ -66,5 +66,5 @@ Deno.test("a storm does not blame the nodes for a timer whose command was remove
     sample: () => ["chime"],
   });
   const { violation, node } = runDrill(New, MasterNode);
-  assertEquals([violation, [...node[PARTS].dueTimers.waiting]], [null, [["ring", "missing"]]]);
+  assertEquals([violation, [...keyedRuntimeOf(node)!.background.waiting]], [null, [["ring", "missing"]]]);
 });

@@ -3,7 +3,7 @@ import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { collection, defineMachine, each, walk } from "../../../src/machine/machine.ts";
 import { MasterNode } from "../../../src/mod.ts";
 import type { Effect } from "../../../src/node/replica/ports.ts";
-import { isCommand } from "../../../src/node/state/keyed/program.ts";
+import { isCommand } from "../../../src/node/state/calls.ts";
 import type { Row } from "../../../src/node/state/store/steps.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";

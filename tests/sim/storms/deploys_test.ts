@@ -1,12 +1,12 @@
 import { FollowingNode } from "../../../src/mod.ts";
 import type { NodeOptions } from "../../../src/node/replica/ports.ts";
-import { LAYOUT_KEY, parseLayout } from "../../../src/node/state/keyed/layout.ts";
-import type { Keys, Program } from "../../../src/node/state/keyed/program.ts";
+import { LAYOUT_KEY, parseLayout } from "../../../src/node/machine/replicated/layout.ts";
+import type { Keys, Program } from "../../../src/node/machine/replicated/program.ts";
 import { findBug } from "../../../src/sim/bugs/index.ts";
 import { runStorm, type Subject } from "../../../src/sim/storms/storm.ts";
 import type { NodeClass } from "../../../src/sim/world/host.ts";
 import { withParts } from "../../../src/sim/world/with_parts.ts";
-import { Rollout } from "../../../src/node/replica/versions/rollout.ts";
+import { Rollout } from "../../../src/node/machine/keyed/rollout.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 import { longTest, repeatedTest } from "../../permissions.ts";
 import { BankChecker, DEPLOY_SUBJECTS, DEPLOYS } from "./deploy_subjects.ts";
@@ -61,7 +61,7 @@ class OnlySwitches extends Rollout {
 
 const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
   "double-conversion": [findBug("double-conversion")!.subject.nodeClass!, /, not \[/],
-  "old-build-writes": [findBug("old-build-writes")!.subject.nodeClass!, /, not \[|index/],
+  "old-build-writes": [findBug("old-build-writes")!.subject.nodeClass!, /only on data of its own version/],
   "stale-index": [findBug("stale-index")!.subject.nodeClass!, /index/],
   "a command leaves no marker": [losingWrites((key) => key.includes(".converted/")), /, not \[/],
   "a command ignores an index that is being filled": [

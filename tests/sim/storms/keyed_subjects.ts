@@ -9,7 +9,7 @@ import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import type { Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import { Host, type HostOptions } from "../../../src/sim/world/host.ts";
-import { isCommand } from "../../../src/node/state/keyed/program.ts";
+import { isCommand } from "../../../src/node/state/calls.ts";
 import { assertEquals } from "../../assert.ts";
 
 type MachineClass = new () => StateMachine;

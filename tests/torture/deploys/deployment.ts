@@ -1,7 +1,7 @@
 // Three real nodes with default settings. Each has one machine file, which a deploy overwrites.
 import assert from "node:assert/strict";
-import { type Layout, LAYOUT_KEY, parseLayout, versionIn } from "../../../src/node/state/keyed/layout.ts";
-import { MACHINE_PREFIX } from "../../../src/node/state/keyed/program.ts";
+import { type Layout, LAYOUT_KEY, parseLayout, versionIn } from "../../../src/node/machine/replicated/layout.ts";
+import { MACHINE_PREFIX } from "../../../src/node/machine/replicated/program.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../../src/node/state/limits.ts";
 import { join } from "../../../src/system/platform/paths.ts";
 import { Cluster } from "../../support/cluster.ts";

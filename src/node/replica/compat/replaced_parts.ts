@@ -78,9 +78,7 @@ export function connectReplacements(context: Context, built: readonly unknown[])
     const holders = (wiredPartsOf(context) as Fields[]).flatMap((
       part,
     ) => [part, part.admission, part.retirement, part.succession]);
-    holders.push(node.firstQuota, node.transfer);
-    // The internal parts keep the original `time`, because a replacement may have no more than `addTo`.
-    if (name !== "time") holders.push(...Object.values(context[PARTS]));
+    holders.push(node.firstQuota, node.transfer, ...Object.values(context[PARTS]));
     for (const holder of holders as (Fields | null | undefined)[]) {
       if (holder && holder[name] === original) holder[name] = replacement;
     }

@@ -1,9 +1,8 @@
 import type { Hello } from "../../protocol/messages.ts";
 import type { Entry, Update } from "../../state/entry.ts";
-import { isCommand } from "../../state/keyed/program.ts";
 import { COMMAND_RESERVE_BYTES, MAX_KEYED_RESULT_BYTES } from "../../state/limits.ts";
 import { updateBytes } from "../../state/sizes.ts";
-import type { Context } from "../context.ts";
+import { type Context, PARTS } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { Growth } from "./growth.ts";
 import { type Lack, resultFor, standInFor } from "../../state/stand_in.ts";
@@ -130,7 +129,7 @@ export class Room {
    * limit for it.
    */
   screen(entry: Entry | null): Entry | null {
-    const { state: { contents, runner }, proposals } = this.node;
+    const { state: { contents }, proposals, [PARTS]: { runtime } } = this.node;
     if (entry?.updates === undefined) return entry;
     const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * Math.max(proposals.bytes, 1), proposals.bytes);
     if (near.length === 0) return entry;
@@ -139,7 +138,7 @@ export class Room {
     let added = 0;
     let saved = 0;
     const updates = entry.updates.map((update) => {
-      const { weight, wholeWeight, addsKeys } = runner.program !== null && isCommand(update)
+      const { weight, wholeWeight, addsKeys } = runtime.isKeyed && runtime.isCommand(update)
         ? { weight: 0, wholeWeight: 0, addsKeys: false }
         : growths.map((growth) => growth.of(update)).sort((a, b) => b.weight - a.weight)[0]!;
       const bytes = largeBytes(update);
@@ -151,7 +150,7 @@ export class Room {
       saved += bytes;
       return update;
     });
-    const lacks = runner.program === null ? [] : this.lacksFor(1);
+    const lacks = runtime.isKeyed ? this.lacksFor(1) : [];
     if (lacks.length === 0) return { ...entry, updates };
     this.#commandLimit = Math.min(this.#commandLimit, contents!.rows.bytes + COMMAND_RESERVE_BYTES);
     this.#resultLimit = Math.min(this.#resultLimit, contents!.leases.bytes + 3 * MAX_KEYED_RESULT_BYTES);

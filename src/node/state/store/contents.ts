@@ -19,7 +19,7 @@ import type { Row } from "./steps.ts";
 import { InsertionOrderTable, SortedTable, type Table } from "./table.ts";
 import { attributesOf, rowBytes, rowHash } from "./row.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
-import { FAILED_PREFIX, TIMER_PREFIX } from "../keyed/timer_rows.ts";
+import { FAILED_PREFIX, TIMER_PREFIX } from "../../machine/replicated/timer_rows.ts";
 
 /**
  * The keys and leases of the built-in store, with their indexes and recent changes.

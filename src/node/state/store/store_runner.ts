@@ -1,6 +1,6 @@
-import { CommandWriter } from "../keyed/command_writer.ts";
-import { headerOf } from "../keyed/program.ts";
-import type { MachineRunner } from "../machine_runner.ts";
+import { CommandWriter } from "../../machine/replicated/command_writer.ts";
+import { headerOf } from "../../machine/replicated/program.ts";
+import type { MachineRunner } from "../../machine/replicated/machine_runner.ts";
 import { backendOf, isPlain } from "../values.ts";
 import { DirectWriter } from "./direct_writer.ts";
 import { SubclassWriter } from "./subclass_writer.ts";

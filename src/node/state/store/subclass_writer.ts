@@ -1,7 +1,7 @@
 import type { Entry, Update } from "../entry.ts";
 import { ALL_VALUES, jsonBytes } from "../limits.ts";
 import { type Listing, seekIn, type Selection, takeRows } from "./listing.ts";
-import type { MachineRunner } from "../machine_runner.ts";
+import type { MachineRunner } from "../../machine/replicated/machine_runner.ts";
 import type { Rules } from "../rules.ts";
 import type { Command, CommandPlace } from "../state_machine.ts";
 import { type KeyAttributes, type KeyConditions, POSITIONS, revisionAt, revisionOf, type Row } from "./steps.ts";

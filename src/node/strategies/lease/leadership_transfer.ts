@@ -22,7 +22,7 @@ interface Ticket {
 
 /**
  * Hands the lease over before the master shuts down, so that nobody waits for it to expire. A master with a slow disk
- * does so too, and one whose peer can run more of the state machine (`CallRouting.compareAsMaster`).
+ * does so too, and one whose peer can run more of the state machine (`Routing.compareAsMaster`).
  *
  * The master asks its peers for a ticket: a nonce whose issue time the peer records. It proposes a lease for the first
  * peer to reply, and echoes the ticket in the accept. The successor measures its lease from the issue time, which
@@ -42,7 +42,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
 
     override timerFired(name: TimerName): void {
       super.timerFired(name);
-      const { heartbeats, heartbeats: { saveTimes }, [PARTS]: { routing } } = this;
+      const { heartbeats, heartbeats: { saveTimes }, [PARTS]: { runtime: { routing } } } = this;
       if (name === LEAVE) this.#leavesUntilMs = this.env.now() + this.lease.windowMs;
       if (name === "sync") this.#yieldToBetter();
       const leaves = name === LEAVE || (name === "sync" && saveTimes.isSlow(this.name));
@@ -54,7 +54,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
     }
 
     #yieldToBetter(): void {
-      const { env, instanceNumber, [PARTS]: { routing } } = this;
+      const { env, instanceNumber, [PARTS]: { runtime: { routing } } } = this;
       if (!routing.isMixed || !this.isMaster || env.now() - this.#yielded.atMs < this.resendMs) return;
       const better = this.peers.filter((peer) => routing.compareAsMaster(peer) > 0);
       if (better.length > 0) this.#yielded = { atMs: env.now(), instanceNumber };
@@ -69,7 +69,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
 
     override receive(from: string, message: PeerMessage): void {
       if (message.type === "position_request" && message.wantsTicket) {
-        if (this.env.now() < this.#leavesUntilMs && this[PARTS].routing.isMixed) return;
+        if (this.env.now() < this.#leavesUntilMs && this[PARTS].runtime.routing.isMixed) return;
         const { poll } = message;
         return this.out.send(from, { type: "position", poll, ...this.polls.position, ticket: this.drawTicket() });
       }

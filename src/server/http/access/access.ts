@@ -1,6 +1,6 @@
 import { onBehalfOf } from "../../../client/api/on_behalf.ts";
 import type { Token } from "../../../system/security/token.ts";
-import { isCommand, isQuery } from "../../../node/state/keyed/program.ts";
+import { isCommand, isQuery } from "../../../node/state/calls.ts";
 import type { Command } from "../../../node/state/state_machine.ts";
 import type { KeyLease, KeyLeaseDetails, Step } from "../../../node/state/store/steps.ts";
 import { isCustomized } from "../../../node/state/values.ts";
@@ -13,11 +13,12 @@ import { NotSent } from "./token_limits.ts";
 import { OTHERS } from "../shares.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../store.ts";
 import { audited, type AuditedStep, type AuditRecord } from "./audit.ts";
-import { keysOfCalls, takesCalls } from "./calls.ts";
+import { keysOfCalls } from "./calls.ts";
 import { type Gate, NEEDS_HTTP_WRITE, unauthorized } from "./gate.ts";
 import { type LeaseStep, missingLease, namesLease, STAND_IN, withOwner } from "./lease_steps.ts";
 import { pauseOptions } from "./paused_calls.ts";
 import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
+import { takesCalls } from "../../../node/machine/replicated/active_version.ts";
 
 export type Route = (access: Access, request: HttpRequest, url: RequestTarget) => HttpResponse | Promise<HttpResponse>;
 

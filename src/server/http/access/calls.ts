@@ -1,18 +1,12 @@
 // Maps a machine's commands and queries to keys that no collection can have, so that a token's prefixes can grant the
 // right to call them.
-import { MACHINE_PREFIX } from "../../../node/state/keyed/program.ts";
+import { MACHINE_PREFIX } from "../../../node/machine/replicated/program.ts";
 import { MAX_KEY_UNITS } from "../../../node/state/limits.ts";
 import { tryParse } from "../../../node/state/json.ts";
-import type { NodeView } from "../node_view.ts";
-import { BUILT_INS } from "../../../node/state/keyed/built_ins.ts";
-import { ALL_TIMERS } from "../../../node/state/keyed/timer_rows.ts";
+import { BUILT_INS } from "../../../node/machine/replicated/built_ins.ts";
+import { ALL_TIMERS } from "../../../node/machine/replicated/timer_rows.ts";
 
 type Kind = "commands" | "queries";
-
-/** Returns whether the machine has commands and queries. Any other would take a call for a value or a key. */
-export function takesCalls({ state: { runner, machine } }: NodeView): boolean {
-  return runner.program !== null || "definition" in machine;
-}
 
 /**
  * The final slash lets a prefix grant `add` without `addAll`. An invalid name maps to the prefix of all names, and

@@ -7,7 +7,8 @@ import type {
   ProposeRequest,
 } from "../../../node/protocol/requests.ts";
 import type { SessionTag } from "../../../node/state/entry.ts";
-import { isCommand, isQuery, MACHINE_PREFIX } from "../../../node/state/keyed/program.ts";
+import { isCommand, isQuery } from "../../../node/state/calls.ts";
+import { MACHINE_PREFIX } from "../../../node/machine/replicated/program.ts";
 import type { Step } from "../../../node/state/store/steps.ts";
 import type { StoreOptions } from "../store.ts";
 import type { Access } from "./access.ts";

@@ -3,7 +3,7 @@ import type { ShortageCode } from "../../../node/protocol/diagnostic.ts";
 import type { NamedToken, Token, TokenSource } from "../../../system/security/token.ts";
 import { formatBytes } from "../../../node/state/byte_sizes.ts";
 import { LEASED_RESERVE_BYTES, MAX_KEYS, maxLeaseBytesOf } from "../../../node/state/limits.ts";
-import { bytesByToken } from "../../../node/state/keyed/command_bytes.ts";
+import { bytesByToken } from "../../../node/machine/replicated/command_bytes.ts";
 import { leaseBytes } from "../../../node/state/sizes.ts";
 import { attributesOf, isElectionFlags, pickAttributes, rowBytes, storedBytes } from "../../../node/state/store/row.ts";
 import type { KeyAttributes, Step } from "../../../node/state/store/steps.ts";

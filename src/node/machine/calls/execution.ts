@@ -1,0 +1,187 @@
+// Runs the commands of this node's entry, and adds their outputs to it. Only one instance is open, so the proposer has
+// exactly the state to which the entry will be applied. Replicas apply the outputs, and so agree whatever a command
+// does.
+//
+// A node is silent while a command runs, so the peers may decide its instance without it, again and again. It therefore
+// sends them a slow command with its output. They propose that before any other command, and run it only if another one
+// has changed the state.
+//
+// States of the remembered run (`#last`):
+// - None: the next entry's commands are run.
+// - Quick: it is reused if this node proposes again in the same instance, and forgotten afterwards.
+// - Slow: it took `SLOW_MS` or came from a peer, and has priority until its last update has a result, or until
+//   `untilMs`.
+// - Stale: it is slow, and the machine's state has changed since. Only its last command keeps the priority, and is run
+//   again. If that command's argument was cut, the entry's own updates run instead.
+//
+// `invariants.ts` states what must hold for every run.
+import type { CommandRun } from "../../protocol/messages.ts";
+import { runSync } from "../../protocol/sync.ts";
+import { CHANGED_IN, DEFERS_UPGRADE } from "../../state/chain_state.ts";
+import type { Entry, Output, Update } from "../../state/entry.ts";
+import { footprintOf } from "../../state/footprint.ts";
+import { hasEnded } from "../replicated/timer_rows.ts";
+import { refusedOutput } from "../../state/refusals.ts";
+import type { UpdateResult } from "../../state/sessions.ts";
+import { outputBytes } from "../../state/sizes.ts";
+import { type Context, PARTS } from "../../replica/context.ts";
+import type { Room } from "../../replica/room/room.ts";
+import { USUAL_BYTES_PER_MS } from "../../replica/whole_updates.ts";
+import { EntryOrder } from "./entry_order.ts";
+import { Reservation } from "./reservation.ts";
+import type { Scheduler } from "./scheduler.ts";
+import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
+import type { CommandSource } from "./command_source.ts";
+import { EntryRun, type RunParts } from "./entry_run.ts";
+import { assertComplete, assertCurrent, withoutEffect } from "./invariants.ts";
+import { upgradeOutput } from "../versions/upgrade_output.ts";
+
+/** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
+const PRIORITY_MS = 10_000;
+
+/**
+ * Completes this node's entries with the outputs of their commands and migrations.
+ *
+ * @internal
+ */
+export class Execution implements RunParts {
+  readonly isCommand = (update: Update): boolean => this.node[PARTS].runtime.isCommand(update);
+  readonly reservation: Reservation;
+  readonly #order: EntryOrder;
+  /**
+   * This node's latest run, or a peer's slow one. `untilMs` is the end of its priority; only a slow one outlives its
+   * instance.
+   */
+  #last: CommandRun & { readonly untilMs: number; readonly clusterId: string | undefined } | null = null;
+  #migration: { readonly instanceNumber: number; readonly now: number; readonly output: Output } | null = null;
+
+  constructor(
+    readonly node: Context,
+    readonly room: Room,
+    readonly timeLimit: TimeLimit,
+    readonly scheduler: Scheduler,
+  ) {
+    this.#order = new EntryOrder(node, scheduler, this.isCommand);
+    this.reservation = new Reservation(node, this.isCommand);
+  }
+
+  /** Adds the outputs to this node's own entry, whose protocol version must carry them. */
+  complete(entry: Entry, maxBytes: number, source: CommandSource): Entry {
+    const { state, state: { runner } } = this.node;
+    const runsHere = (version?: number) => runner.policyOf(version)?.everyNode === false;
+    const now = Math.max(entry.now ?? 0, state.now);
+    if (entry.machineVersion === runner.version + 1 && !state[DEFERS_UPGRADE]) {
+      const { updates: _, ...rest } = entry;
+      if (runsHere(entry.machineVersion)) return { ...rest, ...this.#migrate(now) };
+      if (runner.isKeyed(entry.machineVersion)) return rest;
+    }
+    if (entry.updates === undefined) return entry;
+    // `LeaseExpiry` has removed the updates to make room for its expiries, so timers must not fill that room.
+    const isForExpiries = entry.updates.length === 0 && entry.expired !== undefined;
+    const updates = isForExpiries
+      ? []
+      : this.#order.arrange(entry.updates, source.due(now, maxBytes, entry.updates.length));
+    if (!runsHere() || !updates.some(this.isCommand)) return { ...entry, updates };
+    const run = this.#runFor({ ...entry, updates }, now, maxBytes, source);
+    assertCurrent(this.node, run.instanceNumber);
+    const done = { ...entry, updates: run.updates, outputs: run.outputs, ...(run.now > now && { now: run.now }) };
+    return run.reserves ? { ...done, reservedBy: this.node.name } : done;
+  }
+
+  /** Returns whether the machine's state is the one that it had in an instance. */
+  protected isUnchangedSince(instanceNumber: number): boolean {
+    return instanceNumber <= this.node.instanceNumber && this.node.state[CHANGED_IN] < instanceNumber;
+  }
+
+  /** The run to propose before any other command. */
+  get #priorityRun(): CommandRun | null {
+    const { env, instanceNumber, state: { clusterId, sessions, store } } = this.node;
+    const last = this.#last;
+    if (last === null || last.clusterId !== clusterId) return null;
+    if (env.now() >= last.untilMs) return last.instanceNumber === instanceNumber ? last : null;
+    const update = last.updates.at(-1)!;
+    const isOpen = update.timer
+      ? store && !hasEnded(store.rows, update)
+      : sessions.resultOf(update, instanceNumber) === null;
+    return isOpen ? last : null;
+  }
+
+  #runFor(
+    entry: Entry,
+    entryNow: number,
+    maxBytes: number,
+    source: CommandSource,
+  ): CommandRun & { reserves?: boolean } {
+    const { instanceNumber, state } = this.node;
+    let waiting = this.#priorityRun;
+    if (waiting !== null && this.isUnchangedSince(waiting.instanceNumber)) return waiting;
+    if (waiting !== null && source.refusalOf(waiting.updates.at(-1)!) !== null) waiting = null;
+    // A peer's timer may not be due by this node's clock.
+    const now = Math.max(entryNow, waiting?.now ?? 0);
+    const updates = waiting === null || waiting.outputs.at(-1)?.isCut ? entry.updates! : waiting.updates.slice(-1);
+    const job = { entry: { ...entry, updates }, source, now, maxBytes, mayReserve: waiting === null };
+    const { tookMs, reserves, ...done } = withoutEffect(state, () => new EntryRun(this, job).run());
+    const run = { instanceNumber, now, ...done };
+    assertComplete(this.node, run);
+    // Earlier protocol versions do not keep `changedIn`, so no later instance could use this run.
+    if (!state.rules.carriesOutputs || run.updates.length === 0) return { ...run, reserves };
+    // Sharing a large output takes time too.
+    const isSlow = tookMs >= SLOW_MS + Math.floor(outputBytes(run.outputs.at(-1)!) / USUAL_BYTES_PER_MS);
+    const shared = isSlow ? this.#forLaterInstances(run) : null;
+    this.#rememberRun(shared ?? run, shared !== null);
+    if (shared !== null) tellPeers(this.node, runSync(this.node.instanceNumber, shared));
+    return { ...run, reserves };
+  }
+
+  /**
+   * Leaves out the conditional writes, because those that are sure to fail now may succeed later (C5 in safety.md).
+   * Returns `null` if nothing remains.
+   */
+  #forLaterInstances(run: CommandRun): CommandRun | null {
+    const stays = run.updates.map((update) => this.isCommand(update) || !footprintOf(update).isConditional);
+    const select = <T>(items: readonly T[]): T[] => items.filter((_, index) => stays[index]);
+    return stays.includes(true) ? { ...run, updates: select(run.updates), outputs: select(run.outputs) } : null;
+  }
+
+  #rememberRun(run: CommandRun, isSlow: boolean): void {
+    const { env, state: { clusterId, runner } } = this.node;
+    // The node's clock is frozen during a step, so it does not include the time of the run.
+    const untilMs = isSlow ? env.now() + 2 * (runner.policyOf()?.timeLimitMs ?? 0) + PRIORITY_MS : -Infinity;
+    this.#last = { ...run, untilMs, clusterId };
+  }
+
+  /** Records a peer's slow run. Of two, the one from the later instance is kept, because the other may be stale. */
+  receive(run: CommandRun): void {
+    this.reservation.end();
+    if (run.updates.length === 0 || run.outputs.length !== run.updates.length) return;
+    if (run.instanceNumber >= (this.#priorityRun?.instanceNumber ?? 0)) this.#rememberRun(run, true);
+  }
+
+  /** Call this after each entry. */
+  applied(entry: Entry, results: readonly UpdateResult[]): void {
+    const last = this.#priorityRun?.updates.at(-1);
+    // The state does not show every result: a timer may wait for room, and a session may stay unknown.
+    const isLast = ({ update }: UpdateResult) => update.timer === last!.timer && update.session[1] === last!.session[1];
+    if (last === undefined || results.some(isLast)) this.#last = null;
+    if (entry.machineVersion !== undefined) this.#migration = null;
+    this.reservation.applied(entry);
+    this.#order.applied(results);
+  }
+
+  /**
+   * Every node wants the upgrade before any command, so a slow migration stays valid until some node has proposed it.
+   */
+  #migrate(now: number): Pick<Entry, "migration" | "now"> {
+    const { instanceNumber, options: { callGuard }, state: { rules, runner } } = this.node;
+    let known = this.#migration;
+    if (known === null || !this.isUnchangedSince(known.instanceNumber)) {
+      const call = `to version ${runner.version + 1}`;
+      const fatal = callGuard?.refusalOf("migration", call);
+      if (fatal) return { migration: refusedOutput(fatal) };
+      known = { instanceNumber, now, output: withoutEffect(this.node.state, () => upgradeOutput(this, call, now)) };
+      if (rules.carriesOutputs) this.#migration = known;
+    }
+    assertCurrent(this.node, known.instanceNumber);
+    return { migration: known.output, ...(known.now > now && { now: known.now }) };
+  }
+}

@@ -1,0 +1,29 @@
+// Asserts C11 of safety.md at the proposer. Replicas cannot check outputs, and would all apply a wrong one.
+import { type ChainState, CHANGED_IN } from "../../state/chain_state.ts";
+import type { CommandRun } from "../../protocol/messages.ts";
+import { type Context, PARTS } from "../../replica/context.ts";
+import type { Update } from "../../state/entry.ts";
+import { invariant } from "../../../paxos/chain/invariant.ts";
+
+/** `ranIn` is the instance in which the output was computed. */
+export function assertCurrent({ instanceNumber, state }: Context, ranIn: number): void {
+  const isCurrent = ranIn === instanceNumber || (ranIn < instanceNumber && state[CHANGED_IN] < ranIn);
+  invariant(isCurrent, "an output is proposed only for the state on which its command ran");
+}
+
+/** Calls `run`, in which the user's code may be interrupted. Only a chosen entry may change the state. */
+export function withoutEffect<T>(state: ChainState, run: () => T): T {
+  const marks = (): unknown[] => [state.runner.version, state.runner.checkpoint, state.contents?.digest.sum];
+  const before = marks();
+  const result = run();
+  invariant(marks().every((mark, index) => mark === before[index]), "a run leaves the replicated state as it was");
+  return result;
+}
+
+export function assertComplete(node: Context, { instanceNumber, updates, outputs }: CommandRun): void {
+  const needsOutput = (update: Update): boolean =>
+    node[PARTS].runtime.isCommand(update) &&
+    (update.timer !== undefined || node.state.sessions.resultOf(update, instanceNumber) === null);
+  const isComplete = updates.every((update, index) => outputs[index] !== null || !needsOutput(update));
+  invariant(isComplete && outputs.length === updates.length, "a run has an output for each command without a result");
+}

@@ -1,0 +1,228 @@
+// Shares out the node's time among the calls of the state machine. A call cannot be preempted, so the scheduler only
+// decides which one starts next.
+//
+// - Calls run in slices. After a full one, the host gets a turn, in which the node votes and sends what is due.
+// - Each call belongs to an account, and accounts go round robin.
+// - An account that fills a slice is heavy. After its slice, the heavy accounts yield for as long again, but only to
+//   work that is waiting.
+//
+// Queries can start at any time, so they wait here. Commands and timers can start only while an entry is built, so they
+// wait in their own queues, and `EntryOrder` asks for their order. The two lanes yield separately, or the heavy
+// accounts of one could keep those of the other waiting for ever.
+//
+// Nothing here affects safety, and nothing is saved.
+import type { Update } from "../../state/entry.ts";
+import { setBounded } from "../../replica/bounded_map.ts";
+import type { Context } from "../../replica/context.ts";
+import { type Call, nameHashOf } from "./call_names.ts";
+import { CallCounts } from "./call_counts.ts";
+import { TimeUsage } from "./time_usage.ts";
+import type { Pacing } from "../runtime.ts";
+import { invariant } from "../../../paxos/chain/invariant.ts";
+import { isUpkeep } from "../replicated/upkeep_updates.ts";
+
+/** No further call starts in a slice after this time. */
+export const SLICE_MS = 20;
+/** The pause between slices. It lets the host deliver what has arrived meanwhile. */
+const GAP_MS = 1;
+/** A heavy query that is alone pauses for this share of its time, in which other work can show up. */
+const IDLE_SHARE = 1 / 20;
+/** How often yielding queries check whether the other work has ended. */
+const RECHECK_MS = 5;
+/**
+ * Once the cluster decides again, heavy accounts yield for at most this long, so that their clients do not time out.
+ */
+const MAX_YIELD_MS = 250;
+/** A client that was told to retry after a second has done so within this time. */
+const RETRY_MS = 1500;
+const MAX_ACCOUNTS = 1000;
+
+export function callOf(update: Update): Call {
+  const kind = update.timer === undefined ? "command" : isUpkeep(update) ? "upkeep" : "timer";
+  return { kind, text: update.value ?? "", token: update.token };
+}
+
+interface Account {
+  /** The number of its last turn. The lowest goes next. */
+  turn: number;
+  /** Its last slice, and how much of that it has used. */
+  slice: number;
+  usedMs: number;
+}
+
+/** @internal */
+export class Scheduler implements Pacing {
+  readonly usage: TimeUsage;
+  readonly counts: CallCounts;
+  /** When the last full slice ended. It is computed, because the node's clock is frozen during a step. */
+  busyUntilMs = -Infinity;
+  readonly #accounts = new Map<string, Account>();
+  /** The accounts of the commands whose last call has filled a slice by itself. */
+  readonly #slowCommands = new Map<string, true>();
+  /** The waiting queries by account, in the order of their turns. */
+  readonly #waiting = new Map<string, (() => void)[]>();
+  readonly #lanes = { queries: { yieldUntilMs: -Infinity }, entries: { yieldUntilMs: -Infinity } };
+  #turns = 0;
+  /** A slice is the user code in one batch of the outbox, because nothing leaves the node before that ends. */
+  #slice = { batch: -1, usedMs: 0 };
+  /** Set from a full slice until the host has had its turn. */
+  #isInGap = false;
+  #holdsEntries = false;
+  #expectsUntilMs = -Infinity;
+  #awaitsRetryUntilMs = -Infinity;
+
+  constructor(private readonly node: Context) {
+    this.usage = new TimeUsage(node);
+    this.counts = new CallCounts(node);
+  }
+
+  /**
+   * Timers and upkeep share one account, because they run in a fixed order. So do the quick commands of a token, which
+   * thus keep their order of arrival.
+   */
+  accountOf(call: Call): string {
+    if (call.kind === "timer" || call.kind === "upkeep") return "timer";
+    const isNamed = call.kind === "query" ||
+      (this.#slowCommands.size > 0 && this.#slowCommands.has(namedAccount(call)));
+    return isNamed ? namedAccount(call) : call.token === undefined ? call.kind : `${call.kind} ${call.token}`;
+  }
+
+  /** Returns a number by which to sort the calls of an entry. It is positive only for those that yield. */
+  rankOf(call: Call): number {
+    const turn = this.#accounts.get(this.accountOf(call))?.turn ?? 0;
+    return this.yields(call) ? turn : turn - this.#turns - 1;
+  }
+
+  /** Returns whether the call should start only if no other work is waiting. */
+  yields(call: Call): boolean {
+    return this.#isYielding(this.#laneOf(call)) && this.#isHeavy(this.accountOf(call));
+  }
+
+  /** Moves the call's account to the end of the round. Call it for each call that is chosen, wherever it ran. */
+  endTurn(call: Call): void {
+    this.#open(this.accountOf(call)).turn = ++this.#turns;
+  }
+
+  /** Records a call that this node has run. */
+  charge(call: Call, tookMs: number): void {
+    const { env, options, out: { batch }, peers } = this.node;
+    invariant(call.kind !== "query" || !this.#isInGap, "no query starts between a full slice and the host's turn");
+    if (call.kind === "command") {
+      if (tookMs >= SLICE_MS) setBounded(this.#slowCommands, namedAccount(call), true, MAX_ACCOUNTS);
+      else if (this.#slowCommands.size > 0) this.#slowCommands.delete(namedAccount(call));
+    }
+    const id = this.accountOf(call);
+    const account = this.#open(id);
+    account.turn = ++this.#turns;
+    account.usedMs = tookMs + (account.slice === batch ? account.usedMs : 0);
+    account.slice = batch;
+    this.usage.add(id, call, tookMs);
+    this.counts.ran(call, tookMs);
+    if (this.#slice.batch !== batch) this.#slice = { batch, usedMs: 0 };
+    this.#slice.usedMs += tookMs;
+    // No call may follow a suspect in its turn of the host's event loop.
+    const isOnTrial = options.callGuard?.isOnTrial ?? false;
+    if (this.#slice.usedMs < SLICE_MS && !isOnTrial) return;
+    this.busyUntilMs = env.now() + this.#slice.usedMs;
+    if (this.#isHeavy(id)) this.#laneOf(call).yieldUntilMs = this.busyUntilMs + account.usedMs;
+    if (call.kind === "query") this.expectMessages((1 + IDLE_SHARE) * this.#slice.usedMs);
+    this.#holdsEntries ||= peers.length === 0 && (call.kind !== "query" || isOnTrial);
+    // Entries can follow each other more closely than that, and must not keep postponing the queries.
+    if (!this.#isInGap) this.node.out.setTimer("next slice", GAP_MS);
+    this.#isInGap = true;
+  }
+
+  /** Whether the next entry must wait. A node without peers awaits no votes, and would decide a backlog in one step. */
+  get holdsEntries(): boolean {
+    return this.#holdsEntries;
+  }
+
+  /** Calls `run` in the query's turn, which is usually at once. `run` must charge the time that it takes. */
+  schedule(query: Call, run: () => void): void {
+    const id = this.accountOf(query);
+    const queue = this.#waiting.get(id);
+    if (queue !== undefined) return void queue.push(run);
+    if (!this.#isInGap && !this.yields(query)) return run();
+    if (!this.#isInGap && this.#waiting.size === 0) this.node.out.setTimer("next slice", GAP_MS);
+    this.#waiting.set(id, [run]);
+  }
+
+  /** Call this when the timer expires. */
+  nextSlice(): void {
+    if (this.node.options.callGuard?.isOnTrial) return this.node.out.setTimer("next slice", GAP_MS);
+    this.#slice.usedMs = 0;
+    const endsGap = this.#isInGap;
+    if (this.#holdsEntries) this.node.offerSoon();
+    this.#holdsEntries = false;
+    this.#isInGap = false;
+    if (this.#waiting.size === 0) return;
+    // Requests that arrived during the slice may still be on their way through the host, so one gap proves no idleness.
+    const skipsHeavy = this.#isYielding(this.#lanes.queries) &&
+      (endsGap || this.#hasOtherWork || [...this.#waiting.keys()].some((id) => !this.#isHeavy(id)));
+    for (const [id, queue] of this.#waiting) {
+      if (skipsHeavy && this.#isHeavy(id)) continue;
+      while (queue.length > 0 && !this.#isInGap) queue.shift()!();
+      this.#waiting.delete(id);
+      if (queue.length > 0) this.#waiting.set(id, queue);
+      if (this.#isInGap) return;
+    }
+    if (this.#waiting.size > 0) this.node.out.setTimer("next slice", endsGap ? GAP_MS : RECHECK_MS);
+  }
+
+  /**
+   * Call this during an exchange, such as a Paxos round. Each of its messages would otherwise wait for a whole query.
+   */
+  expectMessages(withinMs?: number): void {
+    if (this.#turns === 0) return;
+    this.#expectsUntilMs = Math.max(this.#expectsUntilMs, this.node.env.now() + (withinMs ?? this.node.resendMs));
+  }
+
+  /**
+   * Call this when a write is refused because it has waited for too long. It is then waiting at its client, and another
+   * slow call would have the retry refused too.
+   */
+  awaitRetry(): void {
+    this.#awaitsRetryUntilMs = this.node.env.now() + RETRY_MS;
+    this.expectMessages(RETRY_MS);
+  }
+
+  /** Whether the timers must wait for such a retry. */
+  get holdsTimers(): boolean {
+    return this.node.env.now() < this.#awaitsRetryUntilMs && this.#isHeavy("timer");
+  }
+
+  /** Call this after each entry. */
+  decided(): void {
+    if (this.#turns === 0) return;
+    const latestMs = Math.max(this.node.env.now(), this.busyUntilMs) + MAX_YIELD_MS;
+    for (const lane of Object.values(this.#lanes)) lane.yieldUntilMs = Math.min(lane.yieldUntilMs, latestMs);
+  }
+
+  get #hasOtherWork(): boolean {
+    const { node } = this;
+    // A master's followers always have an entry to propose: a lease of their own.
+    return node.env.now() < this.#expectsUntilMs ||
+      (node.otherMaster === null && node.isDecisionNeeded);
+  }
+
+  #laneOf({ kind }: Call): { yieldUntilMs: number } {
+    return kind === "query" ? this.#lanes.queries : this.#lanes.entries;
+  }
+
+  #isYielding({ yieldUntilMs }: { yieldUntilMs: number }): boolean {
+    return this.node.env.now() < Math.max(yieldUntilMs, this.#awaitsRetryUntilMs);
+  }
+
+  #isHeavy(id: string): boolean {
+    return (this.#accounts.get(id)?.usedMs ?? 0) >= SLICE_MS;
+  }
+
+  #open(id: string): Account {
+    if (!this.#accounts.has(id)) setBounded(this.#accounts, id, { turn: 0, slice: -1, usedMs: 0 }, MAX_ACCOUNTS);
+    return this.#accounts.get(id)!;
+  }
+}
+
+function namedAccount({ kind, text, token = "" }: Call): string {
+  return `${kind} ${token} ${nameHashOf({ value: text })}`;
+}

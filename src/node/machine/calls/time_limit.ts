@@ -1,0 +1,177 @@
+import type { Overlong } from "../../protocol/messages.ts";
+import { overlongSync, type Sync } from "../../protocol/sync.ts";
+import { TIMER_PREFIX } from "../replicated/timer_rows.ts";
+import { type Refusal, RefusalError, REFUSALS } from "../../state/refusals.ts";
+import { setBounded } from "../../replica/bounded_map.ts";
+import type { NodeView } from "../../replica/node_view.ts";
+import { fnv1a } from "../../state/hash.ts";
+import { nameOf } from "./call_names.ts";
+import { UPKEEP_KEY } from "../replicated/upkeep_updates.ts";
+
+/**
+ * How long a call that exceeded the limit is refused at first. It may depend on the state, so it is retried with
+ * exponential backoff.
+ */
+const MIN_REFUSED_MS = 60_000;
+const MAX_REFUSED_MS = 3_600_000;
+const MAX_REMEMBERED = 1000;
+/** A name is suspended after this many of its calls have exceeded the limit in quick succession. */
+const STRIKES = 3;
+/** The length of a suspension, as a multiple of the time limit. */
+const SUSPENDED_LIMITS = 10;
+
+/** Peers take over from a proposer that is silent for about this long, and clients ask again. */
+export const SLOW_MS = 50;
+
+type Kind = "command" | "query";
+
+/**
+ * Limits the time of a state machine's calls, and remembers those that exceed it. Otherwise a client's retries would
+ * block a node for good.
+ *
+ * @internal
+ */
+export class TimeLimit {
+  readonly #overlong = new Map<string, Readonly<{ text: string; untilMs: number; forMs: number }>>();
+  readonly #strikes = new Map<string, Readonly<{ count: number; atMs: number }>>();
+
+  /** The latest slow call, and the time of all since the last check, for the host's report of the pause. */
+  #slow: { readonly name: string; readonly tookMs: number } | null = null;
+
+  constructor(private readonly node: NodeView) {}
+
+  get #limitMs(): number {
+    return this.node.state.runner.policyOf()?.timeLimitMs ?? 0;
+  }
+
+  /**
+   * Calls `code`, and returns how long that took, in milliseconds; `Infinity` if it was interrupted at the limit, in
+   * which case no `catch` or `finally` in it has run. If the host was paused meanwhile, `code` is called again, so it
+   * must begin by discarding what it has done.
+   */
+  run(limitMs: number, code: (elapsedMs: () => number) => void): number {
+    const { callGuard, runWithin } = this.node.options;
+    if (runWithin === undefined) return (code(() => 0), 0);
+    const tookMs = runWithin(limitMs, code);
+    if (tookMs !== null) return tookMs;
+    callGuard?.repeats?.();
+    return runWithin(limitMs, code) ?? Infinity;
+  }
+
+  /** Runs a query. `answer` returns its result, or throws what it has thrown, or why it was refused. */
+  query(call: string, read: () => string | null): { readonly answer: () => string | null; readonly tookMs: number } {
+    const known = this.knownRefusal("query", call);
+    if (known !== null) return { answer: throwing(new RefusalError(known)), tookMs: 0 };
+    const { options: { callGuard }, state: { runner } } = this.node;
+    // Commands that run on every node have no limit, and may follow in the same turn of the event loop.
+    callGuard?.announce("query", [call], runner.policyOf()!.everyNode ? Infinity : this.#limitMs);
+    callGuard?.starts("query", call);
+    let answer: (() => string | null) | undefined;
+    const tookMs = this.run(this.#limitMs, () => answer = captureOutcome(read));
+    if (tookMs >= SLOW_MS) this.noteSlow("query", call, tookMs);
+    answer ??= throwing(new RefusalError(this.refuse("query", call)));
+    return { answer, tookMs: Math.min(tookMs, this.#limitMs) };
+  }
+
+  noteSlow(kind: Kind, call: string, measuredMs: number): void {
+    const tookMs = Math.min(measuredMs, this.#limitMs);
+    this.#slow = { name: `the ${kind} ${nameOf(call)}`, tookMs: tookMs + (this.#slow?.tookMs ?? 0) };
+  }
+
+  /** Returns the slow call since the last time, if it explains a pause of this length. */
+  takeCauseOf(pausedMs: number): string | null {
+    const slow = this.#slow;
+    this.#slow = null;
+    return slow !== null && 2 * slow.tookMs >= pausedMs ? slow.name : null;
+  }
+
+  /** Returns the reason for the client if this call has lately exceeded the limit or crashed, or is suspended. */
+  knownRefusal(kind: Kind, call: string): Refusal | null {
+    const fatal = this.node.options.callGuard?.refusalOf(kind, call);
+    if (fatal) return fatal;
+    const known = this.#overlong.size === 0 ? undefined : this.#overlong.get(this.#idOf(kind, call));
+    if (known !== undefined && this.node.env.now() < known.untilMs) return { code: "overlong", text: known.text };
+    return this.isSuspended(kind, call)
+      ? { code: "overlong", text: this.#suspension(`the ${kind} ${nameOf(call)}`) }
+      : null;
+  }
+
+  /** A stream of overlong calls with different arguments would leave the nodes no time for anything else. */
+  isSuspended(kind: Kind, call: string): boolean {
+    if (this.node.options.callGuard?.isSuspended(kind, call)) return true;
+    return this.#strikes.size > 0 && this.suspended.some((name) => name === `the ${kind} ${nameOf(call)}`);
+  }
+
+  /** The kinds and names of the calls that are suspended now. */
+  get suspended(): string[] {
+    const sinceMs = this.node.env.now() - SUSPENDED_LIMITS * this.#limitMs;
+    return [...this.#strikes].filter(([, { count, atMs }]) => count >= STRIKES && atMs > sinceMs).map(([name]) => name);
+  }
+
+  #suspension(name: string): string {
+    const seconds = SUSPENDED_LIMITS * this.#limitMs / 1000;
+    return `${name} keeps exceeding timeLimitMs, so it is suspended for ${seconds} s: ` +
+      "try again later, and check it for an endless loop";
+  }
+
+  /**
+   * Returns the reason for a call that was just stopped. Its client may be asking the peers by now, so they are told
+   * too.
+   */
+  refuse(kind: Kind, call: string, timer?: string): Refusal {
+    const name = `the ${kind} ${nameOf(call)}`;
+    const isRetry = timer !== undefined && this.#overlong.has(timer);
+    // With an ID of its own, a timer's second try counts towards a suspension too.
+    const id = isRetry ? `${timer} again` : timer ?? this.#idOf(kind, call);
+    const overlong = { id, name, text: REFUSALS.overlong(name, this.#limitMs).text };
+    // Add the limit, because the node's clock was frozen during the call.
+    this.remember(overlong, this.node.env.now() + this.#limitMs);
+    tellPeers(this.node, overlongSync(this.node.instanceNumber, overlong));
+    // A short pause, or one of a whole VM, looks like a slow call, and no client repeats a timer. So it waits for one
+    // more try. Running it again at once would outlast its reservation, and the peers would start it too.
+    const isDeferred = !isRetry && id.startsWith(TIMER_PREFIX) && this.node.state.rules.hasBuiltIns &&
+      !this.isSuspended(kind, call);
+    return { code: isDeferred ? "unavailable" : "overlong", text: overlong.text };
+  }
+
+  /** Logs an overlong call, and refuses it for a while. */
+  remember({ id, name, text }: Overlong, nowMs: number = this.node.env.now()): void {
+    // These are never suspended. `Rollout` and `Upkeep` log the failure, and decide when to try again.
+    if (id === UPKEEP_KEY) return;
+    const known = this.#overlong.get(id);
+    const last = this.#strikes.get(name);
+    if (known !== undefined && nowMs < known.untilMs) return;
+    const forMs = known === undefined ? MIN_REFUSED_MS : Math.min(2 * known.forMs, MAX_REFUSED_MS);
+    setBounded(this.#overlong, id, { text, untilMs: nowMs + forMs, forMs }, MAX_REMEMBERED);
+    const count = last !== undefined && nowMs - last.atMs < 2 * SUSPENDED_LIMITS * this.#limitMs ? last.count + 1 : 1;
+    setBounded(this.#strikes, name, { count, atMs: nowMs }, MAX_REMEMBERED);
+    const consequence = id.startsWith(TIMER_PREFIX) ? "" : `. The same call is refused for ${forMs / 1000} s`;
+    this.node.out.put({ kind: "trouble", code: "overlong_call", reason: text, text: text + consequence });
+    if (count >= STRIKES) this.node.out.put({ kind: "trouble", text: this.#suspension(name) });
+  }
+
+  #idOf(kind: Kind, call: string): string {
+    return `${kind} ${this.node.state.runner.version} ${call.length} ${fnv1a(call)}`;
+  }
+}
+
+/** Calls `run` now, and returns a function that returns or throws what it did. */
+export function captureOutcome<T>(run: () => T): () => T {
+  try {
+    const result = run();
+    return () => result;
+  } catch (error) {
+    return throwing(error);
+  }
+}
+
+function throwing(error: unknown): () => never {
+  return () => {
+    throw error;
+  };
+}
+
+/** Broadcasts news about a call, if the protocol version has such messages. */
+export function tellPeers(node: NodeView, message: Sync<"run"> | Sync<"overlong">): void {
+  if (node.state.rules.carriesOutputs) { for (const peer of node.peers) node.out.send(peer, message); }
+}

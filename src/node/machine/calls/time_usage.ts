@@ -1,0 +1,59 @@
+import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
+import { parseBuiltIn } from "../replicated/built_ins.ts";
+import { setBounded } from "../../replica/bounded_map.ts";
+import type { NodeView } from "../../replica/node_view.ts";
+import { type Call, nameOf } from "./call_names.ts";
+
+const WINDOW_MS = 10_000;
+/** The share of a window from which it is reported. Heavy calls beside other work get about half of it. */
+const BUSY_SHARE = 1 / 3;
+/** Longer than the usual interval between two scrapes of the metrics. */
+const RETENTION_MS = 60_000;
+const MAX_ACCOUNTS = 100;
+
+interface Use {
+  ms: number;
+  /** The account's longest call. */
+  call: Call;
+  callMs: number;
+}
+
+/**
+ * Finds the calls that use up the node's time.
+ *
+ * @internal
+ */
+export class TimeUsage {
+  #window = { untilMs: -Infinity, ms: 0, uses: new Map<string, Use>() };
+  /** The latest window in which the node was busy. */
+  #busy = this.#window;
+
+  constructor(private readonly node: NodeView) {}
+
+  add(account: string, call: Call, tookMs: number): void {
+    // A migration is meant to use the spare time, and the status shows it separately.
+    if (call.kind === "upkeep" && parseBuiltIn(call.text)[0] === ".migrate") return;
+    const nowMs = this.node.env.now();
+    if (nowMs >= this.#window.untilMs) this.#window = { untilMs: nowMs + WINDOW_MS, ms: 0, uses: new Map() };
+    const window = this.#window;
+    let use = window.uses.get(account);
+    if (use === undefined) setBounded(window.uses, account, use = { ms: 0, call, callMs: 0 }, MAX_ACCOUNTS);
+    use.ms += tookMs;
+    if (tookMs > use.callMs) Object.assign(use, { call, callMs: tookMs });
+    window.ms += tookMs;
+    if (window.ms >= BUSY_SHARE * WINDOW_MS) this.#busy = window;
+  }
+
+  get findings(): ShortageReport<ShortageCode>[] {
+    const { untilMs, uses } = this.#busy;
+    if (this.node.env.now() > untilMs + RETENTION_MS) return [];
+    const { kind, text, token } = [...uses.values()].reduce((a, b) => b.ms > a.ms ? b : a).call;
+    return [{
+      code: "busy_machine",
+      ...(token !== undefined && { token }),
+      text: `node ${this.node.name} has spent over a third of its time in the state machine, above all in the ` +
+        `${kind} ${nameOf(text)}${token === undefined ? "" : ` of token ${token}`}`,
+      next: "if other calls are too slow, make that one faster or less frequent",
+    }];
+  }
+}

@@ -1,0 +1,203 @@
+import { DEFERS_COMMANDS } from "../../state/chain_state.ts";
+import type { Entry, Update } from "../../state/entry.ts";
+import { describeText } from "../../state/entry_text.ts";
+import type { UpdateResult } from "../../state/sessions.ts";
+import { updateBytes } from "../../state/sizes.ts";
+import type { ClusterTime } from "../../replica/cluster_time.ts";
+import { PARTS } from "../../replica/context.ts";
+import { HOLDS } from "../../replica/pending_updates.ts";
+import type { Rollout } from "./rollout.ts";
+import type { Scheduler } from "../calls/scheduler.ts";
+import type { TimeLimit } from "../calls/time_limit.ts";
+import { type Obstacle, TimerQueue } from "./timer_queue.ts";
+import type { Upkeep } from "./upkeep.ts";
+import type { KeyedNode } from "../machine_node.ts";
+import type { PageLimits } from "./speculation.ts";
+import { isUpkeep } from "../replicated/upkeep_updates.ts";
+
+const MAX_PER_ENTRY = 256;
+/**
+ * The limit beside clients, unless those have even more updates in the entry. They wait for whole entries, and applying
+ * a quick timer takes longer than running it, which a slice does not count.
+ */
+const MAX_BESIDE_CLIENTS = 64;
+const PAGES = {
+  /**
+   * It should end by size. A slower retry of a failed switch could otherwise stop short of the item, and take effect.
+   */
+  first: { ms: 250, writes: Infinity },
+  besideClients: { ms: 3, writes: MAX_BESIDE_CLIENTS },
+  alone: { ms: 10, writes: Infinity },
+};
+/** How long after an update its client is expected to send another. */
+const CLIENTS_WITHIN_MS = 1000;
+/** How much of a timer's command is logged, in characters. */
+const MAX_LOGGED = 200;
+/**
+ * Unless it is the leader, each member proposes a timer this much later than the one before it in the list, so that
+ * they do not duel.
+ */
+const TURN_MS = 50;
+/**
+ * How long a new master leaves its clients to find it. A timer that outlasts the lease causes an election each time,
+ * and would otherwise start again before any of them has arrived.
+ */
+const AFTER_ELECTION_MS = 300;
+const LOG_INTERVAL_MS = 60_000;
+
+/**
+ * Proposes the updates that have no client: due timers, and upkeep. Any node may: a timer's run deletes it, so it takes
+ * effect once, and upkeep finds what is left to do in the rows.
+ *
+ * @internal
+ */
+export class BackgroundWork {
+  readonly #queue: TimerQueue;
+  /** The cluster time of the next timer. */
+  #nextAt = Infinity;
+  /** Until then, the timers are left to the peer that has run the last ones. */
+  #leftUntilMs = -Infinity;
+  /** When this node first won an election since a timer last ran. Later ones must not keep postponing the timers. */
+  #electedAtMs: number | null = -Infinity;
+  #clientSeenAtMs = -Infinity;
+  /** A page of a migration or an expiry can fill an entry, and so can timers, so they take turns at going first. */
+  #pageGoesFirst = true;
+  #loggedAtMs = -Infinity;
+
+  constructor(
+    private readonly node: KeyedNode,
+    private readonly time: ClusterTime,
+    timeLimit: TimeLimit,
+    private readonly upkeep: Upkeep,
+    private readonly scheduler: Scheduler,
+    private readonly rollout: Rollout,
+  ) {
+    this.#queue = new TimerQueue(node, timeLimit);
+  }
+
+  /** The commands that have due timers which cannot run. */
+  get waiting(): ReadonlyMap<string, Obstacle> {
+    return this.#queue.waiting;
+  }
+
+  /** The timer or upkeep that this node would run next, if one is due. */
+  get first(): Update | undefined {
+    const [next] = this.#work(this.time.forQuery);
+    return next;
+  }
+
+  /** Where the next page of a migration ends, unless its size ends it sooner. */
+  pageLimits(timeLimitMs: number): PageLimits {
+    const later = this.#hasClients && this.rollout.hindrance === null ? PAGES.besideClients : PAGES.alone;
+    const { ms, writes } = this.rollout.work === "switch" ? PAGES.first : later;
+    return { ms: Math.min(ms, timeLimitMs / 4), writes: this.node.sizes.pageWrites ?? writes };
+  }
+
+  get #hasClients(): boolean {
+    return this.node.env.now() - this.#clientSeenAtMs < CLIENTS_WITHIN_MS;
+  }
+
+  get #isHeld(): boolean {
+    return this.node.proposals[HOLDS] !== null || this.scheduler.holdsTimers;
+  }
+
+  get #mayRun(): boolean {
+    const { state, state: { rules, store } } = this.node;
+    return rules.carriesOutputs === true && store !== null && !state[DEFERS_COMMANDS];
+  }
+
+  *#work(now: number): Iterable<Update> {
+    if (!this.#mayRun) return;
+    const pages = [this.upkeep.nextExpiry(now), this.rollout.next()].filter((page) => page !== null);
+    if (this.#pageGoesFirst) yield* pages;
+    if (this.rollout.hindrance === null) {
+      const upkeep = this.upkeep.next();
+      if (upkeep !== null) yield upkeep;
+      yield* this.#queue.due(now);
+    }
+    if (!this.#pageGoesFirst) yield* pages;
+  }
+
+  /** Call this whenever the state has changed, and periodically, because the cluster time can jump. */
+  review(): void {
+    const { env, out, settings } = this.node;
+    const queue = this.#queue;
+    if (!this.#mayRun) return void (this.#nextAt = Infinity);
+    const now = this.time.forQuery;
+    const [next] = this.#work(now);
+    if (next === undefined && this.rollout.hindrance !== null) return void (this.#nextAt = Infinity);
+    // The members' turns count from when a timer can run, which may be long after its time.
+    this.#nextAt = next === undefined ? Math.max(queue.searchAt, now) : Math.min(this.#nextAt, now);
+    const waitMs = next === undefined ? this.#nextAt - now : this.#waitMs();
+    const isTurn = next !== undefined && waitMs <= 0;
+    if (isTurn) this.node.offerSoon();
+    const retryMs = queue.retryAtMs - env.now();
+    const wakeMs = Math.min(isTurn ? Infinity : waitMs, retryMs > 0 ? retryMs : Infinity);
+    if (wakeMs < 2 * settings.syncIntervalMs) out.setTimer("machine timer", wakeMs + 1);
+  }
+
+  #waitMs(): number {
+    if (this.#nextAt === Infinity || this.#isHeld) return Infinity;
+    const { name, promisedEarlier, state: { members } } = this.node;
+    const nowMs = this.node.env.now();
+    const dueMs = Math.max(
+      this.#nextAt - this.time.forQuery,
+      (this.#electedAtMs ?? -Infinity) + AFTER_ELECTION_MS - nowMs,
+    );
+    if (promisedEarlier) return dueMs;
+    const turn = Math.max(members.names.indexOf(name), 0);
+    return Math.max(dueMs, this.#leftUntilMs - nowMs) + turn * this.#turnMs;
+  }
+
+  get #turnMs(): number {
+    return TURN_MS + 2 * this.node.heartbeats.roundTrips.quorumMs;
+  }
+
+  /**
+   * Asks for an entry with updates while work is due. That joins it later, so that no follower forwards it.
+   */
+  addTo(entry: Entry | null): Entry | null {
+    if (entry?.updates !== undefined || this.#waitMs() > 0) return entry;
+    const next = this.first;
+    return next && (this.node[PARTS].links?.mayPropose(next, 0) ?? true) ? { ...entry, updates: [] } : entry;
+  }
+
+  /** Returns the work for an entry with this time, size limit and number of other updates. */
+  due(now: number, maxBytes: number, others: number): readonly Update[] {
+    if (now < this.#nextAt || this.#isHeld) return [];
+    if (others > 0) this.#clientSeenAtMs = this.node.env.now();
+    const maxCount = this.#hasClients ? Math.max(MAX_BESIDE_CLIENTS, others) : MAX_PER_ENTRY;
+    const due: Update[] = [];
+    let bytes = 0;
+    for (const update of this.#work(now)) {
+      bytes += updateBytes(update);
+      if (due.push(update) === maxCount || bytes >= maxBytes / 2) break;
+    }
+    return due;
+  }
+
+  /** Call this after each entry. */
+  applied({ lease }: Entry, results: readonly UpdateResult[]): void {
+    const { env, name, out, paxos, promisedEarlier } = this.node;
+    let hasWork = false;
+    for (const result of results) {
+      const { timer, value } = result.update;
+      if (timer === undefined) continue;
+      hasWork = true;
+      this.#pageGoesFirst = !isUpkeep(result.update);
+      if (!this.#queue.settle(result) || result.code === "unavailable") continue;
+      if (env.now() - this.#loggedAtMs < LOG_INTERVAL_MS) continue;
+      this.#loggedAtMs = env.now();
+      const text = `the timer ${describeText(value ?? "", MAX_LOGGED)} waits for room`;
+      out.put({ kind: "trouble", text: `${text}: delete keys, raise the quota, or see paxos doctor` });
+    }
+    if (hasWork) this.#electedAtMs = null;
+    else if (lease?.node === name && !promisedEarlier) this.#electedAtMs ??= env.now();
+    if (hasWork && paxos.learner.chosenId?.node !== name) this.leaveToPeer();
+  }
+
+  /** Call this when a peer is at work. With overdue timers, every member's turn would otherwise have come. */
+  leaveToPeer(): void {
+    this.#leftUntilMs = this.node.env.now() + this.#turnMs;
+  }
+}

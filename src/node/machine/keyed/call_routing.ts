@@ -1,0 +1,204 @@
+// With `migrations`, members may have different files. Their heartbeats say what each can run, so that calls, the lead
+// and the lease can move there. These are only hints: a proposer checks its own file, and refuses in the chain.
+import type { Hello } from "../../protocol/messages.ts";
+import { DATA_VERSION } from "../../state/chain_state.ts";
+import type { Update } from "../../state/entry.ts";
+import { fnv1a } from "../../state/hash.ts";
+import { isMigration, parseBuiltIn, REPAIR } from "../replicated/built_ins.ts";
+import { unavailable } from "../replicated/data_version.ts";
+import { isCommand } from "../../state/calls.ts";
+import type { Program } from "../replicated/program.ts";
+import { type Refusal, REFUSALS } from "../../state/refusals.ts";
+import { nameOf, namesIn } from "../calls/call_names.ts";
+import { DENO } from "../versions/machine_code.ts";
+import { indexesHash, type Rollout } from "./rollout.ts";
+import type { BackgroundWork } from "./background_work.ts";
+import type { CallType } from "../../protocol/activity.ts";
+import type { KeyedNode } from "../machine_node.ts";
+import type { Routing } from "../runtime.ts";
+import { codeDuringUpgrade } from "../versions/unknown_names.ts";
+
+/** A heartbeat outlives its sender by seconds, so a node that redirects calls asks for new ones this often. */
+const PROBE_INTERVAL_MS = 250;
+/** A peer gets no calls once it has left this many of those requests unanswered. */
+const MAX_UNANSWERED = 4;
+/** How long after its start a node expects each peer's first heartbeat, in units of `syncIntervalMs`. */
+const FIRST_HEARTBEAT_INTERVALS = 3;
+
+type File = Required<NonNullable<Hello["file"]>>;
+type Member = Pick<Hello, "build" | "file">;
+
+function describeFile({ code, build }: Program): File | undefined {
+  if (code === undefined) return undefined;
+  const calls = { commands: code.commands.map(fnv1a), queries: code.queries.map(fnv1a) };
+  const data = build && [build.version, build.oldest, indexesHash(build), build.steps.map(({ id }) => id)];
+  return { shape: fnv1a(JSON.stringify([calls, data])), source: fnv1a(code.source), calls };
+}
+
+/** @internal */
+export class CallRouting implements Routing {
+  readonly #unanswered = new Map<string, number>();
+  #probedAtMs = -Infinity;
+  #startedAtMs: number | undefined;
+  #described: readonly [Program | null, File | undefined] = [null, undefined];
+
+  constructor(
+    private readonly node: KeyedNode,
+    private readonly rollout: Rollout,
+    private readonly background: BackgroundWork,
+  ) {}
+
+  get #file(): File | undefined {
+    const { program } = this.node.state.runner;
+    if (program !== this.#described[0]) this.#described = [program, describeFile(program)];
+    return this.#described[1];
+  }
+
+  tell(known: Hello | null): Pick<Hello, "file"> {
+    this.#startedAtMs ??= this.node.env.now();
+    if (this.#file === undefined) return {};
+    const { shape, source } = this.#file;
+    return { file: known?.file?.shape === shape ? { shape, source } : this.#file };
+  }
+
+  heard(peer: string): void {
+    this.#unanswered.delete(peer);
+  }
+
+  differsFrom(peer: string): boolean {
+    const { program } = this.node.state.runner;
+    const hello = this.node.heartbeats.of(peer);
+    if (hello === null || (hello.build ?? program.build) === undefined) return false;
+    // The shape does not cover the functions of indexes.
+    const hasMistake = hello.build?.hasMistake || this.rollout.hasChangedIndex;
+    return hello.file?.shape !== this.#file?.shape || hasMistake || hello.build?.wantsLease === true;
+  }
+
+  get isMixed(): boolean {
+    return this.node.peers.some((peer) => this.differsFrom(peer));
+  }
+
+  /** Each runtime removes types in its own way, so only the texts of one runtime can be compared. */
+  hasOtherSource(peer: string): boolean {
+    const { options, state: { runner } } = this.node;
+    const { build, file, runtime = DENO } = this.node.heartbeats.of(peer) ?? {};
+    return build !== undefined && build.version === runner.program.build?.version &&
+      build.indexes === indexesHash(runner.program.build) &&
+      runtime === (options.runtime ?? DENO) && file?.source !== this.#file?.source;
+  }
+
+  #fitsData({ build }: Member): boolean {
+    const { runner, [DATA_VERSION]: data } = this.node.state;
+    if (build === undefined) return data.version === runner.version && data.layout.steps.length === 0;
+    return build.version === data.version && build.indexes === indexesHash(data.layout) && !build.hasMistake;
+  }
+
+  /** Returns `undefined` if the names are unknown, as are those of a node of 0.6. */
+  #callsOf({ file }: Member): File["calls"] | undefined {
+    return file?.shape === this.#file?.shape ? this.#file?.calls : file?.calls;
+  }
+
+  #has(calls: File["calls"] | undefined, kind: CallType, names: readonly string[]): boolean {
+    return calls === undefined || names.every((name) => name.startsWith(".") || calls[kind].includes(fnv1a(name)));
+  }
+
+  #canRun(peer: string, kind: CallType, call: string): boolean {
+    const hello = this.node.heartbeats.of(peer)!;
+    return this.#fitsData(hello) && this.#has(this.#callsOf(hello), kind, namesIn(call));
+  }
+
+  #runsHere(update: Update): boolean {
+    // A closed machine is closed on every node.
+    return (this.rollout.hindranceTo(update)?.kind ?? "closed") === "closed" &&
+      this.#has(this.#file?.calls, "commands", namesIn(update.value ?? ""));
+  }
+
+  hasWorkBeyond(peer: string): boolean {
+    if (!this.differsFrom(peer)) return false;
+    const waiting = [this.background.first, ...this.node.proposals.all.map(({ update }) => update)];
+    return waiting.some((update) => update !== undefined && this.#mustKeepFrom(peer, update));
+  }
+
+  #mustKeepFrom(peer: string, update: Update): boolean {
+    if (isMigration(update)) return this.rollout.lacking.includes(peer);
+    return isCommand(update) && this.#runsHere(update) && !this.#canRun(peer, "commands", update.value ?? "");
+  }
+
+  /** A master names only a peer to which it will yield. */
+  peerForCommand(update: Update, self: { readonly isMaster: boolean }): string | null {
+    if (!this.isMixed || !isCommand(update) || this.#runsHere(update)) return null;
+    return this.#pick("commands", update.value ?? "", (peer) => !self.isMaster || this.compareAsMaster(peer) > 0);
+  }
+
+  peerForQuery(call: string): string | null {
+    const runsHere = (this.rollout.hindrance?.kind ?? "closed") === "closed" &&
+      this.#has(this.#file?.calls, "queries", namesIn(call));
+    return runsHere ? null : this.#pick("queries", call, () => true);
+  }
+
+  #pick(kind: CallType, call: string, isEligible: (peer: string) => boolean): string | null {
+    const { env, peers, resendMs } = this.node;
+    const silenceOf = (peer: string): number => this.#unanswered.get(peer) ?? 0;
+    const able = peers.filter((peer) => this.#isOtherVoter(peer) && isEligible(peer) && this.#canRun(peer, kind, call));
+    if (able.length === 0) return null;
+    if (env.now() - this.#probedAtMs >= Math.max(PROBE_INTERVAL_MS, resendMs)) {
+      this.#probedAtMs = env.now();
+      for (const peer of able) {
+        this.#unanswered.set(peer, silenceOf(peer) + 1);
+        this.node.heartbeats.ask(peer);
+      }
+    }
+    return able.sort((a, b) => silenceOf(a) - silenceOf(b)).find((peer) => silenceOf(peer) < MAX_UNANSWERED) ?? null;
+  }
+
+  #isOtherVoter(peer: string): boolean {
+    const hello = this.differsFrom(peer) ? this.node.heartbeats.of(peer) : null;
+    return hello !== null && hello.outvotedAt === undefined && this.node.state.members.isVoter(peer, hello.memory);
+  }
+
+  /**
+   * A node that can switch the version comes first, then one that fits the data, and of two such, one that has all the
+   * other's commands and more. That order ignores the load, so the lease comes to rest.
+   */
+  compareAsMaster(peer: string): number {
+    const hello = this.node.heartbeats.of(peer);
+    if (hello?.mode !== "master" || !this.#isOtherVoter(peer)) return 0;
+    const { version, isEmpty } = this.node.state[DATA_VERSION];
+    const switches = ({ build }: Member): boolean => build?.wantsLease === true && (isEmpty || build.version > version);
+    const own = this.rollout.tell();
+    if (switches(hello) || switches(own)) return Number(switches(hello)) - Number(switches(own));
+    const fits = this.#fitsData(own);
+    if (!fits || !this.#fitsData(hello)) return Number(this.#fitsData(hello)) - Number(fits);
+    const ours = new Set(this.#file?.calls.commands);
+    const theirs = new Set(this.#callsOf(hello)?.commands ?? ours);
+    return Number(theirs.isSupersetOf(ours)) - Number(ours.isSupersetOf(theirs));
+  }
+
+  refusalOfName(kind: CallType, call: string): Refusal | null {
+    const { env, name: self, peers, settings, state: { runner } } = this.node;
+    const isUninformed = runner.program.build !== undefined &&
+      env.now() - this.#startedAtMs! < FIRST_HEARTBEAT_INTERVALS * settings.syncIntervalMs &&
+      peers.some((peer) => this.node.heartbeats.last(peer) === null);
+    if (!isUninformed && !this.isMixed) return null;
+    const missing = namesIn(call).filter((name) => !this.#has(this.#file?.calls, kind, [name]));
+    const isDeployed = (name: string): boolean =>
+      peers.some((peer) =>
+        this.differsFrom(peer) && this.#has(this.#callsOf(this.node.heartbeats.of(peer)!), kind, [name])
+      );
+    if (missing.length === 0 || !(isUninformed || missing.every(isDeployed))) return null;
+    const text = `the file of node ${self} lacks ${nameOf(missing[0]!)}, which another member may have`;
+    return REFUSALS.unavailable(`${text}: try again once all have the same file`);
+  }
+
+  codeForClient(code: string, kind: CallType, call: string): string {
+    return codeDuringUpgrade(this.node, code, kind, call);
+  }
+
+  /** Returns why this node must not run a command or timer now. */
+  refusalOf(update: Update): Refusal | null {
+    const hindrance = this.rollout.hindranceTo(update);
+    if (hindrance === null) return this.refusalOfName("commands", update.value ?? "");
+    // Clients repeat an unavailable call, and a repair would then store the old shape in the new version.
+    return parseBuiltIn(update.value)[0] === REPAIR ? REFUSALS.untimelyRepair(hindrance) : unavailable(hindrance);
+  }
+}

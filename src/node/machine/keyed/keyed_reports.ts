@@ -1,0 +1,47 @@
+import type { BackgroundWork } from "./background_work.ts";
+import type { CallRouting } from "./call_routing.ts";
+import type { Calls } from "../calls/base_runtime.ts";
+import type { KeyedNode } from "../machine_node.ts";
+import type { Reports } from "../runtime.ts";
+import type { Rollout } from "./rollout.ts";
+import { bytesByToken } from "../replicated/command_bytes.ts";
+import { callReports } from "../calls/call_reports.ts";
+import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "./rollout_report.ts";
+import { reclaimableIn } from "../replicated/failed_timers.ts";
+import { storeOf } from "../../state/values.ts";
+import { timerActivity, timerReport } from "./timer_report.ts";
+
+export function keyedReports(
+  node: KeyedNode,
+  calls: Calls,
+  rollout: Rollout,
+  routing: CallRouting,
+  background: BackgroundWork,
+): Reports {
+  const deployFindings: Reports["findings"] = (awaited) =>
+    fileFindings(node, rollout, awaited).concat(sourceFindings(node, routing));
+  const common = callReports(node, calls, deployFindings);
+  return {
+    ...common,
+    status(awaited) {
+      const timers = timerReport(node.state, background.waiting);
+      const troubles = rolloutTroubles(node, rollout, awaited);
+      return { ...machineReport(node, rollout), ...(timers && { timers }), troubles };
+    },
+    usage() {
+      const { contents, commandBytes } = storeOf(node.state.machine)!;
+      const reclaimable = reclaimableIn(contents, node.state);
+      return {
+        ...(reclaimable.keys > 0 && { reclaimable }),
+        ...(commandBytes && { commandBytes: bytesByToken(commandBytes) }),
+      };
+    },
+    activity(isVisible, hasQuorum) {
+      const { env, state: { store }, time } = node;
+      const activity = common.activity(isVisible, hasQuorum);
+      // Without a quorum the cluster time stands still, but the timers are late all the same.
+      const now = hasQuorum ? time.forQuery : env.wallNow?.() ?? time.forQuery;
+      return activity && { ...activity, timers: store && timerActivity(store, now) };
+    },
+  };
+}

@@ -1,0 +1,109 @@
+import { BackgroundWork } from "./background_work.ts";
+import { BaseRuntime, type Calls } from "../calls/base_runtime.ts";
+import { CallRouting } from "./call_routing.ts";
+import type { ClusterTime } from "../../replica/cluster_time.ts";
+import type { CommandSource } from "../calls/command_source.ts";
+import { type Context, PARTS } from "../../replica/context.ts";
+import type { Entry, Update } from "../../state/entry.ts";
+import type { Hello } from "../../protocol/heartbeat.ts";
+import type { KeyedNode } from "../machine_node.ts";
+import { KeyedSpeculation } from "./speculation.ts";
+import type { Rejection, Reports, Runtime, SlowCall } from "../runtime.ts";
+import type { Rollout } from "./rollout.ts";
+import type { UpdateResult } from "../../state/session_records.ts";
+import { Upkeep } from "./upkeep.ts";
+import { builtInOf } from "../replicated/built_ins.ts";
+import { isCommand, isQuery } from "../../state/calls.ts";
+import { keyedReports } from "./keyed_reports.ts";
+import { rulesOf } from "../../state/rules.ts";
+
+const NO_IDEMPOTENCY = "idempotency keys need protocol version 6: start or upgrade all nodes, and see paxos status";
+const NO_BUILT_INS = "built-in commands need protocol version 6: upgrade all nodes, and see paxos status";
+
+/**
+ * Runs a machine with collections. It adds timers, upkeep and deploys to what all machines have.
+ *
+ * @internal
+ */
+export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
+  readonly isKeyed = true;
+  readonly isCommand = isCommand;
+  protected readonly isQuery = isQuery;
+  readonly background: BackgroundWork;
+  readonly routing: CallRouting;
+  readonly reports: Reports;
+  readonly #upkeep = new Upkeep(this.node);
+  readonly #source: CommandSource = {
+    due: (now, maxBytes, others) => this.background.due(now, maxBytes, others),
+    refusalOf: (update) => this.routing.refusalOf(update),
+    speculate: (entry, limitMs) => {
+      const page = this.background.pageLimits(limitMs);
+      return new KeyedSpeculation(this.node.state, this.rollout, entry, page, this.#upkeep.idempotencyTtlMs);
+    },
+  };
+
+  constructor(node: KeyedNode, calls: Calls, time: ClusterTime, readonly rollout: Rollout) {
+    super(node, calls);
+    this.background = new BackgroundWork(node, time, calls.timeLimit, this.#upkeep, calls.scheduler, rollout);
+    this.routing = new CallRouting(node, rollout, this.background);
+    this.reports = keyedReports(node, calls, rollout, this.routing, this.background);
+  }
+
+  rejectionOf({ idempotencyKey, value }: Update): Rejection | null {
+    const { rules, store } = this.node.state;
+    if (rules.hasBuiltIns) return null;
+    if (idempotencyKey === undefined) {
+      return builtInOf("commands", value) && { cause: "unsupported", text: NO_BUILT_INS, needsState: true };
+    }
+    // A new node or cluster is about to get that version, and clients wait for what is unavailable.
+    if (store === null) return { cause: "busy", text: NO_IDEMPOTENCY, code: "unavailable" };
+    return { cause: "unsupported", text: NO_IDEMPOTENCY };
+  }
+
+  addTo(entry: Entry | null): Entry | null {
+    return this.background.addTo(entry);
+  }
+
+  complete(entry: Entry, maxBytes: number): Entry {
+    const { store, version } = this.node.state;
+    if (store === null || !rulesOf(entry.version ?? version).carriesOutputs) return entry;
+    return this.calls.execution.complete(entry, maxBytes, this.#source);
+  }
+
+  override applied(entry: Entry, results: readonly UpdateResult[]): void {
+    super.applied(entry, results);
+    this.rollout.applied(results);
+    this.#upkeep.applied(results);
+    this.background.applied(entry, results);
+  }
+
+  review(): void {
+    this.node.time.review?.();
+    this.rollout.sampleIndexes(this.calls.timeLimit);
+    this.rollout.announce();
+    this.background.review();
+  }
+
+  override tell(known: Hello | null): Partial<Hello> {
+    return { ...this.#upkeep.tell(), ...super.tell(known), ...this.rollout.tell(), ...this.routing.tell(known) };
+  }
+
+  hear(peer: string): void {
+    this.routing.heard(peer);
+    // This heartbeat may have completed the majority.
+    if (this.rollout.work === "switch") this.node.out.setTimer("machine timer", 0);
+  }
+
+  override receive(report: SlowCall): void {
+    super.receive(report);
+    if (!("run" in report)) return;
+    this.background.leaveToPeer();
+    this.background.review();
+  }
+}
+
+/** For hosts and the simulator, which follow migrations and timers. */
+export function keyedRuntimeOf(node: Context | null): KeyedRuntime | null {
+  const runtime = node?.[PARTS].runtime;
+  return runtime instanceof KeyedRuntime ? runtime : null;
+}

@@ -1,0 +1,47 @@
+import type { Write } from "../../state/entry.ts";
+import type { Rows } from "../replicated/workspace.ts";
+import type { Item } from "../replicated/program.ts";
+import { isBefore } from "../../state/store/key_order.ts";
+import { SortedMap } from "../../state/store/sorted_map.ts";
+
+/** The store as it will be after the earlier commands of an entry that is not chosen yet. */
+export class Overlay implements Rows {
+  /** A deleted key has `null`. */
+  readonly #written = new SortedMap<Write>(() => 0);
+
+  constructor(private readonly rows: Rows) {}
+
+  add(writes: readonly Write[]): void {
+    for (const write of writes) this.#written.set(write[0], write);
+  }
+
+  get(key: string): Item | undefined {
+    const written = this.#written.get(key);
+    return written === undefined ? this.rows.get(key) : exists(written) ? written : undefined;
+  }
+
+  from(start: string): Iterable<Item> {
+    return this.#merge(this.rows.from(start), this.#written.from(start), isBefore);
+  }
+
+  before(end: string): Iterable<Item> {
+    return this.#merge(this.rows.before(end), this.#written.before(end), (a, b) => isBefore(b, a));
+  }
+
+  *#merge(rows: Iterable<Item>, written: Generator<Write, void>, precedes: typeof isBefore): Generator<Item, void> {
+    let next = written.next().value;
+    for (const row of rows) {
+      let isReplaced = false;
+      for (; next && !precedes(row[0], next[0]); next = written.next().value) {
+        isReplaced = next[0] === row[0];
+        if (exists(next)) yield next;
+      }
+      if (!isReplaced) yield row;
+    }
+    for (; next; next = written.next().value) if (exists(next)) yield next;
+  }
+}
+
+function exists(write: Write): write is readonly [string, string] {
+  return write[1] !== null;
+}

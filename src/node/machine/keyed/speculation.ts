@@ -1,0 +1,94 @@
+import type { Entry, Output, Update } from "../../state/entry.ts";
+import { Workspace } from "../replicated/workspace.ts";
+import { READS_PER_CHANGE, runCommand, withinLimit, writesToEnd } from "../replicated/outputs.ts";
+import { refusedOutput } from "../../state/refusals.ts";
+import type { CommandPlace } from "../../state/state_machine.ts";
+import { Overlay } from "./overlay.ts";
+import { hasEnded } from "../replicated/timer_rows.ts";
+import { KeptAnswers } from "../replicated/kept_answers.ts";
+import { DATA_VERSION } from "../../state/chain_state.ts";
+import { FULL_INSTANCE_WEIGHT } from "../../state/limits.ts";
+import type { KeyedNode } from "../machine_node.ts";
+import type { Rollout } from "./rollout.ts";
+import type { Speculation } from "../calls/command_source.ts";
+import { dueWork } from "../replicated/data_version.ts";
+import { invariant } from "../../../paxos/chain/invariant.ts";
+import { isMigration, parseBuiltIn } from "../replicated/built_ins.ts";
+import { isUpkeep } from "../replicated/upkeep_updates.ts";
+
+export type PageLimits = Readonly<{ ms: number; writes: number }>;
+
+/** Runs commands on an overlay of the store. */
+export class KeyedSpeculation implements Speculation {
+  readonly #rows: Overlay;
+  readonly #answers: KeptAnswers;
+  readonly #switches: boolean;
+  #freeBytes: number;
+  /** The weight of what the commands have read, as it counts towards a full instance. */
+  #weight = 0;
+
+  constructor(
+    private readonly state: KeyedNode["state"],
+    private readonly rollout: Rollout,
+    { shortage, updates }: Entry,
+    private readonly page: PageLimits,
+    idempotencyTtlMs: number,
+  ) {
+    const quota = state.quota ?? state.rules.maxStateBytes;
+    this.#rows = new Overlay(state.store!.rows);
+    this.#answers = new KeptAnswers(this.#rows, quota, idempotencyTtlMs);
+    this.#switches = rollout.work === "switch" && updates!.some(isMigration);
+    this.#freeBytes = shortage ? 0 : Math.max(quota - state.store!.bytes, 0);
+  }
+
+  /** Commands stay pending until the switch, which may let them run. */
+  postpones(update: Update): boolean {
+    return this.#switches && !isMigration(update);
+  }
+
+  /** Later commands would be wasted if the store refuses these writes, or if this page opens the machine. */
+  endsAfter(update: Update, output: Output | null, bytes: number): boolean {
+    if (output?.writes?.some(([, value]) => value !== null)) this.#freeBytes -= bytes;
+    const mayOpen = isMigration(update) && this.rollout.hindrance !== null;
+    return this.#weight >= FULL_INSTANCE_WEIGHT || this.#freeBytes < 0 || mayOpen;
+  }
+
+  screen(update: Update): Output | null {
+    return update.idempotencyKey === undefined ? null : this.#answers.screen(update);
+  }
+
+  run(update: Update, place: CommandPlace, elapsedMs: () => number): Output | null {
+    const { timer } = update;
+    if (hasEnded(this.#rows, update)) return null;
+    this.#assertVersion(update);
+    const keys = new Workspace(this.#rows, true);
+    const { rules, runner } = this.state;
+    keys.hasBuiltIns = rules.hasBuiltIns ?? false;
+    keys.endsPage = (writes) => elapsedMs() >= this.page.ms || writes >= this.page.writes;
+    // A migration or a retry may have changed the timer since it was picked.
+    const value = timer && this.#rows.get(timer)?.[1];
+    let output: Output;
+    try {
+      output = withinLimit(runCommand(runner.program, keys, value ? { ...update, value } : update, place));
+    } catch (error) {
+      output = refusedOutput(runner.refusalFor(error, rules));
+    }
+    if (update.idempotencyKey !== undefined) {
+      const kept = this.#answers.writesFor(update, output, place.now);
+      output = withinLimit({ ...output, writes: [...output.writes ?? [], ...kept] });
+    }
+    this.#weight += keys.weight / READS_PER_CHANGE;
+    const endsTimer = timer !== undefined && output.code !== "unavailable";
+    this.#rows.add(output.writes ?? (endsTimer ? writesToEnd(this.#rows, timer, place.now, rules) : []));
+    return output;
+  }
+
+  /** C12 in safety.md. Built-in calls are exempt, because they repair what keeps a migration from going on. */
+  #assertVersion(update: Update): void {
+    const data = this.state[DATA_VERSION];
+    if (isMigration(update)) invariant(dueWork(data) !== null, "a build migrates only data that needs its steps");
+    else if (!isUpkeep(update) && parseBuiltIn(update.value).length === 0) {
+      invariant(data.hindrance === null, "a build runs calls only on data of its own version");
+    }
+  }
+}

@@ -1,0 +1,27 @@
+import type { ClusterTime } from "../replica/cluster_time.ts";
+import type { Context } from "../replica/context.ts";
+import type { DATA_VERSION } from "../state/chain_state.ts";
+import type { DataVersion } from "./replicated/data_version.ts";
+import type { Heartbeats } from "../replica/peers/heartbeats.ts";
+import type { MachineVersions } from "./versions/machine_versions.ts";
+import type { Program } from "./replicated/program.ts";
+
+/**
+ * What a runtime may ask of its node.
+ *
+ * @internal
+ */
+export interface MachineNode extends Context {
+  readonly heartbeats: Heartbeats;
+  readonly machines: MachineVersions;
+  readonly time: ClusterTime;
+}
+
+/**
+ * The same node while a keyed version is active. `KeyedRuntime` is used only then, so its parts need not check.
+ *
+ * @internal
+ */
+export type KeyedNode = MachineNode & {
+  readonly state: { readonly runner: { readonly program: Program }; readonly [DATA_VERSION]: DataVersion };
+};

@@ -1,0 +1,40 @@
+import { REFUSALS } from "../state/refusals.ts";
+import type { Runtime } from "./runtime.ts";
+
+/** The runtime of the built-in store, which has no code to run. */
+export const PLAIN_RUNTIME: Runtime = {
+  isKeyed: false,
+  pacing: { busyUntilMs: -Infinity, holdsEntries: false, expectMessages() {}, awaitRetry() {} },
+  routing: {
+    isMixed: false,
+    differsFrom: () => false,
+    hasWorkBeyond: () => false,
+    compareAsMaster: () => 0,
+    peerForCommand: () => null,
+    peerForQuery: () => null,
+    refusalOfName: () => null,
+    codeForClient: (code) => code,
+  },
+  reports: {
+    status: () => ({ troubles: [] }),
+    findings: () => [],
+    usage: () => ({}),
+    activity: () => null,
+    quotaObstacle: () => null,
+    takeCauseOf: () => null,
+  },
+  queries: { ask: () => false, canWatch: () => false },
+  isCommand: () => false,
+  rejectionOf: ({ idempotencyKey }) =>
+    idempotencyKey === undefined ? null : { cause: "refused", ...REFUSALS.noIdempotency() },
+  addTo: (entry) => entry,
+  complete: (entry) => entry,
+  applied() {},
+  skipped() {},
+  review() {},
+  timerFired() {},
+  tell: () => ({}),
+  hear() {},
+  receive() {},
+  leave: () => false,
+};

@@ -1,0 +1,110 @@
+import { type Program, programOf } from "./program.ts";
+import { DEFAULT_TIME_LIMIT_MS } from "../../state/limits.ts";
+import type { Rules } from "../../state/rules.ts";
+import {
+  type MachineIdentity,
+  NAMELESS_MACHINE,
+  PLACE,
+  type Policy,
+  type RunningMachine,
+  type StateMachine,
+  USUAL_MACHINE,
+  type VersionedMachine,
+  VERSIONS,
+} from "../../state/state_machine.ts";
+import { overrides, storeOf, Values } from "../../state/values.ts";
+
+const DEFAULT_POLICY: Policy = { timeLimitMs: DEFAULT_TIME_LIMIT_MS, everyNode: false };
+
+/** Knows the versions of a state machine, and which of them is active. */
+export class ActiveVersion {
+  /** What holds the state of the active version: a plain `Values` if that has a `program`. */
+  machine!: StateMachine;
+  program: Program | null = null;
+  /** The built-in `Values` restores exactly what it saves, so it skips the JSON round trip. */
+  #isBuiltIn!: boolean;
+  /** The store that all keyed versions share. */
+  #keyedValues: Values | undefined;
+  protected readonly versions: VersionedMachine[typeof VERSIONS] | null;
+
+  constructor(readonly given: StateMachine) {
+    const versions = this.versions = (given as Partial<VersionedMachine>)[VERSIONS] ?? null;
+    // All nodes start at the oldest version, and upgrade only through the chain.
+    this.select(versions?.oldest ?? 1);
+  }
+
+  /** Activates a version without migrating to it. */
+  select(version: number): void {
+    if (this.versions !== null) this.versions.current = version;
+    this.program = programOf(this.given);
+    // After a return to an earlier state, the next migration must find an empty store.
+    if (this.program === null) this.#keyedValues = undefined;
+    const machine = this.program === null ? this.given : this.#keyedValues ??= new Values();
+    if (machine !== this.machine) this.#isBuiltIn = storeOf(machine) !== null && !overrides(machine, "save", "restore");
+    this.machine = machine;
+  }
+
+  get keyedVersions(): NonNullable<VersionedMachine[typeof VERSIONS]["keyed"]> {
+    return this.versions?.keyed ?? [];
+  }
+
+  isKeyed(version: number = this.versions?.newest ?? 1): boolean {
+    return version >= (this.program?.build === undefined ? this.versions?.keyed?.[0]?.version ?? Infinity : 1);
+  }
+
+  /** Returns how to run a version's calls; `null` for a class, which runs on every node and has no time limit. */
+  policyOf(version: number = this.version): Policy | null {
+    return this.versions?.policyOf?.(version) ?? (this.isKeyed(version) ? DEFAULT_POLICY : null);
+  }
+
+  /** What the newest version in this node's file declares, or 0. The active one may be older while the node lags. */
+  get idempotencyTtlMs(): number {
+    return this.policyOf(this.versions?.newest)?.idempotencyTtlMs ?? 0;
+  }
+
+  /** Returns whether the newest version in this node's file has a command or query, whichever version is active. */
+  declares(kind: "commands" | "queries", name: string): boolean {
+    const { definition } = this.given as { readonly definition?: Partial<Record<typeof kind, object>> };
+    return Object.hasOwn(definition?.[kind] ?? {}, name);
+  }
+
+  programOf(version: number): Program | null {
+    const versions = this.versions!;
+    const current = this.version;
+    versions.current = version;
+    const program = programOf(this.given);
+    versions.current = current;
+    return program;
+  }
+
+  /** Whether the machine saves and restores its state itself, so that it needs a checkpoint. */
+  get hasOwnState(): boolean {
+    return !this.#isBuiltIn;
+  }
+
+  /** The machine's name and the versions that this node supports. */
+  get identity(): MachineIdentity {
+    if (this.versions === null) return this.machine instanceof Values ? USUAL_MACHINE : NAMELESS_MACHINE;
+    const { name, oldest, newest } = this.versions;
+    return { name, oldest, newest };
+  }
+
+  get version(): number {
+    return this.versions?.current ?? 1;
+  }
+
+  /** Returns the machine's name and active version, if snapshots record them. */
+  running({ namesMachine }: Rules): RunningMachine | undefined {
+    const { identity: { name }, version } = this;
+    return namesMachine && name !== USUAL_MACHINE.name ? { name, version } : undefined;
+  }
+
+  get wantsTime(): boolean {
+    return PLACE in this.given;
+  }
+}
+
+/** Returns whether the machine has commands and queries. Any other would take a call for a value or a key. */
+export function takesCalls({ state: { runner } }: { readonly state: { readonly runner: ActiveVersion } }): boolean {
+  return runner.program !== null || "definition" in runner.machine;
+}

@@ -1,0 +1,288 @@
+import type { Entry, Output, Update, Write } from "../../state/entry.ts";
+import { COMMAND_RESERVE_BYTES, MAX_CALL_WEIGHT, MAX_KEYS, maxLeaseBytesOf } from "../../state/limits.ts";
+import { INTERRUPTED_STEP } from "../../state/step_status.ts";
+import {
+  causeOfCode,
+  type Outcome,
+  type Refusal,
+  RefusalError,
+  REFUSALS,
+  refused,
+  refusedOutput,
+} from "../../state/refusals.ts";
+import type { Command, CommandPlace } from "../../state/state_machine.ts";
+import { DirectWriter } from "../../state/store/direct_writer.ts";
+import { POSITIONS, revisionAt, type Step } from "../../state/store/steps.ts";
+import { rowBytes } from "../../state/store/row.ts";
+import type { Store } from "../../state/store/store.ts";
+import type { Reclaimable, StoreLimits, StoreSize } from "../../state/store/writer.ts";
+import { chargeChanges } from "./command_bytes.ts";
+import { isLong, keepResult } from "./long_results.ts";
+import type { ReadSet } from "./read_set.ts";
+import { Workspace } from "./workspace.ts";
+import { READS_PER_CHANGE, runCommand, runUpgrade, writesToEnd } from "./outputs.ts";
+import { isCommand } from "../../state/calls.ts";
+import { MACHINE_PREFIX, type Program } from "./program.ts";
+import { builtInOf, isMigration } from "./built_ins.ts";
+import { type DataVersion, dataVersionReader, unavailable } from "./data_version.ts";
+import { LAYOUT_KEY, parseClosedHeader, versionIn } from "./layout.ts";
+import { countDropped, failedRow, reclaimableIn } from "./failed_timers.ts";
+import { hasEnded } from "./timer_rows.ts";
+import { IDEMPOTENCY_PREFIX } from "./kept_answers.ts";
+import { isUpkeep, timerKeyOf } from "./upkeep_updates.ts";
+
+/** The share of the room for leases beyond which results are refused, so that they cannot block locks. */
+const MAX_RESULT_SHARE = 0.75;
+/**
+ * The share of the store that a migration may fill, so that commands and other writes go on while it waits for room.
+ */
+const MAX_PAGE_SHARE = 0.95;
+/** The reserve in which a full store records a version and a cursor. */
+const LAYOUT_BYTES = 2000;
+
+/**
+ * Runs the store beside a keyed machine. It turns each command into a transaction, and keeps other writes from the
+ * machine's keys.
+ */
+export class CommandWriter extends DirectWriter {
+  /** What the current entry says about the members' disks and memory. */
+  shortage: Entry["shortage"];
+  readonly dataVersion: () => DataVersion;
+  #origin: "client" | "restore" | "command" | "upgrade" | "upkeep" | "page" = "client";
+  #token: string | undefined;
+  #resultGrowth = 0;
+  /** How many rows the current command adds to keep its result for an idempotency key. */
+  #answerRows = 0;
+  #layoutBytesBefore = 0;
+  /**
+   * Stays set after an interruption (see `StepStatus`). A program may query its own replica before the host notices.
+   */
+  #isCommitting = false;
+
+  /** `refusalFor` turns what a command throws into its result. */
+  constructor(
+    store: Store,
+    limits: StoreLimits,
+    readonly program: Program,
+    readonly header: string,
+    private readonly refusalFor: (error: unknown, update: Update) => Refusal,
+  ) {
+    super(store, limits);
+    this.dataVersion = dataVersionReader(store, header, program.build);
+  }
+
+  /** Whether a restore or `migrations` has taken the data away from the version that the chain has chosen. */
+  get defersUpgrade(): boolean {
+    return (this.row(MACHINE_PREFIX)?.[1] ?? this.header) !== this.header ||
+      (this.limits.rules.hasBuiltIns === true && this.row(LAYOUT_KEY) !== undefined);
+  }
+
+  /**
+   * Under protocol version 6, the header may have any version, because the proposer has checked it against its file.
+   */
+  #isOpen(header: string | undefined, hasOutput: boolean): boolean {
+    if (header === undefined || header === this.header) return true;
+    if (!hasOutput) return !this.dataVersion().isRestoring;
+    return this.limits.rules.hasBuiltIns === true && versionIn(header) !== null;
+  }
+
+  /** Runs a command, unless the proposer has. */
+  override apply(update: Update, place: CommandPlace, revision: number, given?: Output): Outcome {
+    this.#origin = isCommand(update) ? "command" : update.restores ? "restore" : "client";
+    this.#token = update.token;
+    if (this.#origin !== "command") return super.apply(update, place, revision);
+    const header = this.row(MACHINE_PREFIX)?.[1];
+    if (!this.#isOpen(header, given !== undefined)) return refused(REFUSALS.restoring());
+    const timer = timerKeyOf(update);
+    if (hasEnded(this.store.rows, update)) return { applied: false };
+    if (isUpkeep(update)) this.#origin = isMigration(update) ? "page" : "upkeep";
+    if (this.#origin === "page") this.#layoutBytesBefore = this.#layoutBytes;
+    const { writes = [], result, refusal, code, data } = given ?? this.#run(update, place);
+    this.#resultGrowth = isLong(result) ? keepResult(this.store, update.session[1], result, revision) : 0;
+    this.#answerRows = update.idempotencyKey === undefined || refusal !== undefined
+      ? 0
+      : writes.filter(([key]) => key.startsWith(IDEMPOTENCY_PREFIX) && this.row(key) === undefined).length;
+    if (refusal !== undefined && writes.length > 0) {
+      const kept = this.#commit(writes, header, place, revision);
+      if (!kept.applied) return kept;
+    }
+    const outcome = refusal === undefined
+      ? this.#commit(writes, header, place, revision)
+      : { applied: false, result: refusal, ...(code && { code }), ...(data && { data }) };
+    if (outcome.applied) return result === undefined ? outcome : { applied: true, result };
+    const lacksRoom = refusal === undefined ? causeOfCode(outcome.code) === "no_room" : given?.lacksRoom;
+    if (timer !== undefined && !lacksRoom && code !== "unavailable") {
+      // If each node has run the command, their errors may differ, as in a path or a runtime's wording.
+      this.#failTimer(timer, given === undefined ? "see the log of a node" : outcome.result ?? "", place, revision);
+    }
+    return outcome;
+  }
+
+  /** Ends a timer, and records as much of its failure as the store takes: a row, or else a count. */
+  #failTimer(timer: string, error: string, place: CommandPlace, revision: number): void {
+    const { limits: { rules }, store: { rows } } = this;
+    const ending = writesToEnd(rows, timer, place.now, rules);
+    const endWith = (...record: Write[]): boolean =>
+      this.#commit([...ending, ...record], this.row(MACHINE_PREFIX)?.[1], place, revision).applied;
+    if (rules.hasBuiltIns) {
+      if (endWith(failedRow(rows.get(timer)!, place.now, error))) return;
+      this.#origin = "upkeep";
+      if (endWith(countDropped(this.#workspace(), 1))) return;
+    }
+    endWith();
+  }
+
+  #run(update: Update, place: CommandPlace): Output {
+    if (update.idempotencyKey !== undefined && !update.mayIgnoreKey) return refusedOutput(REFUSALS.noIdempotency());
+    const keys = this.#workspace();
+    try {
+      if (!isMigration(update)) this.#checkVersion();
+      return runCommand(this.program, keys, update, place);
+    } catch (error) {
+      // The stack overflows at a different depth on each node, and all must find the instance equally full.
+      if (error instanceof RangeError) keys.weight = MAX_CALL_WEIGHT;
+      return refusedOutput(this.refusalFor(error, update));
+    } finally {
+      this.store.wastedWeight += keys.weight / READS_PER_CHANGE;
+    }
+  }
+
+  get #layoutBytes(): number {
+    const rows = [this.row(MACHINE_PREFIX), this.row(LAYOUT_KEY)];
+    return rows.reduce((sum, row) => sum + (row === undefined ? 0 : rowBytes(row)), 0);
+  }
+
+  #checkVersion(): void {
+    const { hindrance } = this.dataVersion();
+    if (hindrance !== null) throw new RefusalError(unavailable(hindrance));
+  }
+
+  #workspace(): Workspace {
+    const keys = new Workspace(this.store.rows, true);
+    keys.lacksTimers = !this.limits.rules.carriesOutputs;
+    keys.hasCursors = this.limits.rules.hasCursors ?? false;
+    keys.hasBuiltIns = this.limits.rules.hasBuiltIns ?? false;
+    return keys;
+  }
+
+  /** Runs the program's `upgrade`, unless the proposer has. Throws, and changes nothing, if that fails. */
+  upgrade(old: unknown, { instanceNumber, now }: Omit<CommandPlace, "position">, given?: Output): void {
+    this.#origin = "upgrade";
+    this.#token = undefined;
+    this.store.beginEntry();
+    const place = { instanceNumber, position: POSITIONS - 1, now };
+    const { writes = [], refusal } = given ?? runUpgrade(this.program, this.#workspace(), old, place);
+    if (refusal !== undefined) throw new Error(refusal);
+    const header = this.row(MACHINE_PREFIX)?.[1];
+    const { applied, result } = this.#commit(writes, header, place, revisionAt(instanceNumber, place.position));
+    if (!applied) throw new Error(result);
+  }
+
+  query(key: string, given: CommandPlace, reads?: ReadSet): string | null {
+    if (this.#isCommitting) throw new Error(INTERRUPTED_STEP);
+    const keys = new Workspace(this.store.rows, false);
+    keys.reads = reads;
+    const place = reads?.observe(given) ?? given;
+    if (this.dataVersion().isRestoring) throw new RefusalError(REFUSALS.restoring());
+    const builtIn = builtInOf("queries", key);
+    if (builtIn !== null) return builtIn(keys, place.now, this.program) ?? null;
+    this.#checkVersion();
+    return keys.run(() => this.program.query(keys, key, place));
+  }
+
+  #commit(writes: readonly Write[], header: string | undefined, place: CommandPlace, revision: number): Outcome {
+    const steps = writes.map(([key, value]): Step =>
+      value === null ? { op: "delete", key } : { op: "set", key, value }
+    );
+    const setsHeader = header === undefined
+      ? steps.some(({ op }) => op === "set") && !writes.some(([key]) => key === MACHINE_PREFIX)
+      : this.#origin === "upgrade";
+    if (setsHeader) steps.push({ op: "set", key: MACHINE_PREFIX, value: this.header });
+    this.#isCommitting = true;
+    try {
+      return super.apply({ value: null, steps }, place, revision);
+    } finally {
+      this.#isCommitting = false;
+    }
+  }
+
+  /**
+   * Refuses a prefix that covers the machine's keys before checking its size. After "too large", a client would delete
+   * it in batches.
+   */
+  override keys(prefix: string): Iterable<string> {
+    const isGuarded = this.#origin === "client" && MACHINE_PREFIX.startsWith(prefix) && this.row(MACHINE_PREFIX);
+    if (isGuarded) throw new RefusalError(REFUSALS.machinePrefix(MACHINE_PREFIX));
+    return super.keys(prefix);
+  }
+
+  /**
+   * A restore from before 0.7 closes the machine without recording the data's version. It would then reopen it with the
+   * chain's, and the items would be migrated again.
+   */
+  #losesVersion({ key, value }: Command): boolean {
+    const closed = key === MACHINE_PREFIX && this.limits.rules.hasBuiltIns ? parseClosedHeader(value) : null;
+    return closed !== null && closed.version === undefined && this.dataVersion().version !== versionIn(this.header);
+  }
+
+  override refusal(command: Command): Refusal | null {
+    if (this.#origin === "restore" && this.#losesVersion(command)) return REFUSALS.outdatedRestore();
+    const isGuarded = this.#origin === "client" && command.key?.startsWith(MACHINE_PREFIX);
+    return isGuarded ? REFUSALS.machineKey(command.key!) : super.refusal(command);
+  }
+
+  /**
+   * Freeing space often takes a step that grows an item, such as claiming a job. An upgrade may bring the command that
+   * frees it, and so may a recurrence. Upkeep adds only one counter, and two rows for each recurrence.
+   */
+  reserveBytes(before: StoreSize): number {
+    if (this.#origin === "upgrade" || this.#origin === "upkeep") return Infinity;
+    if (this.#origin === "page") return COMMAND_RESERVE_BYTES + LAYOUT_BYTES;
+    if (this.#origin !== "command" || this.store.rows.size - this.#answerRows > before.keys) return 0;
+    // Kept answers must leave some of the reserve to commands without a key.
+    return this.#answerRows > 0 ? COMMAND_RESERVE_BYTES / 2 : COMMAND_RESERVE_BYTES;
+  }
+
+  reclaimable(): Reclaimable {
+    return reclaimableIn(this.store.contents, this.limits);
+  }
+
+  /** This is the last check before the commit, so changes that pass it are charged to their token. */
+  objection(before: StoreSize): Refusal | null {
+    const { store, limits: { rules } } = this;
+    const refusal = this.#lackOfRoom(before);
+    const isCounted = rules.namesTokens && (this.#token ?? store.commandBytes) !== undefined;
+    if (refusal === null && isCounted && this.#origin !== "client") {
+      store.commandBytes = chargeChanges(
+        store.commandBytes ?? [],
+        store.rows,
+        this.#token ?? "",
+        store.rows.bytes - before.rowBytes,
+      );
+    }
+    return refusal;
+  }
+
+  #lackOfRoom(before: StoreSize): Refusal | null {
+    if (this.#origin !== "command" && this.#origin !== "page") return null;
+    const { shortage, store: { rows, leases } } = this;
+    const rowGrowth = rows.bytes - before.rowBytes;
+    const resultGrowth = this.#resultGrowth;
+    if (shortage && rowGrowth > 0 && (rows.size > before.keys || rows.bytes > shortage.maxBytes)) {
+      return { code: "shortage", text: shortage.result };
+    }
+    if (this.#origin === "page" && rowGrowth > this.#layoutBytes - this.#layoutBytesBefore) {
+      const maxBytes = Math.floor(MAX_PAGE_SHARE * (this.limits.quota ?? Infinity));
+      const reclaimable = this.reclaimable();
+      const bytes = this.store.bytes - reclaimable.bytes;
+      const keys = rows.size - reclaimable.keys;
+      if (bytes > maxBytes) return REFUSALS.valuesFull(bytes, maxBytes);
+      if (rows.size > before.keys && keys > MAX_PAGE_SHARE * MAX_KEYS) {
+        return REFUSALS.tooManyKeys(keys, MAX_PAGE_SHARE * MAX_KEYS);
+      }
+    }
+    const isFull = leases.bytes > MAX_RESULT_SHARE * maxLeaseBytesOf(this.limits.quota) ||
+      (shortage && rowGrowth + resultGrowth > 0 && leases.bytes > shortage.maxLeaseBytes);
+    return isFull && resultGrowth > 0 ? REFUSALS.resultsFull() : null;
+  }
+}

@@ -1,0 +1,65 @@
+import { type Refusal, REFUSALS } from "../../state/refusals.ts";
+import type { Store } from "../../state/store/store.ts";
+import {
+  type Hindrance,
+  hindranceOf,
+  type Layout,
+  LAYOUT_KEY,
+  parseClosedHeader,
+  parseLayout,
+  plainBuild,
+  versionIn,
+} from "./layout.ts";
+import { type Build, MACHINE_PREFIX } from "./program.ts";
+
+/**
+ * How this node's file relates to the stored data. It differs between nodes, so applying an output may use only
+ * `version`.
+ */
+export interface DataVersion {
+  /** The same on every replica. During a restore, it is the version from before. */
+  readonly version: number;
+  readonly layout: Layout;
+  /** Whether the machine has never written anything. It then takes any version without a migration. */
+  readonly isEmpty: boolean;
+  readonly isRestoring: boolean;
+  readonly hindrance: Hindrance | null;
+}
+
+const STARTING: Hindrance = {
+  kind: "newer",
+  text: "the state machine has not started yet",
+  next: "wait until a majority has the same file, and see paxos status",
+};
+
+export function unavailable({ text, next }: Hindrance): Refusal {
+  return REFUSALS.unavailable(`${text}: ${next}`);
+}
+
+/** Returns a cached reader. `ownHeader` has the version that the chain has chosen, which migrations do not change. */
+export function dataVersionReader(store: Store, ownHeader: string, build: Build | undefined): () => DataVersion {
+  let known: { header: string | undefined; row: string | undefined; data: DataVersion } | undefined;
+  return () => {
+    const row = store.rows.get(LAYOUT_KEY)?.[1];
+    const header = store.rows.get(MACHINE_PREFIX)?.[1];
+    if (known !== undefined && known.header === header && known.row === row) return known.data;
+    const chosen = versionIn(ownHeader)!;
+    const isEmpty = header === undefined;
+    const version = versionIn(header) ?? (parseClosedHeader(header)?.version || chosen);
+    const mayDiffer = versionIn(header) !== null && (build ?? row) !== undefined;
+    const isRestoring = !isEmpty && header !== ownHeader && !mayDiffer;
+    const layout = parseLayout(row);
+    const file = build ?? plainBuild(chosen);
+    const found = isRestoring ? null : hindranceOf(file, version, layout);
+    const hindrance = found !== null && isEmpty ? STARTING : found;
+    known = { header, row, data: { version, layout, isEmpty, isRestoring, hindrance } };
+    return known.data;
+  };
+}
+
+/** Returns what a build with `migrations` has to do next. A switch also needs the consent of a majority. */
+export function dueWork({ isEmpty, isRestoring, hindrance, layout }: DataVersion): "switch" | "page" | null {
+  if (isRestoring || hindrance?.kind === "older" || hindrance?.kind === "mistake") return null;
+  if (isEmpty || hindrance?.kind === "newer") return "switch";
+  return layout.steps.length > 0 ? "page" : null;
+}

@@ -1,0 +1,115 @@
+// Keeps the answer of a command under its idempotency key. The proposer adds the rows to the command's own writes, so a
+// replica or a backup has both or neither. An answer stays valid until upkeep has deleted it.
+import type { Output, Update, Write } from "../../state/entry.ts";
+import { fnv1a } from "../../state/hash.ts";
+import { fromJson, tryParse } from "../../state/json.ts";
+import { MAX_KEYS } from "../../state/limits.ts";
+import { kindOfCode, REFUSALS, refusedOutput } from "../../state/refusals.ts";
+import { valueBytes } from "../../state/sizes.ts";
+import { addText } from "../../state/store/digest.ts";
+import { type Item, type Keys, MACHINE_PREFIX } from "./program.ts";
+import { TIME_DIGITS, timeOf } from "./timer_rows.ts";
+import { type Rows, Workspace } from "./workspace.ts";
+
+export const IDEMPOTENCY_PREFIX = `${MACHINE_PREFIX}.idempotency/`;
+/** `TOKEN/KEY` has a hash of the call, and its answer. */
+const ANSWERS = `${IDEMPOTENCY_PREFIX}a/`;
+/** `TIME/TOKEN/KEY` has the size that was charged for that answer. */
+const EXPIRIES = `${IDEMPOTENCY_PREFIX}e/`;
+/** The sum of those sizes. `/TOKEN` has that of one token. */
+const USAGE = `${IDEMPOTENCY_PREFIX}bytes`;
+
+/** Expiries are rounded up to this, so that they are deleted in batches. */
+const EXPIRY_STEP_MS = 1000;
+const MAX_EXPIRED = 500;
+/** About what the store counts for two rows besides their text. */
+const OVERHEAD_BYTES = 30;
+/** A longer call is compared as text, because normalizing it could use up a short time limit. */
+const MAX_NORMALIZED_UNITS = 20_000;
+
+function idOf({ token = "", idempotencyKey }: Update): string {
+  return `${token}/${idempotencyKey}`;
+}
+
+function sortProperties(_name: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1));
+}
+
+/** A repeat may come from another process, whose JSON has other spaces, escapes or order of properties. */
+function normalize(call: string): string {
+  try {
+    return call.length > MAX_NORMALIZED_UNITS ? call : JSON.stringify(fromJson(call), sortProperties);
+  } catch {
+    // It is malformed, or too deep for the stack.
+    return call;
+  }
+}
+
+function fingerprintOf({ value }: Update): string {
+  const call = normalize(value ?? "");
+  return `${fnv1a(call).toString(36)}.${(addText(1, call) >>> 0).toString(36)}`;
+}
+
+function usageKeysOf(id: string): string[] {
+  return [USAGE, `${USAGE}/${id.split("/")[0]}`];
+}
+
+function charge(keys: Keys, id: string, bytes: number): void {
+  for (const key of usageKeysOf(id)) {
+    const sum = Number(keys.get(key)) + bytes;
+    keys.set(key, sum > 0 ? String(sum) : null);
+  }
+}
+
+/** The answers as the proposer of one entry sees them. `ttlMs` is 0 if the machine has not opted in. */
+export class KeptAnswers {
+  constructor(private readonly rows: Rows, private readonly quota: number, private readonly ttlMs: number) {}
+
+  /** Returns the output of a command that must not run because of its key; `null` if it may. */
+  screen(update: Update): Output | null {
+    const id = idOf(update);
+    const kept = this.rows.get(ANSWERS + id);
+    if (kept !== undefined) {
+      const { call, result, refusal, data } = Object(tryParse(kept[1]));
+      if (call !== fingerprintOf(update)) return refusedOutput(REFUSALS.keyReused());
+      // A restore can write any value, and peers would drop an entry with a field of another type.
+      if (typeof refusal !== "string") return { writes: [], ...(typeof result === "string" && { result }) };
+      return { refusal, code: "machine", ...(typeof data === "string" && { data }) };
+    }
+    if (this.ttlMs === 0) return update.mayIgnoreKey ? null : refusedOutput(REFUSALS.noIdempotency());
+    // A token may take as much as stays free of half the store. Alone it gets a quarter, and it leaves room for others.
+    const [total = 0, own = 0] = usageKeysOf(id).map((key) => Number(this.rows.get(key)?.[1] ?? 0));
+    return own >= this.quota / 2 - total ? refusedOutput(REFUSALS.answersFull(own, update.token)) : null;
+  }
+
+  /** Returns the writes that keep a result or a deliberate refusal. After any other failure, a repeat runs again. */
+  writesFor(update: Update, { result, refusal, code, data }: Output, now: number): Write[] {
+    if (this.ttlMs === 0 || (refusal !== undefined && kindOfCode(code) !== "refusal")) return [];
+    const id = idOf(update);
+    const answer = JSON.stringify({ call: fingerprintOf(update), result, refusal, data });
+    const expiresAt = Math.ceil((now + this.ttlMs) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
+    const expiryKey = `${EXPIRIES}${String(expiresAt).padStart(TIME_DIGITS, "0")}/${id}`;
+    // The minimum makes the share of the quota a share of the number of keys too.
+    const minBytes = Math.ceil(2 * this.quota / MAX_KEYS);
+    const bytes = Math.max(valueBytes([ANSWERS + id, answer, expiryKey]) + OVERHEAD_BYTES, minBytes);
+    const keys = new Workspace(this.rows, true);
+    keys.set(ANSWERS + id, answer);
+    keys.set(expiryKey, String(bytes));
+    charge(keys, id, bytes);
+    return keys.writes;
+  }
+}
+
+export function expiredAnswers(keys: Keys, now: number, limit: number): readonly Item[] {
+  return keys.scan(EXPIRIES, (key) => key.startsWith(EXPIRIES) && timeOf(key.slice(EXPIRIES.length)) <= now, limit);
+}
+
+export function expireAnswers(keys: Keys, _argument: unknown, now: number): void {
+  for (const [key, bytes] of expiredAnswers(keys, now, MAX_EXPIRED)) {
+    const id = key.slice(EXPIRIES.length + TIME_DIGITS + 1);
+    keys.set(key, null);
+    keys.set(ANSWERS + id, null);
+    charge(keys, id, -Number(bytes));
+  }
+}

@@ -1,0 +1,105 @@
+// The shape of a machine's data is itself data: the header has its version, and one row has the indexes and the pending
+// steps. Replicas apply writes to these as to any row, so they agree whatever their files declare (C12 in safety.md).
+import { tryParse } from "../../state/json.ts";
+import { type Build, MACHINE_PREFIX, type PlannedStep } from "./program.ts";
+
+/** Absent until a machine with `migrations` has started empty or changed the version. */
+export const LAYOUT_KEY = `${MACHINE_PREFIX}.layout`;
+
+export interface PendingStep extends PlannedStep {
+  /** The last key that it has handled, without the prefix of its target. */
+  readonly after?: string;
+  /** The last key that it must handle. Later ones were written by its version. Absent while the machine is closed. */
+  readonly last?: string;
+  /** How many keys it has handled. */
+  readonly done?: number;
+  /** For `index`: a hash of the functions that have computed the entries so far. */
+  readonly source?: number;
+}
+
+export interface Layout {
+  readonly indexes: Build["indexes"];
+  /** The indexes that may be incomplete. */
+  readonly unfilled: readonly string[];
+  /** They run in this order. */
+  readonly steps: readonly PendingStep[];
+}
+
+/** Why a build cannot run the machine's calls. */
+export interface Hindrance {
+  /**
+   * Whether the build is `older` or `newer` than the data, has a `mistake`, or a migration has `closed` the machine.
+   */
+  readonly kind: "older" | "newer" | "mistake" | "closed";
+  readonly text: string;
+  readonly next: string;
+}
+
+/** The part of a build that decides which data it can use. */
+type Declared = Omit<Build, "steps"> & { readonly steps: readonly Pick<PlannedStep, "id">[] };
+
+export const NO_LAYOUT: Layout = { indexes: {}, unfilled: [], steps: [] };
+
+/** Accepts any text, because a restore can write one. The indexes are then unknown, and a new version rebuilds them. */
+export function parseLayout(text: string | null | undefined): Layout {
+  const { indexes, unfilled, steps } = Object(text && tryParse(text));
+  const isValid = indexes instanceof Object && Array.isArray(unfilled) && Array.isArray(steps) &&
+    steps.every((step) => typeof step?.target === "string" && Number.isSafeInteger(step.version));
+  return isValid ? { indexes, unfilled, steps } : NO_LAYOUT;
+}
+
+/** Returns the version in a header; `null` if there is no header, or a restore has replaced it. */
+export function versionIn(header: string | null | undefined): number | null {
+  const match = /^\{"name":.*,"version":([1-9]\d*)\}$/s.exec(header ?? "");
+  return match && Number(match[1]);
+}
+
+/**
+ * Parses the header of a machine that a restore has closed; `null` for any other. `version` is the one that the data
+ * had before: 0 if it had no header, and absent if the restore is from before 0.7.
+ */
+export function parseClosedHeader(header: string | null | undefined): { readonly version?: number } | null {
+  const match = /^(?:comparing|restoring) [\da-f]{8} (\d*) *$/.exec(header ?? "");
+  return match && (match[1] ? { version: Number(match[1]) } : {});
+}
+
+/** Returns whether calls must wait for this step, because its effect on an item cannot be computed from that item. */
+export function closesMachine({ kind }: PlannedStep): boolean {
+  return kind !== "each" && kind !== "index";
+}
+
+/** Returns what a file without `migrations` can use. */
+export function plainBuild(version: number): Build {
+  return { version, oldest: version, indexes: {}, steps: [] };
+}
+
+export function indexMistake(name: string, how: "added" | "changed" | "removed", version: number): Hindrance {
+  const text = `the index ${name} was ${how} without a new version`;
+  return { kind: "mistake", text, next: `set version to ${version + 1}, and add ${version + 1}: [] to migrations` };
+}
+
+export function hindranceOf(build: Declared, version: number, { indexes, steps }: Layout): Hindrance | null {
+  const versions = `the state machine's file has version ${build.version}, and its data has version ${version}`;
+  if (build.version < version) {
+    return { kind: "older", text: versions, next: "deploy the newer file, or restore an older backup" };
+  }
+  if (version < build.oldest) {
+    const next = `add migration ${build.oldest} to migrations; it can be [] if no item changes`;
+    return { kind: "mistake", text: `${versions}, but a migration is missing`, next };
+  }
+  const lost = steps.find(({ id, kind }) => kind !== "index" && !build.steps.some((step) => step.id === id));
+  if (lost !== undefined) {
+    const text = `migration ${lost.version} is unfinished, and the file lacks it or has other steps for it`;
+    return { kind: "mistake", text, next: "put its steps back, and change only their functions" };
+  }
+  if (build.version > version) {
+    return { kind: "newer", text: versions, next: "see in paxos status whether the switch is waiting or has failed" };
+  }
+  for (const name in { ...indexes, ...build.indexes }) {
+    if (name in indexes && name in build.indexes) continue;
+    return indexMistake(name, name in indexes ? "removed" : "added", version);
+  }
+  if (!steps.some(closesMachine)) return null;
+  const text = `the state machine is migrating to version ${version}`;
+  return { kind: "closed", text, next: "try again later, and see paxos status" };
+}

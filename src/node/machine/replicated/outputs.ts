@@ -1,0 +1,62 @@
+// Turns a call of a keyed machine into its output, without changing the store.
+import type { Output, Update, Write } from "../../state/entry.ts";
+import { MAX_CHANGE_BYTES } from "../../state/limits.ts";
+import { REFUSALS, refusedOutput } from "../../state/refusals.ts";
+import type { Program } from "./program.ts";
+import { valueBytes } from "../../state/sizes.ts";
+import type { CommandPlace } from "../../state/state_machine.ts";
+import { POSITIONS } from "../../state/store/steps.ts";
+import { type Rows, Workspace } from "./workspace.ts";
+import { builtInOf, isMigration } from "./built_ins.ts";
+import { endTimer } from "./recurrences.ts";
+import type { Rules } from "../../state/rules.ts";
+import { isUpkeep } from "./upkeep_updates.ts";
+
+/** Reading is this much cheaper than a change, when it comes to filling an instance. */
+export const READS_PER_CHANGE = 10;
+
+/** Runs a command, or a timer, which deletes itself and has no client for a result. Throws what the command throws. */
+export function runCommand(program: Program, keys: Workspace, update: Update, place: CommandPlace): Output {
+  const { timer, value } = update;
+  if (isMigration(update)) {
+    program.migrate!(keys, place);
+    return { writes: keys.writes };
+  }
+  if (timer !== undefined) {
+    if (keys.hasBuiltIns) endTimer(keys, timer, place.now);
+    else keys.set(timer, null);
+  }
+  // The program refuses a command with a condition, which a built-in one would ignore.
+  const mayBeBuiltIn = keys.hasBuiltIns && update.expect === undefined && update.expectInstance === undefined;
+  const builtIn = mayBeBuiltIn ? builtInOf(isUpkeep(update) ? "upkeep" : "commands", value) : null;
+  const result = keys.run(() =>
+    builtIn === null ? program.command(keys, update, place) : builtIn(keys, place.now, program)
+  );
+  const { writes } = keys;
+  return result === undefined || timer !== undefined ? { writes } : { writes, result };
+}
+
+/** Returns the writes that end a timer whose command has failed, apart from the record of the failure. */
+export function writesToEnd(rows: Rows, timer: string, now: number, { hasBuiltIns }: Rules): Write[] {
+  if (!hasBuiltIns) return [[timer, null]];
+  const keys = new Workspace(rows, true);
+  endTimer(keys, timer, now);
+  return keys.writes;
+}
+
+/** Runs `upgrade` as the only change of an instance. */
+export function runUpgrade(
+  program: Program,
+  keys: Workspace,
+  old: unknown,
+  place: Omit<CommandPlace, "position">,
+): Output {
+  program.upgrade(keys, old, { ...place, position: POSITIONS - 1 });
+  return { writes: keys.writes };
+}
+
+/** Refuses writes that the store would refuse for their size. An entry with them might not fit in a message. */
+export function withinLimit(output: Output): Output {
+  const bytes = output.writes!.reduce((sum: number, write: Write) => sum + valueBytes(write), 0);
+  return bytes <= MAX_CHANGE_BYTES ? output : refusedOutput(REFUSALS.tooManyChanges(MAX_CHANGE_BYTES));
+}

@@ -1,0 +1,104 @@
+// How a node calls a keyed machine. The user's file may import another copy of the library, so the two share only these
+// interfaces.
+import type { Update } from "../../state/entry.ts";
+import type { CommandPlace, RunningMachine } from "../../state/state_machine.ts";
+import type { Row } from "../../state/store/steps.ts";
+
+/** The prefix of a keyed machine's items. The key itself is the header, which names the machine that they belong to. */
+export const MACHINE_PREFIX = "_machine/";
+
+export function headerOf({ name, version }: RunningMachine): string {
+  return JSON.stringify({ name, version });
+}
+
+export type Item = readonly [key: string, value: string, ...rest: unknown[]];
+
+/** The store as one call sees it, with its own writes. */
+export interface Keys {
+  /** Set before protocol version 5. A command that uses timers must then fail, as it does on a node of 0.5. */
+  readonly lacksTimers?: boolean;
+  /**
+   * Unless this is set, a node before 0.8 may run the same call, so a scan with a `cursor` must fail as it does there.
+   */
+  readonly hasCursors?: boolean;
+  get(key: string): string | null;
+  set(key: string, value: string | null): void;
+  /**
+   * Returns the items from `start` on, as long as their keys are `within` the range. Without the range's `end`, a live
+   * query depends on all later items.
+   */
+  scan(start: string, within: (key: string) => boolean, limit: number, end?: string): readonly Item[];
+  /** Like `scan`, for the items before `end`, last first. Nodes before 0.7 lack this and the following methods. */
+  scanBefore(end: string, within: (key: string) => boolean, limit: number, start?: string): readonly Item[];
+  /** Like `get`, but does not count towards the limit of the call, which a migration must not lower. */
+  peek(key: string): string | null;
+  /** Returns whether a migration must leave the rest of its work to another call. */
+  isPageFull(): boolean;
+  /** Ends the call as `unavailable`. A timer then waits, and does not fail. */
+  defer(reason: string): never;
+  /** Undoes the writes of `write` if it throws, because the call may catch that. Nodes before 0.8 lack this. */
+  atomically?(write: () => void): void;
+}
+
+/** A step of a migration. It is stored until it has finished. */
+export interface PlannedStep {
+  /** Changes if its migration gains, loses or reorders steps. */
+  readonly id: string;
+  readonly version: number;
+  /** `run` is a plain function. `index` is not declared: it brings the indexes of a collection up to date. */
+  readonly kind: "run" | "walk" | "eachTimer" | "each" | "index";
+  /** The name of its collection or command. */
+  readonly target: string;
+}
+
+/** What the file of a machine with `migrations` declares about its data. */
+export interface Build {
+  readonly version: number;
+  /** The oldest version of the data that it can migrate. */
+  readonly oldest: number;
+  /** The hash of each index's source text, by `COLLECTION.INDEX`. */
+  readonly indexes: Readonly<Record<string, number>>;
+  readonly steps: readonly PlannedStep[];
+}
+
+/** The property that has a machine's `Program` while a keyed version is active. */
+export const PROGRAM: unique symbol = Symbol.for("paxos.program") as never;
+
+/** The recurring commands of a machine. */
+export type Periods = readonly (readonly [name: string, everyMs: number])[];
+
+/** One version of a keyed machine. Results are JSON. */
+export interface Program {
+  /** Reads from the node that runs the machine, if one does. */
+  readAtNode?: (key: string) => string | null;
+  /** Absent if the machine has a copy of the library from before 0.7. */
+  readonly recurring?: Periods;
+  /** Absent in the same case. */
+  hasCommand?(name: string): boolean;
+  /** Absent in the same case. The sorted names of its calls, and their text. */
+  readonly code?: Readonly<{ commands: readonly string[]; queries: readonly string[]; source: string }>;
+  /** Absent in the same case. Replaces or deletes one item, by its key in the store. */
+  repair?(keys: Keys, key: string, value: string | null): void;
+  /** Present if the machine has `migrations`. */
+  readonly build?: Build | undefined;
+  /** Switches the data to the build's version if need be, and runs one page of the pending steps. */
+  migrate?(keys: Keys, place: CommandPlace): void;
+  /** Returns an index whose function disagrees with a sample of its stored entries. */
+  changedIndex?(keys: Keys): string | undefined;
+  command(keys: Keys, update: Omit<Update, "session">, place: CommandPlace): string | undefined;
+  query(keys: Keys, key: string, place: CommandPlace): string | null;
+  /** `old` is the state of a previous version that was not keyed. */
+  upgrade(keys: Keys, old: unknown, place: CommandPlace): void;
+  /** Returns saved rows as read-only collections. */
+  inspect(rows: readonly Row[]): unknown;
+}
+
+export function programOf(machine: object | null): Program | null {
+  return (machine as { readonly [PROGRAM]?: Program } | null)?.[PROGRAM] ?? null;
+}
+
+/** Makes a write of the machine's code all or nothing, on a node that can. */
+export function atomically(keys: Keys, write: () => void): void {
+  if (keys.atomically === undefined) write();
+  else keys.atomically(write);
+}

@@ -1,0 +1,114 @@
+// The built-in calls with which an operator lists, cancels and retries timers, one page at a time.
+import { invalidArgument } from "../../state/refusals.ts";
+import { tryParse } from "../../state/json.ts";
+import type { Item, Keys, Program } from "./program.ts";
+import { endTimer, recurrenceOf } from "./recurrences.ts";
+import { DROPPED_KEY, FAILED_PREFIX, pageOf, timeOf, TIMER_PREFIX } from "./timer_rows.ts";
+
+const STATES: readonly string[] = ["pending", "waiting", "failed", "all"];
+const SELECTORS: readonly string[] = ["id", "name", "state", "after"];
+
+type Options = Readonly<Partial<Record<"id" | "name" | "state" | "after" | "as", string>>>;
+
+interface Timer {
+  readonly id: string;
+  readonly state: string;
+  readonly at: number;
+  readonly call: readonly unknown[];
+}
+
+/** `after` is set if rows are left. The same call continues if it is given that option. */
+type Paged<Result> = Result & { readonly after: string | undefined };
+
+export function listTimers(keys: Keys, argument: unknown, now: number): Paged<{ timers: Timer[] }> {
+  return select(keys, optionsOf(argument, SELECTORS), now);
+}
+
+export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<{ cancelled: number }> {
+  const options = optionsOf(argument, SELECTORS);
+  const { id, name, state } = options;
+  // With a name alone, an attempt to clear a command's failures would cancel its pending timers too.
+  if ((id ?? state) === undefined) {
+    throw invalidArgument(`give the "id" of a timer, or a "state": ${STATES.join(", ")}`);
+  }
+  const { timers, after } = select(keys, options, now);
+  // The timer of a recurrence is replaced by a later one, which a later page would cancel again.
+  const cancelled = timers.filter((timer) => id !== undefined || !isNextRun(keys, timer));
+  for (const timer of cancelled) {
+    if (timer.state === "failed") keys.set(FAILED_PREFIX + timer.id, null);
+    else endTimer(keys, TIMER_PREFIX + timer.id, now);
+  }
+  if ((id ?? name) === undefined && (state === "failed" || state === "all")) keys.set(DROPPED_KEY, null);
+  return { cancelled: cancelled.length, after };
+}
+
+/** A timer keeps its ID, so the machine can still cancel it, and none runs before its time. */
+export function retryTimers(keys: Keys, argument: unknown, now: number, program: Program): Paged<{ retried: number }> {
+  const options = optionsOf(argument, [...SELECTORS, "as"]);
+  const { id, name, state, as } = options;
+  if ((id ?? name ?? state) === undefined) {
+    throw invalidArgument('give the "id", "name" or "state" of the timers to retry');
+  }
+  if (as !== undefined && (id ?? name) === undefined) {
+    throw invalidArgument('"as" needs the "id" or "name" of the timers');
+  }
+  if (as !== undefined && program.hasCommand?.(as) === false) {
+    throw invalidArgument(`${as} is no command of this machine`);
+  }
+  const { timers, after } = select(keys, options, now);
+  const retried = timers.filter((timer) => timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)));
+  for (const timer of retried) {
+    keys.set(FAILED_PREFIX + timer.id, null);
+    keys.set(TIMER_PREFIX + timer.id, JSON.stringify([as ?? timer.call[0], ...timer.call.slice(1)]));
+  }
+  return { retried: retried.length, after };
+}
+
+function isNextRun(keys: Keys, { id, state }: Timer): boolean {
+  return state !== "failed" && recurrenceOf(keys, id) !== null;
+}
+
+/** Refuses unknown options, because a misspelled one would select more timers than were meant. */
+function optionsOf(argument: unknown, names: readonly string[]): Options {
+  const options: Options = argument ?? {};
+  const isValid = typeof options === "object" &&
+    Object.entries(options).every(([name, value]) => names.includes(name) && typeof value === "string");
+  if (!isValid) {
+    throw invalidArgument(`the argument must be an object with text for some of these: ${names.join(", ")}`);
+  }
+  if (!STATES.includes(options.state ?? "all")) {
+    throw invalidArgument(`"state" must be one of these: ${STATES.join(", ")}`);
+  }
+  return options;
+}
+
+function select(keys: Keys, options: Options, now: number): Paged<{ timers: Timer[] }> {
+  const { name, state = "all" } = options;
+  const page = [...pageOf(candidates(keys, options))];
+  const timers = page.map((row) => timerOf(row, now))
+    .filter((timer) => (state === "all" || timer.state === state) && (name === undefined || timer.call[0] === name));
+  const after = page.at(-1)?.[0];
+  const isLast = after === undefined || candidates(keys, { ...options, after }).next().done;
+  return { timers, after: isLast ? undefined : after };
+}
+
+/** Failed timers come last, so that the pages miss none that fails meanwhile, and retry none twice. */
+function* candidates(keys: Keys, { id, state = "all", after = "" }: Options): Generator<Item, void> {
+  for (const prefix of [TIMER_PREFIX, FAILED_PREFIX]) {
+    if (state !== "all" && (state === "failed") !== (prefix === FAILED_PREFIX)) continue;
+    const first = prefix + (id ?? "");
+    const within = (key: string): boolean => id === undefined ? key.startsWith(prefix) : key === first;
+    let [row] = keys.scan(after < first ? first : `${after}\0`, within, 1);
+    for (; row !== undefined; [row] = keys.scan(`${row[0]}\0`, within, 1)) yield row;
+  }
+}
+
+/** Accepts any value, because a restore can write one, and the row must still be removable. */
+export function timerOf([key, value]: Item, now: number): Timer {
+  const hasFailed = key.startsWith(FAILED_PREFIX);
+  const id = key.slice((hasFailed ? FAILED_PREFIX : TIMER_PREFIX).length);
+  const at = timeOf(id);
+  const { call, failed_at, error } = hasFailed ? Object(tryParse(value)) : { call: tryParse(value) };
+  const state = hasFailed ? "failed" : at <= now ? "waiting" : "pending";
+  return { id, state, at, call: Array.isArray(call) ? call : [], ...(hasFailed && { failed_at, error }) };
+}

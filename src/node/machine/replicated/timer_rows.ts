@@ -1,0 +1,59 @@
+// A timer is an item of a keyed machine, so logs, transfers and backups carry it. Its value is the command, and its ID
+// starts with its time.
+import type { Update } from "../../state/entry.ts";
+import { type Item, MACHINE_PREFIX } from "./program.ts";
+import type { Rows } from "./workspace.ts";
+import { timerKeyOf } from "./upkeep_updates.ts";
+
+/** This prefix cannot collide with a collection, whose name starts with a letter. */
+export const TIMER_PREFIX = `${MACHINE_PREFIX}.timers/`;
+
+export const FAILED_PREFIX = `${MACHINE_PREFIX}.timers_failed/`;
+/** Holds the number of failed timers that were dropped for lack of room. */
+export const DROPPED_KEY = `${MACHINE_PREFIX}.dropped_timers`;
+export const RECURRING_PREFIX = `${MACHINE_PREFIX}.recurring/`;
+
+/**
+ * The built-in calls need the right to this prefix of the rows that they show and change. The right to all of the
+ * machine's own calls is not enough.
+ */
+export const ALL_TIMERS = `${MACHINE_PREFIX}.timers`;
+
+export const TIME_DIGITS = 15;
+
+/** The characters in a page of timers. At three bytes each, and escaped, they still fit in one transaction. */
+const PAGE_LENGTH = 200_000;
+
+export function timeOf(id: string): number {
+  return Number(id.slice(0, TIME_DIGITS)) || 0;
+}
+
+/** Returns whether the update is a timer that has run, or was cancelled. */
+export function hasEnded(rows: Rows, update: Update): boolean {
+  const key = timerKeyOf(update);
+  return key !== undefined && rows.get(key) === undefined;
+}
+
+/** Yields as many rows as one built-in call handles. */
+export function* pageOf<Row extends Item>(rows: Iterable<Row>): Generator<Row, void> {
+  let length = 0;
+  for (const row of rows) {
+    yield row;
+    length += row[0].length + row[1].length;
+    if (length >= PAGE_LENGTH) return;
+  }
+}
+
+/** Returns the update that runs a timer. */
+export function timerUpdate(key: string, value: string): Update {
+  return { value, session: [0, "", 0], timer: key };
+}
+
+/** Yields the timers after a key, earliest first, each as the update that runs it. */
+export function* timersIn(rows: Rows, after: string = TIMER_PREFIX): Generator<readonly [at: number, Update], void> {
+  for (const [key, value] of rows.from(`${after}\0`)) {
+    if (!key.startsWith(TIMER_PREFIX)) return;
+    const at = timeOf(key.slice(TIMER_PREFIX.length));
+    yield [at, timerUpdate(key, value)];
+  }
+}

@@ -1,0 +1,177 @@
+import type { Write } from "../../state/entry.ts";
+import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../../state/limits.ts";
+import { machineFailure, RefusalError, REFUSALS } from "../../state/refusals.ts";
+import { OVERHEAD_BYTES } from "../../state/store/changes.ts";
+import { compareKeys, endOfPrefix } from "../../state/store/key_order.ts";
+import { SortedMap } from "../../state/store/sorted_map.ts";
+import { type Item, type Keys, MACHINE_PREFIX } from "./program.ts";
+import type { ReadSet } from "./read_set.ts";
+
+/** What a call reads. */
+export interface Rows {
+  get(key: string): Item | undefined;
+  /** Returns the items at and after a key, in key order. */
+  from(key: string): Iterable<Item>;
+  /** Returns the items before a key, last first. */
+  before(key: string): Iterable<Item>;
+}
+
+const MACHINE_END = endOfPrefix(MACHINE_PREFIX);
+
+/** Where a page of a migration ends. Each limit leaves room in the call for one more item of the largest size. */
+const PAGE = { writtenWeight: 60_000, weight: 1_000_000 };
+
+/**
+ * Collects the writes of one call as a transaction. User code never changes the store itself, so neither a stack
+ * overflow nor a callback that runs later can leave it half written.
+ */
+export class Workspace implements Keys {
+  /** The weight of what the call has read and written. */
+  weight = 0;
+  lacksTimers = false;
+  hasCursors = true;
+  /** See `Rules`. */
+  hasBuiltIns = false;
+  /** Lets the node end a page of a migration sooner. */
+  endsPage: ((writes: number) => boolean) | undefined;
+  /** Set for a live query. */
+  reads: ReadSet | undefined;
+  #writtenWeight = 0;
+  #deferral: RefusalError | undefined;
+  readonly #written = new Map<string, string | null>();
+  /** The written items that exist. Only scans need them in order. */
+  #sorted: SortedMap<Item> | undefined;
+  /**
+   * For the start of a scan, the last of the replaced rows that follow it. Removing the first item again and again thus
+   * takes linear time.
+   */
+  #skips: Map<string, string> | undefined;
+  /** During `atomically`, what each write has replaced in `#written`. */
+  #undoLog: { readonly key: string; readonly old: string | null | undefined }[] | undefined;
+
+  constructor(
+    private readonly rows: Rows,
+    private readonly isWritable: boolean,
+    private readonly maxWeight: number = MAX_CALL_WEIGHT,
+  ) {}
+
+  /** Leaves out the items that the call has both added and deleted, so the writes are no larger than the changes. */
+  get writes(): Write[] {
+    return [...this.#written].filter(([key, value]) => value !== null || this.rows.get(key) !== undefined);
+  }
+
+  peek(key: string): string | null {
+    this.reads?.keys.add(key);
+    const written = this.#written.get(key);
+    return written === undefined ? this.rows.get(key)?.[1] ?? null : written;
+  }
+
+  get(key: string): string | null {
+    const value = this.peek(key);
+    this.#count(key, value);
+    return value;
+  }
+
+  set(key: string, value: string | null): void {
+    if (!this.isWritable) throw machineFailure("only a command can change a collection: move the write into one");
+    const problem = value === null ? null : keyError(key) ?? itemTooLarge({ key, value });
+    if (problem !== null) throw machineFailure(problem);
+    this.#count(key, value);
+    this.#undoLog?.push({ key, old: this.#written.get(key) });
+    this.#written.set(key, value);
+    this.#writtenWeight += key.length + (value?.length ?? 0) + OVERHEAD_BYTES;
+    if (value === null) this.#sorted?.delete(key);
+    else this.#sorted?.set(key, [key, value]);
+  }
+
+  atomically(write: () => void): void {
+    const outer = this.#undoLog;
+    this.#undoLog = [];
+    try {
+      write();
+    } catch (error) {
+      // The error may be a stack overflow, so this must need less stack than the writes did.
+      while (this.#undoLog.length > 0) {
+        const { key, old } = this.#undoLog.pop()!;
+        if (old === undefined) this.#written.delete(key);
+        else this.#written.set(key, old);
+        this.#sorted = this.#skips = undefined;
+      }
+      throw error;
+    } finally {
+      this.#undoLog = outer;
+    }
+  }
+
+  scan(start: string, within: (key: string) => boolean, limit: number, end: string = MACHINE_END): readonly Item[] {
+    // The range is recorded first, because the query may catch an error of the scan.
+    const range = { start, end };
+    this.reads?.ranges.push(range);
+    const items = this.#scan("from", start, within, limit);
+    if (limit > 0 && items.length === limit) range.end = `${items.at(-1)![0]}\0`;
+    return items;
+  }
+
+  scanBefore(
+    end: string,
+    within: (key: string) => boolean,
+    limit: number,
+    start: string = MACHINE_PREFIX,
+  ): readonly Item[] {
+    const range = { start, end };
+    this.reads?.ranges.push(range);
+    const items = this.#scan("before", end, within, limit);
+    if (limit > 0 && items.length === limit) range.start = items.at(-1)![0];
+    return items;
+  }
+
+  #scan(direction: "from" | "before", start: string, within: (key: string) => boolean, limit: number): readonly Item[] {
+    const items: Item[] = [];
+    this.#count(start, null);
+    for (const row of this.rows[direction](this.#skips?.get(direction + start) ?? start)) {
+      if (items.length >= limit || !within(row[0])) break;
+      const isReplaced = this.#written.has(row[0]);
+      this.#count(row[0], isReplaced ? null : row[1]);
+      if (!isReplaced) items.push(row);
+      else if (items.length === 0) (this.#skips ??= new Map()).set(direction + start, row[0]);
+    }
+    if (this.#sorted === undefined) {
+      const sorted = new SortedMap<Item>(() => 0);
+      for (const [key, value] of this.#written) if (value !== null) sorted.set(key, [key, value]);
+      this.#sorted = sorted;
+    }
+    const stored = items.length;
+    for (const item of this.#sorted[direction](start)) {
+      if (items.length - stored >= limit || !within(item[0])) break;
+      this.#count(item[0], item[1]);
+      items.push(item);
+    }
+    if (items.length === stored) return items;
+    return items.sort(([a], [b]) => direction === "from" ? compareKeys(a, b) : compareKeys(b, a)).slice(0, limit);
+  }
+
+  isPageFull(): boolean {
+    return this.#writtenWeight >= PAGE.writtenWeight || this.weight >= PAGE.weight ||
+      (this.endsPage?.(this.#written.size) ?? false);
+  }
+
+  defer(reason: string): never {
+    throw this.#deferral = new RefusalError(REFUSALS.unavailable(reason));
+  }
+
+  /** Runs a call. If that was deferred, it throws so, even if the machine has caught the error. */
+  run<T>(call: () => T): T {
+    try {
+      const result = call();
+      if (this.#deferral === undefined) return result;
+    } catch (error) {
+      if (this.#deferral === undefined) throw error;
+    }
+    throw this.#deferral;
+  }
+
+  #count(key: string, value: string | null): void {
+    this.weight = Math.min(this.weight + key.length + (value?.length ?? 0) + OVERHEAD_BYTES, this.maxWeight);
+    if (this.weight === this.maxWeight) throw new RefusalError(REFUSALS.callTooLarge(this.maxWeight));
+  }
+}

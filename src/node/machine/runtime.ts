@@ -1,0 +1,158 @@
+// All that the chain, the strategies and the service know about running users' code. `runtimes.ts` selects the
+// implementation, and "State machines" in architecture.md maps this folder.
+import type { Activity, CallType } from "../protocol/activity.ts";
+import type { Asker } from "../replica/pending_updates.ts";
+import type { Call } from "./calls/call_names.ts";
+import type { CommandRun, Overlong } from "../protocol/messages.ts";
+import type { Diagnostic, ShortageCode, ShortageReport } from "../protocol/diagnostic.ts";
+import type { Entry, Update } from "../state/entry.ts";
+import type { Hello } from "../protocol/heartbeat.ts";
+import type { QueryPosition, ReplyCode, StatusResult } from "../protocol/responses.ts";
+import type { Refusal } from "../state/refusals.ts";
+import type { SeenAnswer } from "../protocol/requests.ts";
+import type { StoreUsage } from "../protocol/status_reports.ts";
+import type { TimerName } from "../replica/outbox.ts";
+import type { UpdateResult } from "../state/session_records.ts";
+
+/** @internal */
+export interface Runtime {
+  /** Whether commands keep their data and their long results in the store. */
+  readonly isKeyed: boolean;
+  readonly pacing: Pacing;
+  readonly routing: Routing;
+  readonly reports: Reports;
+  readonly queries: QueryService;
+
+  /** Returns whether the update runs the user's code. */
+  isCommand(update: Update): boolean;
+  /** Returns why a client's write without a key must not be proposed; `null` if it may. */
+  rejectionOf(update: Update): Rejection | null;
+  /** Asks for an entry while the machine has work of its own. */
+  addTo(entry: Entry | null): Entry | null;
+  /** Adds that work, and the outputs of commands, to this node's own entry. An adopted entry must not change. */
+  complete(entry: Entry, maxBytes: number): Entry;
+  /** Call this after each entry, before the next instance begins. */
+  applied(entry: Entry, results: readonly UpdateResult[]): void;
+  /** Call this after a snapshot was installed. */
+  skipped(): void;
+  /** Call this at the start, and whenever the state has changed. */
+  review(): void;
+  timerFired(name: TimerName): void;
+  /** Returns its fields of the heartbeat to a peer, whose own last heartbeat is `known`. */
+  tell(known: Hello | null): Partial<Hello>;
+  /** Call this after each heartbeat of a peer. */
+  hear(peer: string): void;
+  /** Handles a peer's report of a slow call. */
+  receive(report: SlowCall): void;
+  /** Prepares for a shutdown. Returns whether the peers would be left waiting if this node stopped now. */
+  leave(): boolean;
+}
+
+/** @internal */
+export type SlowCall = { readonly run: CommandRun } | { readonly overlong: Overlong };
+
+/** @internal */
+export interface Rejection {
+  readonly cause: "busy" | "refused" | "unsupported";
+  readonly text: string;
+  readonly code?: ReplyCode;
+  /** Whether it may be due only to this node's not having received its cluster's state yet. */
+  readonly needsState?: boolean;
+}
+
+/**
+ * Keeps long calls and consensus from starving each other.
+ *
+ * @internal
+ */
+export interface Pacing {
+  /** Until when calls have last kept the node from handling messages. */
+  readonly busyUntilMs: number;
+  /** Whether the next entry must wait until the host has had a turn. */
+  readonly holdsEntries: boolean;
+  /** Call this during an exchange, such as a Paxos round. */
+  expectMessages(withinMs?: number): void;
+  /** Call this when a write is refused because it has waited for too long. */
+  awaitRetry(): void;
+}
+
+/**
+ * Says where calls can run while the members have different files.
+ *
+ * @internal
+ */
+export interface Routing {
+  /** Whether any peer differs. */
+  readonly isMixed: boolean;
+  /** Returns whether the peer may be able to run other calls than this node. */
+  differsFrom(peer: string): boolean;
+  /** Returns whether work is waiting that this node can do, and the peer cannot. */
+  hasWorkBeyond(peer: string): boolean;
+  /** Returns a positive number if the peer is the better master, and a negative one if this node is. */
+  compareAsMaster(peer: string): number;
+  /** Returns where to send a command that this node cannot run. */
+  peerForCommand(update: Update, self: { readonly isMaster: boolean }): string | null;
+  peerForQuery(call: string): string | null;
+  /** Returns the refusal of a call whose name this node lacks, unless all members are known to lack it. */
+  refusalOfName(type: CallType, call: string): Refusal | null;
+  /** Returns the code of a refusal as its client gets it. */
+  codeForClient(code: string, type: CallType, call: string): string;
+}
+
+/**
+ * What operators see. `awaited` are the peers whose files are not known yet.
+ *
+ * @internal
+ */
+export interface Reports {
+  status(awaited: readonly string[]): Pick<StatusResult, "machine" | "timers"> & { readonly troubles: Diagnostic[] };
+  findings(awaited: readonly string[]): ShortageReport<ShortageCode>[];
+  usage(): Pick<StoreUsage, "reclaimable" | "commandBytes">;
+  /** Returns `null` if the machine has no commands and queries. */
+  activity(isVisible: (type: CallType, name: string) => boolean, hasQuorum: boolean): Activity | null;
+  /** Explains why the machine rules out a quota; `null` if it does not. */
+  quotaObstacle(): string | null;
+  /** Returns the slow call since the last time, if it explains a pause of this length. */
+  takeCauseOf(pausedMs: number): string | null;
+}
+
+/** @internal */
+export interface QueryService {
+  /**
+   * Runs a query in its turn, and returns `false` at once if the key is no query. `respond` gets `null` if the node has
+   * no time for it.
+   */
+  ask(asker: Asker, key: string, deadlineMs: number, respond: (run: QueryRun | null) => void): boolean;
+  /** Returns whether the key is a query, and all members can wait for its changes. */
+  canWatch(key: string): boolean;
+  /** Absent if no query can ever be watched. */
+  readonly live?: {
+    subscribe(query: Call, watcher: QueryWatcher): (() => void) | null;
+    applied(): void;
+    skipped(): void;
+    review(): void;
+  };
+}
+
+/** @internal */
+export interface QueryRun {
+  /** Returns the answer to the query, or throws what it has thrown. */
+  readonly answer: () => string | null;
+  readonly ranAt: QueryPosition;
+  readonly tookMs: number;
+  /** False for the `read` of a class, whose key has no name or argument, and whose bugs are not logged. */
+  readonly isCall: boolean;
+}
+
+/**
+ * Without a run, the client must read the query: this node has no room for it, or cannot tell which answer is right.
+ *
+ * @internal
+ */
+export type QueryNews = QueryRun | "no_room" | "unsure";
+
+/** @internal */
+export interface QueryWatcher {
+  readonly seen: SeenAnswer;
+  readonly wake: (news: QueryNews) => void;
+}

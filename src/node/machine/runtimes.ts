@@ -1,0 +1,34 @@
+import { buildCalls, type Calls } from "./calls/base_runtime.ts";
+import { ClassicRuntime } from "./classic/classic_runtime.ts";
+import { Execution } from "./calls/execution.ts";
+import type { KeyedNode, MachineNode } from "./machine_node.ts";
+import { KeyedRuntime } from "./keyed/keyed_runtime.ts";
+import { PLAIN_RUNTIME } from "./plain_runtime.ts";
+import { Rollout } from "./keyed/rollout.ts";
+import type { Room } from "../replica/room/room.ts";
+import type { Runtime } from "./runtime.ts";
+import { Scheduler } from "./calls/scheduler.ts";
+
+export type { MachineNode };
+
+/** The classes that planted bugs replace. */
+export const RUNTIME_CLASSES = { Scheduler, Execution, Rollout };
+
+/**
+ * Returns a function that selects the runtime for the active version of the machine. Ask for each use: an upgrade or a
+ * snapshot can change the kind, and a subclass replaces `node.state` after the parts are built.
+ */
+export function runtimeSelector(node: MachineNode, classes: typeof RUNTIME_CLASSES, room: Room): () => Runtime {
+  // The original, because a replacement may have no more than `addTo`.
+  const { time } = node;
+  let calls: Calls | undefined;
+  let classic: Runtime | undefined;
+  let keyed: Runtime | undefined;
+  return () => {
+    const { runner } = node.state;
+    if (node.options.createMachine === undefined && !runner.hasOwnState && !runner.wantsTime) return PLAIN_RUNTIME;
+    calls ??= buildCalls(node, classes, room);
+    if (runner.program === null) return classic ??= new ClassicRuntime(node, calls);
+    return keyed ??= new KeyedRuntime(node as KeyedNode, calls, time, new classes.Rollout(node as KeyedNode));
+  };
+}
