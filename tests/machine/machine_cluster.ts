@@ -25,19 +25,19 @@ export function afterRun(action: () => void): void {
 }
 
 /**
- * Lets a command take this much virtual time. Beyond the limit, it really loops until an `InterruptingCluster` stops
+ * Lets a command take this much virtual time. Beyond the limit, it really blocks until an `InterruptingCluster` stops
  * it.
  */
 export function spend(ms: number): void {
   spentMs += ms;
-  while (isInterruptible && spentMs > allowedMs);
+  while (isInterruptible && spentMs > allowedMs) Atomics.wait(NEVER_SET, 0, 0);
 }
 
 export class MachineCluster extends VirtualCluster {
   /** The node that has run the machine's code last. */
   running = "";
   #sessions = 0;
-  /** Sessions are reused until a restart, because every save of a virtual node encodes all of them. */
+  /** Sessions are reused until a restart, because every save of a virtual node copies all of them. */
   readonly #freeSessions: SessionTag[] = [];
 
   constructor(public Machine: new () => StateMachine, options: ClusterOptions = {}, more: Partial<NodeOptions> = {}) {
@@ -123,7 +123,7 @@ export class MachineCluster extends VirtualCluster {
 export class InterruptingCluster extends MachineCluster {
   protected override call(run: () => void): void {
     // A crowded host may trigger the timer by itself.
-    for (let realMs = 50, hasEnded = false; !hasEnded; realMs *= 2) {
+    for (let realMs = 1, hasEnded = false; !hasEnded; realMs += 50) {
       [spentMs, isInterruptible] = [0, true];
       runWithin(realMs, () => {
         run();

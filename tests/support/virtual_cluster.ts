@@ -5,7 +5,7 @@ import { EffectLoop } from "../../src/node/replica/effect_loop.ts";
 import type { Entry, Update } from "../../src/node/state/entry.ts";
 import { ChangeLog } from "../../src/node/replica/log/change_log.ts";
 import type { PeerMessage } from "../../src/node/protocol/messages.ts";
-import { decodeState, encodeState } from "../../src/node/replica/node_state.ts";
+import { decodeState } from "../../src/node/replica/node_state.ts";
 import {
   type Announcement,
   DEFAULT_SETTINGS,
@@ -25,6 +25,7 @@ import { DEFAULT_QUOTA_BYTES, jsonBytes } from "../../src/node/state/limits.ts";
 import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/node/wire/datagram.ts";
 import type { Scheduler } from "./scheduler.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
+import { fileOf, VirtualDisks } from "./virtual_disks.ts";
 
 export interface ClusterOptions extends
   Partial<
@@ -58,8 +59,7 @@ export class VirtualCluster {
   nowMs = 0;
   /** A line for each save, datagram, decision, timer and answer, in order. */
   readonly trace: string[] = [];
-  /** The encoded state file of each node. */
-  readonly disks: Map<string, string> = new Map();
+  readonly disks: VirtualDisks = new VirtualDisks();
   /** The segments of each node. Writes complete at once. */
   readonly segments: Map<string, SimSegments> = new Map();
   /** Every entry that any node has learned. Conflicting entries for one instance throw. */
@@ -80,6 +80,7 @@ export class VirtualCluster {
   readonly founders: ReadonlyMap<string, string>;
   readonly settings: Settings;
 
+  /** The next event is last. */
   #events: { readonly atMs: number; readonly run: () => void }[] = [];
   #hosts = new Map<string, { readonly node: ReplicatedValue; readonly loop: EffectLoop }>();
   /** Zombies: hosts that keep running after their node has moved to another host. */
@@ -87,6 +88,8 @@ export class VirtualCluster {
   #cuts = new Set<string>();
   #busyUntilMs = new Map<string, number>();
   #answers = new Map<string, Answers>();
+  /** The time of the last line of the trace. Formatting it takes longer than the rest of a line. */
+  #stamp = { atMs: NaN, text: "" };
   #count = 0;
   #seed: number;
 
@@ -103,7 +106,7 @@ export class VirtualCluster {
       version,
       (options.logsChanges ?? true) && createMachine === undefined ? DEFAULT_QUOTA_BYTES : undefined,
     );
-    for (const [name, state] of states) this.disks.set(name, encodeState(state, { name, cluster: "test" }));
+    for (const [name, state] of states) this.disks.set(name, fileOf(name, state, createMachine !== undefined));
     for (const name of nodes) this.start(name);
   }
 
@@ -129,18 +132,18 @@ export class VirtualCluster {
       ...options,
       settings: this.settings,
     });
-    const owner = { name, cluster: "test" };
+    const hasOwnMachine = node.options.createMachine !== undefined;
     const timers = new Map<string, object>();
     const stateFile: Store = {
       save: (state, done) => {
         const fate = this.saveFate(name);
         if (fate === "fails") done(new Error("the disk is full"));
         if (fate !== "done") return;
-        const text = encodeState(state, owner);
+        const file = fileOf(name, state, hasOwnMachine);
         const saveMs = this.saveMsOf.get(name) ?? this.saveMs;
         const finish = () => {
           node.heartbeats.saveTimes.add(saveMs);
-          this.disks.set(name, text);
+          this.disks.set(name, file);
           this.#record(`${name} saves ${formatState(state)}`);
           done(null);
         };
@@ -151,9 +154,10 @@ export class VirtualCluster {
     const changeLog = node.options.logsChanges
       ? new ChangeLog(node, stateFile, this.#segmentsOf(name), () => {})
       : null;
-    const saved = this.disks.has(name) ? decodeState(this.disks.get(name)!, owner) : null;
+    const disk = this.disks.get(name);
+    const saved = disk === undefined ? null : decodeState(disk, { name, cluster: "test" });
     if (saved !== null) node.restore(changeLog?.load(saved) ?? saved);
-    else this.disks.set(name, encodeState(node.save(), owner));
+    else this.disks.set(name, fileOf(name, node.save(), hasOwnMachine));
     const outside: Outside = {
       send: (to, message) => {
         this.#whenIdle(name, () => this.#transmit(name, to, message));
@@ -311,12 +315,12 @@ export class VirtualCluster {
   runUntil(condition: () => boolean, limitMs = 60_000): boolean {
     const endMs = this.nowMs + limitMs;
     while (!condition()) {
-      const next = this.#events[0];
+      const next = this.#events.at(-1);
       if (next === undefined || next.atMs > endMs) {
         this.nowMs = endMs;
         return condition();
       }
-      this.#events.shift();
+      this.#events.pop();
       this.nowMs = next.atMs;
       next.run();
     }
@@ -331,7 +335,7 @@ export class VirtualCluster {
         this.nowMs = scheduler.nowMs;
         run();
       });
-    for (const { atMs, run } of this.#events.splice(0)) this.schedule(atMs - this.nowMs, run);
+    for (const { atMs, run } of this.#events.splice(0).reverse()) this.schedule(atMs - this.nowMs, run);
   }
 
   /** Drops all datagrams between two nodes, in both directions. */
@@ -373,9 +377,9 @@ export class VirtualCluster {
     this.#record(`${from} -> ${to} ${formatMessage(message)}${isLost ? " (lost)" : ""}`);
     if (isLost) return;
     this.schedule(this.delayMs(from, to, text.length), () => {
-      for (const hosts of [this.#hosts, this.#zombies]) {
-        this.#whenIdle(to, () => hosts.get(to)?.loop.push({ kind: "message", from, message: datagram.message }));
-      }
+      const input = { kind: "message", from, message: datagram.message } as const;
+      this.#whenIdle(to, () => this.#hosts.get(to)?.loop.push(input));
+      if (this.#zombies.has(to)) this.#whenIdle(to, () => this.#zombies.get(to)?.loop.push(input));
     });
   }
 
@@ -389,8 +393,7 @@ export class VirtualCluster {
 
   schedule(delayMs: number, run: () => void): void {
     const atMs = this.nowMs + delayMs;
-    const after = this.#events.findIndex((event) => event.atMs > atMs);
-    this.#events.splice(after < 0 ? this.#events.length : after, 0, { atMs, run });
+    this.#events.splice(this.#events.findLastIndex((event) => event.atMs > atMs) + 1, 0, { atMs, run });
   }
 
   #respond(response: ClientResponse): void {
@@ -415,7 +418,7 @@ export class VirtualCluster {
     if (event.kind !== "chosen") return;
     const { instanceNumber, entry } = event;
     const known = this.chain.get(instanceNumber) ?? entry;
-    if (JSON.stringify(known) !== JSON.stringify(entry)) {
+    if (known !== entry && JSON.stringify(known) !== JSON.stringify(entry)) {
       throw new Error(
         `instance ${instanceNumber} chose ${JSON.stringify(known)}, and for ${name} ${JSON.stringify(entry)}`,
       );
@@ -424,6 +427,9 @@ export class VirtualCluster {
   }
 
   #record(line: string): void {
-    this.trace.push(`${this.nowMs.toFixed(1).padStart(8)}  ${line}`);
+    if (this.#stamp.atMs !== this.nowMs) {
+      this.#stamp = { atMs: this.nowMs, text: `${this.nowMs.toFixed(1).padStart(8)}  ` };
+    }
+    this.trace.push(this.#stamp.text + line);
   }
 }

@@ -16,7 +16,7 @@ function upgrading(...old: string[]): VirtualCluster {
   return cluster;
 }
 
-const formats = (cluster: VirtualCluster) => [...cluster.disks.values()].map((text) => JSON.parse(text).format);
+const formats = (cluster: VirtualCluster) => [...cluster.disks].map(([, text]) => JSON.parse(text).format);
 
 Deno.test("the next update carries the protocol upgrade once all members support it (M11)", () => {
   const cluster = upgrading();
@@ -64,7 +64,7 @@ Deno.test("state files keep format 2 while a member supports only protocol versi
   assertEquals(cluster.node("A").upgrade.report, { version: 1, next: 2, lacking: ["C"] });
   assertEquals([...cluster.chain.values()].map((entry) => "version" in entry), [false, false]);
   assertEquals(formats(cluster), [2, 2, 2]);
-  assert([...cluster.disks.values()].every((text) => !text.includes("version")));
+  assert([...cluster.disks].every(([, text]) => !text.includes("version")));
 });
 
 Deno.test("a member that is down blocks the protocol upgrade until it is removed", () => {

@@ -9,7 +9,7 @@ import { VirtualCluster } from "../../../support/virtual_cluster.ts";
 function restartedAs(nodeClass: typeof PlainNode | typeof MasterNode, before: VirtualCluster): VirtualCluster {
   const cluster = new VirtualCluster({ nodeClass, founded: false });
   for (const [name, text] of before.disks) cluster.disks.set(name, text);
-  for (const name of before.disks.keys()) cluster.start(name);
+  for (const [name] of before.disks) cluster.start(name);
   return cluster;
 }
 
