@@ -2,95 +2,14 @@
 import { writeFile } from "../../src/cli/backup/output.ts";
 import { copyStore, InconsistentCopy } from "../../src/client/backup/store_copy.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
-import type { KvStep } from "../../src/client/kv/types.ts";
-import { withContents } from "../../src/node/replica/log/change_log.ts";
-import { StateError } from "../../src/system/platform/errors.ts";
 import { platform } from "../../src/system/platform/platform.ts";
-import type { Contents } from "../../src/node/state/store/contents.ts";
-import { type Head, MISSING } from "../../src/node/state/snapshot.ts";
-import type { FileSystem } from "../../src/system/storage/atomic_file.ts";
-import { installState, recoveredState } from "../../src/system/storage/recovery.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";
-import { segmentDirectory, SegmentStore } from "../../src/system/storage/segment_files.ts";
-import { localSurvivors, readSurvivor } from "../../src/client/backup/survivors.ts";
-import { parseConfiguration } from "../../src/system/config/configuration.ts";
+import { segmentDirectory } from "../../src/system/storage/segment_files.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { startStore } from "../support/store.ts";
-import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
-
-/** Values of 10 kB each. */
-function bulk(count: number, prefix = "m", fill = "x"): Record<string, string> {
-  return Object.fromEntries(
-    Array.from({ length: count }, (_, index) => [`${prefix}${1000 + index}`, fill.repeat(10_000)]),
-  );
-}
-
-function run(servers: Servers, line: string, input?: unknown): Promise<CommandResult> {
-  const { cluster, nodes, directory: stateDir } = servers;
-  Deno.writeTextFileSync(`${stateDir}/paxos.json`, JSON.stringify({ cluster, nodes, stateDir, join: true }));
-  const bytes = new TextEncoder().encode(JSON.stringify(input));
-  return paxos(line.split(" "), new FakeTerminal(bytes, { PAXOS_CONFIG: `${stateDir}/paxos.json` }));
-}
-
-async function succeed(servers: Servers, line: string, input?: unknown): Promise<CommandResult> {
-  const result = await run(servers, line, input);
-  assertEquals(result.code, 0, result.noted.join("\n"));
-  return result;
-}
-
-async function backupOf(servers: Servers) {
-  return JSON.parse((await succeed(servers, "backup - --timeout 20")).printed.join("\n"));
-}
-
-function keysIn(path: string): number {
-  const { snapshot } = withContents(readState(path)!.state, new SegmentStore(path));
-  return ((snapshot as Head)[MISSING] as Contents).rows.size;
-}
-
-const namesIn = (path: string) => [...Deno.readDirSync(path)].map(({ name }) => name).sort();
-
-longTest("a backup is the store at its instance, while transfers run between the first and the last page", async () => {
-  await using servers = await startStore();
-  const accounts = ["a0", "a1", "a2", "z0", "z1", "z2"];
-  const initial = { ...bulk(210), ...Object.fromEntries(accounts.map((key) => [key, "100"])) };
-  await succeed(servers, "restore - --timeout 20", initial);
-  const { kv } = await servers.client();
-  const log: [instance: number, steps: KvStep[]][] = [];
-  let isWriting = true;
-  const writers = [0, 1, 2].map(async (writer) => {
-    for (let moved = 1; isWriting; moved++) {
-      const [from, to] = moved % 2 === 0 ? "az" : "za";
-      const steps: KvStep[] = [
-        { op: "set", key: `a${writer}`, value: String(100 - moved) },
-        { op: "set", key: `z${writer}`, value: String(100 + moved) },
-        { op: "delete", key: `${from}/token${writer}` },
-        { op: "set", key: `${to}/token${writer}`, value: "" },
-      ];
-      const outcome = await kv.txn(steps, { timeoutMs: 20_000 });
-      assert(outcome.outcome === "chosen");
-      log.push([outcome.instanceNumber, steps]);
-    }
-  });
-  const backups = [];
-  try {
-    while (backups.length < 2) backups.push(await backupOf(servers));
-  } finally {
-    isWriting = false;
-    await Promise.all(writers);
-  }
-  assert(backups[0].instance + 2 < backups[1].instance, "the writers ran during the backups");
-  for (const { instance, values } of backups) {
-    assertEquals(accounts.reduce((sum, key) => sum + Number(values[key]), 0), 600);
-    const expected = { ...initial };
-    for (const step of log.flatMap(([chosenAt, steps]) => chosenAt < instance ? steps : [])) {
-      if (step.op === "set") expected[step.key] = step.value as string;
-      else if (step.op === "delete") delete expected[step.key];
-    }
-    assertEquals(values, expected);
-  }
-});
+import { backupOf, bulk, keysIn, namesIn, run, succeed } from "./backup_commands.ts";
 
 longTest(
   "a copy starts again after a gap, and keeps a key whose releasing lease ends after the last page",
@@ -150,7 +69,8 @@ systemTest(
     assertEquals(calls, ["sync", "rename"]);
     const failing = () => writeFile(link, (write) => write("second").then(() => Promise.reject(new Error("full"))));
     await assertRejects(failing, Error, "full");
-    assertEquals([Deno.readTextFileSync(target), namesIn(servers.directory)], ["first", ["link", "target"]]);
+    assertEquals(Deno.readTextFileSync(target), "first");
+    assertEquals(namesIn(servers.directory), ["link", "target"]);
   },
 );
 
@@ -175,7 +95,8 @@ longTest("a large restore is checked first, and finishes when it is repeated aft
   await Promise.all(["B", "C"].map((name) => servers.start(name)));
   await succeed(servers, "restore - --timeout 20", values);
   const { quota, values: restored } = await backupOf(servers);
-  assertEquals([quota, restored], [3_100_000, values]);
+  assertEquals(quota, 3_100_000);
+  assertEquals(restored, values);
 
   // In key order, the new keys would not fit before the old ones have shrunk.
   const moved = { ...bulk(300, "a"), ...bulk(300, "m", "") };
@@ -220,67 +141,6 @@ longTest("recover loads a large backup, and continues from its state file wherev
   });
   assertEquals(changes.outcome, "gap");
   assertEquals(keysIn(`${second.stateFile("B")}.before-recovery-1`), 452);
-});
-
-/** Recovers a node from the newest state file or a backup, without the command's wait for running nodes. */
-function install(
-  { cluster, nodes, directory: stateDir }: Servers,
-  name: string,
-  from?: string,
-  files: FileSystem = Deno,
-): void {
-  const configuration = parseConfiguration(JSON.stringify({ cluster, nodes }), "test.json");
-  const search = { configuration, stateDir, warn() {}, onProgress() {} };
-  using named = from === undefined ? null : readSurvivor(from, () => 1, search);
-  const survivor = named ?? localSurvivors(search)[0]!;
-  const state = recoveredState(survivor, { name, address: name, nowMs: Date.now() });
-  const others = Object.keys(nodes).filter((other) => other !== name);
-  installState(state, { stateDir, cluster, name, others, machine: { files, os: Deno.build.os } }, survivor.segments!());
-}
-
-/** Gives A and B a state file with two keys in a segment. That of B is newer. */
-function createSurvivors(servers: Servers): void {
-  const file = `${servers.directory}/values.json`;
-  Deno.writeTextFileSync(file, JSON.stringify({ quota: 10_000, values: { a: "1", b: "2" } }));
-  install(servers, "A", file);
-  install(servers, "B");
-  Deno.renameSync(`${servers.stateFile("A")}.before-recovery-1`, servers.stateFile("A"));
-}
-
-systemTest("recover passes over a state file whose segment is damaged", async () => {
-  await using servers = new Servers();
-  createSurvivors(servers);
-  const segments = segmentDirectory(servers.stateFile("B"), readState(servers.stateFile("B"))!.state.log!.directory);
-  Deno.writeTextFileSync(`${segments}/${namesIn(segments)[0]}`, "damaged");
-  const { printed, noted } = await succeed(servers, "recover C --dry-run");
-  assertStringIncludes(noted.join(), "B.json is not used");
-  assertStringIncludes(printed[0]!, "A.json ends at instance");
-});
-
-longTest("recovery can be repeated after a crash at any step, and all kept files stay usable", async () => {
-  for (let crashAt = 0, hasCrashed = true; hasCrashed; crashAt++) {
-    await using servers = new Servers();
-    createSurvivors(servers);
-    let calls = 0;
-    const files = { ...Deno } as FileSystem;
-    for (const name of ["openSync", "renameSync", "removeSync", "mkdirSync"] as const) {
-      files[name] = (...given: unknown[]) => {
-        if (calls++ >= crashAt) throw new Error("crashed");
-        return Reflect.apply(Deno[name], Deno, given);
-      };
-    }
-    try {
-      install(servers, "A", undefined, files);
-      hasCrashed = false;
-    } catch (error) {
-      assert(error instanceof StateError, String(error));
-    }
-    install(servers, "A");
-    const directory = `${servers.directory}/${servers.cluster}`;
-    const names = namesIn(directory);
-    assertEquals(names.filter((name) => /recovering|\.tmp$|^B\.json$/.test(name)), [], `crash at ${crashAt}`);
-    for (const name of names.filter((name) => name.includes(".json"))) assertEquals(keysIn(`${directory}/${name}`), 2);
-  }
 });
 
 longTest("restore and backup go on when their connections stall for longer than the timeout", async () => {

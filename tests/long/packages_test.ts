@@ -1,96 +1,15 @@
 // Installs the npm packages into empty folders, and uses them.
-import { fromFileUrl } from "@std/path";
-import { existsSync } from "node:fs";
 import npm from "../../package.json" with { type: "json" };
 import { MIN_DENO } from "../../src/cli/run.ts";
-import { buildPackages, PACKAGES } from "../../src/release/packages.ts";
-import { builtInConfiguration } from "../../src/system/config/configuration.ts";
+import { PACKAGES } from "../../src/release/packages.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { GIT_CHECKOUT, SCRIPT, systemTest } from "../permissions.ts";
-import { blocksOf, documents, linksOf, read } from "../support/documents.ts";
+import { SCRIPT, systemTest } from "../permissions.ts";
+import { blocksOf } from "../support/documents.ts";
 import { Servers } from "../support/servers.ts";
+import { BANK, folder, needs, output, removeFolder, root, stockMachine } from "./npm_folder.ts";
 
-const root = fromFileUrl(new URL("../../", import.meta.url));
-const needs = [GIT_CHECKOUT, "npm", "curl"];
-
-let scratch: string | undefined;
-Deno.test.afterAll(() => {
-  if (scratch !== undefined) Deno.removeSync(scratch, { recursive: true });
-});
-
-/** Returns the temporary folder of these tests. The first call builds the packages into it. */
-function folder(): string {
-  if (scratch === undefined) buildPackages(scratch = Deno.makeTempDirSync({ prefix: "paxos-npm-" }));
-  return scratch;
-}
-
-/** Returns the example state machine, importing the client package. */
-function stockMachine(): string {
-  return read("tests/machine/examples/stock.ts").text.replace("@paxos/paxos/", "@paxos/client/");
-}
-
-/** A keyed machine that imports the client package, and checks its types and its answers when it is loaded. */
-const BANK = `import { type Collection, collection, defineMachine } from "@paxos/client/machine";
-const open = (accounts: Collection<string, number>, name: string) => accounts.set(name, 5);
-const Bank = defineMachine({
-  name: "bank",
-  collections: { accounts: collection<string, number>() },
-  commands: { open: ({ accounts }, name: string) => open(accounts, name) },
-  queries: { balance: ({ accounts }, name: string) => accounts.get(name) ?? 0 },
-  sample: () => ["open", "ann"],
-});
-const bank = new Bank();
-bank.do("open", "ann");
-// @ts-expect-error: a balance is a number
-(): string => bank.ask("balance", "ann");
-if (bank.ask("balance", "ann") !== 5) throw new Error("the account is lost");
-export default Bank;
-`;
-
-/** Runs a command that must succeed in a temporary home, and returns its stdout. */
-async function output(cwd: string, command: string, ...args: string[]): Promise<string> {
-  const env = { HOME: `${folder()}/home`, DENO_DIR: "", XDG_CACHE_HOME: "", NO_COLOR: "1" };
-  const { success, stdout, stderr } = await new Deno.Command(command, { args, cwd, env, stdin: "null" }).output();
-  const [printed, errors] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
-  assert(success, `${command} ${args.join(" ")}: ${printed}${errors}`);
-  return printed!;
-}
-
-systemTest("npm installs and removes the program, from a checkout, a package or a Git URL", async () => {
-  const commit = (await output(root, "git", "rev-parse", "--short", "HEAD")).trim();
-  const readme = /^sudo npm install -g --prefix \S+ (.*)$/m.exec(read("README.md").text)![1]!.split(" ");
-  const tarball = [`${folder()}/${PACKAGES.program}`];
-  for (const source of [readme, tarball, [`git+file://${root}`]]) {
-    const prefix = Deno.makeTempDirSync({ dir: folder() });
-    await output(root, "npm", "install", "--global", `--prefix=${prefix}`, ...source);
-    const paxos = `${prefix}/bin/paxos`;
-    assert(!Deno.realPathSync(paxos).startsWith(root), "the installation only links to the checkout");
-    const isInstalled = (path: string) => existsSync(`${prefix}/lib/node_modules/${npm.name}/${path}`);
-    assertEquals(documents().flatMap(linksOf).filter(({ target }) => !isInstalled(target)), []);
-    const version = `paxos ${npm.version} (${source === tarball ? `commit ${commit}, ` : ""}`;
-    // The second start does not go through Node.js.
-    for (const _ of ["first", "second"]) assert((await output("/", paxos, "--version")).includes(version));
-    assertMatch(Deno.readTextFileSync(paxos), /bundle\/main\.js/);
-    // An installed program must download nothing, and a service has no home.
-    const nowhere = "http://127.0.0.1:9";
-    const offline = [`HTTPS_PROXY=${nowhere}`, `HTTP_PROXY=${nowhere}`, "HOME=/nonexistent", "NO_PROXY=127.0.0.1"];
-    // All three sources install the files that package.json lists.
-    if (source === readme) await output("/", "env", ...offline, "bash", `${root}tests/release/smoke.sh`, paxos);
-    // A state machine in a user's project imports the library that came with the program.
-    const project = Deno.makeTempDirSync({ dir: folder(), prefix: "my shop " });
-    const nodes = Object.fromEntries(builtInConfiguration.nodes);
-    Deno.writeTextFileSync(`${project}/package.json`, "{}");
-    Deno.writeTextFileSync(`${project}/paxos.json`, JSON.stringify({ nodes, node: "stock.ts" }));
-    Deno.writeTextFileSync(
-      `${project}/stock.ts`,
-      `import "@paxos/paxos/machine";\n${source === tarball ? BANK : stockMachine()}`,
-    );
-    assertMatch(await output(project, "env", ...offline, paxos, "sim", "--seeds", "4"), /found no bugs/);
-    await output(prefix, "npm", "uninstall", "--global", `--prefix=${prefix}`, npm.name);
-    assertEquals([...Deno.readDirSync(`${prefix}/bin`)], []);
-  }
-}, { needs });
+Deno.test.afterAll(removeFolder);
 
 systemTest("an installed program does not advertise a newer Deno, through Node.js or through its script", async () => {
   const prefix = Deno.makeTempDirSync({ dir: folder() });

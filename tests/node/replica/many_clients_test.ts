@@ -8,7 +8,7 @@ import { Values } from "../../../src/node/state/values.ts";
 import { MAX_LINE_BYTES } from "../../../src/system/net/connection.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { longTest } from "../../permissions.ts";
+import { longTest, repeatedTest } from "../../permissions.ts";
 import { type Answers, VirtualCluster } from "../../support/virtual_cluster.ts";
 import { ChainState } from "../../../src/node/state/chain_state.ts";
 import { Members } from "../../../src/node/state/members.ts";
@@ -35,20 +35,30 @@ function write(cluster: VirtualCluster, clients: number, sequence: number): Reco
 
 const sizes = ({ nodes }: VirtualCluster) => nodes.map(({ state }) => state.saveContent().sessions.length);
 
-longTest("with 5,000 clients writing every second, only idle sessions are evicted", () => {
+function evictIdleSessions(clients: number): void {
   for (const nodeClass of [PlainNode, MasterNode]) {
     const cluster = new VirtualCluster({ nodeClass });
     cluster.run(3000);
-    for (const sequence of [1, 2]) assertEquals(write(cluster, 5000, sequence), { chosen: 5000 });
+    for (const sequence of [1, 2]) assertEquals(write(cluster, clients, sequence), { chosen: clients });
     cluster.run(IDLE_TIMEOUT_MS - 2000);
     write(cluster, 1, 3);
-    assertEquals(sizes(cluster), [5000, 5000, 5000]);
+    assertEquals(sizes(cluster), [clients, clients, clients]);
     cluster.run(2000);
     write(cluster, 1, 4);
     assertEquals(sizes(cluster), [MAX_SESSIONS, MAX_SESSIONS, MAX_SESSIONS]);
     for (const { state } of cluster.nodes) assertEquals(state.saveContent(), cluster.node("A").state.saveContent());
+    // Only the first client has written since. The others repeat their last write.
+    const { state } = cluster.node("A");
+    const rows = structuredClone(state.store!.rows.list);
+    const retries = write(cluster, clients, 2);
+    assertEquals(retries.chosen, MAX_SESSIONS - 1);
+    assertEquals(retries.unknown, clients - MAX_SESSIONS + 1);
+    assertEquals(state.store!.rows.list, rows, "a retry was applied again");
   }
-});
+}
+
+longTest("of 1,000 clients, only idle ones are evicted, and no retry is applied again", () => evictIdleSessions(1000));
+repeatedTest("of 5,000 clients, only idle ones are evicted, and no retry is applied", () => evictIdleSessions(5000));
 
 longTest("a session with a pending update is never evicted", () => {
   const cluster = new VirtualCluster();

@@ -1,4 +1,5 @@
 // Real processes that are killed while a wiped node receives the store.
+import type { StatusResult } from "../../../src/client/client.ts";
 import { dirname } from "../../../src/system/platform/paths.ts";
 import { segmentNames } from "../../../src/node/replica/log/segment.ts";
 import { withContents } from "../../../src/node/replica/log/change_log.ts";
@@ -9,9 +10,13 @@ import { longTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { until } from "../../support/until.ts";
 
+/** A smaller store would save little, and leave less time in which to interrupt its transfer. */
 const KEYS = 16;
 const VALUE_BYTES = 410_000;
 const WAIT_MS = 60_000;
+const MAX_ATTEMPTS = 10;
+
+const hasStore = ({ transfer, usage }: StatusResult) => !transfer && usage?.keys === KEYS;
 
 longTest("a transfer survives kill -9 of its receiver and of its donor, and leaves no remains", async () => {
   await using cluster = await Cluster.create();
@@ -25,28 +30,45 @@ longTest("a transfer survives kill -9 of its receiver and of its donor, and leav
   const path = cluster.stateFile("C");
   const directory = () => segmentDirectory(path, readState(path)!.state.memory);
   const files = () => [...Deno.readDirSync(directory())].map(({ name }) => name).sort();
-  await cluster.kill(["C"]);
-  cluster.wipe("C");
 
-  /** Starts C, and returns its donor once it has some of the keys and a segment. */
+  /** Starts C, and returns its donor once it has some of the keys and a segment; `undefined` if it has all by then. */
   const startReceiving = async () => {
     await cluster.start("C");
-    let donor = "";
-    await cluster.until("C", "it has some keys", ({ transfer }) => {
-      donor = transfer?.from ?? "";
+    let donor: string | undefined;
+    await cluster.until("C", "it has some keys", (status) => {
+      donor = status.transfer?.from;
       const hasDirectory = [...Deno.readDirSync(dirname(path))].some(({ name }) => /^C\..*\.log$/.test(name));
-      return (transfer?.keys ?? 0) > 2 && hasDirectory && files().length > 0;
+      return hasStore(status) || ((status.transfer?.keys ?? 0) > 2 && hasDirectory && files().length > 0);
     }, WAIT_MS);
     return donor;
   };
-  await startReceiving();
-  await cluster.kill(["C"]);
-  assertEquals(readState(path)!.state.log, undefined, "the transfer was not finished");
-  // The next transfer would overwrite segments with the usual names.
-  Deno.writeTextFileSync(`${directory()}/9-00000000.json.tmp`, "");
 
-  await cluster.kill([await startReceiving()]);
-  await cluster.until("C", "it has the store", ({ transfer, usage }) => !transfer && usage?.keys === KEYS, WAIT_MS);
+  /** Returns false if a transfer has finished before its kill, as it may on a busy host. */
+  const killReceiverThenDonor = async () => {
+    await cluster.kill(["C"]);
+    cluster.wipe("C");
+    if (await startReceiving() === undefined) return false;
+    await cluster.kill(["C"]);
+    const { state } = readState(path)!;
+    if (state.log !== undefined) {
+      assertEquals(withContents(state, new SegmentStore(path)).snapshot.digest?.keys, KEYS, "a part was saved");
+      return false;
+    }
+    // The next transfer would overwrite segments with the usual names.
+    Deno.writeTextFileSync(`${directory()}/9-00000000.json.tmp`, "");
+
+    const donor = await startReceiving();
+    if (donor === undefined) return false;
+    await cluster.kill([donor]);
+    if ((await cluster.client.status("C", { timeoutMs: WAIT_MS }))?.transfer) return true;
+    await cluster.start(donor);
+    return false;
+  };
+
+  for (let attempt = 1; !await killReceiverThenDonor(); attempt++) {
+    assert(attempt < MAX_ATTEMPTS, "no attempt has interrupted both transfers");
+  }
+  await cluster.until("C", "it has the store", hasStore, WAIT_MS);
   // A shutdown skips its save while segments are being written, so the store must be saved before.
   await until("C has saved the store", () => readState(path)!.state.log !== undefined, { timeoutMs: WAIT_MS });
   await cluster.kill(["C"], "SIGTERM");
