@@ -54,8 +54,8 @@ export function longTest(name: string, fn: TestBody, options: TestOptions = {}):
 }
 
 /**
- * Registers a long test that repeats other work with more seeds, in another mode or order, or for another release. It
- * runs in the soak instead of .ci/run. Call it from the test file itself, too.
+ * Registers a long test that repeats other work with more seeds or data, in another mode or order, or for another
+ * release. It runs in the soak instead of .ci/run. Call it from the test file itself, too.
  */
 export function repeatedTest(name: string, fn: TestBody, options: TestOptions = {}): void {
   if (part !== DEFAULT_PART) register(`${name} ${REPETITION_TAG}`, fn, options, true);

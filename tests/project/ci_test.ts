@@ -24,6 +24,11 @@ async function stepsOf(script: string, ...args: string[]) {
   );
 }
 
+function countStorms(steps: string): number {
+  return steps.matchAll(/ sim .*--seeds (\d+)(?: --shard \d+\/(\d+))?/g)
+    .reduce((sum, [, seeds, shards = 1]) => sum + Number(seeds) / Number(shards), 0);
+}
+
 systemTest("each part of the long suite runs once, in either CI or the soak", async () => {
   const steps = await stepsOf(".ci/run") + await stepsOf(".ci/soak");
   assertEquals(steps.match(/(?<=test-long --part )\S+$/gm)?.sort(), PARTS.toSorted());
@@ -33,7 +38,7 @@ systemTest("each part of the long suite runs once, in either CI or the soak", as
 systemTest("CI and the soak run every fault kind in both modes", async () => {
   for (const steps of [await stepsOf(".ci/run"), await stepsOf(".ci/soak")]) {
     for (const kind of EXTRA_FAULTS) {
-      for (const sim of ["sim", "sim --master"]) assertStringIncludes(steps, `${sim} --faults ${kind} `);
+      for (const sim of ["sim", "sim --master"]) assertStringIncludes(steps, `${sim} --faults ${kind} --seeds `);
     }
   }
 }, BASH);
@@ -45,11 +50,21 @@ longTest("a sweep that fails makes its step fail, and the later ones still run",
 }, BASH);
 
 systemTest("the README's counts of storms match CI and the soak", async () => {
-  const count = async (script: string) =>
-    (await stepsOf(script)).matchAll(/ sim .*--seeds (\d+)(?: --shard \d+\/(\d+))?$/gm)
-      .reduce((sum, [, seeds, shards = 1]) => sum + Number(seeds) / Number(shards), 0).toLocaleString("en");
-  const claimed = /([\d,]+)\s+simulated\s+storms\D+(\d[\d,]*)/.exec(read("README.md").text)?.slice(1);
-  assertEquals(claimed, [await count(".ci/run"), await count(".ci/soak")]);
+  const [, perChange, perRelease] = /([\d,]+)\s+simulated\s+storms\D+(\d[\d,]*)/.exec(read("README.md").text)!;
+  assertEquals(perChange, countStorms(await stepsOf(".ci/run")).toLocaleString("en"));
+  assertEquals(perRelease, countStorms(await stepsOf(".ci/soak")).toLocaleString("en"));
+}, BASH);
+
+systemTest("in both modes, a third of CI's storms and some of the soak's deploy a keyed machine", async () => {
+  for (const [script, share] of [[".ci/run", 1 / 3], [".ci/soak", 0]] as const) {
+    const steps = (await stepsOf(script)).split("\n");
+    for (const master of [false, true]) {
+      const inMode = steps.filter((step) => step.includes("--master") === master);
+      const all = countStorms(inMode.join("\n"));
+      const deploying = countStorms(inMode.filter((step) => step.includes("--from")).join("\n"));
+      assert(deploying > share * all, `${script} has ${deploying} of ${all}, with master ${master}`);
+    }
+  }
 }, BASH);
 
 systemTest("the soak's seed determines its steps, and changes every randomized one", async () => {
@@ -79,11 +94,10 @@ longTest(
       for (const line of ["true", "false", "kill -9 $$", "echo Skipped for lack of luck"]) {
         const { code, text } = await bash("-c", script, kind, line);
         const passed = /^(\d) of 3 steps passed/m.exec(text)?.[1];
-        assertEquals(
-          [code, passed, text.includes(`== FAILED: ${line}`)],
-          line === "true" ? [0, "3", false] : [1, "2", true],
-          text,
-        );
+        const fails = line !== "true";
+        assertEquals(code, fails ? 1 : 0, text);
+        assertEquals(passed, fails ? "2" : "3", text);
+        assertEquals(text.includes(`== FAILED: ${line}`), fails, text);
       }
     }
   },

@@ -1,0 +1,3 @@
+import { payments } from "./definition.ts";
+
+export default payments(1);
