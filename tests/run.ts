@@ -8,7 +8,7 @@ import { quoted } from "../src/cli/shared/self.ts";
 import { DEFAULT_PART, partOf, PARTS, REPETITIONS } from "./parts.ts";
 import { LONG_TAG, REPETITION_TAG } from "./permissions.ts";
 import { errorLinesOf, type Failure } from "./support/failures.ts";
-import { runTests, type TestReport } from "./support/test_process.ts";
+import { runTests, type TestReport, type Timing } from "./support/test_process.ts";
 
 const IMPORT_MAP = "--import-map=src/npm_import_map.json";
 /** How the user starts Deno. Under npx there may be no `deno` on their PATH. */
@@ -38,6 +38,7 @@ const SLOWEST = [
  * 400 ms for which `/readyz` waits for the peers, so beside other files they would measure the host.
  */
 const EXCLUSIVE = ["tests/server/consul/leaks_test.ts"];
+const PROGRESS_MS = 30_000;
 
 const isLong = Deno.args[0] === "--long";
 const args = Deno.args.slice(Number(isLong));
@@ -70,7 +71,11 @@ await new Deno.Command(Deno.execPath(), {
 }).spawn().status;
 
 const reports: TestReport[] = [];
-const times: { file: string; seconds: number }[] = [];
+const testTimes: Timing[] = [];
+const fileTimes: { file: string; ms: number }[] = [];
+const elapsedSeconds = () => Math.round(performance.now() / 1000);
+console.log(`Running the tests in ${files.length === 1 ? files[0] : `${files.length} files`}`);
+setInterval(() => console.log(`${testTimes.length} tests have run (${elapsedSeconds()}s)`), PROGRESS_MS);
 // Many tests wait for timers and child processes, so one job per core would leave the cores idle.
 const jobs = Math.ceil((isLong ? 1.5 : 2) * navigator.hardwareConcurrency);
 const exclusive = files.filter((file) => isLong && EXCLUSIVE.includes(file));
@@ -81,12 +86,8 @@ await Promise.all(Array.from({ length: jobs }, async () => {
 }));
 for (const file of exclusive) await runBatch([file]);
 
-if (isLong && times.length > 1) {
-  console.log("\nThe slowest files:");
-  for (const { file, seconds } of times.sort((a, b) => b.seconds - a.seconds).slice(0, 10)) {
-    console.log(`${String(seconds).padStart(5)} s  ${file}`);
-  }
-}
+if (isLong && files.length > 1) printSlowest("files", fileTimes, ({ file }) => file);
+printSlowest("tests", testTimes, ({ file, test }) => `${file}: ${test}`);
 for (const { failed, errors } of reports) if (failed > 0) console.log(`\n${errors}`);
 for (const { failures, errors } of reports) {
   for (const failure of failures) {
@@ -106,15 +107,24 @@ if (missed !== undefined) {
 }
 const sum = (what: "passed" | "failed" | "ignored") => reports.reduce((sum, report) => sum + report[what], 0);
 const summary = `${sum("passed")} passed | ${sum("failed")} failed | ${sum("ignored")} ignored`;
-console.log(`\n${sum("failed") === 0 ? "ok" : "FAILED"} | ${summary} (${Math.round(performance.now() / 1000)}s)`);
+console.log(`\n${sum("failed") === 0 ? "ok" : "FAILED"} | ${summary} (${elapsedSeconds()}s)`);
 Deno.exit(sum("failed") === 0 ? 0 : 1);
 
 async function runBatch(batch: string[]): Promise<void> {
   const longFilter = isLong && !batch.some(isInLongFolder) ? [`--filter=${LONG_TAG}`] : [];
   const filter = part === REPETITIONS ? [`--filter=${REPETITION_TAG}`] : longFilter;
   const startMs = performance.now();
-  reports.push(await runTests(batch, ["-A", "--no-check", IMPORT_MAP, ...filter]));
-  times.push({ file: batch[0]!, seconds: Math.round((performance.now() - startMs) / 1000) });
+  const flags = ["-A", "--no-check", IMPORT_MAP, ...filter];
+  reports.push(await runTests(batch, flags, { onResult: (timing) => testTimes.push(timing) }));
+  fileTimes.push({ file: batch[0]!, ms: performance.now() - startMs });
+}
+
+function printSlowest<T extends { ms: number }>(what: string, times: readonly T[], nameOf: (time: T) => string): void {
+  if (times.length > 0) console.log(`\nThe slowest ${what}:`);
+  for (const time of times.toSorted((a, b) => b.ms - a.ms).slice(0, 10)) {
+    const duration = time.ms < 1000 ? `${Math.round(time.ms)} ms` : `${Math.round(time.ms / 1000)} s`;
+    console.log(`${duration.padStart(7)}  ${nameOf(time)}`);
+  }
 }
 
 function testsIn(folder: string): string[] {

@@ -1,7 +1,25 @@
 import { relative } from "node:path";
+import { clearInterval, setInterval } from "node:timers";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { stripVTControlCharacters } from "node:util";
+import { linesOf } from "../../src/cli/shared/lines.ts";
 import { type Failure, failuresIn } from "./failures.ts";
+
+export interface Timing {
+  readonly file: string;
+  readonly test: string;
+  /** Elapsed time. From one second on, Deno reports only whole seconds. */
+  readonly ms: number;
+}
+
+export interface RunOptions {
+  /** Receives failures and warnings, and what the tests have printed if one fails or hangs. */
+  readonly print?: (line: string) => void;
+  /** Called for each test that has passed or failed, but not for its steps. */
+  readonly onResult?: (timing: Timing) => void;
+  /** How long the process may go without a result before it is reported. */
+  readonly silenceMs?: number;
+}
 
 export interface TestReport {
   readonly passed: number;
@@ -19,12 +37,13 @@ export interface TestReport {
 const BATCH = import.meta.resolve("./batch.ts");
 const BATCH_NAME = /\.[\w./-]*\/batch\.ts/;
 const FILE_MARKER = / => file (file:\S+) \.\.\. (\w+)/;
+const RESULT = /^\S+ => (.*) \.\.\. (ok|FAILED|ignored|cancelled) \((?:(\d+)ms|(?:(\d+)m)?(\d+)s|\S+)\)$/;
 
-/** Runs the files in one child process and prints one line per test. A crash counts as a failed test. */
+/** Runs the files in one child process. A crash counts as a failed test. */
 export async function runTests(
   paths: readonly string[],
   flags: readonly string[],
-  print = console.log,
+  { print = console.log, onResult, silenceMs = 60_000 }: RunOptions = {},
 ): Promise<TestReport> {
   const targets = paths.length === 1 ? paths : [BATCH, "--", ...paths.map((path) => pathToFileURL(path).href)];
   const child = new Deno.Command(Deno.execPath(), {
@@ -40,28 +59,49 @@ export async function runTests(
   const ending: string[] = [];
   let file = paths[0]!;
   let markers = 0;
-  let rest = "";
-  for await (const text of child.stdout.pipeThrough(new TextDecoderStream())) {
-    const lines = (rest + text).split("\n");
-    rest = lines.pop()!;
-    for (const line of lines) {
-      const plain = stripVTControlCharacters(line);
-      const marker = FILE_MARKER.exec(plain);
-      if (ending.length > 0 || /^( ERRORS $|(ok|FAILED) \| )/.test(plain)) ending.push(plain);
-      else if (marker?.[2] === "ignored") [file, markers] = [relative(".", fileURLToPath(marker[1]!)), markers + 1];
-      else if (marker === null && plain !== "") {
-        tests.push(plain.replace(BATCH_NAME, `./${file}`));
-        print(line.replace(BATCH_NAME, `./${file}`));
-      }
-    }
+  let lastTest: string | null = null;
+  /** What the running test has printed. */
+  const output: string[] = [];
+  const printWithOutput = (line: string) => print([...output.splice(0), line].join("\n"));
+  const place = () => `${file}, ${lastTest === null ? "before its first result" : `after "${lastTest}"`}`;
+  // Deno names a test only when it ends, and its own warning needs an event loop that still turns.
+  const watchdog = setInterval(() => printWithOutput(`Process ${child.pid} is still in ${place()}`), silenceMs);
+
+  function readTestLine(line: string): void {
+    tests.push(line);
+    const [, test, outcome, ms = 0, minutes = 0, seconds = 0] = RESULT.exec(line) ?? [];
+    if (test === undefined) return void output.push(line);
+    if (outcome === "cancelled") return;
+    watchdog.refresh();
+    lastTest = test;
+    if (outcome === "FAILED") printWithOutput(line);
+    const isStep = test.includes(" ... ");
+    if (isStep || outcome === "ignored") return;
+    output.length = 0;
+    onResult?.({ file, test, ms: Number(ms) + 1000 * Number(seconds) + 60_000 * Number(minutes) });
   }
-  const { success } = await child.status;
+
+  for await (const styled of linesOf(child.stdout)) {
+    const line = stripVTControlCharacters(styled);
+    const marker = FILE_MARKER.exec(line);
+    if (ending.length > 0 || /^( ERRORS $|(ok|FAILED) \| )/.test(line)) ending.push(line);
+    else if (marker?.[2] === "ignored") {
+      file = relative(".", fileURLToPath(marker[1]!));
+      lastTest = null;
+      markers++;
+    } else if (marker === null && line !== "") readTestLine(line.replace(BATCH_NAME, `./${file}`));
+  }
+  const { success, code, signal } = await child.status;
+  clearInterval(watchdog);
   const warnings = await stderr;
   if (success && warnings !== "") print(warnings.trimEnd());
   const summary = ending.findLast((line) => /^(ok|FAILED) \| /.test(line)) ?? "";
   const count = (what: string) => Number(new RegExp(`(\\d+) ${what}`).exec(summary)?.[1] ?? 0);
   const failures = failuresIn(tests.join("\n"));
-  if (!success && failures.length === 0) failures.push({ file, test: null });
+  const hasCrashed = !success && summary === "";
+  if (hasCrashed || (!success && failures.length === 0)) failures.push({ file, test: null });
+  if (hasCrashed) ending.push(`The process ended with ${signal ?? `code ${code}`} in ${place()}`);
+  if (!success && output.length > 0) printWithOutput(`The error came in ${place()}`);
   return {
     passed: count("passed"),
     failed: Math.max(count("failed"), Number(!success)),
