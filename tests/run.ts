@@ -11,6 +11,9 @@ import { errorLinesOf, type Failure } from "./support/failures.ts";
 import { runTests, type TestReport, type Timing } from "./support/test_process.ts";
 
 const IMPORT_MAP = "--import-map=src/npm_import_map.json";
+/** Short tests end before costly optimization pays off, and a larger heap saves collections and recompilation. */
+const SHORT_V8_FLAGS = "--v8-flags=--invocation-count-for-turbofan=30000,--no-flush-bytecode," +
+  "--min-semi-space-size=16,--initial-old-space-size=256";
 /** How the user starts Deno. Under npx there may be no `deno` on their PATH. */
 const DENO = Deno.env.get("npm_command") === "exec" ? `npx -y deno@${Deno.version.deno}` : "deno";
 /** The long suite starts with these files, so that it does not end with one of them running alone. */
@@ -114,7 +117,7 @@ async function runBatch(batch: string[]): Promise<void> {
   const longFilter = isLong && !batch.some(isInLongFolder) ? [`--filter=${LONG_TAG}`] : [];
   const filter = part === REPETITIONS ? [`--filter=${REPETITION_TAG}`] : longFilter;
   const startMs = performance.now();
-  const flags = ["-A", "--no-check", IMPORT_MAP, ...filter];
+  const flags = ["-A", "--no-check", IMPORT_MAP, ...filter, ...isLong ? [] : [SHORT_V8_FLAGS]];
   reports.push(await runTests(batch, flags, { onResult: (timing) => testTimes.push(timing) }));
   fileTimes.push({ file: batch[0]!, ms: performance.now() - startMs });
 }
@@ -137,12 +140,18 @@ function slowestFirst(files: readonly string[]): string[] {
   return [...new Set([...SLOWEST.filter((file) => files.includes(file)), ...files])];
 }
 
-/** Deals out the files, because loading and warming up the source takes longer than most files' short tests. */
+/**
+ * Files share a process, because loading and warming up the source takes longer than most files' short tests.
+ * Neighbours stay together, because they run the same code.
+ */
 function batchesOf(files: readonly string[], count: number): string[][] {
   // Deno looks for snapshots next to the file that it was started with.
   const alone = files.filter((file) => /\bassertSnapshot\b/.test(Deno.readTextFileSync(file)));
   const shared = files.filter((file) => !alone.includes(file));
-  return [...Map.groupBy(shared, (_, index) => index % count).values(), ...alone.map((file) => [file])];
+  return [
+    ...Map.groupBy(shared, (_, index) => Math.floor(index * count / shared.length)).values(),
+    ...alone.map((file) => [file]),
+  ];
 }
 
 function isInPart(file: string, part: string): boolean {
