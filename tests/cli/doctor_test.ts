@@ -144,8 +144,8 @@ systemTest("doctor reports an unwritable state directory", async () => {
 });
 
 systemTest("doctor ignores a state directory that is missing on its own host while all nodes answer", async () => {
-  await using cluster = await Cluster.create();
-  for (const name of "ABC") await cluster.startWith(name);
+  await using cluster = await Cluster.create({ names: ["A", "B"] });
+  await cluster.start();
   const config = configure(cluster, "remote.json", { stateDir: "/proc/paxos" });
   assertEquals(kinds(await findings(cluster, config)).filter((kind) => kind.startsWith("unwritable")), []);
 });

@@ -1,11 +1,13 @@
-// Real processes that have only variables for a configuration.
+// Nodes and commands that have only variables for a configuration.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
+import { platform } from "../../src/system/platform/platform.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";
+import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 const SECRET = newSecret().trim();
 const TOKEN = newSecret().trim();
@@ -24,6 +26,19 @@ async function prints(line: string, env: Record<string, string>, pattern: RegExp
   const { stdout, stderr } = await runPaxos(line.split(" "), { env, cwd });
   assertMatch(stderr + stdout, pattern);
   assertHidden(stderr + stdout);
+}
+
+/** The same in this process, which is much faster. Credentials are read from the platform, not from the terminal. */
+async function printsHere(line: string, env: Record<string, string>, pattern: RegExp, cwd: string): Promise<void> {
+  using undo = new DisposableStack();
+  undo.adopt(platform.env, (env) => Object.assign(platform, { env }));
+  undo.adopt(Deno.cwd(), Deno.chdir);
+  Object.assign(platform, { env: (name: string) => env[name] });
+  Deno.chdir(cwd);
+  const { noted, printed } = await paxos(line.split(" "), new FakeTerminal(null, { HOME: cwd, ...env }));
+  const output = [...noted, ...printed].join("\n");
+  assertMatch(output, pattern);
+  assertHidden(output);
 }
 
 function assertHidden(text: string): void {
@@ -47,8 +62,8 @@ systemTest("nodes, commands and the library run on variables alone", async () =>
     const application = { PAXOS_URLS: `http://127.0.0.1:${ports[2]}`, PAXOS_TOKEN: TOKEN };
     await prints("kv get color", application, /^red\n$/);
     await prints("kv get color --timeout=1", { ...application, PAXOS_TOKEN: SECRET }, /token/);
-    await prints("doctor", env, /set PAXOS_JOIN=true on all hosts/);
-    await prints("secret", env, /^\$PAXOS_SECRET: /);
+    await printsHere("doctor", env, /set PAXOS_JOIN=true on all hosts/, directory.path);
+    await printsHere("secret", env, /^\$PAXOS_SECRET: /, directory.path);
     const script = `${directory.path}/read.ts`;
     Deno.writeTextFileSync(
       script,
@@ -63,7 +78,7 @@ systemTest("nodes, commands and the library run on variables alone", async () =>
     await Promise.all(nodes.map((node) => node.kill()));
   }
   assertHidden(log.join("\n"));
-  await prints("recover A", env, /set PAXOS_JOIN=true on every host/);
+  await printsHere("recover A", env, /set PAXOS_JOIN=true on every host/, directory.path);
 });
 
 systemTest("errors name the variable, and never a credential", async () => {
@@ -75,12 +90,12 @@ systemTest("errors name the variable, and never a credential", async () => {
     ["serve", { PAXOS_SECRET: SECRET.slice(0, 20) }, /\$PAXOS_SECRET: it holds 20 bytes.*openssl/],
     ["serve", { PAXOS_SECRET: "", PAXOS_SECRET_FILE: SECRET }, /value itself into PAXOS_SECRET/],
     ["serve", { PAXOS_HTTP: "0", PAXOS_HTTP_TOKEN: TOKEN.slice(0, 20) }, /\$PAXOS_HTTP_TOKEN: write one line/],
-    ["serve", { PAXOS_LOG: "json", PAXOS_JOIN: "x" }, /^\{.*PAXOS_JOIN/],
     ["serve Z", { PAXOS_NODES: "", PAXOS_URLS: "http://127.0.0.1:1" }, /There is no node "Z"/],
     ["secret add", {}, /cannot change PAXOS_SECRET/],
     ["secret add", { PAXOS_SECRET: "" }, /set PAXOS_SECRET_FILE/],
   ];
-  for (const [line, own, pattern] of cases) await prints(line, { ...env, ...own }, pattern, directory.path);
+  for (const [line, own, pattern] of cases) await printsHere(line, { ...env, ...own }, pattern, directory.path);
+  await prints("serve", { ...env, PAXOS_LOG: "json", PAXOS_JOIN: "x" }, /^\{.*PAXOS_JOIN/, directory.path);
 });
 
 systemTest(
@@ -89,7 +104,7 @@ systemTest(
     using directory = temporaryDirectory("paxos-test-");
     const cwd = directory.path;
     const env = clusterIn(cwd);
-    await prints(`init ${env.PAXOS_NODES!.replace(",", " ")}`, env, /instead of PAXOS_NODES/, cwd);
+    await printsHere(`init ${env.PAXOS_NODES!.replace(",", " ")}`, env, /instead of PAXOS_NODES/, cwd);
     await prints("kv get a --timeout=1ms", env, /^warning: ignoring PAXOS_NODES, because paxos.json/, cwd);
     for (
       const [words, allowed] of [[["serve", "Z"], "PAXOS_CONFIG"], [["child-node", "--", "Z"], "PAXOS_*"]] as const

@@ -101,14 +101,9 @@ for (const scope of ["group", "tree"] as const) {
 
 /** The command line of a process that runs one handler. */
 function watcher(command: string[], scope?: Scope): string[] {
-  const code = `import { runHandler } from "${import.meta.resolve("../../src/cli/watch/handler.ts")}";
-    const stop = new AbortController();
-    Deno.addSignalListener("SIGTERM", () => stop.abort());
-    const options = { env: {}, input: "", signal: stop.signal, terminal: { note: console.error } };
-    const { command, scope } = JSON.parse(Deno.args[0]);
-    Deno.exit(await runHandler({ ...options, command, scope }));`;
+  const program = import.meta.resolve("./watcher.ts");
   const map = `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`;
-  return [Deno.execPath(), "eval", "--no-config", map, code, JSON.stringify({ command, scope })];
+  return [Deno.execPath(), "run", "-A", "--no-config", map, program, JSON.stringify({ command, scope })];
 }
 
 function startWatcher(command: string[], scope?: Scope, options: Deno.CommandOptions = {}): Deno.ChildProcess {

@@ -5,6 +5,7 @@ import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
 import { findingLostChanges, type LostChange } from "../../src/cli/sim/lost_changes.ts";
 import { type Collection, collection, defineMachine } from "../../src/machine/machine.ts";
 import { assertEquals, assertMatch, assertThrows } from "../assert.ts";
+import { addBallast } from "./ballast.ts";
 
 type Cart = { items: string[]; owner?: { name?: string } };
 type Carts = Collection<string, Cart>;
@@ -15,7 +16,10 @@ function shop(change: Change) {
     name: "shop",
     collections: { carts: collection<string, Cart>(), other: collection<string, unknown>() },
     commands: {
-      open: ({ carts }) => carts.set("ann", { items: ["b", "a"], owner: { name: "Ann" } }),
+      open({ carts, other }) {
+        carts.set("ann", { items: ["b", "a"], owner: { name: "Ann" } });
+        addBallast(other);
+      },
       change: ({ carts, other }) => change(carts.get("ann") ?? { items: [] }, carts, other),
     },
     sample: (random) => [random() < 0.5 ? "open" : "change"],

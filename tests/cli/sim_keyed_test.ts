@@ -12,6 +12,7 @@ import { shrink } from "../../src/sim/shrink/shrink.ts";
 import { runStorm, Storm, type Subject } from "../../src/sim/storms/storm.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
+import { addBallast } from "./ballast.ts";
 import { isFetch } from "../../src/node/protocol/sync.ts";
 
 type MachineClass = new () => StateMachine;
@@ -95,8 +96,13 @@ Deno.test("the dry run finds each kind of bug in a keyed machine, with the fewes
 
 Deno.test("the dry run recognizes an async command by its promise, not by the words of a refusal", () => {
   const mistakeOf = (step: () => unknown) => {
-    const Machine = defineMachine({ name: "counter", collections: Correct.definition.collections, commands: { step } });
-    const { mistake, isGuessed } = dryRun(() => new Machine());
+    const Machine = defineMachine({
+      name: "counter",
+      collections: { items: collection<string, unknown>() },
+      commands: { step, grow: ({ items }) => addBallast(items) },
+    });
+    const { mistake, isGuessed, tallies } = dryRun(() => new Machine());
+    assert(tallies.get("step")!.refused > 0);
     return mistake && { isGuessed };
   };
   assertEquals(mistakeOf(() => Promise.resolve()), { isGuessed: false });

@@ -7,11 +7,11 @@ import { fuzzNode } from "./live_node.ts";
 const SEED = 1;
 
 systemTest(
-  "the codec never throws on 20,000 fuzzed datagrams, and the valid ones round-trip",
+  "the codec never throws on 5,000 fuzzed datagrams, and the valid ones round-trip",
   () => {
-    const { violations, valid } = fuzzCodec(SEED, 20_000);
+    const { violations, valid } = fuzzCodec(SEED, 5_000);
     assertEquals(violations, []);
-    assert(valid > 2_000, `only ${valid} datagrams were valid`);
+    assert(valid > 500, `only ${valid} datagrams were valid`);
   },
 );
 

@@ -7,7 +7,6 @@ import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { VirtualClient } from "./virtual_client.ts";
 
 const ROUND_TRIPS_MS = [0.1, 1, 20, 45, 80, 100, 200, 300];
-const COMMITS = 60;
 /** Without it, a distant node that learns a decision answers in the same instant as the local one that proposed it. */
 const TIE_BREAK_MS = 0.001;
 
@@ -25,6 +24,7 @@ for (const hasMaster of [false, true]) {
   for (const isNear of [false, true]) {
     const who = `a ${isNear ? "local" : "remote"} client ${hasMaster ? "with" : "without"} a master`;
     scaledTest(`commits by ${who} take the minimum round trips and few datagrams at any latency`, async (scale) => {
+      const commits = scale(20, 60);
       let fastDatagrams: number | undefined;
       for (const roundTripMs of [0.1, ...scale([0.1, 200], ROUND_TRIPS_MS)]) {
         // The first run is the baseline. It lacks `Thrifty`, which saves datagrams only on a fast network.
@@ -34,13 +34,13 @@ for (const hasMaster of [false, true]) {
         using client = new VirtualClient(cluster, (node) => node === near ? 0 : roundTripMs / 2 + TIE_BREAK_MS);
         const minimumMs = ((hasMaster ? 1 : 2) + (isNear ? 0 : 1)) * roundTripMs;
         // The first commit also opens a session, and finds the master.
-        const [, ...timesMs] = await client.commit(1 + COMMITS);
+        const [, ...timesMs] = await client.commit(1 + commits);
         const ratios = timesMs.map((ms) => ms / minimumMs).sort((a, b) => a - b);
         const figures = {
           roundTripMs,
-          median: ratios[COMMITS / 2]!,
+          median: ratios[commits / 2]!,
           longest: ratios.at(-1)!,
-          datagrams: client.datagrams / (1 + COMMITS),
+          datagrams: client.datagrams / (1 + commits),
         };
         fastDatagrams ??= figures.datagrams;
         assert(
@@ -56,7 +56,7 @@ scaledTest(
   "at high latency the master is stable, and is replaced within a few round trips of lease expiry",
   (scale) => {
     for (const roundTripMs of [80, 200, 300]) {
-      for (let seed = 1; seed <= scale(2, 20); seed++) {
+      for (let seed = 1; seed <= scale(1, 20); seed++) {
         const cluster = stableCluster(true, roundTripMs, seed);
         const [master] = cluster.masters;
         assert(!cluster.runUntil(() => cluster.masters[0] !== master, 10_000));

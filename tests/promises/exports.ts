@@ -98,8 +98,15 @@ export async function entriesOf(checkout: string): Promise<[entry: string, path:
   return Object.entries<string>(exports).map(([entry, path]) => [entry.replace(".", name), path.replace("./", "")]);
 }
 
+const documentations = new Map<string, Promise<Documentation>>();
+
+/** Documents all entry points in one run, because they share most of their modules. */
 export async function documentationOf(checkout: string, path: string): Promise<Documentation> {
-  return JSON.parse(await deno(["doc", "--json", "--import-map=src/npm_import_map.json", path], checkout));
+  const { nodes } = await documentations.getOrInsertComputed(checkout, async () => {
+    const paths = (await entriesOf(checkout)).map(([, path]) => path);
+    return JSON.parse(await deno(["doc", "--json", "--import-map=src/npm_import_map.json", ...paths], checkout));
+  });
+  return { nodes: Object.fromEntries(Object.entries(nodes).filter(([url]) => url.endsWith(`/${path}`))) };
 }
 
 /** Runs Deno and returns its output. Throws if it fails. */

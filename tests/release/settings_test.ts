@@ -23,10 +23,12 @@ systemTest("besides NODE_ENV, an executable may read exactly the variables that 
 
 /** The names in `env("NAME")`, `terminal.env("NAME")`, `Deno.env.get("NAME")` and `fromEnv(env, "NAME")`. */
 function lookedUp(source: string): string[] {
+  if (!/"[A-Z_]+"/.test(source)) return [];
   const tokens = tokensOf(source);
   return tokens.flatMap(({ text }, at) => {
+    if (!/^"[A-Z_]+"$/.test(text)) return [];
     const before = tokens.slice(Math.max(at - 4, 0), at).map((token) => token.text).join("");
-    return /^"[A-Z_]+"$/.test(text) && /(env\(|env\.get\(|fromEnv\(env,)$/.test(before) ? [text.slice(1, -1)] : [];
+    return /(env\(|env\.get\(|fromEnv\(env,)$/.test(before) ? [text.slice(1, -1)] : [];
   });
 }
 

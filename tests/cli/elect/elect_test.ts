@@ -192,10 +192,10 @@ longTest("elect runs the command on one of three hosts despite kills, pauses and
 systemTest(
   "elect passes standard input and PAXOS_* variables to the command, and uses the exit codes of timeout(1)",
   async () => {
-    await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
-    await cluster.start();
+    await using servers = await startStore();
+    const configFile = `${servers.directory}/paxos.json`;
     const run = async (command: readonly string[], input = "") => {
-      const options = ["--config", cluster.configFile, "--key", crypto.randomUUID(), "--once", "1h"];
+      const options = ["--config", configFile, "--key", crypto.randomUUID(), "--once", "1h"];
       const elect = ["elect", ...options, "--", ...command];
       const { command: self, args } = selfCommand(elect, ["--allow-run"]);
       const child = new Deno.Command(self, { args: [...args], stdin: "piped", stdout: "piped", stderr: "piped" })
@@ -209,9 +209,10 @@ systemTest(
     const script = 'cat; echo "$PAXOS_NAME $PAXOS_RUN $PAXOS_FENCE"; exit 3';
     const host = new TextDecoder().decode((await new Deno.Command("uname", { args: ["-n"] }).output()).stdout).trim();
     const [code, printed, noted] = await run(["sh", "-c", script], "some input\n");
-    assertEquals([code, noted], [3, ""], "a job prints nothing of its own");
+    assertEquals(code, 3);
+    assertEquals(noted, "", "a job prints nothing of its own");
     assertMatch(String(printed), new RegExp(`^some input\n${RegExp.escape(host)} \\d{4}-\\S+Z \\d+\n$`));
-    const codes = [["sh", "-c", "kill -9 $$"], ["/nowhere"], [cluster.configFile]].map(async (command) => {
+    const codes = [["sh", "-c", "kill -9 $$"], ["/nowhere"], [configFile]].map(async (command) => {
       return (await run(command))[0];
     });
     assertEquals(await Promise.all(codes), [137, 127, 126]);

@@ -26,7 +26,7 @@ async function chosen(write: Promise<KvWriteOutcome>): Promise<number> {
 /** `values` has the first character of each version of the key `k`, or `-` for a deletion. */
 async function read(client: PaxosClient, options: Partial<HistoryOptions> = {}) {
   const found = await readHistory(client, "k", { limit: 100, timeoutMs: 5000, ...options });
-  assert(found.outcome === "value", JSON.stringify(found).slice(0, 200));
+  if (found.outcome !== "value") throw new Error(JSON.stringify(found));
   return { ...found, values: found.versions.map((one) => "deleted" in one ? "-" : one.text![0]).join("") };
 }
 
@@ -97,5 +97,6 @@ siteTest("a history overtakes the start of a log that is trimmed before each req
 siteTest("a history of large values keeps the newest 5 MB", async (_, client) => {
   for (const value of "123") await chosen(client.kv.put("k", value.repeat(1_900_000)));
   const { values, more } = await read(client);
-  assertEquals([values, more], ["32", true]);
+  assertEquals(values, "32");
+  assertEquals(more, true);
 });

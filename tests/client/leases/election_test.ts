@@ -145,11 +145,8 @@ Deno.test("election storms detect excessive drift, leases measured from the resp
     "two ttls": { ttlsMs: [TTL_MS, 0.7 * TTL_MS, TTL_MS], ignoresTtl: true },
   };
   for (const [name, defect] of Object.entries(defects)) {
-    const seen = Array.from(
-      { length: 300 },
-      (_, seed) => electionStorm({ ...DEFAULT_STORM, ...defect, seed }).violations,
-    );
-    assert(seen.some((violations) => violations.length > 0), name);
+    const seeds = Array(300).keys();
+    assert(seeds.some((seed) => electionStorm({ ...DEFAULT_STORM, ...defect, seed }).violations.length > 0), name);
   }
 });
 

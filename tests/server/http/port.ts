@@ -55,8 +55,13 @@ export class RawClient implements Disposable {
 
   constructor(readonly connection: Deno.Conn) {}
 
-  async send(text: string): Promise<void> {
-    for (let bytes = Buffer.from(text, "latin1"); bytes.length > 0;) {
+  send(text: string): Promise<void> {
+    // Deno encodes Latin-1 in JavaScript, which is slow for large bodies.
+    return this.#write(Buffer.from(text, /[\x80-\uffff]/.test(text) ? "latin1" : "utf8"));
+  }
+
+  async #write(bytes: Uint8Array): Promise<void> {
+    while (bytes.length > 0) {
       const count = await this.connection.write(bytes);
       this.sentBytes += count;
       bytes = bytes.subarray(count);
@@ -79,8 +84,9 @@ export class RawClient implements Disposable {
 
   /** Repeats the text until the server reads no more of it. Fails if that takes more than the kernel's buffers hold. */
   async flood(text: string): Promise<void> {
+    const bytes = Buffer.from(text, "latin1");
     (async () => {
-      while (this.sentBytes < MAX_BUFFERED_BYTES) await this.send(text);
+      while (this.sentBytes < MAX_BUFFERED_BYTES) await this.#write(bytes);
     })().catch(() => {});
     let before = -1;
     await until("the server stops reading", () => before === (before = this.sentBytes), { intervalMs: 100 });

@@ -12,11 +12,12 @@ const STORE = "node_modules/.pnpm/linked@1/node_modules";
 
 const MACHINE = `import { collection, defineMachine } from "@paxos/client/machine";
 import { values } from "./helper.ts";
+import { addBallast } from "${import.meta.resolve("../../cli/ballast.ts")}";
 if (values.some((value) => value !== 1)) throw new Error("wrong values: " + values);
 export default defineMachine({
   name: "shop",
-  collections: { fees: collection<string, number>() },
-  commands: { charge: ({ fees }) => fees.set("ann", values.length) },
+  collections: { fees: collection<string, unknown>() },
+  commands: { charge: ({ fees }) => addBallast(fees) },
   sample: () => ["charge"],
 });`;
 

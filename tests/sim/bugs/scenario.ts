@@ -109,7 +109,9 @@ class Player {
       links.some((link) => matches(link, letter)) && !except.some((pattern) => matches(pattern, letter));
     const endMs = this.#nextMs + MAX_PHASE_MS;
     for (;;) {
-      for (const letter of this.#inFlight) if (!passes(letter)) this.#heldBack.add(letter);
+      for (const letter of this.#inFlight) {
+        if (!this.#heldBack.has(letter) && !passes(letter)) this.#heldBack.add(letter);
+      }
       if (world.violation !== null || until(world)) return true;
       if (this.#nextMs > endMs) return false;
       const letter = this.#inFlight.find((letter) => !this.#heldBack.has(letter));

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertNotEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
-import { longTest } from "../../permissions.ts";
+import { longTest, scaledTest } from "../../permissions.ts";
 import type { History, RecordedOperation } from "../../../src/sim/checkers/history.ts";
 import { checkLinearizability, explainLinearizability } from "../../../src/sim/checkers/linearizability.ts";
 import {
@@ -129,16 +129,17 @@ for (const [title, [history, indices]] of Object.entries(violations)) {
   });
 }
 
-Deno.test("the linearizability checker agrees with brute force on 10,000 short random histories", () => {
+scaledTest("the linearizability checker agrees with brute force on short random histories", (scale) => {
   const random = randomFrom(1);
   let linearizable = 0;
-  for (let i = 0; i < 10_000; i++) {
+  const count = scale(2500, 10_000);
+  for (let i = 0; i < count; i++) {
     const history = randomHistory(random);
     const { verdict } = checkLinearizability(history);
     assertEquals(verdict, isLinearizable(history) ? "LINEARIZABLE" : "VIOLATION", JSON.stringify(history));
     if (verdict === "LINEARIZABLE") linearizable++;
   }
-  assert(linearizable > 2_500 && linearizable < 7_500, `one-sided: ${linearizable} of 10,000 are linearizable`);
+  assert(Math.abs(linearizable / count - 0.5) < 0.25, `one-sided: ${linearizable} of ${count} are linearizable`);
 });
 
 Deno.test("a reported violating subset is minimal, and still violates when other operations are added back", () => {

@@ -1,5 +1,6 @@
+import { BRIEF_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import { Search } from "../../../src/sim/storms/search.ts";
-import type { Genes } from "../../../src/sim/storms/subject.ts";
+import type { Genes, Subject } from "../../../src/sim/storms/subject.ts";
 import { traceStorm } from "../../../src/sim/report/trace.ts";
 import { assert, assertEquals, assertNotEquals } from "../../assert.ts";
 import { longTest, scaledTest } from "../../permissions.ts";
@@ -12,9 +13,11 @@ interface Line {
   readonly nodes?: Readonly<Record<string, unknown>>;
 }
 
-function traceOf(genes: Genes): string[] {
+const BRIEF: Subject = { stormMs: BRIEF_STORM_MS };
+
+function traceOf(genes: Genes, subject: Subject = {}): string[] {
   const lines: string[] = [];
-  traceStorm(genes, {}, { seed: genes.seed, bug: null }, (line) => lines.push(line));
+  traceStorm(genes, subject, { seed: genes.seed, bug: null }, (line) => lines.push(line));
   return lines;
 }
 
@@ -22,8 +25,8 @@ scaledTest("traces are byte-identical for the same seed and differ between seeds
   const seen = new Set<string>();
   const seeds = scale([0, 1], [0, 1, 2, 3, 12345, 2 ** 40]);
   for (const seed of seeds) {
-    const trace = traceOf({ seed, forks: [] }).join("\n");
-    assertEquals(traceOf({ seed, forks: [] }).join("\n"), trace);
+    const trace = traceOf({ seed, forks: [] }, scale(BRIEF, {})).join("\n");
+    assertEquals(traceOf({ seed, forks: [] }, scale(BRIEF, {})).join("\n"), trace);
     seen.add(trace);
   }
   assertEquals(seen.size, seeds.length);
