@@ -1,6 +1,6 @@
 import { collection, defineMachine } from "../../src/machine/machine.ts";
-import { Values } from "../../src/mod.ts";
-import { assertComplete, assertCurrent, withoutEffect } from "../../src/node/machine/calls/invariants.ts";
+import { FollowingNode, Values } from "../../src/mod.ts";
+import { assertComplete, assertCurrent, assertNoEffect } from "../../src/node/machine/calls/invariants.ts";
 import { ClassicRuntime } from "../../src/node/machine/classic/classic_runtime.ts";
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
 import { PLAIN_RUNTIME } from "../../src/node/machine/plain_runtime.ts";
@@ -8,9 +8,12 @@ import { migrationUpdate } from "../../src/node/machine/replicated/built_ins.ts"
 import { PARTS } from "../../src/node/replica/context.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import { InvariantViolation } from "../../src/paxos/chain/invariant.ts";
+import { withParts } from "../../src/sim/world/with_parts.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { MachineCluster } from "./machine_cluster.ts";
+import { ObjectSpeculation } from "../../src/node/machine/classic/speculation.ts";
+import { Rollout } from "../../src/node/machine/keyed/rollout.ts";
 
 const Single = defineMachine({
   name: "counter",
@@ -73,9 +76,34 @@ Deno.test("an output stays current after a plain write, but not after a command"
 for (const [kind, Machine] of Object.entries({ initial: Single, collections: Keyed })) {
   Deno.test(`a run that changes the state of a machine with ${kind} violates an invariant`, () => {
     const { state, instanceNumber } = new MachineCluster(Machine).node("A");
-    assertThrows(() => withoutEffect(state, () => state.apply({ updates: [ADD] }, instanceNumber)), InvariantViolation);
+    assertThrows(
+      () => assertNoEffect(state, () => state.apply({ updates: [ADD] }, instanceNumber)),
+      InvariantViolation,
+    );
   });
 }
+
+Deno.test("a speculation that is not reverted violates an invariant", () => {
+  const { state, instanceNumber } = new MachineCluster(Single).node("A");
+  const speculate = () => new ObjectSpeculation(state).run(ADD, { instanceNumber, position: 0, now: 0 });
+  assertThrows(() => assertNoEffect(state, speculate), InvariantViolation);
+});
+
+Deno.test("a page that runs although no migration is due violates an invariant", () => {
+  class Eager extends Rollout {
+    override get work(): Rollout["work"] {
+      return this.node.state.rules.hasBuiltIns ? super.work ?? "page" : null;
+    }
+  }
+  const Machine = defineMachine({ ...Keyed.definition, migrations: {} });
+  const nodeClass = withParts(FollowingNode, { Rollout: Eager });
+  assertThrows(() => new MachineCluster(Machine, { nodeClass }), InvariantViolation, "migrates only data");
+});
+
+Deno.test("a cluster time that was built on a program's own view of the node needs no runtime", () => {
+  const { name, env, state, heartbeats, time } = new MachineCluster(Keyed).node("A");
+  assertEquals(Reflect.construct(time.constructor, [{ name, env, state }, heartbeats]).forQuery, time.forQuery);
+});
 
 Deno.test("a run without the output of a new command violates an invariant", () => {
   const node = new MachineCluster(Keyed).node("A");

@@ -1,6 +1,6 @@
 // Structural rules for the source tree: layering, purity and import cycles.
 import { importsOf, type Token, tokensOf } from "../support/source.ts";
-import { bypassesRuntime, checkMachineImport, isBesideRuntime, REPLICATED } from "./runtime_boundary.ts";
+import { bypassesRuntime, checkMachineImport, REPLICATED } from "./runtime_boundary.ts";
 
 /** File contents by path from the repository root. */
 export type Files = ReadonlyMap<string, string>;
@@ -64,14 +64,14 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   [JOBS]: [PLATFORM, "client"],
   "client/backup": [...NODE, WIRE, PLATFORM, CONFIG, STORAGE, "client", JOBS],
   "client/diagnosis": [STATE, PROTOCOL, "node/service", ...SYSTEM, "client"],
-  [HOST]: [...CONSENSUS, MACHINE, ...SYSTEM, STORAGE, "version.ts"],
+  [HOST]: [...CONSENSUS, ...SYSTEM, STORAGE, "version.ts"],
   "server/user_code": [STATE, "mod.ts", "machine", PLATFORM, CONFIG, HOST],
   [HTTP]: [INSTANCE, STATE, PROTOCOL, REPLICA, "node/service", WIRE, ...SYSTEM, HOST, "client", JOBS, "version.ts"],
   "server/consul": [STATE, PROTOCOL, WIRE, NET, SECURITY, "client", HTTP, "version.ts"],
   "server/logs": [STATE, PROTOCOL, REPLICA, "node/service", PLATFORM, HOST, HTTP],
   "server/ui": [STATE, JOBS],
   // Of HTTP, it uses only health and metrics. The server itself would fail the check for Node.js.
-  "embed": [STATE, REPLICA, MACHINE, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "client"],
+  "embed": [STATE, REPLICA, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "client"],
   "sim": [...CONSENSUS, MACHINE, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
   "sim/model_checker": [...CONSENSUS, "machine", "sim"],
@@ -80,7 +80,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "learn/lab": [...CONSENSUS, "machine", "server/ui", "sim", "sim/model_checker", "learn/exercises"],
   "version.ts": [],
   "cli": [
-    ...[...CONSENSUS, MACHINE, "machine", ...SYSTEM, STORAGE, "system/processes"],
+    ...[...CONSENSUS, "machine", ...SYSTEM, STORAGE, "system/processes"],
     ...["client", JOBS, "client/backup", "client/diagnosis"],
     ...[HOST, "server/user_code", HTTP, "server/consul", "server/logs"],
     ...["sim", "sim/model_checker", "learn/exercises", "learn/lab", "version.ts"],
@@ -282,14 +282,16 @@ function checkImport(path: string, specifier: string): string | null {
     return "it imports the whole chain: use ChainView";
   }
   if (from === HTTP && NODE_INTERNALS.test(target) && path !== NODE_VIEW) return "it imports the node: use NodeView";
-  if (isBesideRuntime(path) && target.startsWith(`src/${MACHINE}/`)) return checkMachineImport(path, target);
+  const verdict = checkMachineImport(path, target);
+  if (verdict !== undefined) return verdict;
   if (from === to || LAYERS[from]?.includes(to)) return null;
   return `${from} must not import ${to} (${specifier})`;
 }
 
 function checkToken(path: string, { text }: Token, before?: Token, beforeThat?: Token): string | null {
   const layer = layerOf(path);
-  if (bypassesRuntime(path, text)) return `it uses ${text} of the replicated state: ask the Runtime`;
+  const owner = before?.text === "." ? beforeThat?.text : undefined;
+  if (bypassesRuntime(path, text, owner)) return `it uses ${text}: ask the Runtime`;
   if (PURE.includes(layer)) {
     if (["async", "await", "Date"].includes(text)) return `${text} in a pure layer`;
     if (text === "random" && before?.text === "." && beforeThat?.text === "Math") return "Math.random in a pure layer";

@@ -1,17 +1,22 @@
 // The chain, the strategies and the service know users' code only as a `Runtime`.
 
+const MACHINE = "src/node/machine/";
+const KEYED = `${MACHINE}keyed/`;
 /** Every replica applies this part of `node/machine`, so it follows the rules of `node/state`. */
-export const REPLICATED = "src/node/machine/replicated/";
+export const REPLICATED = `${MACHINE}replicated/`;
 
-/** The files that may be imported, and by whom. */
+/** The files that may be imported from outside, and by whom. The simulator, which plants bugs, may import any. */
 const ENTRANCES: Readonly<Record<string, RegExp>> = {
-  "src/node/machine/runtime.ts": /^src\/node\/(replica|service|strategies)\//,
-  "src/node/machine/runtimes.ts": /^src\/node\/replica\/(internal_parts|part_classes)\.ts$/,
+  "runtime.ts": /^src\/node\/(replica|service|strategies)\//,
+  "runtimes.ts": /^src\/node\/replica\/(internal_parts|part_classes)\.ts$/,
   // The released part `node.machines`, which negotiates versions and runs no code.
-  "src/node/machine/versions/machine_versions.ts": /^src\/node\/replica\//,
+  "versions/machine_versions.ts": /^src\/(node\/replica|server\/host)\//,
+  "calls/call_names.ts": /^src\/(server\/host|cli)\//,
+  // A node without peers starts only once it has migrated.
+  "keyed/keyed_runtime.ts": /^src\/embed\//,
 };
 
-/** These need facts that do not depend on the active runtime: the machine's versions, its use of time, its errors. */
+/** The files that may use `state.runner`, for the machine's versions, its use of time, and its errors. */
 const RUNNER_READERS = [
   "flow/flow_control.ts",
   "replica/cluster_time.ts",
@@ -21,18 +26,29 @@ const RUNNER_READERS = [
   "replica/peers/heartbeats.ts",
   "replica/versions/first_quota.ts",
 ].map((path) => `src/node/${path}`);
+const RUNNER_FACTS = /^(identity|version|isKeyed|hasOwnState|wantsTime|takeMistakes|warnings)$/;
 
-const RUNTIME_ONLY = ["policyOf", "DATA_VERSION", "DEFERS_COMMANDS", "DEFERS_UPGRADE", "CHANGED_IN"];
+const RUNTIME_ONLY = /^(policyOf|DATA_VERSION|DEFERS_COMMANDS|DEFERS_UPGRADE|CHANGED_IN)$/;
+const HIDDEN_FROM_STRATEGIES = /^(timer|outputs|machine|createMachine|runWithin)$/;
 
-export function isBesideRuntime(path: string): boolean {
+function isBesideRuntime(path: string): boolean {
   return /^src\/node\/(?!machine\/|state\/)/.test(path);
 }
 
-export function checkMachineImport(path: string, target: string): string | null {
-  return ENTRANCES[target]?.test(path) ? null : `it imports ${target}: use the Runtime`;
+/** Returns the violation, or `null` for a permitted import; `undefined` if the rules of the layers decide. */
+export function checkMachineImport(path: string, target: string): string | null | undefined {
+  if (!target.startsWith(MACHINE) || path.startsWith("src/sim/") || path.startsWith(REPLICATED)) return undefined;
+  if (target.startsWith(REPLICATED) && !isBesideRuntime(path)) return undefined;
+  const isAllowed = path.startsWith(MACHINE)
+    ? !target.startsWith(KEYED) || path.startsWith(KEYED) || path === `${MACHINE}runtimes.ts`
+    : ENTRANCES[target.slice(MACHINE.length)]?.test(path);
+  return isAllowed ? null : `it imports ${target}: use the Runtime`;
 }
 
-/** The machine can also be reached without an import, through `node.state`. */
-export function bypassesRuntime(path: string, name: string): boolean {
-  return (name === "runner" ? !RUNNER_READERS.includes(path) : RUNTIME_ONLY.includes(name)) && isBesideRuntime(path);
+/** The machine can also be reached without an import. `owner` is the name before a dot. */
+export function bypassesRuntime(path: string, name: string, owner?: string): boolean {
+  if (!isBesideRuntime(path)) return false;
+  if (name === "runner") return !RUNNER_READERS.includes(path);
+  if (owner === "runner") return !RUNNER_FACTS.test(name);
+  return RUNTIME_ONLY.test(name) || (path.startsWith("src/node/strategies/") && HIDDEN_FROM_STRATEGIES.test(name));
 }

@@ -1,7 +1,7 @@
-import { buildCalls, type Calls } from "./calls/base_runtime.ts";
+import { buildCallParts, type CallParts } from "./calls/base_runtime.ts";
 import { ClassicRuntime } from "./classic/classic_runtime.ts";
 import { Execution } from "./calls/execution.ts";
-import type { KeyedNode, MachineNode } from "./machine_node.ts";
+import type { KeyedNode, RuntimeNode } from "./runtime_node.ts";
 import { KeyedRuntime } from "./keyed/keyed_runtime.ts";
 import { PLAIN_RUNTIME } from "./plain_runtime.ts";
 import { Rollout } from "./keyed/rollout.ts";
@@ -9,7 +9,7 @@ import type { Room } from "../replica/room/room.ts";
 import type { Runtime } from "./runtime.ts";
 import { Scheduler } from "./calls/scheduler.ts";
 
-export type { MachineNode };
+export type { RuntimeNode };
 
 /** The classes that planted bugs replace. */
 export const RUNTIME_CLASSES = { Scheduler, Execution, Rollout };
@@ -18,16 +18,16 @@ export const RUNTIME_CLASSES = { Scheduler, Execution, Rollout };
  * Returns a function that selects the runtime for the active version of the machine. Ask for each use: an upgrade or a
  * snapshot can change the kind, and a subclass replaces `node.state` after the parts are built.
  */
-export function runtimeSelector(node: MachineNode, classes: typeof RUNTIME_CLASSES, room: Room): () => Runtime {
+export function runtimeSelector(node: RuntimeNode, classes: typeof RUNTIME_CLASSES, room: Room): () => Runtime {
   // The original, because a replacement may have no more than `addTo`.
   const { time } = node;
-  let calls: Calls | undefined;
+  let calls: CallParts | undefined;
   let classic: Runtime | undefined;
   let keyed: Runtime | undefined;
   return () => {
     const { runner } = node.state;
     if (node.options.createMachine === undefined && !runner.hasOwnState && !runner.wantsTime) return PLAIN_RUNTIME;
-    calls ??= buildCalls(node, classes, room);
+    calls ??= buildCallParts(node, classes, room);
     if (runner.program === null) return classic ??= new ClassicRuntime(node, calls);
     return keyed ??= new KeyedRuntime(node as KeyedNode, calls, time, new classes.Rollout(node as KeyedNode));
   };

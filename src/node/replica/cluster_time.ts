@@ -1,7 +1,7 @@
 import { AHEAD_RATE, timeAheadNotice } from "../protocol/time_ahead.ts";
 import type { Entry } from "../state/entry.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
-import { type Context, PARTS } from "./context.ts";
+import type { Context } from "./context.ts";
 
 /** A smaller lead is not reported, because a delayed heartbeat makes its sender's clock seem behind. */
 const MIN_AHEAD_MS = 5000;
@@ -44,8 +44,8 @@ export class ClusterTime {
 
   /** The time that a query sees. For a keyed machine, it advances even without writes. */
   get forQuery(): number {
-    const { state: { now }, [PARTS]: { runtime } } = this.node;
-    return runtime.isKeyed ? Math.max(now, this.#estimate() ?? now) : now;
+    const { now, runner } = this.node.state;
+    return runner.isKeyed(runner.version) ? Math.max(now, this.#estimate() ?? now) : now;
   }
 
   /** Call this whenever the state has changed, and periodically. */

@@ -1,6 +1,6 @@
 import { OutdatedPeers } from "./compat/outdated_peers.ts";
 import type { SharedParts } from "./context.ts";
-import { type MachineNode, runtimeSelector } from "../machine/runtimes.ts";
+import { type RuntimeNode, runtimeSelector } from "../machine/runtimes.ts";
 import { EntrySize } from "./entry_size.ts";
 import type { PartClasses } from "./part_classes.ts";
 import type { Room } from "./room/room.ts";
@@ -18,7 +18,7 @@ export interface InternalParts extends SharedParts {
   readonly room: Room;
 }
 
-export function buildInternalParts(node: MachineNode, classes: Required<PartClasses>): InternalParts {
+export function buildInternalParts(node: RuntimeNode, classes: Required<PartClasses>): InternalParts {
   const { heartbeats } = node;
   const room = new classes.Room(node, heartbeats);
   const selectRuntime = runtimeSelector(node, classes, room);

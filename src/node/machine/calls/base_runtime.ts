@@ -2,7 +2,7 @@ import type { Entry } from "../../state/entry.ts";
 import type { Execution } from "./execution.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
 import { LiveQueries } from "./live_queries.ts";
-import type { MachineNode } from "../machine_node.ts";
+import type { RuntimeNode } from "../runtime_node.ts";
 import type { Pacing, QueryService, SlowCall } from "../runtime.ts";
 import { Queries } from "./queries.ts";
 import type { Room } from "../../replica/room/room.ts";
@@ -14,7 +14,7 @@ import { isQuery } from "../../state/calls.ts";
 import { takesCalls } from "../replicated/active_version.ts";
 
 /** The parts that the runtimes of a node share, so that waiting calls outlast an upgrade to a keyed version. */
-export interface Calls {
+export interface CallParts {
   readonly scheduler: Scheduler;
   readonly timeLimit: TimeLimit;
   readonly execution: Execution;
@@ -22,11 +22,11 @@ export interface Calls {
   readonly live: LiveQueries;
 }
 
-export function buildCalls(
-  node: MachineNode,
+export function buildCallParts(
+  node: RuntimeNode,
   classes: { readonly Scheduler: typeof Scheduler; readonly Execution: typeof Execution },
   room: Room,
-): Calls {
+): CallParts {
   const scheduler = new classes.Scheduler(node);
   const timeLimit = new TimeLimit(node);
   const execution = new classes.Execution(node, room, timeLimit, scheduler);
@@ -39,11 +39,11 @@ export function buildCalls(
  *
  * @internal
  */
-export abstract class BaseRuntime<Node extends MachineNode> {
+export abstract class BaseRuntime<Node extends RuntimeNode> {
   readonly pacing: Pacing;
   readonly queries: QueryService;
 
-  constructor(protected readonly node: Node, readonly calls: Calls) {
+  constructor(protected readonly node: Node, readonly calls: CallParts) {
     this.pacing = calls.scheduler;
     this.queries = {
       ask: (asker, key, deadlineMs, respond) => {

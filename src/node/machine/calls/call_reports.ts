@@ -1,5 +1,5 @@
 import type { NodeView } from "../../replica/node_view.ts";
-import type { Calls } from "./base_runtime.ts";
+import type { CallParts } from "./base_runtime.ts";
 import { OVERLONG_ADVICE } from "../../state/refusals.ts";
 import { PLAIN_RUNTIME } from "../plain_runtime.ts";
 import type { Reports } from "../runtime.ts";
@@ -10,7 +10,7 @@ const MAX_SUSPENDED = 8;
 /** Returns the reports that all users' machines have. `ownFindings` adds those of one kind. */
 export function callReports(
   { name: self, options }: NodeView,
-  { scheduler: { counts, usage }, timeLimit }: Calls,
+  { scheduler: { counts, usage }, timeLimit }: CallParts,
   ownFindings: Reports["findings"] = () => [],
 ): Reports {
   return {

@@ -25,10 +25,10 @@ export class EntryOrder {
   ) {}
 
   /** The sort is stable, so plain writes keep the order that their conditions need (C5 in safety.md). */
-  arrange(updates: readonly Update[], timers: readonly Update[]): readonly Update[] {
-    this.#arranged = updates.length + timers.length;
-    if (timers.length === 0 && !this.#isContended) return updates;
-    const ranked = [...updates, ...timers].map((update) => ({ update, rank: this.#rankOf(update) }));
+  arrange(updates: readonly Update[], background: readonly Update[]): readonly Update[] {
+    this.#arranged = updates.length + background.length;
+    if (background.length === 0 && !this.#isContended) return updates;
+    const ranked = [...updates, ...background].map((update) => ({ update, rank: this.#rankOf(update) }));
     return ranked.sort((a, b) => a.rank - b.rank).map(({ update }) => update);
   }
 

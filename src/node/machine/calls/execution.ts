@@ -33,7 +33,7 @@ import type { Scheduler } from "./scheduler.ts";
 import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
 import type { CommandSource } from "./command_source.ts";
 import { EntryRun, type RunParts } from "./entry_run.ts";
-import { assertComplete, assertCurrent, withoutEffect } from "./invariants.ts";
+import { assertComplete, assertCurrent, assertNoEffect } from "./invariants.ts";
 import { upgradeOutput } from "../versions/upgrade_output.ts";
 
 /** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
@@ -120,7 +120,7 @@ export class Execution implements RunParts {
     const now = Math.max(entryNow, waiting?.now ?? 0);
     const updates = waiting === null || waiting.outputs.at(-1)?.isCut ? entry.updates! : waiting.updates.slice(-1);
     const job = { entry: { ...entry, updates }, source, now, maxBytes, mayReserve: waiting === null };
-    const { tookMs, reserves, ...done } = withoutEffect(state, () => new EntryRun(this, job).run());
+    const { tookMs, reserves, ...done } = assertNoEffect(state, () => new EntryRun(this, job).run());
     const run = { instanceNumber, now, ...done };
     assertComplete(this.node, run);
     // Earlier protocol versions do not keep `changedIn`, so no later instance could use this run.
@@ -178,7 +178,7 @@ export class Execution implements RunParts {
       const call = `to version ${runner.version + 1}`;
       const fatal = callGuard?.refusalOf("migration", call);
       if (fatal) return { migration: refusedOutput(fatal) };
-      known = { instanceNumber, now, output: withoutEffect(this.node.state, () => upgradeOutput(this, call, now)) };
+      known = { instanceNumber, now, output: assertNoEffect(this.node.state, () => upgradeOutput(this, call, now)) };
       if (rules.carriesOutputs) this.#migration = known;
     }
     assertCurrent(this.node, known.instanceNumber);

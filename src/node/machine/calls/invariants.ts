@@ -12,11 +12,12 @@ export function assertCurrent({ instanceNumber, state }: Context, ranIn: number)
 }
 
 /** Calls `run`, in which the user's code may be interrupted. Only a chosen entry may change the state. */
-export function withoutEffect<T>(state: ChainState, run: () => T): T {
-  const marks = (): unknown[] => [state.runner.version, state.runner.checkpoint, state.contents?.digest.sum];
+export function assertNoEffect<T>(state: ChainState, run: () => T): T {
+  const marks = (): unknown[] => [state.runner.version, state.runner.checkpoint, state.store?.contents.digest.sum];
   const before = marks();
   const result = run();
-  invariant(marks().every((mark, index) => mark === before[index]), "a run leaves the replicated state as it was");
+  const isUnchanged = !state.runner.needsRevert && marks().every((mark, index) => mark === before[index]);
+  invariant(isUnchanged, "a run leaves the replicated state as it was");
   return result;
 }
 

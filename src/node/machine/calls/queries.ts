@@ -5,7 +5,7 @@ import { captureOutcome, SLOW_MS, type TimeLimit } from "./time_limit.ts";
 import type { Asker } from "../../replica/pending_updates.ts";
 import type { ReadSet } from "../replicated/read_set.ts";
 import { describeThrown, refusalOf } from "../../state/machine_errors.ts";
-import type { MachineNode } from "../machine_node.ts";
+import type { RuntimeNode } from "../runtime_node.ts";
 import type { QueryRun } from "../runtime.ts";
 import type { Scheduler } from "./scheduler.ts";
 
@@ -45,7 +45,7 @@ export class Queries {
   readonly #quietUntilMs = new Map<string, number>();
 
   constructor(
-    private readonly node: MachineNode,
+    private readonly node: RuntimeNode,
     private readonly scheduler: Scheduler,
     private readonly timeLimit: TimeLimit,
   ) {}

@@ -48,11 +48,13 @@ export class TimeUsage {
     const { untilMs, uses } = this.#busy;
     if (this.node.env.now() > untilMs + RETENTION_MS) return [];
     const { kind, text, token } = [...uses.values()].reduce((a, b) => b.ms > a.ms ? b : a).call;
+    // Users know upkeep as the timers whose names start with a dot.
+    const shown = kind === "upkeep" ? "timer" : kind;
     return [{
       code: "busy_machine",
       ...(token !== undefined && { token }),
       text: `node ${this.node.name} has spent over a third of its time in the state machine, above all in the ` +
-        `${kind} ${nameOf(text)}${token === undefined ? "" : ` of token ${token}`}`,
+        `${shown} ${nameOf(text)}${token === undefined ? "" : ` of token ${token}`}`,
       next: "if other calls are too slow, make that one faster or less frequent",
     }];
   }

@@ -2,7 +2,7 @@ import { BaseRuntime } from "../calls/base_runtime.ts";
 import type { ChainState } from "../../state/chain_state.ts";
 import type { CommandSource } from "../calls/command_source.ts";
 import type { Entry, Update } from "../../state/entry.ts";
-import type { MachineNode } from "../machine_node.ts";
+import type { RuntimeNode } from "../runtime_node.ts";
 import { ObjectSpeculation } from "./speculation.ts";
 import { PLAIN_RUNTIME } from "../plain_runtime.ts";
 import type { Rejection, Reports, Routing, Runtime } from "../runtime.ts";
@@ -18,7 +18,7 @@ import { storeOf } from "../../state/values.ts";
  *
  * @internal
  */
-export class ClassicRuntime extends BaseRuntime<MachineNode> implements Runtime {
+export class ClassicRuntime extends BaseRuntime<RuntimeNode> implements Runtime {
   readonly isKeyed = false;
   readonly routing: Routing = {
     ...PLAIN_RUNTIME.routing,

@@ -14,6 +14,7 @@ export class ObjectSpeculation implements Speculation {
 
   constructor(private readonly state: ChainState) {
     this.#text = state.runner.checkpoint;
+    state.runner.needsRevert = true;
     // Under protocol version 1, a snapshot shares the machine's object, so the commands get a copy.
     if (state.rules.restoresState) state.runner.begin(state.rules);
     else state.runner.drop();

@@ -11,7 +11,7 @@ import type { Scheduler } from "../calls/scheduler.ts";
 import type { TimeLimit } from "../calls/time_limit.ts";
 import { type Obstacle, TimerQueue } from "./timer_queue.ts";
 import type { Upkeep } from "./upkeep.ts";
-import type { KeyedNode } from "../machine_node.ts";
+import type { KeyedNode } from "../runtime_node.ts";
 import type { PageLimits } from "./speculation.ts";
 import { isUpkeep } from "../replicated/upkeep_updates.ts";
 

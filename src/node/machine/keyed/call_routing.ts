@@ -14,7 +14,7 @@ import { DENO } from "../versions/machine_code.ts";
 import { indexesHash, type Rollout } from "./rollout.ts";
 import type { BackgroundWork } from "./background_work.ts";
 import type { CallType } from "../../protocol/activity.ts";
-import type { KeyedNode } from "../machine_node.ts";
+import type { KeyedNode } from "../runtime_node.ts";
 import type { Routing } from "../runtime.ts";
 import { codeDuringUpgrade } from "../versions/unknown_names.ts";
 
@@ -78,7 +78,7 @@ export class CallRouting implements Routing {
     return this.node.peers.some((peer) => this.differsFrom(peer));
   }
 
-  /** Each runtime removes types in its own way, so only the texts of one runtime can be compared. */
+  /** Deno and Node.js remove types in different ways, so their texts cannot be compared. */
   hasOtherSource(peer: string): boolean {
     const { options, state: { runner } } = this.node;
     const { build, file, runtime = DENO } = this.node.heartbeats.of(peer) ?? {};

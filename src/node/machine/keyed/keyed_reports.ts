@@ -1,7 +1,7 @@
 import type { BackgroundWork } from "./background_work.ts";
 import type { CallRouting } from "./call_routing.ts";
-import type { Calls } from "../calls/base_runtime.ts";
-import type { KeyedNode } from "../machine_node.ts";
+import type { CallParts } from "../calls/base_runtime.ts";
+import type { KeyedNode } from "../runtime_node.ts";
 import type { Reports } from "../runtime.ts";
 import type { Rollout } from "./rollout.ts";
 import { bytesByToken } from "../replicated/command_bytes.ts";
@@ -13,7 +13,7 @@ import { timerActivity, timerReport } from "./timer_report.ts";
 
 export function keyedReports(
   node: KeyedNode,
-  calls: Calls,
+  calls: CallParts,
   rollout: Rollout,
   routing: CallRouting,
   background: BackgroundWork,

@@ -1,12 +1,12 @@
 import { BackgroundWork } from "./background_work.ts";
-import { BaseRuntime, type Calls } from "../calls/base_runtime.ts";
+import { BaseRuntime, type CallParts } from "../calls/base_runtime.ts";
 import { CallRouting } from "./call_routing.ts";
 import type { ClusterTime } from "../../replica/cluster_time.ts";
 import type { CommandSource } from "../calls/command_source.ts";
 import { type Context, PARTS } from "../../replica/context.ts";
 import type { Entry, Update } from "../../state/entry.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
-import type { KeyedNode } from "../machine_node.ts";
+import type { KeyedNode } from "../runtime_node.ts";
 import { KeyedSpeculation } from "./speculation.ts";
 import type { Rejection, Reports, Runtime, SlowCall } from "../runtime.ts";
 import type { Rollout } from "./rollout.ts";
@@ -42,7 +42,7 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
     },
   };
 
-  constructor(node: KeyedNode, calls: Calls, time: ClusterTime, readonly rollout: Rollout) {
+  constructor(node: KeyedNode, calls: CallParts, time: ClusterTime, readonly rollout: Rollout) {
     super(node, calls);
     this.background = new BackgroundWork(node, time, calls.timeLimit, this.#upkeep, calls.scheduler, rollout);
     this.routing = new CallRouting(node, rollout, this.background);

@@ -10,7 +10,7 @@ import { Workspace } from "../replicated/workspace.ts";
 import { causeOfCode } from "../../state/refusals.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import type { TimeLimit } from "../calls/time_limit.ts";
-import type { KeyedNode } from "../machine_node.ts";
+import type { KeyedNode } from "../runtime_node.ts";
 import { isUpkeep, type UpkeepUpdate } from "../replicated/upkeep_updates.ts";
 
 /** The pause before a failed page is tried again. */

@@ -10,7 +10,7 @@ import { ALL_TIMERS } from "../replicated/timer_rows.ts";
 import { causeOfCode } from "../../state/refusals.ts";
 import type { Store } from "../../state/store/store.ts";
 import type { CallRouting } from "./call_routing.ts";
-import type { KeyedNode } from "../machine_node.ts";
+import type { KeyedNode } from "../runtime_node.ts";
 
 type MigrationReport = NonNullable<NonNullable<StatusResult["machine"]>["migration"]>;
 

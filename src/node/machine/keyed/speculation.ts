@@ -8,7 +8,7 @@ import { hasEnded } from "../replicated/timer_rows.ts";
 import { KeptAnswers } from "../replicated/kept_answers.ts";
 import { DATA_VERSION } from "../../state/chain_state.ts";
 import { FULL_INSTANCE_WEIGHT } from "../../state/limits.ts";
-import type { KeyedNode } from "../machine_node.ts";
+import type { KeyedNode } from "../runtime_node.ts";
 import type { Rollout } from "./rollout.ts";
 import type { Speculation } from "../calls/command_source.ts";
 import { dueWork } from "../replicated/data_version.ts";

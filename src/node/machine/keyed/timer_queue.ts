@@ -6,7 +6,7 @@ import { tryParse } from "../../state/json.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import type { Row } from "../../state/store/steps.ts";
 import type { TimeLimit } from "../calls/time_limit.ts";
-import type { KeyedNode } from "../machine_node.ts";
+import type { KeyedNode } from "../runtime_node.ts";
 
 /** The pause between the retries of two timers that were deferred, as by a full store. */
 const NEXT_TRY_MS = 100;

@@ -3,7 +3,7 @@
 import type { Store } from "../../state/store/store.ts";
 import type { Activity } from "../../protocol/activity.ts";
 import { DROPPED_KEY, FAILED_PREFIX, TIME_DIGITS, TIMER_PREFIX, timersIn } from "../replicated/timer_rows.ts";
-import type { KeyedNode } from "../machine_node.ts";
+import type { KeyedNode } from "../runtime_node.ts";
 import type { TimerReport } from "../../protocol/responses.ts";
 import { droppedIn } from "../replicated/failed_timers.ts";
 import { endOfPrefix } from "../../state/store/key_order.ts";

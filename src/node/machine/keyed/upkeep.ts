@@ -5,7 +5,7 @@ import { isUpkeep, type UpkeepUpdate, upkeepUpdate } from "../replicated/upkeep_
 import { excessFailures } from "../replicated/failed_timers.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { fnv1a } from "../../state/hash.ts";
-import type { KeyedNode } from "../machine_node.ts";
+import type { KeyedNode } from "../runtime_node.ts";
 
 /** The pause after a refusal, so that a lasting one does not fill the chain. */
 const RETRY_MS = 5000;

@@ -105,6 +105,6 @@ export class ActiveVersion {
 }
 
 /** Returns whether the machine has commands and queries. Any other would take a call for a value or a key. */
-export function takesCalls({ state: { runner } }: { readonly state: { readonly runner: ActiveVersion } }): boolean {
-  return runner.program !== null || "definition" in runner.machine;
+export function takesCalls({ state }: { state: { runner: ActiveVersion; machine: object } }): boolean {
+  return state.runner.program !== null || "definition" in state.machine;
 }

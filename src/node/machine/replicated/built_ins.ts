@@ -15,7 +15,7 @@ type BuiltIn = (keys: Keys, argument: never, now: number, program: Program) => u
 
 export const REPAIR = ".repair";
 
-/** Clients call `queries` and `commands`. Only nodes can propose `upkeep`, of which the program runs `.migrate`. */
+/** Clients call `queries` and `commands`. Only nodes can propose `upkeep`. `.migrate` is in the `Program`. */
 export const BUILT_INS: Readonly<Record<"queries" | "commands" | "upkeep", ReadonlyMap<unknown, BuiltIn>>> = {
   queries: new Map([[".timers", listTimers]]),
   commands: new Map<string, BuiltIn>([

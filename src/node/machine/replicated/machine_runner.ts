@@ -33,6 +33,8 @@ type Call = readonly [command: Command, place: CommandPlace];
 export class MachineRunner extends ActiveVersion {
   /** What the log should say about the machine in the last entry, besides its mistakes. */
   warnings: readonly string[] = [];
+  /** Whether a machine with `initial` may hold changes that are not chosen. */
+  needsRevert = false;
   /** The state after the last entry, as JSON. */
   #checkpoint: string;
   readonly #initial: string;
@@ -75,6 +77,7 @@ export class MachineRunner extends ActiveVersion {
   revert(version: number): void {
     this.select(version);
     if (this.hasOwnState) this.drop();
+    this.needsRevert = false;
   }
 
   /** Calls `apply`, which uses `applyOutput`, and then gives the machine its new state. */

@@ -1,12 +1,12 @@
 import type { CallType } from "../../protocol/activity.ts";
-import type { MachineNode } from "../machine_node.ts";
+import type { RuntimeNode } from "../runtime_node.ts";
 import { namesIn } from "../calls/call_names.ts";
 
 /**
  * Returns the code that a client gets. With `previous`, an unknown name may belong to the next version. Only the
  * response can say so, because the chain must not depend on this node's file.
  */
-export function codeDuringUpgrade(node: MachineNode, code: string, kind: CallType, call: string): string {
+export function codeDuringUpgrade(node: RuntimeNode, code: string, kind: CallType, call: string): string {
   if (code !== "unknown_name") return code;
   const { peers, state: { runner } } = node;
   const isOutdated = peers.some((peer) => {

@@ -11,7 +11,7 @@ import type { Program } from "./replicated/program.ts";
  *
  * @internal
  */
-export interface MachineNode extends Context {
+export interface RuntimeNode extends Context {
   readonly heartbeats: Heartbeats;
   readonly machines: MachineVersions;
   readonly time: ClusterTime;
@@ -22,6 +22,6 @@ export interface MachineNode extends Context {
  *
  * @internal
  */
-export type KeyedNode = MachineNode & {
+export type KeyedNode = RuntimeNode & {
   readonly state: { readonly runner: { readonly program: Program }; readonly [DATA_VERSION]: DataVersion };
 };
