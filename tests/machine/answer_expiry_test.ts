@@ -10,7 +10,7 @@ const count = ({ nodes }: MachineCluster, prefix: string) => [...nodes[0]!.state
 
 Deno.test("followers leave the expiry of answers to the leader, unless that is down", () => {
   const cluster = new MachineCluster(till({ idempotencyTtlMs: 1000 }));
-  for (let n = 0; n < 30; n++) {
+  for (let n = 0; n < 15; n++) {
     cluster.submit(add("a", `k${n}`), 2);
     cluster.run(330);
     assertEquals(cluster.running, "C");

@@ -11,6 +11,7 @@ import {
 import { Random } from "../../src/machine/random.ts";
 import { compareKeys } from "../../src/node/state/store/key_order.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
+import { scaledTest } from "../permissions.ts";
 import Jobs from "./examples/jobs.ts";
 import Queue from "./examples/queue.ts";
 
@@ -52,7 +53,7 @@ function compare(a: Key, b: Key): number {
 }
 
 for (const [kind, keyOf] of Object.entries(KINDS)) {
-  Deno.test(`a collection with ${kind} keys agrees with a sorted list, also after commands that throw`, () => {
+  scaledTest(`a collection with ${kind} keys agrees with a sorted list, also after commands that throw`, (scale) => {
     const random = new Random(78);
     const { run, ask } = scripted();
     const bound = () => {
@@ -60,7 +61,7 @@ for (const [kind, keyOf] of Object.entries(KINDS)) {
       return random.chance(0.65) ? undefined : Array.isArray(key) ? key.slice(0, 1 + random.below(3)) : key;
     };
     let committed: [Key, number][] = [];
-    for (let round = 0; round < 200; round++) {
+    for (let round = 0; round < scale(50, 200); round++) {
       let model = committed;
       const fails = random.chance(0.2);
       const command = (items: Items) => {

@@ -6,6 +6,7 @@ import type { ValueResult } from "../../src/node/protocol/requests.ts";
 import { MAX_LIVE_WEIGHT } from "../../src/node/machine/calls/live_queries.ts";
 import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
+import { scaledTest } from "../permissions.ts";
 import { MachineCluster, MODES, NAMES, START_MS } from "./machine_cluster.ts";
 import { Cents, Euros } from "./shops.ts";
 
@@ -96,8 +97,8 @@ function storm(seed: number): void {
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 
-Deno.test("every live query ends at the answer of a fresh one, despite partitions and restarts", () => {
-  SEEDS.forEach(storm);
+scaledTest("every live query ends at the answer of a fresh one, despite partitions and restarts", (scale) => {
+  scale(SEEDS.slice(0, 2), SEEDS).forEach(storm);
 });
 
 Deno.test("that property fails if a node misses the ranges that were empty", () => {
@@ -197,7 +198,8 @@ Deno.test("a node refuses live queries beyond its memory, and forgets those whos
     cluster.run(50);
     return responses.map(({ result }) => result);
   };
-  assertEquals([poll(MAX_LIVE_WEIGHT), poll(1)], [[], ["refused"]]);
+  assertEquals(poll(MAX_LIVE_WEIGHT), []);
+  assertEquals(poll(1), ["refused"]);
   cluster.run(15_000);
   assertEquals(cluster.node("A").watchers.size, 0);
   assertEquals(poll(1), []);

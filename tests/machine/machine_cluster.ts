@@ -123,7 +123,7 @@ export class MachineCluster extends VirtualCluster {
 export class InterruptingCluster extends MachineCluster {
   protected override call(run: () => void): void {
     // A crowded host may trigger the timer by itself.
-    for (let realMs = 1, hasEnded = false; !hasEnded; realMs += 50) {
+    for (let realMs = 50, hasEnded = false; !hasEnded; realMs *= 2) {
       [spentMs, isInterruptible] = [0, true];
       runWithin(realMs, () => {
         run();

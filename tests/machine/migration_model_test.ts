@@ -8,6 +8,7 @@ import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import { markOf } from "../../src/node/state/refusals.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { scaledTest } from "../permissions.ts";
 
 const NAMES = ["a", "b"] as const;
 type Name = typeof NAMES[number];
@@ -105,11 +106,14 @@ function play(random: Random, seen: Set<string>) {
   assertEquals([...rows.from("")].length, expected, "markers or index rows are left");
 }
 
-Deno.test("calls see each item converted exactly once and complete indexes, whenever pages and deploys happen", () => {
-  const seen = new Set<string>();
-  for (let seed = 1; seed <= 40; seed++) play(new Random(seed), seen);
-  assertEquals([...seen].sort(), ["a switch with markers", "an index during a conversion"]);
-});
+scaledTest(
+  "calls see each item converted exactly once and complete indexes, whenever pages and deploys happen",
+  (scale) => {
+    const seen = new Set<string>();
+    for (let seed = 1; seed <= scale(6, 40); seed++) play(new Random(seed), seen);
+    assertEquals([...seen].sort(), ["a switch with markers", "an index during a conversion"]);
+  },
+);
 
 Deno.test("an overlay yields the same rows backwards as forwards", () => {
   const random = new Random(1);

@@ -150,9 +150,10 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals((await observe(cluster)).healthy, "ABC");
     // Shorter pages get closer to the item, which is no recovery.
     itemMs = 2;
-    for (let count = 0; count < 3000; count++, cluster.run(2)) {
+    cluster.runUntil(() => {
       assertEquals(nodeOf(cluster, "A").health.status(null).troubles.length, 1);
-    }
+      return false;
+    }, 6000);
     itemMs = 0;
     const [key] = /_machine\/orders\/\S+/.exec((await observe(cluster)).text)!;
     assertEquals(cluster.command(".repair", { key, value: null }).outcome, "chosen");
@@ -210,7 +211,8 @@ Deno.test("a halted step that closes the machine fails /healthz, and its advice 
   const migrations = { 2: [() => spend(600), eachTimer("ring", fail), fail] };
   deploy(cluster, defineMachine({ ...Timed.definition, version: 2, migrations }), ...NAMES);
   const { verdict, healthy, text, shown } = await observe(cluster);
-  assertEquals([verdict, healthy], ["ABC ready, status fails: migration_halted", ""]);
+  assertEquals(verdict, "ABC ready, status fails: migration_halted");
+  assertEquals(healthy, "");
   const [name, timer] = JSON.parse(/paxos propose '(.*?)'/.exec(text)![1]!);
   assert(!text.includes("--repair") && !shown.includes(timer.id), text + shown);
   cluster.command(name, timer);
@@ -229,7 +231,8 @@ Deno.test("a file with previous is no mistake if it has no upgrade left and fits
 
 Deno.test("the 503 of a command has its cause, like that of a query", () => {
   const { status, body } = writeResponse({} as never, { outcome: "not_chosen", cause: "busy", reason: "", node: "A" });
-  assertEquals([status, JSON.parse(body as string).cause], [503, "busy"]);
+  assertEquals(status, 503);
+  assertEquals(JSON.parse(body as string).cause, "busy");
 });
 
 Deno.test("pages count neither towards a busy machine nor towards a suspension", () => {

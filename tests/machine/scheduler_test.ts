@@ -1,6 +1,7 @@
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { scaledTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
 
@@ -61,8 +62,8 @@ function send(cluster: MachineCluster, name: string, call: unknown[], token?: st
 }
 
 /** Asserts that each of a few calls in a row ends in time. A call that returns a list ends when that has an answer. */
-function assertWithin(cluster: MachineCluster, limitMs: number, call: (round: number) => unknown): void {
-  for (let round = 0; round < 6; round++) {
+function assertWithin(cluster: MachineCluster, limitMs: number, call: (round: number) => unknown, rounds = 6): void {
+  for (let round = 0; round < rounds; round++) {
     const startMs = cluster.nowMs;
     const answers = call(round);
     if (Array.isArray(answers)) {
@@ -92,8 +93,8 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     });
   }
 
-  Deno.test(`a timer of four seconds occupies one node, and the others go on with writes, ${mode}`, () => {
-    for (let seed = 1; seed <= 5; seed++) {
+  scaledTest(`a timer of four seconds occupies one node, and the others go on with writes, ${mode}`, (scale) => {
+    for (let seed = 1; seed <= scale(1, 5); seed++) {
       const cluster = new MachineCluster(Shop, { nodeClass, seed });
       runs = 0;
       cluster.command("plan", [3, 1000, "page", 4000]);
@@ -101,18 +102,19 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       assertWithin(cluster, mode === "with a master" ? 3000 : 500, () => cluster.write({ key: "other", value: "1" }));
       assertWithin(cluster, 4600, () => cluster.command("order"));
       cluster.run(15_000);
-      assertEquals([countOf(cluster, "pages"), runs], [3, 3], `seed ${seed}`);
+      assertEquals(countOf(cluster, "pages"), 3, `seed ${seed}`);
+      assertEquals(runs, 3, `seed ${seed}`);
     }
   });
 
   Deno.test(`a backlog of quick timers delays no command, ${mode}`, () => {
     const cluster = start(nodeClass);
-    cluster.command("plan", [2000, 1000, "page", 1]);
+    cluster.command("plan", [500, 1000, "page", 4]);
     cluster.run(1000);
     assertWithin(cluster, 150, () => send(cluster, firstOf(cluster), ["order"]));
-    assert(countOf(cluster, "pages") < 2000);
+    assert(countOf(cluster, "pages") < 500);
     cluster.run(1500);
-    assertEquals(cluster.everywhere("count", "pages"), 2000);
+    assertEquals(cluster.everywhere("count", "pages"), 500);
   });
 
   Deno.test(`a token's slow queries at every node stop nobody else, and a finding names them, ${mode}`, () => {
@@ -124,7 +126,8 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertWithin(cluster, 1000, () => cluster.command("order"));
     assertWithin(cluster, 1000, () => ask(cluster, "B", ["count", "orders"], "a"));
     assertWithin(cluster, 1600, () => ask(cluster, "B", ["report", [300]], "b"));
-    assertEquals([runs < 450, cluster.logged("is no longer master")], [true, []]);
+    assert(runs < 450);
+    assertEquals(cluster.logged("is no longer master"), []);
     const findings = () => cluster.node("B").health.status(null).refusals;
     assertEquals(findings()!.map(({ code, token }) => [code, token]), [["busy_machine", "a"]]);
     assertStringIncludes(findings()![0]!.text, "the query report of token a");
@@ -151,7 +154,8 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`timers that find no room delay no other command's, and all run once there is room, ${mode}`, () => {
     const cluster = start(nodeClass);
     cluster.command("order");
-    cluster.command("plan", [500, 1000, "note", 2000]);
+    // More than one entry holds.
+    cluster.command("plan", [300, 1000, "note", 300]);
     cluster.command("plan", [1, 1000, "order", null]);
     cluster.write({ value: null, steps: [], quota: cluster.node("A").state.stateBytes });
     assert(cluster.runUntil(() => countOf(cluster, "orders") === 2, 1100));
@@ -159,13 +163,15 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(waiting(), [["note", "no_room"]]);
     cluster.write({ value: null, steps: [], quota: 10_000_000 });
     cluster.run(7000);
-    assertEquals([waiting(), [...cluster.node("A").state.store!.keys("_machine/notes/")].length], [[], 500]);
+    assertEquals(waiting(), []);
+    assertEquals([...cluster.node("A").state.store!.keys("_machine/notes/")].length, 300);
   });
 }
 
 Deno.test("any number of timers of a suspended command delay no other", () => {
   const cluster = start(undefined, InterruptingCluster);
-  cluster.command("plan", [5000, 1000, "loop", null]);
+  // More than one search sets aside.
+  cluster.command("plan", [2100, 1000, "loop", null]);
   cluster.command("plan", [1, 20_000, "order", null]);
   assert(cluster.runUntil(() => countOf(cluster, "orders") === 1, 20_200));
   assertEquals([...keyedRuntimeOf(cluster.node("B"))!.background.waiting], [["loop", "suspended"]]);
@@ -214,9 +220,9 @@ Deno.test("a timer that was passed over while the clocks were ahead does not run
   assert(cluster.runUntil(() => countOf(cluster, "pages") === 1, 15_000));
 });
 
-Deno.test("a slow timer starves no command that only another node has, with slow disks or links", () => {
+scaledTest("a slow timer starves no command that only another node has, with slow disks or links", (scale) => {
   for (const [latencyMs, saveMs] of [[1, 8], [20, 2], [60, 2]] as const) {
-    for (let seed = 1; seed <= 2; seed++) {
+    for (let seed = 1; seed <= scale(1, 2); seed++) {
       const cluster = new MachineCluster(Shop, { latencyMs, seed });
       cluster.saveMs = saveMs;
       cluster.command("plan", [1, 1, "convert", 900]);
@@ -241,7 +247,8 @@ Deno.test("equal queries that wait share a run, and those whose clients have lef
   cluster.run(100);
   const late = ask(cluster, "A", ["report", [901]], undefined, 1000);
   cluster.run(5000);
-  assertEquals([runs, new Set(equal.map(([answer]) => answer?.result))], [2, new Set(["value"])]);
+  assertEquals(runs, 2);
+  for (const [answer] of equal) assertEquals(answer?.result, "value");
   assertStringIncludes(JSON.stringify(late), '"cause":"busy"');
 });
 
@@ -254,7 +261,7 @@ Deno.test("a slow query does not wait for long after another, although writes ke
       cluster.run(40);
     }
     return answers;
-  });
+  }, 3);
 });
 
 Deno.test("a node without peers answers between the slices of a backlog", () => {
@@ -265,12 +272,12 @@ Deno.test("a node without peers answers between the slices of a backlog", () => 
     cluster.run(3000);
   }
   assertEquals(cluster.node("A").peers, []);
-  cluster.command("plan", [500, 100, "page", 10]);
+  cluster.command("plan", [300, 100, "page", 10]);
   cluster.run(200);
   assertWithin(cluster, 100, () => send(cluster, "A", ["order"]));
   assertWithin(cluster, 100, () => ask(cluster, "A", ["count", "pages"]));
-  assert(countOf(cluster, "pages") < 500);
-  assert(cluster.runUntil(() => countOf(cluster, "pages") === 500, 6000));
+  assert(countOf(cluster, "pages") < 300);
+  assert(cluster.runUntil(() => countOf(cluster, "pages") === 300, 3600));
 });
 
 Deno.test("slow queries and timers wait for the retry of a refused write, and then go on", () => {
@@ -289,16 +296,19 @@ Deno.test("slow queries and timers wait for the retry of a refused write, and th
 });
 
 for (const [leaseWindowMs, ms] of [[400, 450], [2000, 3000]] as const) {
-  Deno.test(`a timer that is always due and outlasts the master's lease of ${leaseWindowMs} ms starves no command`, () => {
-    for (let seed = 1; seed <= 3; seed++) {
-      const cluster = new MachineCluster(Shop, {
-        nodeClass: MODES["with a master"],
-        seed,
-        settings: { leaseWindowMs },
-      });
-      cluster.command("plan", [1, 1, "convert", ms]);
-      cluster.run(50 * ms);
-      assertWithin(cluster, 2 * ms + 1000, () => cluster.command("order"));
-    }
-  });
+  scaledTest(
+    `a timer that is always due and outlasts the master's lease of ${leaseWindowMs} ms starves no command`,
+    (scale) => {
+      for (let seed = 1; seed <= scale(1, 3); seed++) {
+        const cluster = new MachineCluster(Shop, {
+          nodeClass: MODES["with a master"],
+          seed,
+          settings: { leaseWindowMs },
+        });
+        cluster.command("plan", [1, 1, "convert", ms]);
+        cluster.run(scale(15, 50) * ms);
+        assertWithin(cluster, 2 * ms + 1000, () => cluster.command("order"));
+      }
+    },
+  );
 }

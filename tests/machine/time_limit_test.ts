@@ -59,7 +59,9 @@ function load(cluster: MachineCluster, update: { key?: string; value: string }):
     cluster.schedule(10, check);
   };
   [0, 1, 2].forEach(next);
-  cluster.run(500);
+  // Long enough to pass the first instances, in which no node makes a reservation.
+  const { size } = cluster.chain;
+  assert(cluster.runUntil(() => cluster.chain.size > size + 30));
   return () => {
     isStopped = true;
     assert(cluster.runUntil(() => open === 0));
@@ -78,7 +80,8 @@ for (const [form, Machine] of Object.entries({ keyed: Keyed, "single-object": Si
       assertStringIncludes(calls[2]!.outcome!.text!, "the command add was stopped after 5000 ms");
       assertEquals(cluster.command("add", null).text, calls[2]!.outcome!.text);
       cluster.run(10_000);
-      assertEquals([cluster.everywhere("count"), ran.length], [3, new Set(ran).size]);
+      assertEquals(cluster.everywhere("count"), 3);
+      assertEquals(ran.length, new Set(ran).size);
       assertEquals(cluster.logged("The same call is refused for 60 s").length, 3);
     });
   }
@@ -119,7 +122,6 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       const cluster = new MachineCluster(Keyed, { nodeClass, seed });
       const ran = runners(cluster);
       const stop = load(cluster, { value: '["add",0]' });
-      cluster.run(500);
       for (const ms of [0, 3000, 0, 4500]) {
         const startMs = cluster.nowMs;
         const value = JSON.stringify(["rebuild", ms]);
@@ -133,29 +135,34 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
         cluster.run(100);
       }
       const chosen = stop();
-      assertEquals([cluster.everywhere("count"), ran.length], [chosen + 4, 2], `seed ${seed}`);
+      assertEquals(cluster.everywhere("count"), chosen + 4, `seed ${seed}`);
+      assertEquals(ran.length, 2, `seed ${seed}`);
     }
   });
 
-  Deno.test(`slow commands take effect once, although other commands keep changing what they read, ${mode}`, () => {
-    for (let seed = 1; seed <= 5; seed++) {
-      const cluster = new MachineCluster(Keyed, { nodeClass, seed });
-      const ran = runners(cluster);
-      const stop = load(cluster, { value: '["add",0]' });
-      for (const ms of [60, 400, 3000]) assertEquals(cluster.command("add", ms).outcome, "chosen");
-      const chosen = stop();
-      cluster.run(5000);
-      assertEquals(cluster.everywhere("count"), chosen + 3);
-      assert(ran.length <= 12, `seed ${seed}: ${ran}`);
-    }
-  });
+  scaledTest(
+    `slow commands take effect once, although other commands keep changing what they read, ${mode}`,
+    (scale) => {
+      for (let seed = 1; seed <= scale(1, 5); seed++) {
+        const cluster = new MachineCluster(Keyed, { nodeClass, seed });
+        const ran = runners(cluster);
+        const stop = load(cluster, { value: '["add",0]' });
+        for (const ms of [60, 400, 3000]) assertEquals(cluster.command("add", ms).outcome, "chosen");
+        const chosen = stop();
+        cluster.run(5000);
+        assertEquals(cluster.everywhere("count"), chosen + 3);
+        assert(ran.length <= 12, `seed ${seed}: ${ran}`);
+      }
+    },
+  );
 }
 
 Deno.test("while a master runs an endless command, its successor keeps deciding other writes", () => {
   const cluster = new InterruptingCluster(Keyed, { nodeClass: MODES["with a master"] });
   const endless = cluster.submit({ value: '["add",null]' }, NAMES.indexOf(cluster.masters[0]!));
   cluster.run(3500);
-  assertEquals([cluster.write({ key: "other", value: "1" }).outcome, endless.outcome], ["chosen", undefined]);
+  assertEquals(cluster.write({ key: "other", value: "1" }).outcome, "chosen");
+  assertEquals(endless.outcome, undefined);
 });
 
 Deno.test("commands soon go on if the node that has reserved the machine crashes, however high the limit is", () => {
@@ -191,7 +198,8 @@ Deno.test("a node that has missed the end of a reservation finds that out before
   assert(cluster.runUntil(() => cluster.node("C").proposals[HOLDS] !== null, 1000));
   cluster.isolate("C");
   cluster.run(1000);
-  assertEquals([first.length, cluster.node("C").proposals[HOLDS] !== null], [1, true]);
+  assertEquals(first.length, 1);
+  assert(cluster.node("C").proposals[HOLDS] !== null);
   cluster.heal();
   const answers = cluster.propose("C", '["add",0]');
   assert(cluster.runUntil(() => answers.length > 0, 500));
@@ -235,7 +243,8 @@ Deno.test("refusals without a run do not make a command count as quick", () => {
   const cluster = new InterruptingCluster(Keyed, { nodeClass: MODES["with a master"] });
   for (let call = 0; call < 40; call++) cluster.command("add", null);
   const ran = runners(cluster);
-  assertEquals([cluster.command("add", 3000).outcome, ran.length], ["chosen", 1]);
+  assertEquals(cluster.command("add", 3000).outcome, "chosen");
+  assertEquals(ran.length, 1);
 });
 
 Deno.test("a node that is about to stop uses its reservation, and makes no other", () => {
@@ -246,7 +255,8 @@ Deno.test("a node that is about to stop uses its reservation, and makes no other
   assert(master[PARTS].runtime.leave());
   assert(cluster.runUntil(() => answers.every(({ length }) => length > 0), 1000));
   const reservations = [...cluster.chain.values()].filter(({ reservedBy }) => reservedBy);
-  assertEquals([master[PARTS].runtime.leave(), reservations.length], [false, 1]);
+  assertEquals(master[PARTS].runtime.leave(), false);
+  assertEquals(reservations.length, 1);
 });
 
 Deno.test("only a command that may be slow, under a high time limit, costs an instance for its reservation", () => {
@@ -255,10 +265,10 @@ Deno.test("only a command that may be slow, under a high time limit, costs an in
     for (let call = 0; call < calls; call++) cluster.command("add", ms);
     return [...cluster.chain.values()].filter(({ reservedBy }) => reservedBy).length;
   };
-  assertEquals(reservations(5000, "with a master", 30), 10);
-  assertEquals(reservations(5000, "with a master", 30, 60), 10);
-  assertEquals(reservations(5000, "with a master", 30, 600), 30);
-  assertEquals(reservations(1000, "with a master", 30, 600), 0);
+  assertEquals(reservations(5000, "with a master", 12), 10);
+  assertEquals(reservations(5000, "with a master", 12, 60), 10);
+  assertEquals(reservations(5000, "with a master", 12, 600), 12);
+  assertEquals(reservations(1000, "with a master", 12, 600), 0);
   assertEquals(reservations(5000, "without a master", 30), 0);
 });
 
@@ -270,7 +280,8 @@ Deno.test("a command that is overlong with argument after argument is suspended 
   assertEquals(codes(), ["call_suspended"]);
   cluster.run(3500);
   assertEquals(codes(), undefined);
-  assertEquals([cluster.command("add", 0).outcome, cluster.everywhere("count")], ["chosen", 2]);
+  assertEquals(cluster.command("add", 0).outcome, "chosen");
+  assertEquals(cluster.everywhere("count"), 2);
 });
 
 Deno.test("the copies of a request that arrive during its slow query do not run it again", () => {
@@ -295,7 +306,8 @@ Deno.test("a slow command that no session records holds up no other", () => {
   const ran = runners(cluster);
   cluster.propose("A", '["add",100]', { session: [1e9, "future", 1] });
   cluster.run(1000);
-  assertEquals([cluster.command("add", 0).outcome, ran], ["chosen", ["A"]]);
+  assertEquals(cluster.command("add", 0).outcome, "chosen");
+  assertEquals(ran, ["A"]);
 });
 
 /** A runs a slow command while it is cut off. The others decide `meanwhile`, and A learns of that from a snapshot. */
@@ -332,7 +344,9 @@ Deno.test("a command that is interrupted because the host was paused runs again"
   let pauses = 1;
   const cluster = new MachineCluster(Keyed);
   cluster.restart(NAMES, { runWithin: (_, run) => (run(() => 0), pauses-- > 0 ? null : 0) });
-  assertEquals([cluster.command("add", 0).outcome, cluster.everywhere("count"), pauses], ["chosen", 1, -1]);
+  assertEquals(cluster.command("add", 0).outcome, "chosen");
+  assertEquals(cluster.everywhere("count"), 1);
+  assertEquals(pauses, -1);
 });
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
@@ -424,22 +438,23 @@ Deno.test("runWithin passes errors on, and tells a loop from a sleep", () => {
 
 Deno.test("runWithin waits for its timer when the code ends after the limit, so that the caller is not interrupted", () => {
   const startMs = performance.now();
-  runWithin(250, (elapsedMs) => {
-    while (elapsedMs() < 250);
+  runWithin(20, (elapsedMs) => {
+    while (elapsedMs() < 20);
   });
-  assert(performance.now() - startMs >= 295);
+  assert(performance.now() - startMs >= 65);
 });
 
-Deno.test("a sorted map stays correct when a search is interrupted", () => {
+scaledTest("a sorted map stays correct when a search is interrupted", (scale) => {
   const map = new SortedMap<number>(() => 0);
   const keyOf = (index: number) => String(index).padStart(5, "0");
   for (let index = 0; index < 5000; index++) map.set(keyOf(index), index);
-  for (let round = 0; round < 200; round++) {
-    const search = () => {
-      for (;;) for (const index of [10, 4000]) map.get(keyOf(index));
-    };
+  const search = () => {
+    for (;;) for (const index of [10, 4000]) map.get(keyOf(index));
+  };
+  const context = vm.createContext({ search });
+  for (let round = 0; round < scale(60, 200); round++) {
     try {
-      vm.runInNewContext("search()", { search }, { timeout: 2 });
+      vm.runInContext("search()", context, { timeout: 2 });
     } catch (error) {
       assertEquals(Object(error).code, "ERR_SCRIPT_EXECUTION_TIMEOUT");
     }

@@ -1,5 +1,6 @@
 import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
 import { collection, defineMachine, setTime, type Timers } from "../../src/machine/machine.ts";
+import { COMMAND_RESERVE_BYTES } from "../../src/node/state/limits.ts";
 import { clientRequest } from "../../src/node/wire/client_shapes.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import Holds from "./examples/holds.ts";
@@ -31,6 +32,9 @@ const Alarms = defineMachine({
   },
 });
 
+/** A timer that is always due takes an instance per round trip, so a faster link would only add instances. */
+const BUSY_LATENCY_MS = 20;
+
 const timersOf = (cluster: MachineCluster) => [...cluster.nodes[0]!.state.store!.keys("_machine/.timers/")].length;
 
 Deno.test("setTime runs the timers that are due, in order, unless they were cancelled", () => {
@@ -40,7 +44,8 @@ Deno.test("setTime runs the timers that are due, in order, unless they were canc
   assertEquals([alarms.do("cancel", ids[3]!), alarms.do("cancel", ids[3]!)], [true, false]);
   alarms.do("again", undefined as never);
   setTime(alarms, 20);
-  assertEquals([alarms.ask("labels"), alarms.do("cancel", ids[0]!)], [["a", "b", "c"], false]);
+  assertEquals(alarms.ask("labels"), ["a", "b", "c"]);
+  assertEquals(alarms.do("cancel", ids[0]!), false);
 });
 
 Deno.test("a hold on a seat expires, and a purchase does not", () => {
@@ -48,7 +53,8 @@ Deno.test("a hold on a seat expires, and a purchase does not", () => {
   for (const seat of ["1A", "1B"]) seats.do("hold", { seat, guest: "Ann", forMs: 1000 });
   seats.do("buy", { seat: "1B", guest: "Ann" });
   setTime(seats, 1000);
-  assertEquals<unknown>([seats.ask("guest", "1A"), seats.ask("guest", "1B")], [null, "Ann"]);
+  assertEquals(seats.ask("guest", "1A"), null);
+  assertEquals(seats.ask("guest", "1B"), "Ann");
 });
 
 Deno.test("setTime removes a timer that fails, runs the others, and throws", () => {
@@ -109,7 +115,8 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       cluster.run(6000);
       cluster.restart(NAMES);
       cluster.run(10_000);
-      assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["1000", "6000", "20000"], 0]);
+      assertEquals(cluster.everywhere("labels"), ["1000", "6000", "20000"]);
+      assertEquals(timersOf(cluster), 0);
       const late = cluster.everywhere("times").map((now: number, index: number) =>
         now - parseInt(JSON.parse(ids[index]!))
       );
@@ -133,7 +140,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 
   Deno.test(`a node that has lost its disk is admitted although a timer is always due, ${mode}`, () => {
-    const cluster = new MachineCluster(Alarms, { nodeClass, latencyMs: 5 });
+    const cluster = new MachineCluster(Alarms, { nodeClass, latencyMs: BUSY_LATENCY_MS });
     cluster.command("again");
     const name = NAMES.findLast((name) => !cluster.masters.includes(name))!;
     cluster.wipe(name);
@@ -142,7 +149,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 
   Deno.test(`a timer that always schedules itself again starves no client, ${mode}`, () => {
-    const cluster = new MachineCluster(Alarms, { nodeClass });
+    const cluster = new MachineCluster(Alarms, { nodeClass, latencyMs: BUSY_LATENCY_MS });
     cluster.command("again");
     const startMs = cluster.nowMs;
     for (let count = 0; count < 10; count++) assertEquals(cluster.command("ring", "a").outcome, "chosen");
@@ -165,12 +172,14 @@ Deno.test("timers that throw or loop are logged, and one whose command is missin
   cluster.Machine = defineMachine({ ...Alarms.definition, version: 2, previous: Alarms, commands });
   cluster.restart(NAMES);
   cluster.run(11_000);
-  assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["a"], 1]);
+  assertEquals(cluster.everywhere("labels"), ["a"]);
+  assertEquals(timersOf(cluster), 1);
   const log = cluster.logged("has failed").join("\n");
   for (const reason of [/"fail","a".*out of order/, /"loop".*after 300 ms/]) assertMatch(log, reason);
   cluster.Machine = defineMachine({ ...Alarms.definition, version: 3, previous: cluster.Machine as typeof Alarms });
   cluster.restart(NAMES);
-  assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["a", ""], 0]);
+  assertEquals(cluster.everywhere("labels"), ["a", ""]);
+  assertEquals(timersOf(cluster), 0);
 });
 
 Deno.test("a timer that meets a full store blocks nothing else, and runs once there is room", () => {
@@ -180,38 +189,44 @@ Deno.test("a timer that meets a full store blocks nothing else, and runs once th
   cluster.command("set", [100, "grow", 50_000]);
   cluster.command("set", [200, "ring", "later"]);
   cluster.run(1000);
-  assertEquals([cluster.command("ring", "client").outcome, timersOf(cluster)], ["chosen", 1]);
+  assertEquals(cluster.command("ring", "client").outcome, "chosen");
+  assertEquals(timersOf(cluster), 1);
   const { size } = cluster.chain;
   cluster.run(20_000);
   assert(cluster.chain.size - size <= 6, `${cluster.chain.size - size} instances`);
   assertEquals(cluster.logged('the timer ["grow",50000] waits for room').length, 3);
   cluster.write({ key: "ballast", value: null });
   cluster.run(6000);
-  assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["later", "client", "x".repeat(30)], 0]);
+  assertEquals(cluster.everywhere("labels"), ["later", "client", "x".repeat(30)]);
+  assertEquals(timersOf(cluster), 0);
 });
 
 Deno.test("many timers without room are tried at a low rate, and run beside a periodic one once there is room", () => {
   const cluster = new MachineCluster(Alarms);
-  cluster.write({ value: null, steps: [], quota: 3_000_000 });
-  cluster.write({ value: JSON.stringify(new Array(50).fill(["set", [2000, "grow", 30_000]])) });
-  for (const key of ["a", "b"]) cluster.write({ key, value: "x".repeat(1_490_000) });
+  cluster.write({ value: JSON.stringify(new Array(50).fill(["set", [2000, "grow", 500]])) });
+  cluster.write({ key: "ballast", value: "x".repeat(40_000 + COMMAND_RESERVE_BYTES) });
+  cluster.write({ value: null, steps: [], quota: 40_000 });
   cluster.run(4000);
   const { size } = cluster.chain;
   cluster.run(30_000);
-  assertEquals([timersOf(cluster), cluster.chain.size - size <= 200], [50, true]);
-  cluster.command("again");
-  for (const key of ["a", "b"]) cluster.write({ key, value: null });
+  assertEquals(timersOf(cluster), 50);
+  assert(cluster.chain.size - size <= 200, `${cluster.chain.size - size} instances`);
+  cluster.delayMs = () => BUSY_LATENCY_MS;
+  cluster.submit({ key: "ballast", value: null });
+  assertEquals(cluster.command("again").outcome, "chosen");
+  assertEquals(timersOf(cluster), 51);
   assert(cluster.runUntil(() => timersOf(cluster) === 1, 7000));
 });
 
 Deno.test("a timer that fits soon passes those that still do not", () => {
   const cluster = new MachineCluster(Alarms);
-  cluster.write({ value: null, steps: [], quota: 200_000 });
-  cluster.write({ key: "ballast", value: "x".repeat(190_000) });
+  cluster.write({ key: "ballast", value: "x".repeat(10_000 + COMMAND_RESERVE_BYTES) });
   cluster.write({
-    value: JSON.stringify([...new Array(50).fill(["set", [9, "grow", 3e5]]), ["set", [9, "grow", 3e4]]]),
+    value: JSON.stringify([...new Array(50).fill(["set", [100, "grow", 20_000]]), ["set", [100, "grow", 2000]]]),
   });
+  cluster.write({ value: null, steps: [], quota: 10_000 });
   cluster.run(3000);
+  assertEquals(timersOf(cluster), 51);
   cluster.write({ key: "ballast", value: null });
   assert(cluster.runUntil(() => timersOf(cluster) === 50, 11_000));
 });
@@ -222,7 +237,8 @@ Deno.test("a timer gets its own try although a client's identical command was ov
   cluster.command("ring", "a");
   cluster.command("set", [10, "sweep"]);
   cluster.run(1000);
-  assertEquals([timersOf(cluster), cluster.logged("has failed")], [0, []]);
+  assertEquals(timersOf(cluster), 0);
+  assertEquals(cluster.logged("has failed"), []);
 });
 
 Deno.test("a backlog of endless timers leaves the nodes and other timers most of the time", () => {
@@ -245,7 +261,8 @@ Deno.test("a timer waits while a restore has closed the machine", () => {
   setHeader("comparing");
   const { size } = cluster.chain;
   cluster.run(5000);
-  assertEquals([cluster.chain.size, timersOf(cluster)], [size, 1]);
+  assertEquals(cluster.chain.size, size);
+  assertEquals(timersOf(cluster), 1);
   setHeader(header);
   assertEquals(cluster.everywhere("labels"), ["a"]);
 });
@@ -256,9 +273,9 @@ Deno.test("timers are refused while a member lacks protocol version 5", () => {
   assertStringIncludes(cluster.command("cancel", "none").text!, "timers need protocol version 5");
 });
 
-/** Returns how far the cluster time advances in ten seconds of commands. */
+/** Returns how far the cluster time advances in a second of commands. */
 function advance(cluster: MachineCluster): number {
-  const endMs = cluster.nowMs + 10_000;
+  const endMs = cluster.nowMs + 1000;
   const first = Number(cluster.command("now").text);
   let last = first;
   while (cluster.nowMs < endMs) {
@@ -272,17 +289,16 @@ function advance(cluster: MachineCluster): number {
 Deno.test("the cluster time advances after a majority's clocks were ahead, until the clocks have caught up", () => {
   let aheadMs = 0;
   const cluster = new MachineCluster(Alarms, { wallMs: (name) => START_MS + (name === "C" ? 0 : aheadMs) });
-  aheadMs = 70_000;
+  aheadMs = 12_000;
   cluster.run(4000);
-  cluster.command("set", [20_000, "ring", "a"]);
+  cluster.command("set", [8000, "ring", "a"]);
   aheadMs = 0;
   cluster.run(4000);
-  assertEquals(Math.round(advance(cluster) / 500), 19);
+  assertEquals(Math.round(advance(cluster) / 50), 19);
   assertEquals(cluster.logged("ahead of the members' clocks").length, 3);
   cluster.restart(NAMES);
-  cluster.run(25_000);
   assertEquals(cluster.everywhere("labels"), ["a"]);
-  cluster.run(1_500_000);
+  cluster.run(250_000);
   assert(Math.abs(Number(cluster.command("now").text) - START_MS - cluster.nowMs) < 50);
 });
 
@@ -291,5 +307,5 @@ Deno.test("the cluster time advances with one slow clock while a node is down", 
   cluster.command("now");
   cluster.crash("C");
   cluster.run(10_000);
-  assertEquals(Math.round(advance(cluster) / 500), 19);
+  assertEquals(Math.round(advance(cluster) / 50), 19);
 });

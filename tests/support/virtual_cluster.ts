@@ -20,6 +20,7 @@ import type { ClientRequest, ClientResponse } from "../../src/node/protocol/requ
 import { isFetch } from "../../src/node/protocol/sync.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
+import { EventQueue } from "../../src/sim/world/event_queue.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";
 import { DEFAULT_QUOTA_BYTES, jsonBytes } from "../../src/node/state/limits.ts";
 import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/node/wire/datagram.ts";
@@ -80,8 +81,7 @@ export class VirtualCluster {
   readonly founders: ReadonlyMap<string, string>;
   readonly settings: Settings;
 
-  /** The next event is last. */
-  #events: { readonly atMs: number; readonly run: () => void }[] = [];
+  #events = new EventQueue<() => void>();
   #hosts = new Map<string, { readonly node: ReplicatedValue; readonly loop: EffectLoop }>();
   /** Zombies: hosts that keep running after their node has moved to another host. */
   #zombies = new Map<string, { readonly node: ReplicatedValue; readonly loop: EffectLoop }>();
@@ -315,14 +315,13 @@ export class VirtualCluster {
   runUntil(condition: () => boolean, limitMs = 60_000): boolean {
     const endMs = this.nowMs + limitMs;
     while (!condition()) {
-      const next = this.#events.at(-1);
-      if (next === undefined || next.atMs > endMs) {
+      const { nextMs } = this.#events;
+      if (nextMs === null || nextMs > endMs) {
         this.nowMs = endMs;
         return condition();
       }
-      this.#events.pop();
-      this.nowMs = next.atMs;
-      next.run();
+      this.nowMs = nextMs;
+      this.#events.take()!();
     }
     return true;
   }
@@ -335,7 +334,7 @@ export class VirtualCluster {
         this.nowMs = scheduler.nowMs;
         run();
       });
-    for (const { atMs, run } of this.#events.splice(0).reverse()) this.schedule(atMs - this.nowMs, run);
+    while (this.#events.nextMs !== null) this.schedule(this.#events.nextMs - this.nowMs, this.#events.take()!);
   }
 
   /** Drops all datagrams between two nodes, in both directions. */
@@ -392,8 +391,7 @@ export class VirtualCluster {
   }
 
   schedule(delayMs: number, run: () => void): void {
-    const atMs = this.nowMs + delayMs;
-    this.#events.splice(this.#events.findLastIndex((event) => event.atMs > atMs) + 1, 0, { atMs, run });
+    this.#events.add(this.nowMs + delayMs, run);
   }
 
   #respond(response: ClientResponse): void {

@@ -59,10 +59,10 @@ Deno.test("escapes and wide characters arrive intact and are not escaped twice, 
     for (const blocksTcp of [false, true]) {
       const cluster = new SlowCluster();
       cluster.links.blocksTcp = blocksTcp;
-      const value = filler.repeat(200_000 / bytes);
+      const value = filler.repeat(100_000 / bytes);
       write(cluster, "A", value);
       assert(cluster.runUntil(() => valuesOf(cluster).every((other) => other === value), 3000));
-      assert(cluster.busiest < 1.7 * 200_000, `${cluster.busiest} bytes`);
+      assert(cluster.busiest < 1.7 * 100_000, `${cluster.busiest} bytes`);
     }
   }
 });

@@ -4,6 +4,7 @@ import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
 import { flowOf } from "../../../src/node/protocol/sync.ts";
 import { toStreamText } from "../../../src/node/flow/stream_text.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { scaledTest } from "../../permissions.ts";
 import { isChosen, SlowCluster } from "../../support/slow_cluster.ts";
 
 const chunk = (id: string, length: number, offset: number, text: string) =>
@@ -28,7 +29,7 @@ Deno.test("incomplete streams are dropped by number, size and age", () => {
   }
 });
 
-Deno.test("a node survives damaged content in abridged messages and chunks", () => {
+scaledTest("a node survives damaged content in abridged messages and chunks", (scale) => {
   const cluster = new SlowCluster();
   const samples: unknown[] = [];
   const { isLost } = cluster;
@@ -43,7 +44,7 @@ Deno.test("a node survives damaged content in abridged messages and chunks", () 
   assertEquals(new Set(samples.map((sample) => Object(sample).type)), new Set(["accept", "sync", "snapshot"]));
   const random = new Random(1);
   const odd: unknown[] = [null, -1, "", "x".repeat(99), [], [[]], ["x", 1e9], {}, { toString: 1 }];
-  for (let round = 0; round < 1500; round++) {
+  for (let round = 0; round < scale(500, 1500); round++) {
     const damaged = JSON.stringify(
       random.pick(samples),
       (_key, value) => random.chance(0.07) ? structuredClone(random.pick(odd)) : value,

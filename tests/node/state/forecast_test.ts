@@ -10,6 +10,7 @@ import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import type { Step } from "../../../src/node/state/store/steps.ts";
 import { Values } from "../../../src/node/state/values.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { scaledTest } from "../../permissions.ts";
 import { MachineCluster, MODES, spend } from "../../machine/machine_cluster.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { type Command, randomCommand, Replica, set } from "./replica.ts";
@@ -73,24 +74,28 @@ Deno.test("a condition on a state machine's key may succeed, because a timer can
   assertEquals(entryOf(new Replica(), [guarded, guarded]).length, 1);
 });
 
-Deno.test("no write succeeds after a conditional one to its key, whichever updates of a random entry are dropped", () => {
-  const random = new Random(124);
-  const replica = new Replica();
-  let shared = 0;
-  for (let round = 0; round < 3000; round++) {
-    const entry = entryOf(replica, Array.from({ length: 12 }, () => randomCommand(random, replica)));
-    const leases = replica.store.leases.list.filter(() => random.chance(0.2));
-    const expired = leases.map(({ id, revision }) => [id, revision] as const);
-    const fenced = new Set();
-    for (const { update, applied } of replica.apply(entry.filter(() => random.chance(0.9)), { expired })) {
-      const { keys, written, isConditional } = footprintOf(update);
-      assert(!applied || !written.some((key) => fenced.has(key)), `round ${round}`);
-      if (written.some((key) => fenced.has(key))) shared++;
-      for (const key of isConditional ? keys : []) fenced.add(key);
+scaledTest(
+  "no write succeeds after a conditional one to its key, whichever updates of a random entry are dropped",
+  (scale) => {
+    const random = new Random(124);
+    const replica = new Replica();
+    let shared = 0;
+    const rounds = scale(1000, 3000);
+    for (let round = 0; round < rounds; round++) {
+      const entry = entryOf(replica, Array.from({ length: 12 }, () => randomCommand(random, replica)));
+      const leases = replica.store.leases.list.filter(() => random.chance(0.2));
+      const expired = leases.map(({ id, revision }) => [id, revision] as const);
+      const fenced = new Set();
+      for (const { update, applied } of replica.apply(entry.filter(() => random.chance(0.9)), { expired })) {
+        const { keys, written, isConditional } = footprintOf(update);
+        assert(!applied || !written.some((key) => fenced.has(key)), `round ${round}`);
+        if (written.some((key) => fenced.has(key))) shared++;
+        for (const key of isConditional ? keys : []) fenced.add(key);
+      }
     }
-  }
-  assert(shared > 1000, `${shared}`);
-});
+    assert(shared > rounds / 3, `${shared}`);
+  },
+);
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`a race of 20 conditional writes has one winner and takes two entries, ${mode}`, () => {

@@ -6,6 +6,7 @@ import { folderOf, seekIn, type Selection, takeRows } from "../../../src/node/st
 import { revisionAt, type Row } from "../../../src/node/state/store/steps.ts";
 import { Store } from "../../../src/node/state/store/store.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { scaledTest } from "../../permissions.ts";
 
 const PARTS = ["a", "b", "/", "/", "\udfff", "\uffff", "😀"];
 
@@ -47,10 +48,10 @@ function randomSelection(random: Random): Selection {
 for (const isSorted of [true, false]) {
   const mode = isSorted ? "with a quota" : "without a quota";
 
-  Deno.test(`consecutive pages hold each key or folder once and in order, ${mode}`, () => {
+  scaledTest(`consecutive pages hold each key or folder once and in order, ${mode}`, (scale) => {
     const random = new Random(1);
     const writes = new Writes(random, isSorted);
-    for (let round = 0; round < 300; round++, writes.write()) {
+    for (let round = 0; round < scale(80, 300); round++, writes.write()) {
       const selection = randomSelection(random);
       const { key: prefix, after, separator, within } = selection;
       const nameOf = (key: string) => folderOf(key, prefix, separator) ?? key;
@@ -74,7 +75,7 @@ for (const isSorted of [true, false]) {
     }
   });
 
-  Deno.test(`the revision of a page grows whenever its rows or its end change, ${mode}`, () => {
+  scaledTest(`the revision of a page grows whenever its rows or its end change, ${mode}`, (scale) => {
     const random = new Random(2);
     const writes = new Writes(random, isSorted);
     const selections = Array.from({ length: 15 }, () => randomSelection(random));
@@ -83,7 +84,7 @@ for (const isSorted of [true, false]) {
         const { items, next, revision } = writes.store.list(selection, 100);
         return { text: JSON.stringify([items, next === undefined]), revision };
       });
-    for (let round = 0, before = read(); round < 300; round++) {
+    for (let round = 0, before = read(); round < scale(80, 300); round++) {
       writes.write();
       const after = read();
       after.forEach(({ text, revision }, index) =>
@@ -109,5 +110,6 @@ Deno.test("a list of folders reads two keys of each", () => {
   let count = 0;
   const counting = (key: string) => Iterator.from(seek(key)).map((row) => (count++, row));
   const { items } = takeRows(counting, { key: "p/", prefix: true, separator: "/" }, Infinity);
-  assertEquals([items.length, count], [5, 10]);
+  assertEquals(items.length, 5);
+  assertEquals(count, 10);
 });

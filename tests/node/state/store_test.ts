@@ -17,18 +17,19 @@ import { POSITIONS, revisionAt, type SetStep, type Step } from "../../../src/nod
 import { MAX_LINE_BYTES } from "../../../src/system/net/connection.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "../../../src/sim/checkers/store_model.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { longTest } from "../../permissions.ts";
+import { longTest, scaledTest } from "../../permissions.ts";
 import { storedBytes } from "../../../src/node/state/store/row.ts";
 import { randomCommand, Replica, set } from "./replica.ts";
 
-Deno.test("random transactions agree with the sequential model (C4)", () => {
+scaledTest("random transactions agree with the sequential model (C4)", (scale) => {
   const random = new Random(48);
   const replica = new Replica();
   const restarted = new Replica();
   let model = modelOf(replica.state.save());
   const lists = new Map<string, { text: string; revision: number }>();
   let applied = 0;
-  for (let at = 1; at <= 2000; at++) {
+  const entries = scale(400, 2000);
+  for (let at = 1; at <= entries; at++) {
     const commands = Array.from({ length: random.below(3) }, () => randomCommand(random, replica));
     const expired = model.leases.filter(() => random.chance(0.1)).map(({ id, revision }) => [id, revision] as const);
     for (const [position, result] of replica.apply(commands, { expired }).entries()) {
@@ -50,7 +51,8 @@ Deno.test("random transactions agree with the sequential model (C4)", () => {
 
     // A node that restarts before every entry has the same state and size.
     restarted.apply(commands, { expired });
-    assertEquals([JSON.stringify(restarted.state.save()), restarted.store.bytes], [text, replica.store.bytes]);
+    assertEquals(JSON.stringify(restarted.state.save()), text);
+    assertEquals(restarted.store.bytes, replica.store.bytes);
     restarted.state.restore(JSON.parse(text));
 
     for (const [key, prefix] of [["a/", true], ["a", false]] as const) {
@@ -63,7 +65,7 @@ Deno.test("random transactions agree with the sequential model (C4)", () => {
       lists.set(key, { text, revision });
     }
   }
-  assert(applied > 500, `only ${applied} updates were applied`);
+  assert(applied > entries / 4, `only ${applied} updates were applied`);
 });
 
 Deno.test("a failed transaction keeps the rows and their order", () => {
@@ -81,7 +83,10 @@ Deno.test("a lock excludes other holders until its lease and lock delay have end
   const replica = new Replica();
   const acquire = (lease: string) => replica.run(set("lock", lease, { lease, acquire: true }));
   replica.run({ op: "grant", lease: "a", behavior: "release", lockDelayMs: 1 }, { op: "grant", lease: "b" });
-  assertEquals([acquire("a"), acquire("a"), acquire("b"), acquire("c")], ["ok", "ok", "locked", "no_lease"]);
+  assertEquals(acquire("a"), "ok");
+  assertEquals(acquire("a"), "ok");
+  assertEquals(acquire("b"), "locked");
+  assertEquals(acquire("c"), "no_lease");
   replica.expire("a");
   assertEquals([acquire("b"), acquire("a"), replica.run({ op: "grant", lease: "a" })], [
     "locked",
@@ -89,7 +94,8 @@ Deno.test("a lock excludes other holders until its lease and lock delay have end
     "lease_exists",
   ]);
   replica.expire("a");
-  assertEquals([acquire("b"), replica.store.rows.get("lock")?.[5]], ["ok", { lease: "b", lockIndex: 2 }]);
+  assertEquals(acquire("b"), "ok");
+  assertEquals(replica.store.rows.get("lock")?.[5], { lease: "b", lockIndex: 2 });
 });
 
 Deno.test("a full store still acquires, renews, releases, deletes and expires", () => {
@@ -121,7 +127,8 @@ Deno.test("a full store still acquires, renews, releases, deletes and expires", 
     { op: "delete", key: "k4" },
   ];
   assertEquals(steps.map((step) => replica.run(step)), steps.map(() => "ok"));
-  assertEquals([replica.store.lease("l3"), replica.apply([{ key: "k5", value: null }])[0]!.applied], [undefined, true]);
+  assertEquals(replica.store.lease("l3"), undefined);
+  assertEquals(replica.apply([{ key: "k5", value: null }])[0]!.applied, true);
 });
 
 Deno.test("rewriting a key with a new lease does not accumulate leases", () => {
@@ -131,7 +138,8 @@ Deno.test("rewriting a key with a new lease does not accumulate leases", () => {
   }
   assertEquals(replica.store.leases.list.map(({ id }) => id), ["c"]);
   replica.apply([{ key: "k", value: "permanent" }]);
-  assertEquals([replica.store.leases.size, replica.store.rows.get("k")?.[5]], [0, undefined]);
+  assertEquals(replica.store.leases.size, 0);
+  assertEquals(replica.store.rows.get("k")?.[5], undefined);
 });
 
 longTest("one transaction restores a full store of the shortest keys, whose snapshot fits in a message", () => {
@@ -142,7 +150,8 @@ longTest("one transaction restores a full store of the shortest keys, whose snap
   assert(updateBytes({ value: null, steps, session: [2 ** 41, "x".repeat(16), 1] }) <= MAX_TRANSACTION_BYTES);
   const replica = new Replica();
   replica.instanceNumber = 2 ** 41;
-  assertEquals([replica.run(...steps), replica.run(...steps.map(({ key }) => set(key)))], ["ok", "ok"]);
+  assertEquals(replica.run(...steps), "ok");
+  assertEquals(replica.run(...steps.map(({ key }) => set(key))), "ok");
   const refusals = MAX_CACHED_REFUSAL_BYTES + MAX_ACTIVE_SESSIONS * jsonBytes(["x".repeat(16), "machine_failed"]);
   // Lock delays can hold as much again as the keys.
   const others = MAX_LEASE_BYTES + MAX_STATE_BYTES + MAX_ACTIVE_SESSION_BYTES + refusals + 200_000;
@@ -158,7 +167,9 @@ Deno.test("before protocol version 3 the snapshot has nothing new, and a retry l
   const replica = new Replica(2);
   const [first] = replica.apply([{ value: "x" }, { value: "y" }, { key: "k", value: null }]);
   const { machine, store, sessions } = replica.state.save();
-  assertEquals([machine, store, sessions[1]], [[["", "y", 1]], undefined, [0, "1", 1, 1, true]]);
+  assertEquals(machine, [["", "y", 1]]);
+  assertEquals(store, undefined);
+  assertEquals(sessions[1], [0, "1", 1, 1, true]);
   replica.apply([], { version: 3 });
   assertEquals(replica.state.sessions.resultOf(first!.update, 3)?.revision, undefined);
   assertEquals(replica.run(set("", "z", { ifRevision: revisionAt(1) })), "ok");

@@ -8,6 +8,7 @@ import { storeRunnerFor } from "../../../src/node/state/store/store_runner.ts";
 import { SubclassWriter } from "../../../src/node/state/store/subclass_writer.ts";
 import { type NamedValue, Values } from "../../../src/node/state/values.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { scaledTest } from "../../permissions.ts";
 import { type Command, randomCommand, Replica, set } from "./replica.ts";
 
 class Unchanged extends Values {}
@@ -39,9 +40,11 @@ function effectOf(replica: Replica, commands: readonly Command[], entry: Entry):
 }
 
 for (let version = 1; version <= NEWEST_VERSION; version++) {
-  Deno.test(`both writers give the same results, changes and digests under protocol version ${version}`, () => {
+  scaledTest(`both writers give the same results, changes and digests under protocol version ${version}`, (scale) => {
     const kinds = new Set<string | null>();
-    for (let seed = 0; seed < 8; seed++) {
+    const entries = scale(60, 150);
+    // Odd seeds get a quota, and those from 6 on an upgrade.
+    for (const seed of scale([0, 1, 6, 7], [0, 1, 2, 3, 4, 5, 6, 7])) {
       const random = new Random(seed);
       const direct = new Replica(version);
       const hasQuota = seed % 2 === 1;
@@ -49,13 +52,15 @@ for (let version = 1; version <= NEWEST_VERSION; version++) {
       const adapted = machines.map((machine) => new Replica(version, machine));
       // Protocol version 3 gives a customized subclass the store only if it replaces a plain `Values`.
       for (const { state } of adapted) state.restore(direct.state.save());
-      for (let at = 0; at < 150; at++) {
+      for (let at = 0; at < entries; at++) {
         const commands = Array.from({ length: random.below(4) }, () => anyCommand(random, direct));
+        // A short run may not draw a value that is too large.
+        if (at === 10) commands.push({ key: "a", value: "x".repeat(300_000) });
         const overdue = direct.store.leases.list.filter(() => random.chance(0.1));
         const entry: Entry = {
           expired: overdue.map(({ id, revision }) => [id, revision]),
           ...(hasQuota && at >= 20 && { quota: MIN_QUOTA_BYTES }),
-          ...(seed >= 6 && at === 75 && { version: NEWEST_VERSION }),
+          ...(seed >= 6 && at === entries / 2 && { version: NEWEST_VERSION }),
         };
         const expected = effectOf(direct, commands, entry);
         for (const other of adapted) {

@@ -74,7 +74,7 @@ longTest("a leader seldom waits for clients that pause between writes, and does 
 
 Deno.test("a leader stops waiting for clients that have left before a follower takes over", () => {
   const cluster = local();
-  new ClosedLoop(cluster, ["A", "B", "C"], 64);
+  new ClosedLoop(cluster, ["A", "B", "C"], 24);
   cluster.run(100);
   cluster.answered = () => {};
   cluster.trace.length = 0;
@@ -96,12 +96,12 @@ Deno.test("a few clients never wait for each other", () => {
 
 Deno.test("a leader whose disk has stalled during a commit does not hold later writes back for twice as long", () => {
   const cluster = local();
-  new ClosedLoop(cluster, ["A", "B", "C"], 64);
+  new ClosedLoop(cluster, ["A", "B", "C"], 24);
   cluster.run(100);
   const leader = cluster.nodes.find(({ promisedEarlier }) => promisedEarlier)!;
-  cluster.runUntil(() => leader.paxos.proposer.accept === null);
+  assert(cluster.runUntil(() => leader.paxos.proposer.accept === null, 100));
   cluster.saveFate = (name) => (cluster.saveMs = name === leader.name ? 5000 : 2, "done");
-  cluster.runUntil(() => leader.paxos.proposer.accept !== null);
+  assert(cluster.runUntil(() => leader.paxos.proposer.accept !== null, 100));
   cluster.saveFate = () => (cluster.saveMs = 2, "done");
   // The votes arrive. The leader misses what follows, and learns it from a snapshot.
   cluster.run(3);

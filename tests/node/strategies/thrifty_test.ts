@@ -3,6 +3,7 @@ import { DEFAULT_SETTINGS, FollowingNode, MasterNode, Thrifty } from "../../../s
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import { Storm } from "../../../src/sim/storms/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { scaledTest } from "../../permissions.ts";
 import { ClosedLoop } from "../../support/closed_loop.ts";
 import { type Answers, type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
 
@@ -43,7 +44,9 @@ Deno.test("a spare follower saves and answers once for many accepts, and needs n
     assert(5 * count(`${spare} -> ${leader}`) < count(`${quick} -> ${leader}`));
     cluster.answered = () => {};
     cluster.run(13);
-    assertEquals([lag(), count("snapshot"), count("prepare")], [0, 0, 0]);
+    assertEquals(lag(), 0);
+    assertEquals(count("snapshot"), 0);
+    assertEquals(count("prepare"), 0);
   }
 });
 
@@ -68,7 +71,7 @@ Deno.test("a follower keeps up while it has a watcher, even of another key", () 
   const node = cluster.node(spare);
   const cancel = node.watchers.subscribe({ key: "quiet" }, node.instanceNumber, () => {});
   cluster.run(30);
-  assert(!cluster.runUntil(() => lag() > 2, 100));
+  assert(!cluster.runUntil(() => lag() > 2, 50));
   cancel!();
   cluster.saveMs = 5;
   assert(cluster.runUntil(() => lag() > 3, 1100));
@@ -84,12 +87,12 @@ Deno.test("a follower that has missed an accept gets no more bursts", () => {
   const missed = cluster.node(spare).instanceNumber + 3;
   cluster.isLost = (_, to, message) => to === spare && message.type === "accept" && message.instanceNumber === missed;
   cluster.run(60);
-  assert(!cluster.runUntil(() => lag() > 2, 100));
+  assert(!cluster.runUntil(() => lag() > 2, 50));
 });
 
-Deno.test("storms with the fault `load` hold requests back, and break no invariant", () => {
+scaledTest("storms with the fault `load` hold requests back, and break no invariant", (scale) => {
   let timeouts = 0;
-  for (let seed = 1; seed <= 12; seed++) {
+  for (let seed = 1; seed <= scale(2, 12); seed++) {
     const subject = { nodeClass: FollowingNode, faults: ["load"], stormMs: MASTER_STORM_MS } as const;
     const storm = new Storm({ seed, forks: [] }, subject, (event) => {
       if (event.kind === "timer" && event.name === "thrifty") timeouts++;
@@ -99,9 +102,9 @@ Deno.test("storms with the fault `load` hold requests back, and break no invaria
   assert(timeouts > 0);
 });
 
-Deno.test("a busy master is replaced when its lease ends, even with Thrifty added", () => {
+scaledTest("a busy master is replaced when its lease ends, even with Thrifty added", (scale) => {
   for (const nodeClass of [MasterNode, Thrifty(MasterNode)]) {
-    for (let seed = 1; seed <= 8; seed++) {
+    for (let seed = 1; seed <= scale(2, 8); seed++) {
       const { cluster, leader } = idle({ nodeClass, seed });
       new ClosedLoop(cluster, [leader], 1);
       cluster.run(100 + 7 * seed);

@@ -1,6 +1,7 @@
 import { FollowingNode, MasterNode } from "../../../../src/mod.ts";
 import type { PeerMessage } from "../../../../src/node/protocol/messages.ts";
 import { assert, assertEquals } from "../../../assert.ts";
+import { scaledTest } from "../../../permissions.ts";
 import Counter from "../../../support/counter.ts";
 import { elect, runWatched, WINDOW_MS, withMaster } from "../../../support/masters.ts";
 import type { ClusterOptions, VirtualCluster } from "../../../support/virtual_cluster.ts";
@@ -92,7 +93,8 @@ for (const skipped of [0, 1]) {
     const { instanceNumber, state } = cluster.node(master);
     const message = { type: "snapshot", instanceNumber, snapshot: state.save(), lease: "none", answers: null } as const;
     node.catchUp(master, message);
-    assertEquals([node.instanceNumber, node.leaseView()], [instanceNumber, "unknown"]);
+    assertEquals(node.instanceNumber, instanceNumber);
+    assertEquals(node.leaseView(), "unknown");
     node.catchUp(master, { ...message, hasVote: true });
     assertEquals(node.leaseView(), "none");
   });
@@ -120,8 +122,8 @@ Deno.test("an idle master saves once a minute, which would reveal a failed disk"
   assertEquals(cluster.node(master).instanceNumber, before + 2);
 });
 
-Deno.test("an idle master keeps its lease in a latency spike", () => {
-  for (const delayMs of [60, 150, 220, 290]) {
+scaledTest("an idle master keeps its lease in a latency spike", (scale) => {
+  for (const delayMs of scale([290], [60, 150, 220, 290])) {
     for (let ms = 0; ms < WINDOW_MS / 3; ms += 50) {
       const { cluster, master } = idleCluster();
       cluster.run(ms);
@@ -205,8 +207,8 @@ Deno.test("an idle master that receives nothing is replaced within a window of i
 });
 
 // Storms have clients, so their masters are seldom idle.
-Deno.test("an idle cluster never has two masters through cuts, restarts and late messages (L13)", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+scaledTest("an idle cluster never has two masters through cuts, restarts and late messages (L13)", (scale) => {
+  for (let seed = 1; seed <= scale(4, 20); seed++) {
     const { cluster } = idleCluster({ seed });
     const anyNode = () => "ABC"[Math.floor(3 * cluster.random())]!;
     cluster.delayMs = () => cluster.random() * (cluster.random() < 0.02 ? 2 * WINDOW_MS : 20);

@@ -12,7 +12,8 @@ Deno.test("nodes elect one master at once, and it renews its lease for as long a
   const { cluster, master } = withMaster();
   assert(cluster.nowMs < 200);
   runWatched(cluster, 10 * WINDOW_MS);
-  assertEquals([cluster.masters, new Set(grants(cluster))], [[master], new Set([master])]);
+  assertEquals(cluster.masters, [master]);
+  assertEquals(new Set(grants(cluster)), new Set([master]));
 });
 
 scaledTest("candidates do not duel: an election takes few prepares, whatever the seed (L5)", (scale) => {
@@ -34,7 +35,8 @@ Deno.test("no single lost datagram costs the master its lease, whichever it is (
     let count = 0;
     cluster.isLost = (_from, _to, message) => "proposalId" in message && ++count === lost;
     runWatched(cluster, 3 * WINDOW_MS);
-    assertEquals([cluster.masters, new Set(grants(cluster))], [[master], new Set([master])], `datagram ${lost}`);
+    assertEquals(cluster.masters, [master], `datagram ${lost}`);
+    assertEquals(new Set(grants(cluster)), new Set([master]), `datagram ${lost}`);
   }
 });
 
@@ -56,7 +58,8 @@ Deno.test("a partitioned master steps down before another is elected (L4)", () =
   assert(second !== undefined && second !== master);
   cluster.heal();
   runWatched(cluster, 2 * WINDOW_MS);
-  assertEquals([cluster.masters, cluster.node(master).otherMaster], [[second], second]);
+  assertEquals(cluster.masters, [second]);
+  assertEquals(cluster.node(master).otherMaster, second);
 });
 
 Deno.test("a lease expires during a host suspend although the monotonic clock stops (L4)", () => {
@@ -113,7 +116,9 @@ Deno.test("a master whose disk hangs loses the lease within a window, and answer
   cluster.run(20);
   const read = cluster.get(master);
   runWatched(cluster, 1.5 * WINDOW_MS);
-  assertEquals([read, cluster.masters.length, cluster.masters.includes(master)], [[], 1, false]);
+  assertEquals(read, []);
+  assertEquals(cluster.masters.length, 1);
+  assertEquals(cluster.masters.includes(master), false);
 });
 
 Deno.test("a node that was restarted votes for nobody for a window, unless a peer tells it who is master (L3)", () => {
@@ -127,7 +132,8 @@ Deno.test("a node that was restarted votes for nobody for a window, unless a pee
     cluster.isLost = (_from, to, { type }) => to === other && (!isTold || type === "accept");
     cluster.start(other!);
     cluster.run(10);
-    assertEquals([cluster.node(other!).mayVoteFor(master), cluster.node(other!).mayVoteFor(other!)], [isTold, false]);
+    assertEquals(cluster.node(other!).mayVoteFor(master), isTold);
+    assertEquals(cluster.node(other!).mayVoteFor(other!), false);
     cluster.run(WINDOW_MS - 20);
     assertEquals(cluster.node(other!).mayVoteFor(other!), false);
   }
@@ -158,9 +164,11 @@ Deno.test("a node that adopts its own lease from before a restart needs a new le
   cluster.heal();
   cluster.start(first);
   assert(cluster.runUntil(() => grants(cluster).length > 0, 10_000));
-  assertEquals([grants(cluster), cluster.masters], [[first], []]);
+  assertEquals(grants(cluster), [first]);
+  assertEquals(cluster.masters, []);
   elect(cluster);
-  assertEquals([grants(cluster), cluster.masters], [[first, first], [first]]);
+  assertEquals(grants(cluster), [first, first]);
+  assertEquals(cluster.masters, [first]);
 });
 
 Deno.test("a master that loses its disk is replaced when its window ends, and comes back as a member (M5)", () => {
@@ -171,7 +179,8 @@ Deno.test("a master that loses its disk is replaced when its window ends, and co
   const told = cluster.propose(other!, "x");
   assertEquals(told.map(formatResult), ["redirected"]);
   runWatched(cluster, WINDOW_MS / 2);
-  assertEquals([cluster.masters, cluster.node(master).voter.hasVote], [[], false]);
+  assertEquals(cluster.masters, []);
+  assertEquals(cluster.node(master).voter.hasVote, false);
   elect(cluster);
   assert(cluster.nowMs - lostMs < 1.5 * WINDOW_MS);
   assert(cluster.runUntil(() => cluster.node(master).voter.hasVote, WINDOW_MS));
@@ -190,21 +199,25 @@ Deno.test("a lease from before a restart makes nobody master, even if the node h
     answers(node, "B", { type: "sync", instanceNumber: 2, decidedId: decider === "B" ? old.proposalId : own });
     return [node.instanceNumber, node.isMaster];
   };
-  assertEquals([mastersAfter("A"), mastersAfter("B")], [[2, true], [2, false]]);
+  assertEquals(mastersAfter("A"), [2, true]);
+  assertEquals(mastersAfter("B"), [2, false]);
 });
 
-Deno.test("a master that restarts with a decision that nobody else knows does not prolong the election (L3)", () => {
-  for (let seed = 1; seed <= 30; seed++) {
-    const { cluster, master } = withMaster({ seed });
-    const told = cluster.propose(master, "x");
-    assert(cluster.runUntil(() => told.length > 0));
-    // The decision is saved with the next outgoing message.
-    cluster.isolate(master);
-    cluster.run(20);
-    cluster.crash(master);
-    cluster.run(200);
-    cluster.start(master);
-    cluster.heal();
-    assert(cluster.runUntil(() => cluster.masters.length > 0, WINDOW_MS), `seed ${seed}`);
-  }
-});
+scaledTest(
+  "a master that restarts with a decision that nobody else knows does not prolong the election (L3)",
+  (scale) => {
+    for (let seed = 1; seed <= scale(10, 30); seed++) {
+      const { cluster, master } = withMaster({ seed });
+      const told = cluster.propose(master, "x");
+      assert(cluster.runUntil(() => told.length > 0));
+      // The decision is saved with the next outgoing message.
+      cluster.isolate(master);
+      cluster.run(20);
+      cluster.crash(master);
+      cluster.run(200);
+      cluster.start(master);
+      cluster.heal();
+      assert(cluster.runUntil(() => cluster.masters.length > 0, WINDOW_MS), `seed ${seed}`);
+    }
+  },
+);
