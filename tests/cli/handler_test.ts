@@ -103,7 +103,16 @@ for (const scope of ["group", "tree"] as const) {
 function watcher(command: string[], scope?: Scope): string[] {
   const program = import.meta.resolve("./watcher.ts");
   const map = `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`;
-  return [Deno.execPath(), "run", "-A", "--no-config", map, program, JSON.stringify({ command, scope })];
+  return [
+    Deno.execPath(),
+    "run",
+    "-A",
+    "--no-config",
+    "--unstable-lazy-dynamic-imports",
+    map,
+    program,
+    JSON.stringify({ command, scope }),
+  ];
 }
 
 function startWatcher(command: string[], scope?: Scope, options: Deno.CommandOptions = {}): Deno.ChildProcess {

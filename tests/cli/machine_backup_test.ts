@@ -146,10 +146,10 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
   });
 
   await t.step("a prefix deletion that needs batches and includes the machine deletes nothing", async () => {
-    const keys = Array.from({ length: 5000 }, (_, index) => [`${index}`.padEnd(500, "x"), ""]);
+    const keys = Array.from({ length: 2500 }, (_, index) => [`${index}`.padEnd(900, "x"), ""]);
     await restore(0, JSON.stringify(Object.fromEntries(keys)));
     assertStringIncludes(await run(1, ["kv", "del", "--all"]), "delete narrower prefixes");
-    assertEquals(Object.keys(await values()).length, 5005);
+    assertEquals(Object.keys(await values()).length, 2505);
   });
 
   await t.step("a store above its quota can be closed and opened", async () => {

@@ -15,10 +15,12 @@ systemTest("a proposal calls the methods that architecture.md lists, in that ord
   const listed = [...section.matchAll(/\[`(\w+)\.(\w+)`\]\(\.\.\/\.\.\/([\w./]+)\)/g)];
   assert(listed.length > 15, `${listed.length} methods`);
   const calls: string[] = [];
+  using undo = new DisposableStack();
   for (const [, className, method, file] of listed) {
     const { [className!]: { prototype } } = await import(`../../src/${file}`);
     const original = prototype[method!];
     if (original.name === "traced") continue;
+    undo.defer(() => prototype[method!] = original);
     prototype[method!] = function traced(...args: unknown[]): unknown {
       calls.push(`${className}.${method}`);
       return original.apply(this, args);

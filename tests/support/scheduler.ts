@@ -1,6 +1,7 @@
 // Virtual time and seeded randomness for real servers and clients in one process.
 import { Random } from "../../src/machine/random.ts";
 import { platform } from "../../src/system/platform/platform.ts";
+import { serverPlatform } from "../../src/system/platform/server_platform.ts";
 
 /** A simulated OS process. Killing it cancels everything that it has scheduled. */
 export interface Process {
@@ -51,6 +52,8 @@ export class Scheduler implements Disposable {
       setImmediate: (run: () => void) => this.schedule(0, run),
       clearTimeout: cancel,
     });
+    // Simulated nodes would measure the real host's disk and memory in every virtual second.
+    this.replace(serverPlatform, { mayAsk: () => false, residentBytes: () => 0 });
     this.replace(platform, {
       startTimer: (delayMs: number, run: () => void) => {
         const task = this.schedule(Math.max(exactTimers ? delayMs : Math.ceil(delayMs), minDelayMs), run);

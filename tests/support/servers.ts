@@ -11,6 +11,7 @@ import type { ServerOptions } from "../../src/server/host/assembly.ts";
 import { Server } from "../../src/server/host/server.ts";
 import { statePath } from "../../src/system/storage/state_store.ts";
 import type { Nodes } from "./cluster.ts";
+import { UNSYNCED_FILES } from "./unsynced_files.ts";
 import { HANG_MS } from "./until.ts";
 
 export interface StartOptions {
@@ -39,6 +40,11 @@ export function limitedTo(newestVersion: number) {
   };
 }
 
+/** The short suite saves the cost of syncs. The long suite, and nodes in their own processes, have real ones. */
+function defaultMachine(): Machine | undefined {
+  return Deno.env.get("PAXOS_LONG") === "1" ? undefined : { files: UNSYNCED_FILES, os: Deno.build.os };
+}
+
 /** A cluster of A, B and C, with a spare address for D. Disposal stops the nodes and removes their files. */
 export class Servers implements AsyncDisposable {
   /** Addresses of the initial members. */
@@ -63,8 +69,17 @@ export class Servers implements AsyncDisposable {
 
   async start(
     name: string,
-    { join = false, master = false, machine, createMachine, nodeClass, log, credentials, lookup, config = {} }:
-      StartOptions = {},
+    {
+      join = false,
+      master = false,
+      machine = defaultMachine(),
+      createMachine,
+      nodeClass,
+      log,
+      credentials,
+      lookup,
+      config = {},
+    }: StartOptions = {},
   ): Promise<Server> {
     const nodes = { ...this.nodes, ...(name in this.nodes ? {} : this.other) };
     const configuration = parseConfiguration(JSON.stringify({ cluster: this.cluster, nodes, ...config }), "test.json");
@@ -86,6 +101,8 @@ export class Servers implements AsyncDisposable {
         },
       },
       ...(machine && { machine }),
+      // Otherwise each node with a state machine would start a watchdog thread, which could only kill the tests.
+      isEmbedded: createMachine !== undefined,
       ...(lookup && { lookup }),
     });
     this.running.set(name, server);

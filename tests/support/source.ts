@@ -9,13 +9,14 @@ export interface Token {
 /** Tokens after which a slash starts a regular expression instead of a division. */
 const BEFORE_REGEX = /^(?:[(,=:[!&|?{};+\-*%~^<>]|return|typeof|case|in|of|void|delete|throw)$/;
 
+/** Captures space or a comment, a name, a string, or a regular expression. Named groups would be much slower. */
 const PATTERN = new RegExp(
   [
-    /(?<space>\s+|\/\/[^\n]*|\/\*[^]*?\*\/)/,
-    /(?<name>[A-Za-z_$#][\w$]*|\d[\w.]*)/,
-    /(?<text>"(?:[^"\\\n]|\\[^])*"|'(?:[^'\\\n]|\\[^])*')/,
-    /(?<regex>\/(?![*\/])(?:[^\/\\\n[]|\\.|\[(?:[^\]\\\n]|\\.)*\])+\/[a-z]*)/,
-    /(?<other>[^])/,
+    /(\s+|\/\/[^\n]*|\/\*[^]*?\*\/)/,
+    /([A-Za-z_$#][\w$]*|\d[\w.]*)/,
+    /("(?:[^"\\\n]|\\[^])*"|'(?:[^'\\\n]|\\[^])*')/,
+    /(\/(?![*\/])(?:[^\/\\\n[]|\\.|\[(?:[^\]\\\n]|\\.)*\])+\/[a-z]*)/,
+    /[^]/,
   ].map((part) => part.source).join("|"),
   "gy",
 );
@@ -34,7 +35,7 @@ export function tokensOf(source: string): Token[] {
 
   function take(text: string): void {
     at += text.length;
-    line += text.split("\n").length - 1;
+    if (text.includes("\n")) line += text.split("\n").length - 1;
   }
 
   /** Reads a template up to its end or its next `${`. */
@@ -49,7 +50,7 @@ export function tokensOf(source: string): Token[] {
 
   while (at < source.length) {
     PATTERN.lastIndex = at;
-    const { space, name, text, regex } = PATTERN.exec(source)!.groups!;
+    const [, space, name, text, regex] = PATTERN.exec(source)!;
     const character = source[at]!;
     if (space !== undefined) take(space);
     else if (name !== undefined || text !== undefined) {

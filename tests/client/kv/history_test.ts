@@ -95,7 +95,7 @@ siteTest("a history overtakes the start of a log that is trimmed before each req
 });
 
 siteTest("a history of large values keeps the newest 5 MB", async (_, client) => {
-  for (const value of "123") await chosen(client.kv.put("k", value.repeat(1_900_000)));
+  for (const value of "123") await chosen(client.kv.put("k", value.repeat(1_700_000)));
   const { values, more } = await read(client);
   assertEquals(values, "32");
   assertEquals(more, true);

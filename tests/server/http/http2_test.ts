@@ -5,6 +5,7 @@ import { bodyOf } from "../../../src/server/http/requests.ts";
 import { text, withBody } from "../../../src/server/http/responses.ts";
 import type { Exchange } from "../../../src/server/http/connections/exchange.ts";
 import { assert, assertEquals, assertRejects } from "../../assert.ts";
+import { withoutStackTraces } from "../../support/stack_traces.ts";
 import { systemTest } from "../../permissions.ts";
 import { until } from "../../support/until.ts";
 import {
@@ -221,6 +222,7 @@ for (const transport of TRANSPORTS) {
   });
 
   test("keeps a connection whose client cancels 2,000 long polls, and ends each of them", async () => {
+    using _ = withoutStackTraces();
     let begun = 0;
     let ended = 0;
     let newestId = 1;
@@ -253,7 +255,8 @@ for (const transport of TRANSPORTS) {
     await ping(client);
     change.resolve();
     await client.receive(/changed/);
-    assertEquals([goaways(client), framesOf(client.received, 3)], [[], []]);
+    assertEquals(goaways(client), []);
+    assertEquals(framesOf(client.received, 3), []);
   });
 
   test("sends GOAWAY to a client that resets 1,500 requests as it sends them", async () => {

@@ -223,13 +223,19 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
 const SEEDS = [0, 1, 2, 3, 4, 5, 6, 7];
 
 /** Returns what is wrong with the scenario; `null` if some seed shows the bug, and the correct node passes them all. */
-export function faultOfScenario({ name, subject, control, kinds }: Bug, scenario = SCENARIOS[name]!): string | null {
+export function faultOfScenario(
+  { name, subject, control, kinds }: Bug,
+  scenario = SCENARIOS[name]!,
+  controlRuns = SEEDS.length,
+): string | null {
   const judge = kinds[0]!;
-  for (const seed of SEEDS) {
+  const detecting = SEEDS.find((seed) => play(scenario, subject, judge, seed).violation?.kind === judge);
+  // The correct node must at least pass with the seed that shows the bug.
+  for (const seed of new Set([detecting ?? SEEDS[0]!, ...SEEDS]).values().take(controlRuns)) {
     const { violation, log } = play(scenario, control, judge, seed);
     if (violation !== null) return `the correct node breaks a rule with seed ${seed}: ${violation.message}\n${log}`;
   }
-  if (SEEDS.some((seed) => play(scenario, subject, judge, seed).violation?.kind === judge)) return null;
+  if (detecting !== undefined) return null;
   const { violation, log } = play(scenario, subject, judge, SEEDS[0]!);
   return `the scenario violates ${violation?.kind ?? "nothing"} instead of ${judge}: adapt its steps\n${log}`;
 }

@@ -1,22 +1,23 @@
 import { findBug } from "../../../src/sim/bugs/index.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { scaledTest } from "../../permissions.ts";
 import { STALE_READ } from "./lease_scenarios.ts";
 import { play } from "./scenario.ts";
 import { faultOfScenario, SCENARIOS } from "./scenarios.ts";
 import { drives, hasAccepted, writes } from "./steps.ts";
 
 for (const name of Object.keys(SCENARIOS)) {
-  Deno.test(`a scenario detects ${name} and passes without the bug`, () => {
+  scaledTest(`a scenario detects ${name} and passes without the bug`, (scale) => {
     const bug = findBug(name);
     assert(bug !== undefined, "there is no such planted bug");
-    const fault = faultOfScenario(bug);
+    const fault = faultOfScenario(bug, SCENARIOS[name], scale(2, Infinity));
     assert(fault === null, fault ?? "");
   });
 }
 
 Deno.test("a scenario that misses its bug is reported with the step that was not met", () => {
   const steps = [writes(0, "A", "x"), drives("A", "B", hasAccepted("B", "A"), "B>A promise")];
-  const fault = faultOfScenario(findBug("stale-promise-counts")!, { steps }) ?? "";
+  const fault = faultOfScenario(findBug("stale-promise-counts")!, { steps }, 1) ?? "";
   assertStringIncludes(fault, "violates nothing instead of agreement");
   assertStringIncludes(fault, "step 2 (not met): ");
 });

@@ -142,39 +142,43 @@ scaledTest("the linearizability checker agrees with brute force on short random 
   assert(Math.abs(linearizable / count - 0.5) < 0.25, `one-sided: ${linearizable} of ${count} are linearizable`);
 });
 
-Deno.test("a reported violating subset is minimal, and still violates when other operations are added back", () => {
-  const random = randomFrom(2);
-  let offending = 0;
-  for (let i = 0; i < 3_000; i++) {
-    const history = randomHistory(random);
-    const result = checkLinearizability(history);
-    if (result.verdict !== "VIOLATION") continue;
-    offending++;
-    const rest = history.filter((one) => !result.part.includes(one));
-    assertEquals(rest.length + result.part.length, history.length);
-    for (let set = 0; set < 2 ** rest.length; set++) {
-      const putBack = rest.filter((_, index) => set & (1 << index));
-      assert(!isLinearizable([...result.part, ...putBack]), JSON.stringify([result.part, putBack]));
+scaledTest(
+  "a reported violating subset is minimal, and still violates when other operations are added back",
+  (scale) => {
+    const random = randomFrom(2);
+    let offending = 0;
+    const count = scale(750, 3000);
+    for (let i = 0; i < count; i++) {
+      const history = randomHistory(random);
+      const result = checkLinearizability(history);
+      if (result.verdict !== "VIOLATION") continue;
+      offending++;
+      const rest = history.filter((one) => !result.part.includes(one));
+      assertEquals(rest.length + result.part.length, history.length);
+      for (let set = 0; set < 2 ** rest.length; set++) {
+        const putBack = rest.filter((_, index) => set & (1 << index));
+        assert(!isLinearizable([...result.part, ...putBack]), JSON.stringify([result.part, putBack]));
+      }
+      for (const one of result.part) {
+        const others = result.part.filter((other) => other !== one);
+        // A rejected compare-and-set may be a separate violation.
+        if (
+          others.some(({ operation, outcome }) => operation.type === "compareAndSet" && outcome.type === "not_chosen")
+        ) continue;
+        const { operation } = one;
+        const isSeen = operation.type !== "read" &&
+          others.some(({ operation: observer, outcome }) =>
+            (outcome.type === "ok" && outcome.value === operation.value) ||
+            (observer.type === "compareAndSet" && observer.expected === operation.value)
+          );
+        const liesBetween = rest.some((update) => update.operation.type !== "read" && endOf(update) < one.call) &&
+          others.some((observer) => endOf(one) < observer.call);
+        assert(isSeen || liesBetween || isLinearizable(others), JSON.stringify([history, result.part, one]));
+      }
     }
-    for (const one of result.part) {
-      const others = result.part.filter((other) => other !== one);
-      // A rejected compare-and-set may be a separate violation.
-      if (
-        others.some(({ operation, outcome }) => operation.type === "compareAndSet" && outcome.type === "not_chosen")
-      ) continue;
-      const { operation } = one;
-      const isSeen = operation.type !== "read" &&
-        others.some(({ operation: observer, outcome }) =>
-          (outcome.type === "ok" && outcome.value === operation.value) ||
-          (observer.type === "compareAndSet" && observer.expected === operation.value)
-        );
-      const liesBetween = rest.some((update) => update.operation.type !== "read" && endOf(update) < one.call) &&
-        others.some((observer) => endOf(one) < observer.call);
-      assert(isSeen || liesBetween || isLinearizable(others), JSON.stringify([history, result.part, one]));
-    }
-  }
-  assert(offending > 1_000, `only ${offending} violations`);
-});
+    assert(offending > count / 3, `only ${offending} violations`);
+  },
+);
 
 longTest("the linearizability checker verifies 500 operations within 5,000 states, and finds one stale read", () => {
   const random = randomFrom(3);

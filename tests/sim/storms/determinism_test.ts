@@ -33,12 +33,12 @@ scaledTest("traces are byte-identical for the same seed and differ between seeds
 });
 
 Deno.test("a forked storm's trace matches its parent's up to the fork, then diverges", () => {
-  const parent = traceOf({ seed: 5, forks: [] });
+  const parent = traceOf({ seed: 5, forks: [] }, BRIEF);
   const forks = [{ atEvent: 300, seed: 99 }];
-  const child = traceOf({ seed: 5, forks });
+  const child = traceOf({ seed: 5, forks }, BRIEF);
   assertEquals(child.slice(1, 301), parent.slice(1, 301));
   assertNotEquals(child.slice(301, 601), parent.slice(301, 601));
-  assertEquals(traceOf({ seed: 5, forks }), child);
+  assertEquals(traceOf({ seed: 5, forks }, BRIEF), child);
 });
 
 longTest("the storm of a seed does not depend on which seeds were run before it", () => {

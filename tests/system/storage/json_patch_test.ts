@@ -1,8 +1,9 @@
 import { applyPatch, diff, diffQueues } from "../../../src/system/storage/json_patch.ts";
 import { assertEquals } from "../../assert.ts";
+import { scaledTest } from "../../permissions.ts";
 import { randomFrom } from "../../sim/checkers/histories.ts";
 
-Deno.test("a patch reproduces any edit of JSON data, including key order", () => {
+scaledTest("a patch reproduces any edit of JSON data, including key order", (scale) => {
   const random = randomFrom(1);
   const pick = <T>(...items: T[]): T => items[Math.floor(random() * items.length)]!;
   const key = () => pick("a", "b", "1", "0", "__proto__", "constructor", "\n\ud800");
@@ -18,7 +19,7 @@ Deno.test("a patch reproduces any edit of JSON data, including key order", () =>
     return Object.fromEntries([...pick(kept, kept, kept.toReversed()), ...some(() => [key(), leaf()])]);
   };
   const copy = (value: unknown) => JSON.parse(JSON.stringify(value));
-  for (let round = 0, before: unknown = {}; round < 10_000; round++) {
+  for (let round = 0, before: unknown = {}; round < scale(2500, 10_000); round++) {
     const after = edit(before);
     const patch = diff(before, after);
     assertEquals(
