@@ -20,6 +20,7 @@ const DENO = Deno.env.get("npm_command") === "exec" ? `npx -y deno@${Deno.versio
 const SLOWEST = [
   "tests/long/storms_test.ts",
   "tests/long/packages_test.ts",
+  "tests/long/install_test.ts",
   "tests/long/release_test.ts",
   "tests/long/lab_page_test.ts",
   "tests/server/consul/vault_test.ts",

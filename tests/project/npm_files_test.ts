@@ -1,4 +1,4 @@
-// Checks the documents in the npm packages. `npm pack` takes seconds, so only tests/long/packages_test.ts asks npm.
+// Checks the documents in the npm packages. `npm pack` takes seconds, so only tests/long/install_test.ts asks npm.
 import { posix } from "node:path";
 import npm from "../../package.json" with { type: "json" };
 import { assertEquals } from "../assert.ts";
