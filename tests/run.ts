@@ -81,7 +81,7 @@ const elapsedSeconds = () => Math.round(performance.now() / 1000);
 console.log(`Running the tests in ${files.length === 1 ? files[0] : `${files.length} files`}`);
 setInterval(() => console.log(`${testTimes.length} tests have run (${elapsedSeconds()}s)`), PROGRESS_MS);
 // Many tests wait for timers and child processes, so one job per core would leave the cores idle.
-const jobs = Math.ceil((isLong ? 1.5 : 2) * navigator.hardwareConcurrency);
+const jobs = Math.ceil(1.5 * navigator.hardwareConcurrency);
 const exclusive = files.filter((file) => isLong && EXCLUSIVE.includes(file));
 const concurrent = files.filter((file) => !exclusive.includes(file));
 const queue = (isLong ? slowestFirst(concurrent).map((file) => [file]) : batchesOf(concurrent, jobs)).values();

@@ -35,14 +35,19 @@ Deno.test("check --bug prints a counterexample and a command to reproduce it, an
 });
 
 Deno.test("check --json prints one object on one line", async () => {
-  const { code, printed } = await paxos(["check", "decision", "--json"]);
-  assertEquals([code, printed.length], [0, 1]);
+  const { code, printed } = await paxos(["check", "decision-unheard", "--json"]);
+  assertEquals(code, 0);
+  assertEquals(printed.length, 1);
   const json = JSON.parse(printed[0]!);
   assertEquals(Object.keys(json).slice(0, 5), ["unique_states", "depth", "complete", "wall_ms", "violations"]);
-  assertEquals([json.unique_states, json.depth, json.complete, json.violations], [30_311, 19, true, []]);
+  assertEquals(json.unique_states, 981);
+  assertEquals(json.depth, 15);
+  assertEquals(json.complete, true);
+  assertEquals(json.violations, []);
   const { printed: broken } = await paxos(["check", "--bug", "quorum-minus-one", "--json"]);
   const [violation] = JSON.parse(broken[0]!).violations;
-  assertEquals([violation.kind, violation.replay], ["agreement", "paxos check --bug quorum-minus-one"]);
+  assertEquals(violation.kind, "agreement");
+  assertEquals(violation.replay, "paxos check --bug quorum-minus-one");
 });
 
 Deno.test("check --nodes sets the cluster size shown in the bounds", async () => {

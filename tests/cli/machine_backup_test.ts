@@ -113,7 +113,8 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
     killed.close = () => call("add", "a").then(() => close());
     const items = Object.entries(SAVED).map(([key, value]) => ({ key, value }));
     using plan = await planWrites(client, { count: 4, items: () => items }, { overwrite: true }, undefined, killed);
-    assertEquals([plan.writes, await call("add", "c")], [1, "not_chosen"]);
+    assertEquals(plan.writes, 1);
+    assertEquals(await call("add", "c"), "not_chosen");
     await restore(1, BACKUP);
     assertEquals(await call("add", "c"), "chosen");
   });
@@ -138,7 +139,8 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
       listener();
     };
     assertStringIncludes(await restore(3, BACKUP, ...REPLACE), "interrupted");
-    assertEquals([header, await values()], [HEADER.value, before]);
+    assertEquals(header, HEADER.value);
+    assertEquals(await values(), before);
   });
 
   await t.step("get says how to ask a query", async () => {

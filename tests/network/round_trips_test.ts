@@ -43,10 +43,9 @@ for (const hasMaster of [false, true]) {
           datagrams: client.datagrams / (1 + commits),
         };
         fastDatagrams ??= figures.datagrams;
-        assert(
-          figures.median <= 1.1 && figures.longest <= 3 && figures.datagrams <= 2 * fastDatagrams,
-          JSON.stringify(figures),
-        );
+        assert(figures.median <= 1.1, JSON.stringify(figures));
+        assert(figures.longest <= 3, JSON.stringify(figures));
+        assert(figures.datagrams <= 2 * fastDatagrams, JSON.stringify(figures));
       }
     });
   }

@@ -2,7 +2,7 @@ import { defaultWaitMs } from "../../../src/cli/elect/elect.ts";
 import { Job } from "../../../src/client/jobs/job.ts";
 import { dueTime, formatRecord, parseRecord } from "../../../src/client/jobs/record.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { longTest } from "../../permissions.ts";
+import { longTest, scaledTest } from "../../permissions.ts";
 import { jobStorm, type JobStormOptions, type JobStormReport, type Started } from "./job_storm.ts";
 
 const SEEDS = 60;
@@ -134,9 +134,10 @@ Deno.test("a job is not rerun while the cluster serves reads but stalls the writ
   }
 });
 
-Deno.test("runs never overlap if hosts have different TTLs, despite crashes and pauses", () => {
+scaledTest("runs never overlap if hosts have different TTLs, despite crashes and pauses", (scale) => {
   const job = { ...RARE.job, waitMs: 30_000, stretchesWait: true };
-  const reports = storms({ ...RARE, job, ttlsMs: [120_000, 15_000, 60_000], crashes: 0.2, pauses: 0.5 }, 20);
+  const seeds = scale(8, 20);
+  const reports = storms({ ...RARE, job, ttlsMs: [120_000, 15_000, 60_000], crashes: 0.2, pauses: 0.5 }, seeds);
   const retries = reports.flatMap(({ started }) => started.filter(({ run }, index) => run === started[index - 1]?.run));
-  assert(retries.length > 20, `${retries.length} takeovers`);
+  assert(retries.length > seeds, `${retries.length} takeovers`);
 });

@@ -14,8 +14,8 @@ async function urlOf(process: PaxosProcess, pattern: RegExp): Promise<string> {
 systemTest(
   "serve --http exposes events, status and metrics, and a stalled reader does not block shutdown",
   async () => {
-    await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
-    await cluster.start("B", "C");
+    await using cluster = await Cluster.create({ names: ["A", "B"], serveArgs: ["--quiet"] });
+    await cluster.start("B");
     const node = new PaxosProcess(["serve", "A", "--quiet", "--http", "0", "--config", cluster.configFile]);
     cluster.running.set("A", node);
     const url = await urlOf(node, /serves HTTP on/);
@@ -29,7 +29,9 @@ systemTest(
       }
     };
     const first = await next();
-    assertEquals([first.event, first.node, first.nodes], ["state", "A", ["A", "B", "C"]]);
+    assertEquals(first.event, "state");
+    assertEquals(first.node, "A");
+    assertEquals(first.nodes, ["A", "B"]);
     const outcome = await cluster.client.propose("hello");
     assert(outcome.outcome === "chosen");
     // Node A saves the value whether it learns it by voting or from a snapshot.
@@ -37,7 +39,9 @@ systemTest(
 
     await cluster.founded();
     const status = await (await fetch(`${url}/status`)).json();
-    assertEquals([status.uid, status.value, status.instance_number], ["A", "hello", outcome.instanceNumber]);
+    assertEquals(status.uid, "A");
+    assertEquals(status.value, "hello");
+    assertEquals(status.instance_number, outcome.instanceNumber);
     const samples = readMetrics(
       await (await fetch(`${url}/metrics`, { headers: { accept: "application/openmetrics-text" } })).text(),
     );

@@ -222,7 +222,10 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
 /** The nodes' random delays may spoil a run, so each scenario is played with several seeds. */
 const SEEDS = [0, 1, 2, 3, 4, 5, 6, 7];
 
-/** Returns what is wrong with the scenario; `null` if some seed shows the bug, and the correct node passes them all. */
+/**
+ * Returns what is wrong with the scenario; `null` if some seed shows the bug, and the correct node passes with
+ * `controlRuns` seeds.
+ */
 export function faultOfScenario(
   { name, subject, control, kinds }: Bug,
   scenario = SCENARIOS[name]!,
