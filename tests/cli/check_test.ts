@@ -35,13 +35,13 @@ Deno.test("check --bug prints a counterexample and a command to reproduce it, an
 });
 
 Deno.test("check --json prints one object on one line", async () => {
-  const { code, printed } = await paxos(["check", "decision-unheard", "--json"]);
+  const { code, printed } = await paxos(["check", "decision", "--json"]);
   assertEquals(code, 0);
   assertEquals(printed.length, 1);
   const json = JSON.parse(printed[0]!);
   assertEquals(Object.keys(json).slice(0, 5), ["unique_states", "depth", "complete", "wall_ms", "violations"]);
-  assertEquals(json.unique_states, 981);
-  assertEquals(json.depth, 15);
+  assertEquals(json.unique_states, 30_311);
+  assertEquals(json.depth, 19);
   assertEquals(json.complete, true);
   assertEquals(json.violations, []);
   const { printed: broken } = await paxos(["check", "--bug", "quorum-minus-one", "--json"]);
