@@ -13,7 +13,8 @@ const Halting = defineMachine({
   migrations: {
     ...ByPrice.definition.migrations,
     4: [
-      each("orders", (order: { email: string; cents: number }) => order.cents < 0 ? JSON.parse("") : order),
+      // The writes fill the first page before the bad item, so the switch succeeds on a host of any speed.
+      each("orders", (order: { cents: number }) => order.cents < 0 ? JSON.parse("") : { ...order, isChecked: true }),
       () => {},
     ],
   },
@@ -33,7 +34,8 @@ for (const master of [false, true]) {
 
     const machine = new ByPrice();
     await using second = await start(machine);
-    assertEquals([machine.read('["cents"]'), machine.read('["dearest"]')], ["150000", "1499"]);
+    assertEquals(machine.read('["cents"]'), "150000");
+    assertEquals(machine.read('["dearest"]'), "1499");
     await second.client.machine<typeof ByPrice>().do("put", [1500, "ann", -1]);
     await second.stop();
     await assertRejects(() => start(Euros), Error, "deploy the newer file");
