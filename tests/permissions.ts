@@ -70,6 +70,12 @@ export function scaledTest(name: string, fn: (scale: Scale) => void | Promise<vo
   repeatedTest(name, () => fn((_, long) => long));
 }
 
+/** Like `scaledTest`, but the larger size is an ordinary long test, which .ci/run checks too. */
+export function sampledTest(name: string, fn: (scale: Scale) => void | Promise<void>): void {
+  Deno.test(name, () => fn((short) => short));
+  longTest(name, () => fn((_, long) => long));
+}
+
 function register(name: string, fn: TestBody, { needs = [], ...options }: TestOptions, isLong: boolean): void {
   const missing = missingFor(needs, isLong);
   if (isLong) name += ` ${LONG_TAG}`;

@@ -165,7 +165,8 @@ function isInLongFolder(file: string): boolean {
 }
 
 function hasLongTests(file: string): boolean {
-  return isInLongFolder(file) || /\b(long|repeated|scaled|browser|chromium)Test\b/.test(Deno.readTextFileSync(file));
+  return isInLongFolder(file) ||
+    /\b(long|repeated|sampled|scaled|browser|chromium)Test\b/.test(Deno.readTextFileSync(file));
 }
 
 /** Returns the command that reruns one failed test. */

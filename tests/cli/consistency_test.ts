@@ -6,7 +6,7 @@ import { optionsOf, parseCommandLine, spellingsOf } from "../../src/cli/shared/a
 import { type Command, loadSubcommands, select, VERBS } from "../../src/cli/shared/command.ts";
 import { UsageError } from "../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
-import { scaledTest, systemTest } from "../permissions.ts";
+import { sampledTest, systemTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";
 
 const TOP = await COMMANDS.loadAll();
@@ -106,7 +106,7 @@ Deno.test("each verb selects one subcommand of its group", async () => {
   }
 });
 
-scaledTest("no sequence of words makes kv del drop a key, or take a prefix that was not asked for", (scale) => {
+sampledTest("no sequence of words makes kv del drop a key, or take a prefix that was not asked for", (scale) => {
   const words = [
     "a",
     "",

@@ -11,7 +11,7 @@ import {
 import { Random } from "../../src/machine/random.ts";
 import { compareKeys } from "../../src/node/state/store/key_order.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
-import { scaledTest } from "../permissions.ts";
+import { sampledTest } from "../permissions.ts";
 import Jobs from "./examples/jobs.ts";
 import Queue from "./examples/queue.ts";
 
@@ -53,7 +53,7 @@ function compare(a: Key, b: Key): number {
 }
 
 for (const [kind, keyOf] of Object.entries(KINDS)) {
-  scaledTest(`a collection with ${kind} keys agrees with a sorted list, also after commands that throw`, (scale) => {
+  sampledTest(`a collection with ${kind} keys agrees with a sorted list, also after commands that throw`, (scale) => {
     const random = new Random(78);
     const { run, ask } = scripted();
     const bound = () => {

@@ -6,7 +6,7 @@ import type { ValueResult } from "../../src/node/protocol/requests.ts";
 import { MAX_LIVE_WEIGHT } from "../../src/node/machine/calls/live_queries.ts";
 import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
-import { scaledTest } from "../permissions.ts";
+import { sampledTest } from "../permissions.ts";
 import { MachineCluster, MODES, NAMES, START_MS } from "./machine_cluster.ts";
 import { Cents, Euros } from "./shops.ts";
 
@@ -97,7 +97,7 @@ function storm(seed: number): void {
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 
-scaledTest("every live query ends at the answer of a fresh one, despite partitions and restarts", (scale) => {
+sampledTest("every live query ends at the answer of a fresh one, despite partitions and restarts", (scale) => {
   scale(SEEDS.slice(0, 2), SEEDS).forEach(storm);
 });
 

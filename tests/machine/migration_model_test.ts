@@ -8,7 +8,7 @@ import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import { markOf } from "../../src/node/state/refusals.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { scaledTest } from "../permissions.ts";
+import { sampledTest } from "../permissions.ts";
 
 const NAMES = ["a", "b"] as const;
 type Name = typeof NAMES[number];
@@ -106,7 +106,7 @@ function play(random: Random, seen: Set<string>) {
   assertEquals([...rows.from("")].length, expected, "markers or index rows are left");
 }
 
-scaledTest(
+sampledTest(
   "calls see each item converted exactly once and complete indexes, whenever pages and deploys happen",
   (scale) => {
     const seen = new Set<string>();

@@ -1,7 +1,7 @@
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { scaledTest } from "../permissions.ts";
+import { sampledTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
 
@@ -93,7 +93,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     });
   }
 
-  scaledTest(`a timer of four seconds occupies one node, and the others go on with writes, ${mode}`, (scale) => {
+  sampledTest(`a timer of four seconds occupies one node, and the others go on with writes, ${mode}`, (scale) => {
     for (let seed = 1; seed <= scale(1, 5); seed++) {
       const cluster = new MachineCluster(Shop, { nodeClass, seed });
       runs = 0;
@@ -220,7 +220,7 @@ Deno.test("a timer that was passed over while the clocks were ahead does not run
   assert(cluster.runUntil(() => countOf(cluster, "pages") === 1, 15_000));
 });
 
-scaledTest("a slow timer starves no command that only another node has, with slow disks or links", (scale) => {
+sampledTest("a slow timer starves no command that only another node has, with slow disks or links", (scale) => {
   for (const [latencyMs, saveMs] of [[1, 8], [20, 2], [60, 2]] as const) {
     for (let seed = 1; seed <= scale(1, 2); seed++) {
       const cluster = new MachineCluster(Shop, { latencyMs, seed });
@@ -296,7 +296,7 @@ Deno.test("slow queries and timers wait for the retry of a refused write, and th
 });
 
 for (const [leaseWindowMs, ms] of [[400, 450], [2000, 3000]] as const) {
-  scaledTest(
+  sampledTest(
     `a timer that is always due and outlasts the master's lease of ${leaseWindowMs} ms starves no command`,
     (scale) => {
       for (let seed = 1; seed <= scale(1, 3); seed++) {

@@ -5,7 +5,7 @@ import { runWithin } from "../../src/system/platform/run_within.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import { SortedMap } from "../../src/node/state/store/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
-import { scaledTest, systemTest } from "../permissions.ts";
+import { sampledTest, scaledTest, systemTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
 
@@ -140,7 +140,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     }
   });
 
-  scaledTest(
+  sampledTest(
     `slow commands take effect once, although other commands keep changing what they read, ${mode}`,
     (scale) => {
       for (let seed = 1; seed <= scale(1, 5); seed++) {
@@ -444,7 +444,7 @@ Deno.test("runWithin waits for its timer when the code ends after the limit, so 
   assert(performance.now() - startMs >= 65);
 });
 
-scaledTest("a sorted map stays correct when a search is interrupted", (scale) => {
+sampledTest("a sorted map stays correct when a search is interrupted", (scale) => {
   const map = new SortedMap<number>(() => 0);
   const keyOf = (index: number) => String(index).padStart(5, "0");
   for (let index = 0; index < 5000; index++) map.set(keyOf(index), index);

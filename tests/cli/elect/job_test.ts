@@ -2,7 +2,7 @@ import { defaultWaitMs } from "../../../src/cli/elect/elect.ts";
 import { Job } from "../../../src/client/jobs/job.ts";
 import { dueTime, formatRecord, parseRecord } from "../../../src/client/jobs/record.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { longTest, scaledTest } from "../../permissions.ts";
+import { longTest, sampledTest } from "../../permissions.ts";
 import { jobStorm, type JobStormOptions, type JobStormReport, type Started } from "./job_storm.ts";
 
 const SEEDS = 60;
@@ -134,7 +134,7 @@ Deno.test("a job is not rerun while the cluster serves reads but stalls the writ
   }
 });
 
-scaledTest("runs never overlap if hosts have different TTLs, despite crashes and pauses", (scale) => {
+sampledTest("runs never overlap if hosts have different TTLs, despite crashes and pauses", (scale) => {
   const job = { ...RARE.job, waitMs: 30_000, stretchesWait: true };
   const seeds = scale(8, 20);
   const reports = storms({ ...RARE, job, ttlsMs: [120_000, 15_000, 60_000], crashes: 0.2, pauses: 0.5 }, seeds);

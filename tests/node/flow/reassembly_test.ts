@@ -4,7 +4,7 @@ import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
 import { flowOf } from "../../../src/node/protocol/sync.ts";
 import { toStreamText } from "../../../src/node/flow/stream_text.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { scaledTest } from "../../permissions.ts";
+import { sampledTest } from "../../permissions.ts";
 import { isChosen, SlowCluster } from "../../support/slow_cluster.ts";
 
 const chunk = (id: string, length: number, offset: number, text: string) =>
@@ -29,7 +29,7 @@ Deno.test("incomplete streams are dropped by number, size and age", () => {
   }
 });
 
-scaledTest("a node survives damaged content in abridged messages and chunks", (scale) => {
+sampledTest("a node survives damaged content in abridged messages and chunks", (scale) => {
   const cluster = new SlowCluster();
   const samples: unknown[] = [];
   const { isLost } = cluster;

@@ -10,7 +10,7 @@ import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import type { Step } from "../../../src/node/state/store/steps.ts";
 import { Values } from "../../../src/node/state/values.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { scaledTest } from "../../permissions.ts";
+import { sampledTest } from "../../permissions.ts";
 import { MachineCluster, MODES, spend } from "../../machine/machine_cluster.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { type Command, randomCommand, Replica, set } from "./replica.ts";
@@ -74,7 +74,7 @@ Deno.test("a condition on a state machine's key may succeed, because a timer can
   assertEquals(entryOf(new Replica(), [guarded, guarded]).length, 1);
 });
 
-scaledTest(
+sampledTest(
   "no write succeeds after a conditional one to its key, whichever updates of a random entry are dropped",
   (scale) => {
     const random = new Random(124);

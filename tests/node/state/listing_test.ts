@@ -6,7 +6,7 @@ import { folderOf, seekIn, type Selection, takeRows } from "../../../src/node/st
 import { revisionAt, type Row } from "../../../src/node/state/store/steps.ts";
 import { Store } from "../../../src/node/state/store/store.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { scaledTest } from "../../permissions.ts";
+import { sampledTest } from "../../permissions.ts";
 
 const PARTS = ["a", "b", "/", "/", "\udfff", "\uffff", "😀"];
 
@@ -48,7 +48,7 @@ function randomSelection(random: Random): Selection {
 for (const isSorted of [true, false]) {
   const mode = isSorted ? "with a quota" : "without a quota";
 
-  scaledTest(`consecutive pages hold each key or folder once and in order, ${mode}`, (scale) => {
+  sampledTest(`consecutive pages hold each key or folder once and in order, ${mode}`, (scale) => {
     const random = new Random(1);
     const writes = new Writes(random, isSorted);
     for (let round = 0; round < scale(80, 300); round++, writes.write()) {
@@ -75,7 +75,7 @@ for (const isSorted of [true, false]) {
     }
   });
 
-  scaledTest(`the revision of a page grows whenever its rows or its end change, ${mode}`, (scale) => {
+  sampledTest(`the revision of a page grows whenever its rows or its end change, ${mode}`, (scale) => {
     const random = new Random(2);
     const writes = new Writes(random, isSorted);
     const selections = Array.from({ length: 15 }, () => randomSelection(random));

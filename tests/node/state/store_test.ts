@@ -17,11 +17,11 @@ import { POSITIONS, revisionAt, type SetStep, type Step } from "../../../src/nod
 import { MAX_LINE_BYTES } from "../../../src/system/net/connection.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "../../../src/sim/checkers/store_model.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { longTest, scaledTest } from "../../permissions.ts";
+import { longTest, sampledTest } from "../../permissions.ts";
 import { storedBytes } from "../../../src/node/state/store/row.ts";
 import { randomCommand, Replica, set } from "./replica.ts";
 
-scaledTest("random transactions agree with the sequential model (C4)", (scale) => {
+sampledTest("random transactions agree with the sequential model (C4)", (scale) => {
   const random = new Random(48);
   const replica = new Replica();
   const restarted = new Replica();

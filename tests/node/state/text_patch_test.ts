@@ -2,9 +2,9 @@ import { Random } from "../../../src/machine/random.ts";
 import { jsonBytes } from "../../../src/node/state/limits.ts";
 import { applyPatch, patchBetween } from "../../../src/node/state/text_patch.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { scaledTest } from "../../permissions.ts";
+import { sampledTest } from "../../permissions.ts";
 
-scaledTest(
+sampledTest(
   "a patch restores the new text after random edits, also through JSON and within surrogate pairs",
   (scale) => {
     const random = new Random(1);

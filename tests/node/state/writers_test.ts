@@ -8,7 +8,7 @@ import { storeRunnerFor } from "../../../src/node/state/store/store_runner.ts";
 import { SubclassWriter } from "../../../src/node/state/store/subclass_writer.ts";
 import { type NamedValue, Values } from "../../../src/node/state/values.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { scaledTest } from "../../permissions.ts";
+import { sampledTest } from "../../permissions.ts";
 import { type Command, randomCommand, Replica, set } from "./replica.ts";
 
 class Unchanged extends Values {}
@@ -40,7 +40,7 @@ function effectOf(replica: Replica, commands: readonly Command[], entry: Entry):
 }
 
 for (let version = 1; version <= NEWEST_VERSION; version++) {
-  scaledTest(`both writers give the same results, changes and digests under protocol version ${version}`, (scale) => {
+  sampledTest(`both writers give the same results, changes and digests under protocol version ${version}`, (scale) => {
     const kinds = new Set<string | null>();
     const entries = scale(60, 150);
     // Odd seeds get a quota, and those from 6 on an upgrade.

@@ -3,7 +3,7 @@ import { DEFAULT_SETTINGS, FollowingNode, MasterNode, Thrifty } from "../../../s
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import { Storm } from "../../../src/sim/storms/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { scaledTest } from "../../permissions.ts";
+import { sampledTest } from "../../permissions.ts";
 import { ClosedLoop } from "../../support/closed_loop.ts";
 import { type Answers, type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
 
@@ -90,7 +90,7 @@ Deno.test("a follower that has missed an accept gets no more bursts", () => {
   assert(!cluster.runUntil(() => lag() > 2, 50));
 });
 
-scaledTest("storms with the fault `load` hold requests back, and break no invariant", (scale) => {
+sampledTest("storms with the fault `load` hold requests back, and break no invariant", (scale) => {
   let timeouts = 0;
   for (let seed = 1; seed <= scale(2, 12); seed++) {
     const subject = { nodeClass: FollowingNode, faults: ["load"], stormMs: MASTER_STORM_MS } as const;
@@ -102,7 +102,7 @@ scaledTest("storms with the fault `load` hold requests back, and break no invari
   assert(timeouts > 0);
 });
 
-scaledTest("a busy master is replaced when its lease ends, even with Thrifty added", (scale) => {
+sampledTest("a busy master is replaced when its lease ends, even with Thrifty added", (scale) => {
   for (const nodeClass of [MasterNode, Thrifty(MasterNode)]) {
     for (let seed = 1; seed <= scale(2, 8); seed++) {
       const { cluster, leader } = idle({ nodeClass, seed });

@@ -1,13 +1,13 @@
 import { findBug } from "../../../src/sim/bugs/index.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
-import { scaledTest } from "../../permissions.ts";
+import { sampledTest } from "../../permissions.ts";
 import { STALE_READ } from "./lease_scenarios.ts";
 import { play } from "./scenario.ts";
 import { faultOfScenario, SCENARIOS } from "./scenarios.ts";
 import { drives, hasAccepted, writes } from "./steps.ts";
 
 for (const name of Object.keys(SCENARIOS)) {
-  scaledTest(`a scenario detects ${name} and passes without the bug`, (scale) => {
+  sampledTest(`a scenario detects ${name} and passes without the bug`, (scale) => {
     const bug = findBug(name);
     assert(bug !== undefined, "there is no such planted bug");
     const fault = faultOfScenario(bug, SCENARIOS[name], scale(2, Infinity));

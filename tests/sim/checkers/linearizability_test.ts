@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertNotEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
-import { longTest, scaledTest } from "../../permissions.ts";
+import { longTest, sampledTest } from "../../permissions.ts";
 import type { History, RecordedOperation } from "../../../src/sim/checkers/history.ts";
 import { checkLinearizability, explainLinearizability } from "../../../src/sim/checkers/linearizability.ts";
 import {
@@ -129,7 +129,7 @@ for (const [title, [history, indices]] of Object.entries(violations)) {
   });
 }
 
-scaledTest("the linearizability checker agrees with brute force on short random histories", (scale) => {
+sampledTest("the linearizability checker agrees with brute force on short random histories", (scale) => {
   const random = randomFrom(1);
   let linearizable = 0;
   const count = scale(2500, 10_000);
@@ -142,7 +142,7 @@ scaledTest("the linearizability checker agrees with brute force on short random 
   assert(Math.abs(linearizable / count - 0.5) < 0.25, `one-sided: ${linearizable} of ${count} are linearizable`);
 });
 
-scaledTest(
+sampledTest(
   "a reported violating subset is minimal, and still violates when other operations are added back",
   (scale) => {
     const random = randomFrom(2);

@@ -11,7 +11,7 @@ import {
 import { APPLICATION_KEYS, CLUSTER_KEYS, formsOf, variableOf } from "../../../src/system/config/environment.ts";
 import { ConfigurationError } from "../../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
-import { scaledTest, systemTest } from "../../permissions.ts";
+import { sampledTest, systemTest } from "../../permissions.ts";
 import { read } from "../../support/documents.ts";
 
 type Variables = Readonly<Record<string, string>>;
@@ -72,7 +72,7 @@ Deno.test("an invalid variable is named in the error", () => {
   assertThrows(() => load({ PAXOS_NODES, PAXOS_SECRET: "s", PAXOS_SECRET_FILE: "f" }), ConfigurationError, "Both");
 });
 
-scaledTest("every node list made of a few odd pieces is accepted, or refused by name", (scale) => {
+sampledTest("every node list made of a few odd pieces is accepted, or refused by name", (scale) => {
   const pieces = ["B=", "=", ",", ":", "::1", "[", "]", "99999", "__proto__", "\ud800"];
   for (let number = 0; number < 10 ** scale(3, 4); number++) {
     const text = [...String(number)].map((digit) => pieces[Number(digit)]).join("");

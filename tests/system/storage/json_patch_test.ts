@@ -1,9 +1,9 @@
 import { applyPatch, diff, diffQueues } from "../../../src/system/storage/json_patch.ts";
 import { assertEquals } from "../../assert.ts";
-import { scaledTest } from "../../permissions.ts";
+import { sampledTest } from "../../permissions.ts";
 import { randomFrom } from "../../sim/checkers/histories.ts";
 
-scaledTest("a patch reproduces any edit of JSON data, including key order", (scale) => {
+sampledTest("a patch reproduces any edit of JSON data, including key order", (scale) => {
   const random = randomFrom(1);
   const pick = <T>(...items: T[]): T => items[Math.floor(random() * items.length)]!;
   const key = () => pick("a", "b", "1", "0", "__proto__", "constructor", "\n\ud800");

@@ -1,7 +1,7 @@
 import { FollowingNode, MasterNode } from "../../../../src/mod.ts";
 import type { PeerMessage } from "../../../../src/node/protocol/messages.ts";
 import { assert, assertEquals } from "../../../assert.ts";
-import { scaledTest } from "../../../permissions.ts";
+import { sampledTest } from "../../../permissions.ts";
 import Counter from "../../../support/counter.ts";
 import { elect, runWatched, WINDOW_MS, withMaster } from "../../../support/masters.ts";
 import type { ClusterOptions, VirtualCluster } from "../../../support/virtual_cluster.ts";
@@ -122,7 +122,7 @@ Deno.test("an idle master saves once a minute, which would reveal a failed disk"
   assertEquals(cluster.node(master).instanceNumber, before + 2);
 });
 
-scaledTest("an idle master keeps its lease in a latency spike", (scale) => {
+sampledTest("an idle master keeps its lease in a latency spike", (scale) => {
   for (const delayMs of scale([290], [60, 150, 220, 290])) {
     for (let ms = 0; ms < WINDOW_MS / 3; ms += 50) {
       const { cluster, master } = idleCluster();
@@ -207,7 +207,7 @@ Deno.test("an idle master that receives nothing is replaced within a window of i
 });
 
 // Storms have clients, so their masters are seldom idle.
-scaledTest("an idle cluster never has two masters through cuts, restarts and late messages (L13)", (scale) => {
+sampledTest("an idle cluster never has two masters through cuts, restarts and late messages (L13)", (scale) => {
   for (let seed = 1; seed <= scale(4, 20); seed++) {
     const { cluster } = idleCluster({ seed });
     const anyNode = () => "ABC"[Math.floor(3 * cluster.random())]!;

@@ -1,7 +1,7 @@
 // Master election, lease renewal and expiry.
 import { MasterNode } from "../../../../src/mod.ts";
 import { assert, assertEquals } from "../../../assert.ts";
-import { scaledTest } from "../../../permissions.ts";
+import { sampledTest, scaledTest } from "../../../permissions.ts";
 import { accept, prepare } from "../../../paxos/instance/ids.ts";
 import { answers, begin, entry } from "../../../support/alone.ts";
 import { elect, grants, runWatched, WINDOW_MS, withMaster } from "../../../support/masters.ts";
@@ -203,7 +203,7 @@ Deno.test("a lease from before a restart makes nobody master, even if the node h
   assertEquals(mastersAfter("B"), [2, false]);
 });
 
-scaledTest(
+sampledTest(
   "a master that restarts with a decision that nobody else knows does not prolong the election (L3)",
   (scale) => {
     for (let seed = 1; seed <= scale(10, 30); seed++) {
