@@ -4,6 +4,8 @@ import { bypassesRuntime, checkMachineImport, REPLICATED } from "./runtime_bound
 
 /** File contents by path from the repository root. */
 export type Files = ReadonlyMap<string, string>;
+/** The files that each file imports. */
+type Imports = Map<string, readonly string[]>;
 
 /** The folders of `src`, each of which imports only from those before it. `mod.ts` composes the shipped nodes. */
 export const GROUPS: readonly string[] = [
@@ -132,6 +134,8 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
+const NAME = /^[\w$#]+$/;
+
 /** A longer file may have more than one job. Comments and blank lines do not count, so that nobody squeezes them. */
 const LONG_FILE_LINES = 250;
 
@@ -181,22 +185,27 @@ export function misordered(): string[] {
 export function violations(files: Files): string[] {
   const found: string[] = [];
   const anyUses: string[] = [];
+  const imports: Imports = new Map();
   for (const [path, source] of files) {
-    if (FORMER_PATHS.includes(path)) continue;
     const tokens = tokensOf(source);
+    const specifiers = importsOf(tokens);
+    imports.set(path, targetsOf(path, specifiers));
+    if (FORMER_PATHS.includes(path)) continue;
     const report = (line: number, what: string): number => found.push(`${path}:${line}: ${what}`);
-    if (!(layerOf(path) in LAYERS)) report(1, `unknown layer ${layerOf(path)}: add it to LAYERS`);
-    for (const { text, line } of importsOf(tokens)) {
+    const layer = layerOf(path);
+    if (!(layer in LAYERS)) report(1, `unknown layer ${layer}: add it to LAYERS`);
+    for (const { text, line } of specifiers) {
       const violation = checkImport(path, text);
       if (violation !== null) report(line, violation);
     }
     for (const [i, token] of tokens.entries()) {
-      const violation = checkToken(path, token, tokens[i - 1], tokens[i - 2]);
+      if (!NAME.test(token.text)) continue;
+      const violation = checkToken(path, layer, token, tokens[i - 1], tokens[i - 2]);
       if (violation !== null) report(token.line, violation);
       if (token.text === "any" && tokens[i - 1]?.text !== ".") anyUses.push(`${path}:${token.line}`);
     }
   }
-  found.push(...cycles(files), ...unportable(files));
+  found.push(...cycles(imports), ...unportable(files, imports));
   const core = [...files].filter(([path]) => [INSTANCE, "paxos/core.ts"].includes(layerOf(path)));
   const coreLines = core.reduce((sum, [, source]) => sum + new Set(tokensOf(source).map(({ line }) => line)).size, 0);
   if (coreLines > MAX_CORE_LINES) {
@@ -217,9 +226,8 @@ export function warnings(files: Files): string[] {
 }
 
 /** Reports the import cycle of each file that is in one. Type imports count, since a reader must follow them too. */
-function cycles(files: Files): string[] {
-  const imports = new Map([...files].map(([path, source]) => [path, targetsOf(path, source)]));
-  return [...files.keys()].flatMap((start) => {
+function cycles(imports: Imports): string[] {
+  return [...imports.keys()].flatMap((start) => {
     /** Predecessors in the breadth-first search. */
     const reachedFrom = new Map<string, string>();
     const queue = [start];
@@ -238,9 +246,9 @@ function cycles(files: Files): string[] {
 }
 
 /** Reports what would fail on Node.js, or take the process from the application, in the files of the npm package. */
-function unportable(files: Files): string[] {
+function unportable(files: Files, imports: Imports): string[] {
   const reached = new Set(PORTABLE_ENTRIES);
-  for (const path of reached) for (const target of targetsOf(path, files.get(path) ?? "")) reached.add(target);
+  for (const path of reached) for (const target of imports.get(path) ?? []) reached.add(target);
   return [...reached].flatMap((path) => {
     const tokens = tokensOf(files.get(path) ?? "");
     return tokens.flatMap(({ text, line }, i) => {
@@ -261,9 +269,9 @@ function unportable(files: Files): string[] {
   });
 }
 
-function targetsOf(path: string, source: string): string[] {
-  const specifiers = importsOf(tokensOf(source)).map(({ text }) => text).filter((text) => text.startsWith("."));
-  return specifiers.map((specifier) => new URL(specifier, `file:///${path}`).pathname.slice(1));
+function targetsOf(path: string, specifiers: readonly Token[]): string[] {
+  const relative = specifiers.filter(({ text }) => text.startsWith("."));
+  return relative.map(({ text }) => new URL(text, `file:///${path}`).pathname.slice(1));
 }
 
 function checkImport(path: string, specifier: string): string | null {
@@ -288,8 +296,7 @@ function checkImport(path: string, specifier: string): string | null {
   return `${from} must not import ${to} (${specifier})`;
 }
 
-function checkToken(path: string, { text }: Token, before?: Token, beforeThat?: Token): string | null {
-  const layer = layerOf(path);
+function checkToken(path: string, layer: string, { text }: Token, before?: Token, beforeThat?: Token): string | null {
   const owner = before?.text === "." ? beforeThat?.text : undefined;
   if (bypassesRuntime(path, text, owner)) return `it uses ${text}: ask the Runtime`;
   if (PURE.includes(layer)) {
@@ -304,7 +311,6 @@ function checkToken(path: string, { text }: Token, before?: Token, beforeThat?: 
       return "Math.random in the lab's model";
     }
   }
-  const isBugSwitch = /bug/i.test(text) && /^[\w$#]+$/.test(text) &&
-    !["sim", "sim/model_checker", "learn/lab", "cli"].includes(layer);
+  const isBugSwitch = /bug/i.test(text) && !["sim", "sim/model_checker", "learn/lab", "cli"].includes(layer);
   return isBugSwitch ? `${text}: planted bugs belong in src/sim/bugs, as subclasses` : null;
 }
