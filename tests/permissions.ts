@@ -34,7 +34,21 @@ export function succeeds(name: string, command: string, ...args: string[]): Requ
       return false;
     }
   };
-  return { name, isMet };
+  let result: boolean | undefined;
+  return { name, isMet: () => result ??= isMet() };
+}
+
+function onPath(name: string): Requirement {
+  const isProgram = (path: string) => {
+    try {
+      const { isFile, mode } = Deno.statSync(path);
+      return isFile && ((mode ?? 0) & 0o111) !== 0;
+    } catch {
+      return false;
+    }
+  };
+  const folders = name.includes("/") ? [""] : (Deno.env.get("PATH") ?? "").split(":").map((folder) => `${folder}/`);
+  return { name, isMet: () => folders.some((folder) => isProgram(folder + name)) };
 }
 
 /** Not met in a source archive, even one that was unpacked inside another repository. */
@@ -87,7 +101,7 @@ function missingFor(needs: readonly (string | Requirement)[], isLong: boolean): 
   if (!hasPermissions) return isLong ? ["-A", "PAXOS_LONG=1"] : ["-A"];
   if (isLong && Deno.env.get("PAXOS_LONG") !== "1") return ["PAXOS_LONG=1"];
   return needs
-    .map((need) => typeof need === "string" ? succeeds(need, "sh", "-c", 'command -v "$0"', need) : need)
+    .map((need) => typeof need === "string" ? onPath(need) : need)
     .filter((need) => !need.isMet())
     .map(({ name }) => name);
 }

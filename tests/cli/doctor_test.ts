@@ -9,6 +9,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "../asse
 import { longTest, systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
+import { serveHere } from "../support/serve_here.ts";
 import { paxos } from "./fake_terminal.ts";
 
 /** Runs `paxos doctor --json`, checks its exit code, and returns the findings. */
@@ -145,7 +146,8 @@ systemTest("doctor reports an unwritable state directory", async () => {
 
 systemTest("doctor ignores a state directory that is missing on its own host while all nodes answer", async () => {
   await using cluster = await Cluster.create({ names: ["A", "B"] });
-  await cluster.start();
+  await using _a = await serveHere(["A", "--config", cluster.configFile]);
+  await using _b = await serveHere(["B", "--config", cluster.configFile]);
   const config = configure(cluster, "remote.json", { stateDir: "/proc/paxos" });
   assertEquals(kinds(await findings(cluster, config)).filter((kind) => kind.startsWith("unwritable")), []);
 });

@@ -6,7 +6,8 @@ import { newSecret } from "../../src/system/security/secret.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
-import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";
+import { PaxosProcess, runPaxos, SHARED_CODE_CACHE } from "../support/paxos_process.ts";
+import { serveHere } from "../support/serve_here.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 const SECRET = newSecret().trim();
@@ -52,16 +53,15 @@ systemTest("nodes, commands and the library run on variables alone", async () =>
   const file = `${directory.path}/secret`;
   Deno.writeTextFileSync(file, SECRET, { mode: 0o600 });
   const log: string[] = [];
-  const nodes = [
-    { PAXOS_NODE_NAME: "A", PAXOS_HTTP: `${ports[2]}`, PAXOS_HTTP_TOKEN: TOKEN },
-    { PAXOS_NODE_NAME: "B", PAXOS_SECRET: "", PAXOS_SECRET_FILE: file },
-  ].map((own: object) => new PaxosProcess(["serve"], (line) => log.push(line), { ...env, ...own }));
+  const own = { PAXOS_NODE_NAME: "A", PAXOS_HTTP: `${ports[2]}`, PAXOS_HTTP_TOKEN: TOKEN };
+  const peer = await serveHere([], { ...env, PAXOS_NODE_NAME: "B", PAXOS_SECRET: "", PAXOS_SECRET_FILE: file });
+  const node = new PaxosProcess(["serve"], (line) => log.push(line), { ...env, ...own });
   try {
-    await nodes[0]!.line(/serves HTTP/);
+    await node.line(/serves HTTP/);
     assertEquals((await runPaxos(["kv", "put", "color", "red", "--timeout=60"], { env })).code, 0);
     const application = { PAXOS_URLS: `http://127.0.0.1:${ports[2]}`, PAXOS_TOKEN: TOKEN };
     await prints("kv get color", application, /^red\n$/);
-    await prints("kv get color --timeout=1", { ...application, PAXOS_TOKEN: SECRET }, /token/);
+    await printsHere("kv get color --timeout=1", { ...application, PAXOS_TOKEN: SECRET }, /token/, directory.path);
     await printsHere("doctor", env, /set PAXOS_JOIN=true on all hosts/, directory.path);
     await printsHere("secret", env, /^\$PAXOS_SECRET: /, directory.path);
     const script = `${directory.path}/read.ts`;
@@ -71,13 +71,14 @@ systemTest("nodes, commands and the library run on variables alone", async () =>
       using client = await PaxosClient.fromConfig();
       console.log(await client.kv.get("color"));`,
     );
-    const reader = new PaxosProcess([], undefined, env, script);
+    const reader = new PaxosProcess([], undefined, { ...env, ...SHARED_CODE_CACHE }, script);
     assertEquals(await reader.exited, 0, reader.tail);
     assertMatch(reader.tail, /\bred\b/);
   } finally {
-    await Promise.all(nodes.map((node) => node.kill()));
+    await Promise.all([node.kill(), peer[Symbol.asyncDispose]()]);
   }
   assertHidden(log.join("\n"));
+  assertHidden(peer.log);
   await printsHere("recover A", env, /set PAXOS_JOIN=true on every host/, directory.path);
 });
 
@@ -95,7 +96,7 @@ systemTest("errors name the variable, and never a credential", async () => {
     ["secret add", { PAXOS_SECRET: "" }, /set PAXOS_SECRET_FILE/],
   ];
   for (const [line, own, pattern] of cases) await printsHere(line, { ...env, ...own }, pattern, directory.path);
-  await prints("serve", { ...env, PAXOS_LOG: "json", PAXOS_JOIN: "x" }, /^\{.*PAXOS_JOIN/, directory.path);
+  await printsHere("serve", { ...env, PAXOS_LOG: "json", PAXOS_JOIN: "x" }, /^\{.*PAXOS_JOIN/, directory.path);
 });
 
 systemTest(

@@ -3,6 +3,7 @@ import { signalProcess } from "../../src/system/processes/process_group.ts";
 import { type HandlerOptions, runHandler } from "../../src/cli/watch/handler.ts";
 import type { Scope } from "../../src/cli/watch/scope.ts";
 import { listFromProc } from "../../src/system/processes/process_list.ts";
+import { V8_FLAGS } from "../../src/cli/shared/self.ts";
 import { quoted } from "../../src/system/platform/shell.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { SCRIPT, systemTest } from "../permissions.ts";
@@ -99,8 +100,8 @@ for (const scope of ["group", "tree"] as const) {
   }, { needs: ["sh", "ps", "setsid"] });
 }
 
-/** The command line of a process that runs one handler. */
-function watcher(command: string[], scope?: Scope): string[] {
+/** The command line of a process that runs these handlers. */
+function watcher(commands: string[][], scope?: Scope): string[] {
   const program = import.meta.resolve("./watcher.ts");
   const map = `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`;
   return [
@@ -109,42 +110,50 @@ function watcher(command: string[], scope?: Scope): string[] {
     "-A",
     "--no-config",
     "--unstable-lazy-dynamic-imports",
+    V8_FLAGS,
     map,
     program,
-    JSON.stringify({ command, scope }),
+    ...commands.map((command) => JSON.stringify({ command, scope })),
   ];
 }
 
-function startWatcher(command: string[], scope?: Scope, options: Deno.CommandOptions = {}): Deno.ChildProcess {
-  const [program = "", ...args] = watcher(command, scope);
+function startWatcher(commands: string[][], scope?: Scope, options: Deno.CommandOptions = {}): Deno.ChildProcess {
+  const [program = "", ...args] = watcher(commands, scope);
   return new Deno.Command(program, { args, detached: true, ...options }).spawn();
 }
 
 for (const scope of ["default", "tree"] as const) {
   const forced = scope === "default" ? {} : { scope };
-  const failureOf = async (...command: string[]): Promise<string> => {
-    const { code, stderr } = await startWatcher(command, forced.scope, { stderr: "piped" }).output();
-    return `${code} ${new TextDecoder().decode(stderr).trim()}`;
+  /** Returns the exit code and the notes of each command. */
+  const outcomesOf = async (...commands: string[][]): Promise<{ code: number; noted: string }[]> => {
+    const { stderr } = await startWatcher(commands, forced.scope, { stderr: "piped" }).output();
+    const text = new TextDecoder().decode(stderr);
+    const found = [...text.matchAll(/(.*?)\[exit (\d+)\]/gs)];
+    assertEquals(found.length, commands.length, text);
+    return found.map(([, noted, code]) => ({ code: Number(code), noted: noted!.trim() }));
   };
 
   systemTest(`a handler's failure is noted, also under setsid (${scope})`, async () => {
-    assertEquals(await failureOf("sh", "-c", "exit 0"), "0 ");
-    for (const script of ["exit 4", "exec setsid sh -c 'exit 4'"]) {
-      assertEquals(
-        await failureOf("sh", "-c", script),
-        "4 the command has failed, so the watch ends with its exit code, 4",
-      );
+    const scripts = ["exit 0", "kill -9 $$", "exit 4", "exec setsid sh -c 'exit 4'"];
+    const [passed, killed, ...failed] = await outcomesOf(...scripts.map((script) => ["sh", "-c", script]));
+    assertEquals(passed, { code: 0, noted: "" });
+    for (const outcome of failed) {
+      assertEquals(outcome, { code: 4, noted: "the command has failed, so the watch ends with its exit code, 4" });
     }
-    assertMatch(await failureOf("sh", "-c", "kill -9 $$"), /^137 the command was ended by SIGKILL/);
+    assertEquals(killed!.code, 137);
+    assertMatch(killed!.noted, /^the command was ended by SIGKILL/);
   }, { needs: ["sh", "setsid"] });
 
   systemTest(`a script whose interpreter is missing is not reported as missing itself (${scope})`, async () => {
-    using script = new Step();
-    Deno.writeTextFileSync(script.file, "#!/bin/sh\r\ntrue\r\n", { mode: 0o700 });
-    assertMatch(await failureOf(script.file), /^127 .* interpreter "\/bin\/sh\\r" in its #! line is missing: .*CRLF/);
-    Deno.writeTextFileSync(script.file, "#! /no/shell -e\n");
-    assertMatch(await failureOf(script.file), /^127 .* interpreter "\/no\/shell" in its #! line is missing: install/);
-    assertMatch(await failureOf(`${script.file}.absent`), /^127 error: Failed to spawn/);
+    using withCrlf = new Step();
+    using withoutShell = new Step();
+    Deno.writeTextFileSync(withCrlf.file, "#!/bin/sh\r\ntrue\r\n", { mode: 0o700 });
+    Deno.writeTextFileSync(withoutShell.file, "#! /no/shell -e\n", { mode: 0o700 });
+    const outcomes = await outcomesOf([withCrlf.file], [withoutShell.file], [`${withCrlf.file}.absent`]);
+    for (const { code, noted } of outcomes) assertEquals(code, 127, noted);
+    assertMatch(outcomes[0]!.noted, /^.* interpreter "\/bin\/sh\\r" in its #! line is missing: .*CRLF/);
+    assertMatch(outcomes[1]!.noted, /^.* interpreter "\/no\/shell" in its #! line is missing: install/);
+    assertMatch(outcomes[2]!.noted, /^error: Failed to spawn/);
   }, { needs: ["sh"] });
 
   systemTest(`a handler gets its exact input and environment (${scope})`, async () => {
@@ -157,7 +166,7 @@ for (const scope of ["default", "tree"] as const) {
   }, { needs: ["cmp", "awk"] });
 
   systemTest(`a handler can stop its watch by signalling its parent (${scope})`, async () => {
-    assertEquals(await failureOf("sh", "-c", "kill $PPID; exec sleep 20"), "143 ");
+    assertEquals(await outcomesOf(["sh", "-c", "kill $PPID; exec sleep 20"]), [{ code: 143, noted: "" }]);
   }, { needs: ["sh"] });
 
   systemTest(`a handler's steps end when the watch is stopped or killed, also under setsid (${scope})`, async () => {
@@ -165,7 +174,7 @@ for (const scope of ["default", "tree"] as const) {
       for (const signal of ["SIGTERM", "SIGKILL"] as const) {
         using step = new Step();
         const script = `timeout 60 ${step.command()}; true`;
-        await using watch = startWatcher([...wrapper, "sh", "-c", script], forced.scope);
+        await using watch = startWatcher([[...wrapper, "sh", "-c", script]], forced.scope, { stderr: "null" });
         const pid = await step.started();
         watch.kill(signal);
         await untilKilled(pid);
@@ -176,9 +185,10 @@ for (const scope of ["default", "tree"] as const) {
 
 systemTest("without a terminal, a handler is the watch's child and can signal its own group", async () => {
   const script = 'setsid true & trap "" TERM; kill 0 && kill -s TERM -- -$$ && echo $PPID';
-  const watch = startWatcher(["sh", "-c", script], undefined, { stdout: "piped" });
+  const watch = startWatcher([["sh", "-c", script]], undefined, { stdout: "piped", stderr: "null" });
   const { code, stdout } = await watch.output();
-  assertEquals([code, new TextDecoder().decode(stdout)], [0, `${watch.pid}\n`]);
+  assertEquals(code, 0);
+  assertEquals(new TextDecoder().decode(stdout), `${watch.pid}\n`);
 }, { needs: ["sh", "setsid"] });
 
 systemTest("a script on the PATH that replaces itself with setsid is awaited", async () => {
@@ -186,12 +196,12 @@ systemTest("a script on the PATH that replaces itself with setsid is awaited", a
   Deno.writeTextFileSync(script.file, "#!/bin/sh\nexec setsid sh -c 'exit 4'\n", { mode: 0o700 });
   const slash = script.file.lastIndexOf("/");
   const env = { PATH: `${Deno.env.get("PATH")}:${script.file.slice(0, slash)}` };
-  const watch = startWatcher(["env", script.file.slice(slash + 1)], undefined, { env, stderr: "null" });
+  const watch = startWatcher([["env", script.file.slice(slash + 1)]], undefined, { env, stderr: "null" });
   assertEquals((await watch.status).code, 4);
 }, { needs: ["sh", "setsid"] });
 
 systemTest("a handler can prompt on the watch's terminal", async () => {
-  const line = watcher(["sh", "-c", 'read answer < /dev/tty; exit "$answer"']).map(quoted).join(" ");
+  const line = watcher([["sh", "-c", 'read answer < /dev/tty; exit "$answer"']]).map(quoted).join(" ");
   const args = ["-c", 'echo 7 | script -qec "$0" /dev/null', line];
   assertEquals((await new Deno.Command("sh", { args }).output()).code, 7);
 }, { needs: [SCRIPT] });

@@ -1,45 +1,45 @@
 import { credentialNotices } from "../../src/client/diagnosis/credentials.ts";
 import { Credentials } from "../../src/cli/serve/credentials.ts";
-import { assertEquals, assertMatch } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
+import { serveHere, type Serving } from "../support/serve_here.ts";
 import { until } from "../support/until.ts";
 import { paxos } from "./fake_terminal.ts";
 
 systemTest("serve applies its HTTP flags, and the node that was left without tokens is reported", async () => {
-  const logs: Record<string, string> = { A: "", B: "", C: "" };
-  await using cluster: Cluster = await Cluster.create({
-    printed: (name, line) => logs[name] += `${line}\n`,
-    serveArgs: (name) =>
-      name === "A"
-        ? ["--http=0", "--http-audit", "--http-relative-links", `--http-tokens=${file}`]
-        : [name === "B" ? "--metrics=0" : "--http=0"],
-  });
-  const file: string = `${cluster.directory}/tokens`;
+  await using cluster = await Cluster.create();
+  const file = `${cluster.directory}/tokens`;
   const token = `${(await paxos(["token", "add", "app", "--write-all", "--file", file])).printed}`.trim();
-  await cluster.start();
-  await cluster.founded();
-  const ask = async (name: string, path: string, init: RequestInit = {}) => {
-    await until("the node serves", () => logs[name]!.includes("http://"));
-    const response = await fetch(/http:\S+/.exec(logs[name]!) + path, {
+  const serve = (...args: string[]) => serveHere([...args, "--config", cluster.configFile]);
+  await using a = await serve("A", "--http=0", "--http-audit", "--http-relative-links", `--http-tokens=${file}`);
+  await using b = await serve("B", "--metrics=0");
+  await using _c = await serve("C", "--http=0");
+  await cluster.founded(cluster.names);
+  const ask = async (node: Serving, path: string, init: RequestInit = {}) => {
+    const [url] = await until("the node serves", () => /http:\/\/\S+/.exec(node.log));
+    const response = await fetch(url + path, {
       ...init,
       headers: { authorization: `Bearer ${token}` },
     });
     await response.text();
     return response;
   };
-  assertEquals([(await ask("B", "/metrics")).status, (await ask("B", "/events")).status], [200, 404]);
-  for (const key of ["a", "b"]) await ask("A", `/values/${key}`, { method: "PUT", body: "private" });
-  assertMatch((await ask("A", "/values?prefix&limit=1")).headers.get("link")!, /^<[^/]/);
-  await until("the write is logged", () => /audit: token app .* set "b": chosen/.test(logs.A!));
-  assertEquals([logs.A!.includes("bypasses the tokens"), logs.A!.includes("private")], [true, false]);
+  assertEquals((await ask(b, "/metrics")).status, 200);
+  assertEquals((await ask(b, "/events")).status, 404);
+  for (const key of ["a", "b"]) await ask(a, `/values/${key}`, { method: "PUT", body: "private" });
+  assertMatch((await ask(a, "/values?prefix&limit=1")).headers.get("link")!, /^<[^/]/);
+  await until("the write is logged", () => /audit: token app .* set "b": chosen/.test(a.log));
+  assertStringIncludes(a.log, "bypasses the tokens");
+  assert(!a.log.includes("private"), a.log);
   for (const command of ["status", "doctor"]) {
     const { printed } = await paxos([command, "--config", cluster.configFile]);
     assertEquals(`${printed}`.match(/node \w(?= serves HTTP without tokens)/g), ["node C"]);
     assertEquals(`${printed}`.includes("nothing is wrong"), false);
   }
   const refused = await paxos(["serve", "A", "--config", cluster.configFile, "--http=0", "--http-audit", "--verbose"]);
-  assertMatch(`${refused.code} ${refused.noted}`, /^2 .*would put values/s);
+  assertEquals(refused.code, 2);
+  assertMatch(`${refused.noted}`, /would put values/);
 });
 
 systemTest("nodes are reported while their named tokens or rights differ", async () => {

@@ -6,12 +6,19 @@ import { assertEquals, assertMatch, assertRejects, assertThrows } from "../asser
 import { systemTest } from "../permissions.ts";
 import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";
 import { Servers } from "../support/servers.ts";
-import { paxos } from "./fake_terminal.ts";
+import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
 
 function writeConfig(servers: Servers, nodes: object = servers.nodes): string[] {
   const file = `${servers.directory}/paxos.json`;
   Deno.writeTextFileSync(file, JSON.stringify({ cluster: servers.cluster, nodes }));
   return ["--config", file];
+}
+
+async function initIn(cwd: string, args: string[], env: Record<string, string> = {}): Promise<CommandResult> {
+  using undo = new DisposableStack();
+  undo.adopt(Deno.cwd(), Deno.chdir);
+  Deno.chdir(cwd);
+  return await paxos(["init", ...args], new FakeTerminal(null, { HOME: cwd, ...env }));
 }
 
 Deno.test("--timeout takes seconds or a unit", () => {
@@ -35,13 +42,14 @@ systemTest("init writes the named hosts and a secret, and nothing if a host is i
   }
   const { code } = await runPaxos(["init", "A=h1", "B=h1", "C=[fd00::1]:9", "--state-dir", "/var/x"], { cwd });
   const { cluster: _, ...written } = JSON.parse(Deno.readTextFileSync(`${cwd}/paxos.json`));
-  assertEquals([code, written], [0, {
+  assertEquals(code, 0);
+  assertEquals(written, {
     nodes: { A: { host: "h1", port: 1234 }, B: { host: "h1", port: 1235 }, C: { host: "fd00::1", port: 9 } },
     secretFile: "paxos.secret",
     stateDir: "/var/x",
-  }]);
+  });
   Deno.removeSync(`${cwd}/paxos.secret`);
-  assertEquals((await runPaxos(["init", "A=h1", "B=h2"], { cwd })).code, 1);
+  assertEquals((await initIn(cwd, ["A=h1", "B=h2"])).code, 1);
   assertEquals([...Deno.readDirSync(cwd)].map(({ name }) => name), ["paxos.json"]);
 });
 
@@ -49,14 +57,15 @@ systemTest("init --join sets join in an existing file, and keeps its comments", 
   await using servers = new Servers();
   const cwd = servers.directory;
   const nodes = `"nodes": ${JSON.stringify(servers.nodes)}`;
-  const join = async (text: string) => {
+  const join = async (text: string, code: number) => {
     Deno.writeTextFileSync(`${cwd}/paxos.json`, text);
-    return [(await runPaxos(["init", "--join"], { cwd })).code, Deno.readTextFileSync(`${cwd}/paxos.json`)];
+    assertEquals((await initIn(cwd, ["--join"])).code, code);
+    return Deno.readTextFileSync(`${cwd}/paxos.json`);
   };
   const comment = '// {"join": false}\r\n/* { */ ';
-  assertEquals(await join(`${comment}{${nodes}}`), [0, `${comment}{\n  "join": true,${nodes}}`]);
-  assertEquals(await join(`{${nodes}, "join" : false}`), [0, `{${nodes}, "join" : true}`]);
-  assertEquals(await join(`{${nodes}`), [2, `{${nodes}`]);
+  assertEquals(await join(`${comment}{${nodes}}`, 0), `${comment}{\n  "join": true,${nodes}}`);
+  assertEquals(await join(`{${nodes}, "join" : false}`, 0), `{${nodes}, "join" : true}`);
+  assertEquals(await join(`{${nodes}`, 2), `{${nodes}`);
   assertEquals((await paxos(["init", "--join", "A=h1", "B=h2"])).code, 2);
 });
 
@@ -66,13 +75,15 @@ systemTest("init --join writes a file for the built-in cluster, but only if that
   const env: Record<string, string> = Deno.build.os === "darwin"
     ? { HOME: cwd }
     : { XDG_STATE_HOME: cwd, LOCALAPPDATA: cwd };
-  assertMatch((await runPaxos(["init", "--join"], { cwd, env })).stderr, /set "cluster" to "local"/);
+  assertMatch((await initIn(cwd, ["--join"], env)).noted.join("\n"), /set "cluster" to "local"/);
   const directory = `${defaultStateDir(Deno.build.os, (name) => env[name])}/local`;
   Deno.mkdirSync(directory, { recursive: true });
   Deno.writeTextFileSync(`${directory}/B.json`, "");
-  assertEquals((await runPaxos(["init", "--join"], { cwd, env })).code, 0);
+  assertEquals((await initIn(cwd, ["--join"], env)).code, 0);
   const { cluster, nodes, join } = loadConfiguration({ configFile: `${cwd}/paxos.json` });
-  assertEquals([cluster, nodes, join], ["local", builtInConfiguration.nodes, true]);
+  assertEquals(cluster, "local");
+  assertEquals(nodes, builtInConfiguration.nodes);
+  assertEquals(join, true);
 });
 
 Deno.test("the help says where the manual is", async () => {

@@ -1,7 +1,12 @@
 // Real processes for the tests that stop a command's descendants.
+import { ignoreErrors } from "../../src/system/platform/errors.ts";
 import { until } from "../support/until.ts";
 
 export function isRunning(pid: number): boolean {
+  // Tests poll this, and starting `ps` is expensive.
+  if (Deno.build.os === "linux") {
+    return /^State:\s+[^Z\s]/m.test(ignoreErrors(() => Deno.readTextFileSync(`/proc/${pid}/status`)) ?? "");
+  }
   const { stdout } = new Deno.Command("ps", { args: ["-o", "stat=", "-p", String(pid)] }).outputSync();
   return /^ *[^Z\s]/.test(new TextDecoder().decode(stdout));
 }

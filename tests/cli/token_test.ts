@@ -3,6 +3,7 @@ import { Credentials } from "../../src/cli/serve/credentials.ts";
 import { ConfigurationError } from "../../src/system/platform/errors.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../../src/system/security/polled_file.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
+import { withoutStackTraces } from "../support/stack_traces.ts";
 import { systemTest } from "../permissions.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
@@ -109,7 +110,14 @@ systemTest("concurrent edits of a token file lose nothing", async () => {
     for (let i = 0; i < 30; i++) {
       editTokens(Deno.args[0], (all) => [...all, { name: Deno.pid + "-" + i, read: [], write: [], sha256: [] }]);
     }`;
-  const args = ["eval", "--import-map=src/npm_import_map.json", code, it.file];
+  const args = [
+    "eval",
+    "--no-config",
+    "--unstable-lazy-dynamic-imports",
+    "--import-map=src/npm_import_map.json",
+    code,
+    it.file,
+  ];
   await Promise.all([1, 2, 3].map(() => new Deno.Command(Deno.execPath(), { args }).output()));
   assertEquals((await it.run("list")).printed.length, 91);
 });
@@ -168,6 +176,7 @@ Deno.test("a token file with unknown, repeated or mistyped fields is refused", (
 });
 
 Deno.test("a truncated token file is refused, and a mutated one never grants every key", () => {
+  using _ = withoutStackTraces();
   const text = encodeTokens([ENTRY]).trim();
   for (let at = 0; at < text.length; at++) {
     assertThrows(() => parseTokens(text.slice(0, at), "f"), ConfigurationError);

@@ -4,6 +4,7 @@ import { runNode } from "../../src/embed/run_node.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
+import { SHARED_CODE_CACHE } from "../support/paxos_process.ts";
 import Counter from "../support/counter.ts";
 import { until } from "../support/until.ts";
 
@@ -120,7 +121,7 @@ await Promise.all(nodes.map((node) => node.stop()));`;
     `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`,
     `${stateDir}/program.ts`,
   ];
-  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
+  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args, env: SHARED_CODE_CACHE }).output();
   Deno.removeSync(stateDir, { recursive: true });
   assertEquals(new TextDecoder().decode(stdout), "undefined chosen\n", new TextDecoder().decode(stderr));
 });
@@ -148,7 +149,8 @@ console.log((await node.client.status("A")).result, await node.stop());`;
   const flags = ["--no-prompt", "--no-config", "--unstable-net", `-N=${ports}`, `-R=${stateDir}`, `-W=${stateDir}`];
   const map = `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`;
   const args = ["run", ...flags, map, `${stateDir}/program.ts`];
-  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args, env: { NO_COLOR: "1" } }).output();
+  const env = { ...SHARED_CODE_CACHE, NO_COLOR: "1" };
+  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args, env }).output();
   Deno.removeSync(stateDir, { recursive: true });
   assertEquals(new TextDecoder().decode(stdout), "status null\n", new TextDecoder().decode(stderr));
 });

@@ -109,15 +109,29 @@ function importedFrom(entry: string, source: string): string[] {
     .flatMap(([, list]) => list!.split(",").map((name) => name.trim()));
 }
 
+/** A module in the output of `deno info --json`. */
+interface Module {
+  readonly specifier: string;
+  readonly dependencies?: readonly Partial<Record<"code" | "type", { readonly specifier?: string }>>[];
+}
+
 systemTest("the entry points depend only on the standard library", async () => {
+  const all = ENTRIES.map(([, path]) => `import "${new URL(path, root)}";`).join("");
+  const program = `data:text/javascript,${encodeURIComponent(all)}`;
+  const { stdout } = await run("info", "--json", "--import-map=src/npm_import_map.json", program);
+  const { modules }: { modules: Module[] } = JSON.parse(stdout);
+  const bySpecifier = new Map(modules.map((module) => [module.specifier, module]));
   for (const [name, path] of ENTRIES) {
-    const { stdout } = await run("info", "--json", "--import-map=src/npm_import_map.json", path);
-    const { modules }: { modules: { specifier: string }[] } = JSON.parse(stdout);
-    const ours = modules.filter(({ specifier }) => specifier.startsWith(root.href));
-    assert(ours.length >= 5, name);
-    const others = modules.map(({ specifier }) => specifier).filter((specifier) =>
-      !specifier.startsWith(root.href) && !specifier.startsWith("node:") && !/^npm:\/?deno-std@/.test(specifier)
-    );
-    assertEquals(others, [], name);
+    const reached = new Set([new URL(path, root).href]);
+    for (const specifier of reached) {
+      for (const { code, type } of bySpecifier.get(specifier)?.dependencies ?? []) {
+        for (const target of [code, type]) if (target?.specifier?.startsWith(root.href)) reached.add(target.specifier);
+      }
+    }
+    assert(reached.size >= 5, name);
   }
+  const others = [...bySpecifier.keys()].filter((specifier) =>
+    !specifier.startsWith(root.href) && !specifier.startsWith("node:") && !/^npm:\/?deno-std@/.test(specifier)
+  );
+  assertEquals(others, [program]);
 });

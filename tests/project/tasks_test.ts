@@ -3,12 +3,14 @@ import { linesOf } from "../../src/cli/shared/lines.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { exists } from "../support/documents.ts";
+import { SHARED_CODE_CACHE } from "../support/paxos_process.ts";
 import { GROUPS } from "../tasks.ts";
 
 function spawnTask(...args: string[]): Deno.ChildProcess {
   return new Deno.Command(Deno.execPath(), {
     args: ["task", "--quiet", ...args],
     cwd: new URL("../../", import.meta.url),
+    env: SHARED_CODE_CACHE,
     stdin: "null",
     stdout: "piped",
     stderr: "piped",

@@ -166,9 +166,9 @@ export class Cluster implements AsyncDisposable {
     });
   }
 
-  /** Waits until every running node has finished bootstrap, after which admissions use no more instances. */
-  async founded(): Promise<void> {
-    for (const name of this.running.keys()) {
+  /** Waits until the nodes have finished bootstrap, after which admissions use no more instances. */
+  async founded(names: Iterable<string> = this.running.keys()): Promise<void> {
+    for (const name of names) {
       await this.until(
         name,
         "all members are admitted",

@@ -1,8 +1,14 @@
 import { linesOf } from "../../src/cli/shared/lines.ts";
-import { selfCommand } from "../../src/cli/shared/self.ts";
+import { selfCommand, V8_FLAGS } from "../../src/cli/shared/self.ts";
 
 /** Number of output lines kept for error messages. */
 const TAIL_LINES = 20;
+
+/**
+ * For a Deno child that loads much of the source. Deno caches a module's compiled code for only one set of V8 flags, so
+ * without those of `paxos` the child would compile every module again, and so would the next `paxos`.
+ */
+export const SHARED_CODE_CACHE = { DENO_V8_FLAGS: V8_FLAGS.replace("--v8-flags=", "") };
 
 interface Command {
   readonly command: string;

@@ -10,7 +10,7 @@ const TTL_MS = 10_000;
 const LONGEST_MS = leaseMs(TTL_MS).stopMs;
 /** Prints a line every 20 ms. */
 const STEADY = ["sh", "-c", "echo runs; while :; do sleep 0.02; echo runs; done"];
-const IGNORES_SIGTERM = ["sh", "-c", "trap '' TERM; echo runs; while :; do sleep 0.02; echo runs; done"];
+const IGNORES_SIGTERM = ["sh", "-c", "trap '' TERM; echo runs; while :; do sleep 0.5; echo runs; done"];
 const HANDLES_SIGTERM = ["sh", "-c", "trap 'echo asked to end; exit' TERM; echo runs; while :; do sleep 0.02; done"];
 
 class GuardProcess implements AsyncDisposable {

@@ -11,6 +11,7 @@ import { paxos } from "../../cli/fake_terminal.ts";
 import { systemTest } from "../../permissions.ts";
 import { Authority, DAY_MS, servedCertificate } from "../../support/certificates.ts";
 import { Cluster } from "../../support/cluster.ts";
+import { serveHere } from "../../support/serve_here.ts";
 import { until } from "../../support/until.ts";
 import { hostname, listen } from "./port.ts";
 
@@ -235,22 +236,22 @@ Deno.test("a certificate is reported in the last tenth of its life, but at most 
 systemTest("a node reports an expiring certificate, stays healthy, and serves its renewal", async () => {
   using files = filesOf(authority.issue(Date.now() - 89 * DAY_MS));
   const serveArgs = ["--dev", "--http=0", ...Object.entries(files.flags).map(([flag, path]) => `--${flag}=${path}`)];
-  let log = "";
-  await using cluster = await Cluster.create({ serveArgs, printed: (_, line) => log += `${line}\n` });
-  await cluster.start("A");
-  await until("the node warns", () => log.includes("certificate that expires"));
-  const [url, port] = /https:\S+:(\d+)/.exec(log)!;
+  await using cluster = await Cluster.create();
+  await using node = await serveHere(["A", "--config", cluster.configFile, ...serveArgs]);
+  await until("the node warns", () => node.log.includes("certificate that expires"));
+  const [url, port] = /https:\S+:(\d+)/.exec(node.log)!;
   using client = Deno.createHttpClient({ caCerts: [authority.cert] });
   const get = async (path: string) => await (await fetch(url + path, { client })).text();
   await until("the node is healthy", async () => await get("/healthz") === "ok\n");
   assertMatch(await get("/metrics"), /^paxos_credential_warnings 1$.*_expiry_timestamp_seconds \d{10}$/ms);
   for (const command of ["status", "doctor"]) {
     const { code, printed } = await paxos([command, "--config", cluster.configFile]);
-    assertMatch(`${code} ${printed}`, /^0 .*node A has a certificate that expires/s);
+    assertEquals(code, 0);
+    assertMatch(`${printed}`, /node A has a certificate that expires/);
   }
   const renewed = authority.issue();
   files.write(renewed);
-  await until("the node reloads", () => log.includes("reloaded the certificate"));
+  await until("the node reloads", () => node.log.includes("reloaded the certificate"));
   assertEquals(await servedCertificate(Number(port), authority.cert), renewed.cert);
   assertEquals(JSON.parse(await get("/status")).credential_warnings, []);
 });

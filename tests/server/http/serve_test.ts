@@ -1,9 +1,10 @@
-// The HTTP service of real `paxos serve` processes.
+// The HTTP service of `paxos serve`.
 import { linesOf } from "../../../src/cli/shared/lines.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { longTest, systemTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { PaxosProcess } from "../../support/paxos_process.ts";
+import { serveHere } from "../../support/serve_here.ts";
 import { readMetrics } from "./open_metrics.ts";
 
 /** Waits until the process prints the address of its service. */
@@ -14,8 +15,8 @@ async function urlOf(process: PaxosProcess, pattern: RegExp): Promise<string> {
 systemTest(
   "serve --http exposes events, status and metrics, and a stalled reader does not block shutdown",
   async () => {
-    await using cluster = await Cluster.create({ names: ["A", "B"], serveArgs: ["--quiet"] });
-    await cluster.start("B");
+    await using cluster = await Cluster.create({ names: ["A", "B"] });
+    await using _peer = await serveHere(["B", "--quiet", "--config", cluster.configFile]);
     const node = new PaxosProcess(["serve", "A", "--quiet", "--http", "0", "--config", cluster.configFile]);
     cluster.running.set("A", node);
     const url = await urlOf(node, /serves HTTP on/);
@@ -37,7 +38,7 @@ systemTest(
     // Node A saves the value whether it learns it by voting or from a snapshot.
     while (!JSON.stringify((await next()).state ?? null).includes("hello"));
 
-    await cluster.founded();
+    await cluster.founded(cluster.names);
     const status = await (await fetch(`${url}/status`)).json();
     assertEquals(status.uid, "A");
     assertEquals(status.value, "hello");
@@ -56,11 +57,10 @@ systemTest(
 
 systemTest("serve exits with advice if the HTTP port is in use", async () => {
   await using cluster = await Cluster.create();
-  const taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const { code, stderr } = await cluster.paxos("serve", "A", "--http", String(taken.addr.port));
-  taken.close();
-  assertEquals(code, 1);
-  assertMatch(stderr, /Cannot serve HTTP on 127\.0\.0\.1, port \d+: EADDRINUSE.* Give --http another address/);
+  using taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const node = await serveHere(["A", "--http", String(taken.addr.port), "--config", cluster.configFile]);
+  assertEquals(await node.exited, 1);
+  assertMatch(node.log, /Cannot serve HTTP on 127\.0\.0\.1, port \d+: EADDRINUSE.* Give --http another address/);
 });
 
 longTest("--http-token protects routes that expose values, but not monitoring routes", async () => {
