@@ -23,8 +23,8 @@ function clusterIn(directory: string, [a, b]: number[] = freePorts(2)): Record<s
 }
 
 /** Checks a command's output, which must reveal no credential. */
-async function prints(line: string, env: Record<string, string>, pattern: RegExp, cwd: string = "."): Promise<void> {
-  const { stdout, stderr } = await runPaxos(line.split(" "), { env, cwd });
+async function prints(line: string, env: Record<string, string>, pattern: RegExp): Promise<void> {
+  const { stdout, stderr } = await runPaxos(line.split(" "), { env });
   assertMatch(stderr + stdout, pattern);
   assertHidden(stderr + stdout);
 }
@@ -75,7 +75,7 @@ systemTest("nodes, commands and the library run on variables alone", async () =>
     assertEquals(await reader.exited, 0, reader.tail);
     assertMatch(reader.tail, /\bred\b/);
   } finally {
-    await Promise.all([node.kill(), peer[Symbol.asyncDispose]()]);
+    await Promise.all([node.kill(), peer.stop()]);
   }
   assertHidden(log.join("\n"));
   assertHidden(peer.log);
@@ -106,7 +106,7 @@ systemTest(
     const cwd = directory.path;
     const env = clusterIn(cwd);
     await printsHere(`init ${env.PAXOS_NODES!.replace(",", " ")}`, env, /instead of PAXOS_NODES/, cwd);
-    await prints("kv get a --timeout=1ms", env, /^warning: ignoring PAXOS_NODES, because paxos.json/, cwd);
+    await printsHere("kv get a --timeout=1ms", env, /^warning: ignoring PAXOS_NODES, because paxos.json/, cwd);
     for (
       const [words, allowed] of [[["serve", "Z"], "PAXOS_CONFIG"], [["child-node", "--", "Z"], "PAXOS_*"]] as const
     ) {

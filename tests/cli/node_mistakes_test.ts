@@ -4,6 +4,8 @@ import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest, repeatedTest, systemTest } from "../permissions.ts";
 import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";
+import { serveHere } from "../support/serve_here.ts";
+import { until } from "../support/until.ts";
 import { paxos } from "./fake_terminal.ts";
 import { withFiles } from "./user_files.ts";
 
@@ -58,8 +60,9 @@ for (const [name, source, code, expected] of SIMULATED) {
 
 systemTest("sim --node has no warning for a correct node", async () => {
   await withFiles({ "m.ts": onStart('this.out.setTimer("t", this.env.random());') }, async (dir) => {
-    const { code, noted } = await paxos(["sim", "--seeds", "1", "--node", `${dir}/m.ts`]);
-    assertEquals([code, noted], [0, []]);
+    const { code, noted } = await paxos(["sim", "--seeds", "1", "--nodes", "3", "--node", `${dir}/m.ts`]);
+    assertEquals(code, 0);
+    assertEquals(noted, []);
   });
 });
 
@@ -99,17 +102,22 @@ longTest("Ctrl+C stops shrinking, and sim still reports the seed", async () => {
   });
 });
 
-/** Runs one of two nodes on the file. */
+/** Provides the arguments with which `serve` runs one of two nodes on the file. */
+async function withServeArgs(source: string, run: (args: string[]) => Promise<void>): Promise<void> {
+  const [A, B] = freePorts(2).map((port) => ({ host: "127.0.0.1", port }));
+  const configuration = { cluster: "mistakes", nodes: { A, B } };
+  await withFiles({ "m.ts": source, "paxos.json": JSON.stringify(configuration) }, async (dir) => {
+    await run(["A", "--config", `${dir}/paxos.json`, "--state-dir", `${dir}/state`, "--node", `${dir}/m.ts`]);
+  });
+}
+
 async function withServer(
   source: string,
   run: (server: PaxosProcess) => Promise<void>,
   more: readonly string[] = [],
 ): Promise<void> {
-  const [A, B] = freePorts(2).map((port) => ({ host: "127.0.0.1", port }));
-  const configuration = { cluster: "mistakes", nodes: { A, B } };
-  await withFiles({ "m.ts": source, "paxos.json": JSON.stringify(configuration) }, async (dir) => {
-    const options = ["--config", `${dir}/paxos.json`, "--state-dir", `${dir}/state`, "--node", `${dir}/m.ts`];
-    const server = new PaxosProcess(["serve", "A", ...options, ...more]);
+  await withServeArgs(source, async (args) => {
+    const server = new PaxosProcess(["serve", ...args, ...more]);
     const limit = setTimeout(() => server.kill(), 30_000);
     await run(server).finally(() => server.kill()).finally(() => clearTimeout(limit));
   });
@@ -192,14 +200,16 @@ systemTest("serve refuses a class with a clashing field as a mistake of configur
 });
 
 systemTest("serve warns of a NaN delay with its line, and carries on", async () => {
-  // The warning comes during startup, before the node listens for SIGTERM. Its first timer fires after that.
   const source = node(
     'override start() { super.start(); this.out.setTimer("t", NaN); this.out.setTimer("later", 1); } ' +
-      'override timerFired(name: string) { super.timerFired(name); if (name === "later") console.log("carries on"); }',
+      "override timerFired(name: string) { super.timerFired(name); " +
+      'if (name === "later") this.out.put({ kind: "trouble", text: "carries on" }); }',
   );
-  await withServer(source, async (server) => {
-    await Promise.all([server.line(/the timer "t" .* NaN .*m\.ts:3:/), server.line(/^carries on$/)]);
-    assertEquals(await server.kill("SIGTERM"), 0, server.tail);
+  await withServeArgs(source, async (args) => {
+    await using server = await serveHere(args);
+    await until("a later timer fires", () => /carries on$/m.test(server.log));
+    assertMatch(server.log, /the timer "t" .* NaN .*m\.ts:3:/);
+    assertEquals(await server.stop(), 0, server.log);
   });
 });
 

@@ -5,12 +5,11 @@ export interface Serving extends AsyncDisposable {
   /** The node's output so far. */
   readonly log: string;
   readonly exited: Promise<number>;
+  /** Acts like Ctrl+C, and returns the exit code. Disposal calls it too. */
+  stop(): Promise<number>;
 }
 
-/**
- * Resolves when the node has started, perhaps before its HTTP service. Start one node at a time. Disposal stops it as
- * Ctrl+C would.
- */
+/** Resolves when the node has started, perhaps before its HTTP service. Start one node at a time. */
 export async function serveHere(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Serving> {
   const terminal = new FakeTerminal(null, env);
   const output = () => [...terminal.printed, ...terminal.noted].join("\n");
@@ -23,15 +22,17 @@ export async function serveHere(args: readonly string[], env: Readonly<Record<st
   };
   const exited = paxos(["serve", ...args], terminal).then(({ code }) => code);
   exited.then((code) => started.reject(new Error(`serve ended with exit code ${code}:\n${output()}`)), started.reject);
-  const stop = await started.promise;
+  const interrupt = await started.promise;
+  const stop = () => {
+    interrupt();
+    return exited;
+  };
   return {
     get log() {
       return output();
     },
     exited,
-    async [Symbol.asyncDispose]() {
-      stop();
-      await exited;
-    },
+    stop,
+    [Symbol.asyncDispose]: async () => void await stop(),
   };
 }

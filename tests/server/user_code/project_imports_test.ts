@@ -59,7 +59,7 @@ function withProject(files: Files, run: (dir: string) => Promise<void>): Promise
 
 /** Uses a process, because module hooks would also act on other tests. */
 async function simulate(path: string, flags: string[] = [], env: Record<string, string> = {}): Promise<string> {
-  const { command, args } = selfCommand(["sim", "--node", path, "--seeds", "1"], flags);
+  const { command, args } = selfCommand(["sim", "--node", path, "--seeds", "1", "--nodes", "3"], flags);
   const { stdout, stderr } = await new Deno.Command(command, { args: [...args], env }).output();
   return new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
 }
