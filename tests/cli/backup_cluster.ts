@@ -5,8 +5,8 @@ import { Servers } from "../support/servers.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 /** Starts a cluster, or recovers one from a backup. */
-export async function start(Machine?: new () => StateMachine, from?: string) {
-  const servers = new Servers();
+export async function start(Machine?: new () => StateMachine, from?: string, size: 2 | 3 = 3) {
+  const servers = new Servers("test", undefined, size);
   const { directory, cluster, nodes } = servers;
   const config = `${directory}/paxos.json`;
   Deno.writeTextFileSync(config, JSON.stringify({ cluster, nodes, join: true, stateDir: directory }));
@@ -21,9 +21,9 @@ export async function start(Machine?: new () => StateMachine, from?: string) {
   async function recover(...args: string[]): Promise<void> {
     await Promise.all([...servers.running.keys()].map((name) => servers.stop(name)));
     await run(0, ["recover", "A", "--state-dir", directory, ...args]);
-    for (const name of "ABC") await servers.start(name, { ...options, join: true });
+    for (const name of Object.keys(nodes)) await servers.start(name, { ...options, join: true });
   }
-  if (from === undefined) await Promise.all([..."ABC"].map((name) => servers.start(name, options)));
+  if (from === undefined) await Promise.all(Object.keys(nodes).map((name) => servers.start(name, options)));
   else {
     Deno.writeTextFileSync(`${directory}/from.json`, from);
     await recover("--from", `${directory}/from.json`);

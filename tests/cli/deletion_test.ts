@@ -7,7 +7,8 @@ import { FakeTerminal, paxos } from "./fake_terminal.ts";
 const KEYS = ["app.x", "app/a", "app/sub/b", "app2/c", "prod/a", "prod/b", "test/old"];
 
 async function start(isAttended = false) {
-  const servers = await startStore();
+  // The command decides what to delete, so two nodes are enough.
+  const servers = await startStore("test", false, 2);
   const { kv } = await servers.client();
   const config = ["--config", `${servers.directory}/paxos.json`];
   const run = (line: string, input = "") =>

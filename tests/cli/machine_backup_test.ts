@@ -38,7 +38,7 @@ const BACKUP = fileOf(SAVED, { backup_machine: "log" });
 const instanceOf = (id: string | undefined): number => parseInt(JSON.parse(id!));
 
 systemTest("a keyed machine's items are loaded as a whole", async (t) => {
-  await using cluster = await start(First);
+  await using cluster = await start(First, undefined, 2);
   const { client, run, restore, call, values, backup, restorer } = cluster;
   const empty = await backup();
   const revision = async () => Object(await client.kv.list("")).revision;

@@ -140,7 +140,7 @@ Deno.test("a code is dropped with its session's result, or with the session", ()
 systemTest(
   "over HTTP, a command or query that throws the node's messages gets 409, and causes no finding",
   async () => {
-    await using http = await HttpCluster.start({ createMachine: () => new Keyed() });
+    await using http = await HttpCluster.start({ createMachine: () => new Keyed(), size: 2 });
     for (const message of MESSAGES) {
       const body = JSON.stringify(message);
       const [status, , text] = await http.ask("POST", "/commands/fail", { body });

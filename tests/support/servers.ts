@@ -11,6 +11,7 @@ import type { ServerOptions } from "../../src/server/host/assembly.ts";
 import { Server } from "../../src/server/host/server.ts";
 import { statePath } from "../../src/system/storage/state_store.ts";
 import type { Nodes } from "./cluster.ts";
+import { addSparseReserve, rememberBlockSizes } from "./host_shortcuts.ts";
 import { UNSYNCED_FILES } from "./unsynced_files.ts";
 import { HANG_MS } from "./until.ts";
 
@@ -60,10 +61,11 @@ export class Servers implements AsyncDisposable {
   readonly #clients: PaxosClient[] = [];
   readonly #listeners = new Set<() => void>();
 
-  constructor(readonly cluster = "test", parentDirectory?: string) {
+  /** A `size` of 2 leaves out C. That suits a test with many writes that is not about replication. */
+  constructor(readonly cluster = "test", parentDirectory?: string, size: 2 | 3 = 3) {
     this.directory = Deno.makeTempDirSync({ prefix: "paxos-test-", ...(parentDirectory && { dir: parentDirectory }) });
     const [a, b, c, d] = freePorts(4).map((port) => ({ host: "127.0.0.1", port }));
-    this.nodes = { A: a!, B: b!, C: c! };
+    this.nodes = { A: a!, B: b!, ...(size === 3 && { C: c! }) };
     this.other = { D: d! };
   }
 
@@ -83,6 +85,8 @@ export class Servers implements AsyncDisposable {
   ): Promise<Server> {
     const nodes = { ...this.nodes, ...(name in this.nodes ? {} : this.other) };
     const configuration = parseConfiguration(JSON.stringify({ cluster: this.cluster, nodes, ...config }), "test.json");
+    const takesShortcuts = machine?.files === UNSYNCED_FILES;
+    if (takesShortcuts) rememberBlockSizes();
     const server = await Server.start({
       ...{ name, configuration, join, credentials, stateDir: this.directory },
       composition: {
@@ -106,6 +110,7 @@ export class Servers implements AsyncDisposable {
       ...(lookup && { lookup }),
     });
     this.running.set(name, server);
+    if (takesShortcuts) addSparseReserve(this.stateFile(name));
     return server;
   }
 

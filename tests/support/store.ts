@@ -1,10 +1,11 @@
 import { Servers } from "./servers.ts";
 
-/** Starts A, B and C, and waits until they use protocol version 3. */
-export async function startStore(cluster?: string, master = false): Promise<Servers> {
-  const servers = new Servers(cluster);
-  await Promise.all(["A", "B", "C"].map((name) => servers.start(name, { master })));
-  await servers.admitted("A", "B", "C");
+/** Starts a cluster, and waits until it uses protocol version 3. */
+export async function startStore(cluster?: string, master = false, size: 2 | 3 = 3): Promise<Servers> {
+  const servers = new Servers(cluster, undefined, size);
+  const names = Object.keys(servers.nodes);
+  await Promise.all(names.map((name) => servers.start(name, { master })));
+  await servers.admitted(...names);
   await servers.until(
     "all use version 3",
     () => [...servers.running.values()].every(({ node }) => node.state.version >= 3),

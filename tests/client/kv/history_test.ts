@@ -5,9 +5,9 @@ import { revisionAt } from "../../../src/node/state/store/steps.ts";
 import { assert, assertEquals, assertRejects } from "../../assert.ts";
 import { Site } from "../../operator/site.ts";
 
-function siteTest(name: string, scenario: (site: Site, client: PaxosClient) => Promise<void>): void {
+function siteTest(name: string, scenario: (site: Site, client: PaxosClient) => Promise<void>, size = 3): void {
   Deno.test(name, async () => {
-    using site = new Site({ seed: 1 });
+    using site = new Site({ seed: 1, size });
     await site.run(async () => {
       await site.bootstrap();
       await site.sleep(3000);
@@ -99,4 +99,4 @@ siteTest("a history of large values keeps the newest 5 MB", async (_, client) =>
   const { values, more } = await read(client);
   assertEquals(values, "32");
   assertEquals(more, true);
-});
+}, 2);

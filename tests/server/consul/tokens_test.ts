@@ -14,7 +14,7 @@ const TOKENS = {
 };
 
 systemTest("Consul's listings are filtered by the token's rights, and its status needs no token", async () => {
-  await using it = await startWithTokens(TOKENS);
+  await using it = await startWithTokens(TOKENS, { size: 2 });
   for (const key of KEYS) await it.ask("root", `PUT /v1/kv/${key}`, "v");
   const list = async (token: string, path: string) => {
     const { status, text } = await it.ask(token, `GET /v1/kv/${path}`);

@@ -7,7 +7,7 @@ import { ask, until } from "./programs.ts";
 type Answer = { readonly status: number; readonly index: number; readonly text: string };
 
 async function setUp() {
-  const http = await HttpCluster.start();
+  const http = await HttpCluster.start({ size: 2 });
   const { watchers } = http.servers.running.get("A")!.node;
   const subscribe = watchers.subscribe.bind(watchers);
   const waiting = new Set<object>();

@@ -13,6 +13,8 @@ import { TestTokens } from "./access.ts";
 
 /** Options applied to every node and its HTTP service. */
 interface HttpClusterOptions extends Partial<HttpOptions>, Pick<StartOptions, "master" | "createMachine" | "config"> {
+  /** The number of members. */
+  readonly size?: 2 | 3;
   readonly host?: string;
   readonly token?: string;
   /** Whether `/events` gets more than its first state. */
@@ -41,15 +43,16 @@ const STOPPED_CLOCKS = { monotonicMs: () => 0, wallMs: () => 0 };
 
 /** Three nodes in this process, each with its HTTP service. */
 export class HttpCluster implements AsyncDisposable {
-  readonly servers: Servers = new Servers();
   readonly #services = new Map<string, HttpService>();
 
+  private constructor(readonly servers: Servers) {}
+
   static async start(
-    { host = "127.0.0.1", mayWrite = true, master = false, createMachine, config = {}, ...more }: HttpClusterOptions =
-      {},
+    { host = "127.0.0.1", mayWrite = true, master = false, createMachine, config = {}, size, ...more }:
+      HttpClusterOptions = {},
   ): Promise<HttpCluster> {
     if (more.token !== undefined) more.tokens = TestTokens.only(more.token);
-    const cluster = new HttpCluster();
+    const cluster = new HttpCluster(new Servers("test", undefined, size));
     const { servers } = cluster;
     const names = Object.keys(servers.nodes);
     const feeds = new Map(names.map((name) => [name, new EventFeed(name)]));
