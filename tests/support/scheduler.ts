@@ -1,4 +1,5 @@
 // Virtual time and seeded randomness for real servers and clients in one process.
+import { nextTick } from "node:process";
 import { Random } from "../../src/machine/random.ts";
 import { platform } from "../../src/system/platform/platform.ts";
 import { serverPlatform } from "../../src/system/platform/server_platform.ts";
@@ -21,6 +22,8 @@ interface SchedulerOptions {
   /** Whether timers fire after exactly their delay. By default they take at least 1 ms, as real ones do. */
   readonly exactTimers?: boolean;
 }
+
+const TASKS_PER_REAL_TURN = 100;
 
 const realSetImmediate = globalThis.setImmediate;
 
@@ -106,8 +109,10 @@ export class Scheduler implements Disposable {
   async run<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false;
     promise.then(() => isSettled = true, () => isSettled = true);
-    while (true) {
-      await new Promise((resolve) => realSetImmediate(resolve));
+    for (let turn = 0;; turn++) {
+      // A tick that a continuation asks for follows all other continuations, and costs less than the real event loop.
+      const needsEventLoop = turn % TASKS_PER_REAL_TURN === 0 || this.#realWork.size > 0;
+      await new Promise<void>((resolve) => needsEventLoop ? realSetImmediate(resolve) : nextTick(resolve));
       if (isSettled) return await promise;
       if (this.#realWork.size > 0) continue;
       let task = this.#tasks.pop();

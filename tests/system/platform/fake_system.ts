@@ -18,7 +18,10 @@ export class FakeSystem {
   }
 
   run(untilMs: number): void {
-    for (this.nowMs++; this.nowMs <= untilMs; this.nowMs++) {
+    while (true) {
+      const nextMs = Math.min(...this.waiting.values().map(({ dueMs }) => dueMs));
+      this.nowMs += Math.max(Math.ceil(nextMs - this.nowMs), 1);
+      if (this.nowMs > untilMs) break;
       for (const [id, { fire, dueMs }] of [...this.waiting]) {
         if (dueMs <= this.nowMs && this.waiting.delete(id)) fire();
       }
