@@ -11,6 +11,7 @@ import { record } from "../../src/sim/shrink/schedule.ts";
 import { shrink } from "../../src/sim/shrink/shrink.ts";
 import { runStorm, Storm, type Subject } from "../../src/sim/storms/storm.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
+import { withoutStackTraces } from "../support/stack_traces.ts";
 import { longTest } from "../permissions.ts";
 import { addBallast } from "./ballast.ts";
 import { isFetch } from "../../src/node/protocol/sync.ts";
@@ -113,6 +114,7 @@ Deno.test("the dry run recognizes an async command by its promise, not by the wo
 });
 
 Deno.test("a single-object machine passes despite async and false, and its tally explains the refusals", () => {
+  using _ = withoutStackTraces();
   const Machine = defineMachine({ ...Single.definition, commands: { async add() {} }, check: () => false });
   const { mistake, tallies } = dryRun(() => new Machine());
   assertEquals(mistake, null);

@@ -9,6 +9,7 @@ import type { ClientResponse } from "../../src/node/protocol/requests.ts";
 import { jsonBytes, MAX_CACHED_REFUSAL_BYTES, MAX_REFUSAL_DATA_BYTES } from "../../src/node/state/limits.ts";
 import { refusalOf } from "../../src/node/state/machine_errors.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { withoutStackTraces } from "../support/stack_traces.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
 import { systemTest } from "../permissions.ts";
 import { TestTokens } from "../server/http/access.ts";
@@ -195,6 +196,7 @@ Deno.test("a unit test sees the data, and a node recognizes the Refusal of anoth
 });
 
 Deno.test("the dry run warns of each result and Refusal that JSON alters", () => {
+  using _ = withoutStackTraces();
   const Machine = defineMachine({
     name: "odd",
     initial: {},

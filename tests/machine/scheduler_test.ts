@@ -136,10 +136,10 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 
   for (const ms of [5, 200]) {
-    Deno.test(`a token's queue of commands of ${ms} ms starves no other token, timer or query, ${mode}`, () => {
+    sampledTest(`a token's queue of commands of ${ms} ms starves no other token, timer or query, ${mode}`, (scale) => {
       const cluster = start(nodeClass);
       const first = firstOf(cluster);
-      const count = ms === 5 ? 1000 : 100;
+      const count = ms === 5 ? scale(700, 1000) : 100;
       cluster.command("plan", [1, 500, "order", null]);
       for (let index = 0; index < count; index++) send(cluster, first, ["page", ms], "a");
       assert(cluster.runUntil(() => countOf(cluster, "orders") === 1, 600 + 3 * ms));

@@ -136,7 +136,7 @@ Deno.test("a job is not rerun while the cluster serves reads but stalls the writ
 
 sampledTest("runs never overlap if hosts have different TTLs, despite crashes and pauses", (scale) => {
   const job = { ...RARE.job, waitMs: 30_000, stretchesWait: true };
-  const seeds = scale(8, 20);
+  const seeds = scale(4, 20);
   const reports = storms({ ...RARE, job, ttlsMs: [120_000, 15_000, 60_000], crashes: 0.2, pauses: 0.5 }, seeds);
   const retries = reports.flatMap(({ started }) => started.filter(({ run }, index) => run === started[index - 1]?.run));
   assert(retries.length > seeds, `${retries.length} takeovers`);

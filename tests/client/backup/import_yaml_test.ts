@@ -5,6 +5,7 @@ import { MAX_YAML_UNITS } from "../../../src/client/backup/import/yaml_file.ts";
 import { aliasOf, parseYaml, unmarked, type YamlNode } from "../../../src/client/backup/import/yaml_parser.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { withoutStackTraces } from "../../support/stack_traces.ts";
 import { scaledTest } from "../../permissions.ts";
 import { readFile } from "../../support/imported_files.ts";
 
@@ -118,6 +119,7 @@ Deno.test("ambiguous or invalid YAML is refused with its line, and without its v
 });
 
 Deno.test("YAML that would take unbounded time or memory is refused", () => {
+  using _ = withoutStackTraces();
   const bomb = (wrap: (aliases: string) => string) =>
     Array.from({ length: 12 }, (_, n) => `a${n + 1}: &a${n + 1} ${wrap(`*a${n},`.repeat(9))}`)
       .reduce((text, line) => `${text}\n${line}`, `a0: &a0 {k: ${"x".repeat(1000)}}`);

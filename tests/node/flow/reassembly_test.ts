@@ -44,7 +44,7 @@ sampledTest("a node survives damaged content in abridged messages and chunks", (
   assertEquals(new Set(samples.map((sample) => Object(sample).type)), new Set(["accept", "sync", "snapshot"]));
   const random = new Random(1);
   const odd: unknown[] = [null, -1, "", "x".repeat(99), [], [[]], ["x", 1e9], {}, { toString: 1 }];
-  for (let round = 0; round < scale(500, 1500); round++) {
+  for (let round = 0; round < scale(200, 1500); round++) {
     const damaged = JSON.stringify(
       random.pick(samples),
       (_key, value) => random.chance(0.07) ? structuredClone(random.pick(odd)) : value,

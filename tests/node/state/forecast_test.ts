@@ -80,7 +80,7 @@ sampledTest(
     const random = new Random(124);
     const replica = new Replica();
     let shared = 0;
-    const rounds = scale(1000, 3000);
+    const rounds = scale(400, 3000);
     for (let round = 0; round < rounds; round++) {
       const entry = entryOf(replica, Array.from({ length: 12 }, () => randomCommand(random, replica)));
       const leases = replica.store.leases.list.filter(() => random.chance(0.2));

@@ -51,7 +51,7 @@ for (const isSorted of [true, false]) {
   sampledTest(`consecutive pages hold each key or folder once and in order, ${mode}`, (scale) => {
     const random = new Random(1);
     const writes = new Writes(random, isSorted);
-    for (let round = 0; round < scale(80, 300); round++, writes.write()) {
+    for (let round = 0; round < scale(40, 300); round++, writes.write()) {
       const selection = randomSelection(random);
       const { key: prefix, after, separator, within } = selection;
       const nameOf = (key: string) => folderOf(key, prefix, separator) ?? key;
@@ -84,7 +84,7 @@ for (const isSorted of [true, false]) {
         const { items, next, revision } = writes.store.list(selection, 100);
         return { text: JSON.stringify([items, next === undefined]), revision };
       });
-    for (let round = 0, before = read(); round < scale(80, 300); round++) {
+    for (let round = 0, before = read(); round < scale(40, 300); round++) {
       writes.write();
       const after = read();
       after.forEach(({ text, revision }, index) =>

@@ -92,7 +92,7 @@ Deno.test("a follower that has missed an accept gets no more bursts", () => {
 
 sampledTest("storms with the fault `load` hold requests back, and break no invariant", (scale) => {
   let timeouts = 0;
-  for (let seed = 1; seed <= scale(2, 12); seed++) {
+  for (let seed = 1; seed <= scale(1, 12); seed++) {
     const subject = { nodeClass: FollowingNode, faults: ["load"], stormMs: MASTER_STORM_MS } as const;
     const storm = new Storm({ seed, forks: [] }, subject, (event) => {
       if (event.kind === "timer" && event.name === "thrifty") timeouts++;

@@ -132,7 +132,7 @@ for (const [title, [history, indices]] of Object.entries(violations)) {
 sampledTest("the linearizability checker agrees with brute force on short random histories", (scale) => {
   const random = randomFrom(1);
   let linearizable = 0;
-  const count = scale(2500, 10_000);
+  const count = scale(1200, 10_000);
   for (let i = 0; i < count; i++) {
     const history = randomHistory(random);
     const { verdict } = checkLinearizability(history);

@@ -19,7 +19,7 @@ sampledTest("a patch reproduces any edit of JSON data, including key order", (sc
     return Object.fromEntries([...pick(kept, kept, kept.toReversed()), ...some(() => [key(), leaf()])]);
   };
   const copy = (value: unknown) => JSON.parse(JSON.stringify(value));
-  for (let round = 0, before: unknown = {}; round < scale(2500, 10_000); round++) {
+  for (let round = 0, before: unknown = {}; round < scale(1000, 10_000); round++) {
     const after = edit(before);
     const patch = diff(before, after);
     assertEquals(

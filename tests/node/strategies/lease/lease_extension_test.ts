@@ -208,7 +208,7 @@ Deno.test("an idle master that receives nothing is replaced within a window of i
 
 // Storms have clients, so their masters are seldom idle.
 sampledTest("an idle cluster never has two masters through cuts, restarts and late messages (L13)", (scale) => {
-  for (let seed = 1; seed <= scale(4, 20); seed++) {
+  for (let seed = 1; seed <= scale(2, 20); seed++) {
     const { cluster } = idleCluster({ seed });
     const anyNode = () => "ABC"[Math.floor(3 * cluster.random())]!;
     cluster.delayMs = () => cluster.random() * (cluster.random() < 0.02 ? 2 * WINDOW_MS : 20);

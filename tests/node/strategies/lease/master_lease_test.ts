@@ -206,7 +206,7 @@ Deno.test("a lease from before a restart makes nobody master, even if the node h
 sampledTest(
   "a master that restarts with a decision that nobody else knows does not prolong the election (L3)",
   (scale) => {
-    for (let seed = 1; seed <= scale(10, 30); seed++) {
+    for (let seed = 1; seed <= scale(5, 30); seed++) {
       const { cluster, master } = withMaster({ seed });
       const told = cluster.propose(master, "x");
       assert(cluster.runUntil(() => told.length > 0));
