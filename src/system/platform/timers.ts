@@ -33,7 +33,8 @@ export class Timers {
 
   /** Calls `fire` after the delay, unless the timer is reset or cancelled before. */
   set(name: string, delayMs: number, fire: () => void): void {
-    const dueMs = this.system.now() + delayMs;
+    // A subclass may pass anything, and NaN would spoil the order of all timers.
+    const dueMs = this.system.now() + (Number(delayMs) || 0);
     this.#timers.set(name, { dueMs, fire });
     this.#schedule(dueMs);
   }

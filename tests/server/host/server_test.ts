@@ -1,4 +1,5 @@
 // Startup, shutdown and recovery of complete nodes on real sockets and files.
+import { PlainNode } from "../../../src/mod.ts";
 import type { Machine } from "../../../src/system/storage/atomic_file.ts";
 import { ConfigurationError, NetworkError, StateError } from "../../../src/system/platform/errors.ts";
 import { REAL_HOST } from "../../../src/system/storage/state_store.ts";
@@ -283,3 +284,14 @@ systemTest("a server tells its peers how long its saves take", async () => {
   for (let count = 0; count < 5; count++) await client.propose("x", { node: "A" });
   await until("B knows the time", () => b!.node.heartbeats.of("A")?.saveMs !== undefined);
 });
+
+systemTest("a node that fails in its first step leaves no timer behind", async () => {
+  await using servers = new Servers();
+  class Clashing extends PlainNode {
+    override start(): void {
+      super.start();
+      Object.defineProperty(this, "voters", { value: new Set() });
+    }
+  }
+  await assertRejects(() => servers.start("A", { nodeClass: Clashing }), ConfigurationError, "voters");
+}, { sanitizeOps: true, sanitizeResources: true });

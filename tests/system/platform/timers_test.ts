@@ -72,3 +72,13 @@ Deno.test("named timers share one system timer, which is released when none is p
   system.run(100);
   assertEquals([fired, system.waiting.size], [["2 set for 5 at 55"], 0]);
 });
+
+Deno.test("a delay that is not a number holds up no other timer", () => {
+  const { system, fired, set } = fixture();
+  set("late", 500);
+  set("wrong", NaN);
+  set("text", "20" as never);
+  set("early", 10);
+  system.run(100);
+  assertEquals(fired, ["wrong set for NaN at 0", "early set for 10 at 10", "text set for 20 at 20"]);
+});
