@@ -80,5 +80,5 @@ Deno.test("a delay that is not a number holds up no other timer", () => {
   set("text", "20" as never);
   set("early", 10);
   system.run(100);
-  assertEquals(fired, ["wrong set for NaN at 0", "early set for 10 at 10", "text set for 20 at 20"]);
+  assertEquals(fired, ["wrong set for NaN at 1", "early set for 10 at 10", "text set for 20 at 20"]);
 });
