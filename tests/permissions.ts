@@ -5,6 +5,8 @@ import { DEFAULT_PART } from "./parts.ts";
 export const hasPermissions: boolean = (["net", "read", "write", "run", "env"] as const)
   .every((name) => Deno.permissions.querySync({ name }).state === "granted");
 
+export const isLongSuite: boolean = hasPermissions && Deno.env.get("PAXOS_LONG") === "1";
+
 /** Appended to the names of long tests, so that the long suite can select them with `--filter`. */
 export const LONG_TAG = "[long]";
 export const REPETITION_TAG = "[repetition]";

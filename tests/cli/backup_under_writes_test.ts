@@ -32,7 +32,10 @@ async function backUpUnderWrites(bulkKeys: number): Promise<void> {
   const backups = [];
   try {
     // A slow disk may hold the writers up for a whole backup.
-    do backups.push(await backupOf(servers)); while (backups.at(-1).instance < backups[0].instance + MIN_INSTANCES);
+    do {
+      assert(backups.length < 200, "the writers make no progress");
+      backups.push(await backupOf(servers));
+    } while (backups.at(-1).instance < backups[0].instance + MIN_INSTANCES);
   } finally {
     isWriting = false;
     await Promise.all(writers);

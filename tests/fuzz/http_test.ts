@@ -53,7 +53,7 @@ scaledTest("damaged HTTP/1.1 gets the same statuses wherever the reads end, and 
   // Once the input has ended, the admission may refuse an upload as stale. So the comparison does without it.
   const statusesOf = async (pieces: string[]) =>
     (await serveInMemory(pieces, echo)).match(/(?<=HTTP\/1\.[01] )\d{3}/g) ?? [];
-  for (let seed = 1; seed <= scale(150, 10_000); seed++) {
+  for (let seed = 1; seed <= scale(300, 10_000); seed++) {
     const random = new Random(seed);
     let input = Array.from({ length: 3 }, () => random.pick(REQUESTS)).join("");
     for (let times = random.below(4); times > 0; times--) input = damage(random, input);
@@ -125,6 +125,6 @@ async function fuzzHttp2(transport: Transport, seeds: number): Promise<void> {
 
 for (const transport of TRANSPORTS) {
   const name = `a ${transport} port survives damaged HTTP/2 frames, and keeps no claim`;
-  systemTest(name, () => fuzzHttp2(transport, transport === "plain" ? 50 : 10));
+  systemTest(name, () => fuzzHttp2(transport, transport === "plain" ? 100 : 20));
   repeatedTest(name, () => fuzzHttp2(transport, 1000));
 }

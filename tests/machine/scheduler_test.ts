@@ -107,14 +107,15 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     }
   });
 
-  Deno.test(`a backlog of quick timers delays no command, ${mode}`, () => {
+  sampledTest(`a backlog of quick timers delays no command, ${mode}`, (scale) => {
+    const count = scale(500, 2000);
     const cluster = start(nodeClass);
-    cluster.command("plan", [500, 1000, "page", 4]);
+    cluster.command("plan", [count, 1000, "page", 2000 / count]);
     cluster.run(1000);
     assertWithin(cluster, 150, () => send(cluster, firstOf(cluster), ["order"]));
-    assert(countOf(cluster, "pages") < 500);
+    assert(countOf(cluster, "pages") < count);
     cluster.run(1500);
-    assertEquals(cluster.everywhere("count", "pages"), 500);
+    assertEquals(cluster.everywhere("count", "pages"), count);
   });
 
   Deno.test(`a token's slow queries at every node stop nobody else, and a finding names them, ${mode}`, () => {
@@ -168,10 +169,10 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("any number of timers of a suspended command delay no other", () => {
+sampledTest("any number of timers of a suspended command delay no other", (scale) => {
   const cluster = start(undefined, InterruptingCluster);
   // More than one search sets aside.
-  cluster.command("plan", [2100, 1000, "loop", null]);
+  cluster.command("plan", [scale(2100, 5000), 1000, "loop", null]);
   cluster.command("plan", [1, 20_000, "order", null]);
   assert(cluster.runUntil(() => countOf(cluster, "orders") === 1, 20_200));
   assertEquals([...keyedRuntimeOf(cluster.node("B"))!.background.waiting], [["loop", "suspended"]]);
@@ -252,7 +253,7 @@ Deno.test("equal queries that wait share a run, and those whose clients have lef
   assertStringIncludes(JSON.stringify(late), '"cause":"busy"');
 });
 
-Deno.test("a slow query does not wait for long after another, although writes keep coming", () => {
+sampledTest("a slow query does not wait for long after another, although writes keep coming", (scale) => {
   const cluster = start();
   assertWithin(cluster, 3400, () => {
     const answers = ask(cluster, "A", ["report", [3000]]);
@@ -261,7 +262,7 @@ Deno.test("a slow query does not wait for long after another, although writes ke
       cluster.run(40);
     }
     return answers;
-  }, 3);
+  }, scale(3, 6));
 });
 
 Deno.test("a node without peers answers between the slices of a backlog", () => {

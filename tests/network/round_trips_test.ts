@@ -24,7 +24,7 @@ for (const hasMaster of [false, true]) {
   for (const isNear of [false, true]) {
     const who = `a ${isNear ? "local" : "remote"} client ${hasMaster ? "with" : "without"} a master`;
     scaledTest(`commits by ${who} take the minimum round trips and few datagrams at any latency`, async (scale) => {
-      const commits = scale(20, 60);
+      const commits = 60;
       let fastDatagrams: number | undefined;
       for (const roundTripMs of [0.1, ...scale([0.1, 200], ROUND_TRIPS_MS)]) {
         // The first run is the baseline. It lacks `Thrifty`, which saves datagrams only on a fast network.
@@ -55,7 +55,7 @@ scaledTest(
   "at high latency the master is stable, and is replaced within a few round trips of lease expiry",
   (scale) => {
     for (const roundTripMs of [80, 200, 300]) {
-      for (let seed = 1; seed <= scale(1, 20); seed++) {
+      for (let seed = 1; seed <= scale(2, 20); seed++) {
         const cluster = stableCluster(true, roundTripMs, seed);
         const [master] = cluster.masters;
         assert(!cluster.runUntil(() => cluster.masters[0] !== master, 10_000));

@@ -35,6 +35,10 @@ systemTest("each part of the long suite runs once, in either CI or the soak", as
   assertEquals(Object.values(SOAK_PARTS).flat().filter((file) => !exists(file)), []);
 }, BASH);
 
+systemTest("CI runs the full size of every sampled test", () => {
+  assertEquals(Object.values(SOAK_PARTS).flat().filter((file) => /\bsampledTest\b/.test(read(file).text)), []);
+});
+
 systemTest("CI and the soak run every fault kind in both modes", async () => {
   for (const steps of [await stepsOf(".ci/run"), await stepsOf(".ci/soak")]) {
     for (const kind of EXTRA_FAULTS) {

@@ -17,8 +17,13 @@ export function rememberBlockSizes(): void {
   };
 }
 
+/** Undoes `rememberBlockSizes`. */
+export function measureBlockSizes(): void {
+  serverPlatform.outputOf = outputOf;
+}
+
 /** Gives a node a sparse reserve file, so that it does not write megabytes of random bytes in its first seconds. */
 export function addSparseReserve(statePath: string): void {
   using file = Deno.openSync(statePath.replace(/json$/, "reserve"), { write: true, create: true, mode: 0o600 });
-  file.truncateSync(MIN_RESERVE_BYTES);
+  if (file.statSync().size < MIN_RESERVE_BYTES) file.truncateSync(MIN_RESERVE_BYTES);
 }

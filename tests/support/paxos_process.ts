@@ -100,7 +100,8 @@ function programCommand(program: Program, args: readonly string[]): Command {
   if (typeof program === "object" && "command" in program) return { ...program, args: [...program.args, ...args] };
   if (typeof program !== "string") return { command: Deno.execPath(), args: [...program, ...args] };
   const map = import.meta.resolve("../../src/npm_import_map.json");
-  const flags = ["run", "-A", "--quiet", "--no-check", "--unstable-net", "--unstable-lazy-dynamic-imports"];
+  const flags = ["run", "-A", "--quiet", "--no-check", "--unstable-net"];
+  if (program.endsWith("main.ts")) flags.push("--unstable-lazy-dynamic-imports");
   return { command: Deno.execPath(), args: [...flags, `--import-map=${map}`, program, ...args] };
 }
 

@@ -11,7 +11,7 @@ import type { ServerOptions } from "../../src/server/host/assembly.ts";
 import { Server } from "../../src/server/host/server.ts";
 import { statePath } from "../../src/system/storage/state_store.ts";
 import type { Nodes } from "./cluster.ts";
-import { addSparseReserve, rememberBlockSizes } from "./host_shortcuts.ts";
+import { addSparseReserve, measureBlockSizes, rememberBlockSizes } from "./host_shortcuts.ts";
 import { UNSYNCED_FILES } from "./unsynced_files.ts";
 import { HANG_MS } from "./until.ts";
 
@@ -106,7 +106,7 @@ export class Servers implements AsyncDisposable {
       },
       ...(machine && { machine }),
       // Otherwise each node with a state machine would start a watchdog thread, which could only kill the tests.
-      isEmbedded: createMachine !== undefined,
+      isEmbedded: takesShortcuts && createMachine !== undefined,
       ...(lookup && { lookup }),
     });
     this.running.set(name, server);
@@ -155,6 +155,7 @@ export class Servers implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    measureBlockSizes();
     for (const client of this.#clients) client.close();
     await Promise.all([...this.running.keys()].map((name) => this.stop(name)));
     Deno.removeSync(this.directory, { recursive: true });

@@ -37,7 +37,8 @@ export interface TestReport {
 const BATCH = import.meta.resolve("./batch.ts");
 const BATCH_NAME = /\.[\w./-]*\/batch\.ts/;
 const FILE_MARKER = / => file (file:\S+) \.\.\. (\w+)/;
-const RESULT = /^\S+ => (.*) \.\.\. (ok|FAILED|ignored|cancelled) \((?:(\d+)ms|(?:(\d+)m)?(\d+)s|\S+)\)$/;
+const RESULT =
+  /^\S+ => (.*) \.\.\. (ok|FAILED|ignored|cancelled)(?: \(due to [^)]*\))? \((?:(\d+)ms|(?:(\d+)m)?(\d+)s|\S+)\)$/;
 
 /** Runs the files in one child process. A crash counts as a failed test. */
 export async function runTests(
@@ -70,6 +71,7 @@ export async function runTests(
   function readTestLine(line: string): void {
     tests.push(line);
     const [, test, outcome, ms = 0, minutes = 0, seconds = 0] = RESULT.exec(line) ?? [];
+    if (line.startsWith("Uncaught error from")) return printWithOutput(line);
     if (test === undefined) return void output.push(line);
     if (outcome === "cancelled") return;
     watchdog.refresh();
@@ -101,6 +103,9 @@ export async function runTests(
   const hasCrashed = !success && summary === "";
   if (hasCrashed || (!success && failures.length === 0)) failures.push({ file, test: null });
   if (hasCrashed) ending.push(`The process ended with ${signal ?? `code ${code}`} in ${place()}`);
+  if (hasCrashed && paths.length > Math.max(markers, 1)) {
+    ending.push(`Files that did not run: ${paths.length - markers}`);
+  }
   if (!success && output.length > 0) printWithOutput(`The error came in ${place()}`);
   return {
     passed: count("passed"),

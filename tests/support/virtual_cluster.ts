@@ -23,13 +23,7 @@ import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { EventQueue } from "../../src/sim/world/event_queue.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";
 import { DEFAULT_QUOTA_BYTES, jsonBytes } from "../../src/node/state/limits.ts";
-import {
-  type Decoded,
-  decodeDatagram,
-  encodePeerMessage,
-  encodeRequests,
-  encodeResponses,
-} from "../../src/node/wire/datagram.ts";
+import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/node/wire/datagram.ts";
 import type { Scheduler } from "./scheduler.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
 import { fileOf, VirtualDisks } from "./virtual_disks.ts";
@@ -96,7 +90,6 @@ export class VirtualCluster {
   #answers = new Map<string, Answers>();
   /** The time of the last line of the trace. Formatting it takes longer than the rest of a line. */
   #stamp = { atMs: NaN, text: "" };
-  #broadcast?: { readonly text: string; readonly datagram: Decoded; readonly recipients: string[] };
   #count = 0;
   #seed: number;
 
@@ -377,7 +370,7 @@ export class VirtualCluster {
 
   #transmit(from: string, to: string, message: PeerMessage): void {
     const text = encodePeerMessage(message, { cluster: "test", from, leaseWindowMs: 0 });
-    const datagram = this.#decodeFor(to, text);
+    const datagram = decodeDatagram(text);
     if (datagram.kind !== "peer") throw new Error(`the codec refuses ${text}: ${JSON.stringify(datagram)}`);
     const isLost = this.isLost(from, to, message) || this.#cuts.has(`${from} ${to}`);
     this.#record(`${from} -> ${to} ${formatMessage(message)}${isLost ? " (lost)" : ""}`);
@@ -387,15 +380,6 @@ export class VirtualCluster {
       this.#whenIdle(to, () => this.#hosts.get(to)?.loop.push(input));
       if (this.#zombies.has(to)) this.#whenIdle(to, () => this.#zombies.get(to)?.loop.push(input));
     });
-  }
-
-  /** Decodes a broadcast once. No node gets the same object twice, which would hide a comparison by identity. */
-  #decodeFor(to: string, text: string): Decoded {
-    if (this.#broadcast?.text !== text || this.#broadcast.recipients.includes(to)) {
-      this.#broadcast = { text, datagram: decodeDatagram(text), recipients: [] };
-    }
-    this.#broadcast.recipients.push(to);
-    return this.#broadcast.datagram;
   }
 
   /** A seeded uniform number in [0, 1). */

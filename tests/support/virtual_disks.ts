@@ -1,4 +1,5 @@
 import { checkInvariants, encodeState, type NodeState } from "../../src/node/replica/node_state.ts";
+import { isLongSuite } from "../permissions.ts";
 
 /** The text of a state file, or a function that encodes it. */
 type StateFile = string | (() => string);
@@ -8,7 +9,8 @@ export function fileOf(name: string, state: NodeState, hasOwnMachine: boolean): 
   checkInvariants(state);
   const encode = () => encodeState(state, { name, cluster: "test" });
   // A user's state machine may change what it has saved, unless its data is in the store's change log.
-  return hasOwnMachine && state.log === undefined ? encode() : encode;
+  // The long suite does not trust the node either.
+  return isLongSuite || (hasOwnMachine && state.log === undefined) ? encode() : encode;
 }
 
 /** The state file of each node of a virtual cluster. */

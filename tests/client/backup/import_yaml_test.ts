@@ -156,7 +156,7 @@ function withoutMarks(node: YamlNode): YamlNode {
 
 scaledTest("damaged YAML is read or refused, and the marks do not change what the parser reads", (scale) => {
   const random = new Random(61);
-  const rounds = scale(100, 1500);
+  const rounds = scale(200, 1500);
   let compared = 0;
   for (let round = 0; round < rounds; round++) {
     const at = random.below(SETTINGS.length);

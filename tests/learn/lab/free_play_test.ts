@@ -96,7 +96,7 @@ Deno.test("a stalled run finishes once Resolution is switched on, and its link h
 });
 
 scaledTest("random moves in free play never raise an alarm while all rules are on", (scale) => {
-  const seeds = scale(4, 64);
+  const seeds = scale(8, 64);
   let decisions = 0;
   for (let seed = 0; seed < seeds; seed++) {
     const random = new Random(seed, 0);

@@ -71,7 +71,7 @@ Deno.test("a follower keeps up while it has a watcher, even of another key", () 
   const node = cluster.node(spare);
   const cancel = node.watchers.subscribe({ key: "quiet" }, node.instanceNumber, () => {});
   cluster.run(30);
-  assert(!cluster.runUntil(() => lag() > 2, 50));
+  assert(!cluster.runUntil(() => lag() > 2, 100));
   cancel!();
   cluster.saveMs = 5;
   assert(cluster.runUntil(() => lag() > 3, 1100));
@@ -87,7 +87,7 @@ Deno.test("a follower that has missed an accept gets no more bursts", () => {
   const missed = cluster.node(spare).instanceNumber + 3;
   cluster.isLost = (_, to, message) => to === spare && message.type === "accept" && message.instanceNumber === missed;
   cluster.run(60);
-  assert(!cluster.runUntil(() => lag() > 2, 50));
+  assert(!cluster.runUntil(() => lag() > 2, 100));
 });
 
 sampledTest("storms with the fault `load` hold requests back, and break no invariant", (scale) => {

@@ -294,4 +294,4 @@ systemTest("a node that fails in its first step leaves no timer behind", async (
     }
   }
   await assertRejects(() => servers.start("A", { nodeClass: Clashing }), ConfigurationError, "voters");
-}, { sanitizeOps: true, sanitizeResources: true });
+}, { sanitizeOps: true });

@@ -98,7 +98,7 @@ Deno.test("every model has a unique name, a summary and a reachability condition
 
 Deno.test("nodes in a model send no heartbeats", () => {
   const search = new Search(boundedModel("chain", {}));
-  search.expand(200);
+  search.expand(1000);
   const messages = search.locals.moves.all.flatMap((move) => move.kind === "deliver" ? [move.envelope.message] : []);
   assert(messages.some(({ type }) => type === "sync"));
   assertEquals(messages.filter((message) => "hello" in message), []);

@@ -1,6 +1,5 @@
-import { BRIEF_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import { Search } from "../../../src/sim/storms/search.ts";
-import type { Genes, Subject } from "../../../src/sim/storms/subject.ts";
+import type { Genes } from "../../../src/sim/storms/subject.ts";
 import { traceStorm } from "../../../src/sim/report/trace.ts";
 import { assert, assertEquals, assertNotEquals } from "../../assert.ts";
 import { longTest, scaledTest } from "../../permissions.ts";
@@ -13,11 +12,9 @@ interface Line {
   readonly nodes?: Readonly<Record<string, unknown>>;
 }
 
-const BRIEF: Subject = { stormMs: BRIEF_STORM_MS };
-
-function traceOf(genes: Genes, subject: Subject = {}): string[] {
+function traceOf(genes: Genes): string[] {
   const lines: string[] = [];
-  traceStorm(genes, subject, { seed: genes.seed, bug: null }, (line) => lines.push(line));
+  traceStorm(genes, {}, { seed: genes.seed, bug: null }, (line) => lines.push(line));
   return lines;
 }
 
@@ -25,20 +22,20 @@ scaledTest("traces are byte-identical for the same seed and differ between seeds
   const seen = new Set<string>();
   const seeds = scale([0, 1], [0, 1, 2, 3, 12345, 2 ** 40]);
   for (const seed of seeds) {
-    const trace = traceOf({ seed, forks: [] }, scale(BRIEF, {})).join("\n");
-    assertEquals(traceOf({ seed, forks: [] }, scale(BRIEF, {})).join("\n"), trace);
+    const trace = traceOf({ seed, forks: [] }).join("\n");
+    assertEquals(traceOf({ seed, forks: [] }).join("\n"), trace);
     seen.add(trace);
   }
   assertEquals(seen.size, seeds.length);
 });
 
 Deno.test("a forked storm's trace matches its parent's up to the fork, then diverges", () => {
-  const parent = traceOf({ seed: 5, forks: [] }, BRIEF);
+  const parent = traceOf({ seed: 5, forks: [] });
   const forks = [{ atEvent: 300, seed: 99 }];
-  const child = traceOf({ seed: 5, forks }, BRIEF);
+  const child = traceOf({ seed: 5, forks });
   assertEquals(child.slice(1, 301), parent.slice(1, 301));
   assertNotEquals(child.slice(301, 601), parent.slice(301, 601));
-  assertEquals(traceOf({ seed: 5, forks }, BRIEF), child);
+  assertEquals(traceOf({ seed: 5, forks }), child);
 });
 
 longTest("the storm of a seed does not depend on which seeds were run before it", () => {

@@ -45,8 +45,8 @@ Deno.test("the checkers see a replaced host's decision while its replacement is 
 });
 
 // .ci/run runs 500 seeds of these two through `paxos sim`.
-scaledTest("the default node is safe and live in storms", (scale) => {
-  const seeds = scale(3, 10);
+Deno.test("the default node is safe and live in storms", () => {
+  const seeds = 10;
   assert(assertStormsPass({}, seeds) > seeds * 500, "the storms had too few events");
 });
 
@@ -83,7 +83,7 @@ longTest("mixed-version clusters survive upgrades and downgrades, and raise thei
 });
 
 scaledTest("clusters of one and two nodes are safe and live in storms", (scale) => {
-  for (const nodes of [1, 2]) assertStormsPass({ ...PLAIN, founded: false, nodes }, scale(3, 40));
+  for (const nodes of [1, 2]) assertStormsPass({ ...PLAIN, founded: false, nodes }, scale(5, 40));
 });
 
 longTest("a user-defined state machine is replicated correctly in storms", () => {
