@@ -271,5 +271,15 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       test: "a real node answers every datagram of the example conversation as shown",
       reason: "its scripted peers claim protocol version 7, so the node upgrades; today's suite has the same test",
     },
+    {
+      file: "tests/server/http/live_queries_test.ts",
+      test: "live queries",
+      reason: "one step patches an internal part that is now in the runtime; today's suite has the same test",
+    },
+    {
+      file: "tests/server/http/machine_test.ts",
+      test: "each route charges a call to the caller's token, whichever one the request names",
+      reason: "it patches an internal part that is now in the runtime; today's suite has the same test",
+    },
   ],
 };
