@@ -47,18 +47,20 @@ export function catchingErrors(log?: (event: NodeEvent) => unknown): (event: Nod
 }
 
 /**
- * Waits until a node without peers votes and has upgraded its state machine. A restarted master waits out its lease.
+ * Waits until a node has built its indexes and, if it has no peers, votes and has upgraded its state machine.
+ * A restarted master waits out its lease.
  */
 export async function untilReady({ node, finished }: Server): Promise<void> {
   let untilMs = performance.now() + node.settings.leaseWindowMs + READY_TIMEOUT_MS;
   finished.then(() => untilMs = 0);
-  const awaitsProtocol = () =>
-    !node.state.rules.hasBuiltIns && keyedRuntimeOf(node)?.rollout.hindrance?.kind === "newer";
+  const awaitsProtocol = () => !node.state.rules.derivesIndexes && !!keyedRuntimeOf(node)?.rollout.hindrance;
   const isReady = () =>
     node.peers.length > 0 ||
     (!node.state.members.isFounding && node.mayVoteFor(node.name) && !node.machines.isDueAtOnce && !awaitsProtocol());
   while (!isReady() && performance.now() < untilMs) await sleep(1);
   const { upgradeFailure } = node.state.runner;
+  // The program may query its own replica at once.
+  while (untilMs > 0 && keyedRuntimeOf(node)?.rollout.indexState === "building") await sleep(1);
   if (node.peers.length > 0) return;
   if (upgradeFailure === null) return isReady() ? await untilMigrated({ node, finished }) : undefined;
   throw new ConfigurationError(
@@ -76,9 +78,8 @@ async function untilMigrated({ node, finished }: Pick<Server, "node" | "finished
   let hasEnded = false;
   finished.then(() => hasEnded = true);
   const isUnavailable = () => rollout.hindrance !== null || node.state[DATA_VERSION]!.layout.unfilled.length > 0;
-  while (!hasEnded && rollout.work !== null && rollout.failure === null && isUnavailable()) {
-    await sleep(1);
-  }
+  const hasWork = () => rollout.endsStoredIndexes || (rollout.work !== null && rollout.failure === null);
+  while (!hasEnded && (rollout.indexState === "building" || (hasWork() && isUnavailable()))) await sleep(1);
   const { failure, hindrance } = rollout;
   if (hindrance?.kind === "older" || hindrance?.kind === "mistake") {
     throw new ConfigurationError(`The node cannot start, because ${hindrance.text}: ${hindrance.next}.`);

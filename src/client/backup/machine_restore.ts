@@ -24,6 +24,7 @@ import { FAILED_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
 import type { Item, Items } from "./item.ts";
 import { headerProblem, isBookkeeping, isTiedToState, machineOf } from "./machine_header.ts";
 import { orThrow, pairedWith, ReadError, type StoredItem } from "./store_contents.ts";
+import { isIndexRow } from "../../node/machine/replicated/index_rows.ts";
 
 type Running = Pick<NonNullable<StatusResult["machine"]>, "name" | "version" | "file">;
 
@@ -126,6 +127,8 @@ export class MachineRestore implements AsyncDisposable {
     const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
     let stored = 0;
     for await (const [old, item] of pairedWith(source, this.client, { ...this.call, prefix: key })) {
+      const isUnused = this.#running.file?.derivesIndexes && isIndexRow(old.key);
+      if (isUnused) continue;
       if (item === undefined && isTiedToState(old.key)) this.staleRows.push(old);
       // A migration would take the argument of this timer for one of the source's version.
       if (item === undefined && mayConvertTimers && isFailureWithArgument(old)) throw refusal;
@@ -176,7 +179,7 @@ function mismatch(
   if (saved.name === name && saved.version <= version && (saved.version === version || file !== undefined)) {
     const layout = parseLayout(layoutText);
     if (layoutText !== undefined && layout === NO_LAYOUT) return `its key ${LAYOUT_KEY} is damaged: use another backup`;
-    const hindrance = hindranceOf(build, saved.version, layout);
+    const hindrance = hindranceOf(build, saved.version, layout, file?.derivesIndexes);
     return hindrance?.kind === "mistake"
       ? `the nodes could not use it, because ${hindrance.text}: ${hindrance.next}`
       : null;

@@ -32,6 +32,7 @@ import {
 } from "./store_contents.ts";
 import { CONTENT_NAMES, isSameContent, pickAttributes, storedBytes } from "../../node/state/store/row.ts";
 import { REFUSALS } from "../../node/state/refusals.ts";
+import { withoutUnusedIndexRows } from "./index_rows.ts";
 
 /**
  * What to do with a key. `shrink` replaces a value with a smaller one. These keys stay as they are: `same` has the
@@ -133,6 +134,7 @@ export async function planWrites(
   if (machine && header && restore) {
     const layout = Iterator.from(source.items()).find(({ key }) => key === LAYOUT_KEY)?.value;
     restore.check(machine, header, layout);
+    source = withoutUnusedIndexRows(source, layout, machine.file?.derivesIndexes);
     const replaces = overwrite && deletePrefix !== undefined && MACHINE_PREFIX.startsWith(deletePrefix);
     await restore.close(replaces ? undefined : source);
     // Commands or an upgrade may have run since the first read.

@@ -1,48 +1,63 @@
-import { type Layout, LAYOUT_KEY, parseLayout } from "../../node/machine/replicated/layout.ts";
-import type { Keys } from "../../node/machine/replicated/program.ts";
+import { type Layout, LAYOUT_KEY, parseLayout, stepsAhead, versionIn } from "../../node/machine/replicated/layout.ts";
+import {
+  type IndexFunction,
+  type IndexOutage,
+  type IndexReader,
+  type Keys,
+  MACHINE_PREFIX,
+} from "../../node/machine/replicated/program.ts";
 import { buildOf, type DeclaredBuild } from "../migrations/build.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
 import { StoredCollection } from "./collection.ts";
 import { indexesOf } from "./declaration.ts";
-import type { Key, KeyedDefinition, Range, Schema } from "./definition.ts";
-import { type DeclaredIndex, Indexes } from "./indexes.ts";
+import type { KeyedDefinition, Schema } from "./definition.ts";
 import { Items } from "./items.ts";
+import { type DeclaredIndex, entryOf } from "./index_entry.ts";
+import { indexView } from "./indexes.ts";
+import { storedIndexesOf } from "../stored_indexes/rows.ts";
 
 /** The collections, indexes and migrations of a definition. */
 export class Catalog {
   readonly collections: ReadonlyMap<string, readonly DeclaredIndex[]>;
   readonly build: DeclaredBuild | undefined;
+  readonly indexFunctions = new Map<DeclaredIndex, IndexFunction>();
   #cached: { readonly text: string | null; readonly layout: Layout } = { text: null, layout: parseLayout(null) };
 
   constructor(readonly definition: KeyedDefinition<Schema, object, object>) {
     if (!definition.collections) throw new Error(`${definition.name} has no state: give it collections or initial`);
     this.collections = indexesOf(definition.collections);
     this.build = buildOf(definition, [...this.collections.values()].flat());
+    for (const [name, declared] of this.collections) {
+      for (const index of declared) this.indexFunctions.set(index, this.#functionOf(name, index));
+    }
   }
 
   layoutIn(keys: Keys): Layout {
     if (this.build === undefined) return this.#cached.layout;
     // Such a node would not compare the versions of the file and the data.
     if (keys.defer === undefined) throw new Error("a machine with migrations needs release 0.7: upgrade this node");
-    const text = keys.get(LAYOUT_KEY);
+    return this.#parse(keys.get(LAYOUT_KEY));
+  }
+
+  #parse(text: string | null): Layout {
     if (text !== this.#cached.text) this.#cached = { text, layout: parseLayout(text) };
     return this.#cached.layout;
   }
 
-  /** Skips collections with pending steps: a corrected function may differ there, and its node must run the pages. */
-  changedIndex(keys: Keys): string | undefined {
-    const layout = this.layoutIn(keys);
-    for (const [name, declared] of this.collections) {
-      if (layout.steps.some(({ target }) => target === name)) continue;
-      for (const index of declared) {
-        try {
-          new Indexes(new Items(keys, name), [index]).checkFunctions(layout);
-        } catch {
-          // An error of the function is a difference too, because the one that filled the index accepted every item.
-          return index.fullName;
-        }
-      }
-    }
+  #functionOf(collection: string, index: DeclaredIndex): IndexFunction {
+    const build = this.build!;
+    const prefix = `${MACHINE_PREFIX}${collection}/`;
+    const open: IndexFunction["open"] = (keys) => {
+      const version = versionIn(keys.peek(MACHINE_PREFIX)) ?? build.version;
+      const steps = stepsAhead(this.#parse(keys.peek(LAYOUT_KEY)), version, build);
+      // `converted` only peeks.
+      const items = steps.length === 0 ? null : new ConvertingItems(keys as Keys, collection, build, steps);
+      return (key, text) => {
+        const id = key.slice(prefix.length);
+        return entryOf(index, id, items?.converted(id, text) ?? text);
+      };
+    };
+    return { name: index.fullName, prefix, open };
   }
 
   /** Returns the collections for a command or query. */
@@ -52,22 +67,30 @@ export class Catalog {
     const collections: Record<string, StoredCollection> = {};
     for (const [name, declared] of this.collections) {
       const items = steps.length === 0 ? new Items(keys, name) : new ConvertingItems(keys, name, this.build!, steps);
-      // An index that was removed has entries until its step has run.
-      const hasEntries = declared.length > 0 || steps.some(({ kind, target }) => kind === "index" && target === name);
-      collections[name] = hasEntries ? withIndexes(items, declared, layout) : new StoredCollection(items);
+      collections[name] = this.#withIndexes(items, declared, layout);
     }
     return collections;
   }
-}
 
-function withIndexes(items: Items, declared: readonly DeclaredIndex[], layout: Layout): StoredCollection {
-  const indexes = new Indexes(items, declared);
-  const collection = new StoredCollection(items, (id, text) => {
-    if (text !== null) indexes.checkFunctions(layout);
-    indexes.write(id, text);
-  });
-  for (const index of declared) {
-    Reflect.set(collection, index.name, { scan: (range?: Range<Key>) => indexes.scan(index, layout, range) });
+  #withIndexes(items: Items, declared: readonly DeclaredIndex[], layout: Layout): StoredCollection {
+    const stored = storedIndexesOf(items, declared, layout);
+    const collection = new StoredCollection(items, (id, text) => {
+      if (text !== null) {
+        if (stored !== null) stored.checkFunctions(layout);
+        // An item on which a function fails would close its index on every node.
+        else for (const index of declared) entryOf(index, id, text);
+      }
+      (stored ?? items).write(id, text);
+    });
+    for (const index of declared) {
+      const open = (): IndexReader | IndexOutage => {
+        const derived = items.keys.openIndex?.(this.indexFunctions.get(index)!) ?? "failed";
+        // A node of 0.7 computes no indexes, and a host that was sized for it may lack the memory for both kinds.
+        return derived === "failed" && stored !== null ? stored.open(index, layout) : derived;
+      };
+      // This hides the collection's `count` if an index has that name.
+      Reflect.set(collection, index.name, indexView(items, index.fullName, open));
+    }
+    return collection;
   }
-  return collection;
 }

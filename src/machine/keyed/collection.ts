@@ -4,7 +4,7 @@ import type { Collection, Key, Range } from "./definition.ts";
 import type { Items } from "./items.ts";
 import { decodeKey, encodeKey } from "./key_encoding.ts";
 import { toJson } from "./plain_json.ts";
-import { scanRange } from "./range.ts";
+import { boundsOf, countRows, scanRange } from "./range.ts";
 
 /** Replaces or deletes an item, with whatever depends on it. */
 type Write = (id: string, text: string | null) => void;
@@ -34,6 +34,11 @@ export class StoredCollection implements Collection<Key, unknown> {
     const existed = this.#items.stored(id) !== null;
     if (existed) this.#write(id, null);
     return existed;
+  }
+
+  count(range?: Range<Key>): number {
+    const { keys, prefix } = this.#items;
+    return countRows(keys, boundsOf(keys, prefix, range));
   }
 
   scan(range?: Range<Key>): [Key, unknown][] {

@@ -3,13 +3,16 @@ import type { Arguments, Commands, Edition, Machine, Moment, Queries, RunPolicy 
 /** Text, a whole number, or a list of them. Numbers sort by value, text by code point, and lists part by part. */
 export type Key = string | number | readonly (string | number)[];
 
+/** The key of an item in an {@link Index}. Numbers must be finite, and `false` sorts before `true`. */
+export type IndexKey = readonly (string | number | boolean)[];
+
 /** A key or, if keys are lists, the first elements of one. */
-export type KeyStart<K extends Key> = K extends readonly unknown[] ? Readonly<Partial<K>>
+export type KeyStart<K extends Key | IndexKey> = K extends readonly unknown[] ? Readonly<Partial<K>>
   : K extends string ? string
   : number;
 
 /** Selects items. A bound with only the first parts of a list stands for all keys that start with them. */
-export interface Range<K extends Key> {
+export interface Range<K extends Key | IndexKey> {
   /** Only keys that start with this text, or with these parts. */
   readonly prefix?: KeyStart<K> | undefined;
   /** Only this key and later ones. */
@@ -75,26 +78,36 @@ export interface Collection<K extends Key, Value> {
   delete(key: K): boolean;
 }
 
+/** What the collections and indexes of a machine have besides their other methods. */
+export interface Countable<K extends Key | IndexKey> {
+  /** Returns how many items `scan` would return, in logarithmic time and without reading them. */
+  count(range?: Range<K>): number;
+}
+
+/** An index key followed by the key of an item. */
+export type IndexBound<Parts extends IndexKey, K extends Key> = readonly [
+  ...Parts,
+  ...([K] extends [readonly (string | number)[]] ? K : [K & (string | number)]),
+];
+
 /**
  * The items of a collection in another order: by the list that the index's function returns, and then by their keys.
  */
-export interface Index<Parts extends readonly (string | number)[], K extends Key, Value> {
+export interface Index<Parts extends IndexKey, K extends Key, Value> {
   /**
    * Returns the items of a {@link Range}. A bound has parts of the index key. Except in `prefix`, they can be followed
    * by an item's key. A `cursor` is the whole index key followed by the whole key of the item.
    */
-  scan(
-    range?: Range<readonly [...Parts, ...([K] extends [readonly (string | number)[]] ? K : [K & (string | number)])]>,
-  ): [key: K, value: Stored<Value>][];
+  scan(range?: Range<IndexBound<Parts, K>>): [key: K, value: Stored<Value>][];
 }
 
 /** What `collection` returns. */
 export interface CollectionDeclaration<K extends Key, Value, Indexes = unknown> {
   /** Exists only for the compiler. */
-  readonly type?: Collection<K, Value> & Indexes;
+  readonly type?: Collection<K, Value> & Countable<K> & Indexes;
   /**
    * Adds an {@link Index}, which becomes a property of the collection. `keyOf` returns `undefined` to leave an item
-   * out. Adding, changing or removing an index needs a new `version`.
+   * out. It must depend only on its arguments. Each node computes the index, so changing it needs no new `version`.
    *
    * ```ts
    * import { collection, defineMachine } from "@paxos/paxos/machine";
@@ -114,10 +127,14 @@ export interface CollectionDeclaration<K extends Key, Value, Indexes = unknown> 
    * console.log(shop.ask("latest", "ann@example.com")[0]?.[0]); // 2
    * ```
    */
-  index<Name extends string, Parts extends readonly [string | number, ...(string | number)[]]>(
+  index<Name extends string, Parts extends readonly [IndexKey[number], ...IndexKey]>(
     name: Name,
     keyOf: (value: Stored<Value>, key: K) => Parts | undefined | null,
-  ): CollectionDeclaration<K, Value, Indexes & { readonly [_ in Name]: Index<Parts, K, Value> }>;
+  ): CollectionDeclaration<
+    K,
+    Value,
+    Indexes & { readonly [_ in Name]: Index<Parts, K, Value> & Countable<IndexBound<Parts, K>> }
+  >;
 }
 
 /**
@@ -189,7 +206,7 @@ export interface PagedStep {
 /** A step of a migration. A plain function runs once, with the limits of a command. */
 export type MigrationStep<Name extends PropertyKey = string> =
   | PagedStep
-  | ((collections: Readonly<Record<Name, UntypedCollection>>, moment: Moment, timers: Timers) => void);
+  | ((collections: Readonly<Record<Name, UntypedCollection & Countable<Key>>>, moment: Moment, timers: Timers) => void);
 
 /** A state machine whose state is in the store. Values, arguments and results must be JSON. */
 export interface KeyedDefinition<
@@ -203,7 +220,7 @@ export interface KeyedDefinition<
   readonly collections: S;
   /**
    * For each version, the step or steps that convert the data of the version before it. With this property, even if it
-   * is empty, the machine needs no `previous`, and a new `version` only when its items or indexes change their shape.
+   * is empty, the machine needs no `previous`, and a new `version` only when its items change their shape.
    */
   readonly migrations?: Readonly<
     Record<number, MigrationStep<Migrated> | readonly MigrationStep<Migrated>[]>

@@ -6,6 +6,10 @@
 import { machineFailure } from "../../node/state/refusals.ts";
 import type { Key } from "./definition.ts";
 
+export type PartEncoder = (part: unknown) => string;
+
+const FLOAT = new DataView(new ArrayBuffer(8));
+
 const complement = (digits: string): string => digits.replace(/\d/g, (digit) => String(9 - Number(digit)));
 const escape = (character: string): string => `%${character.charCodeAt(0).toString(16).padStart(2, "0")}`;
 
@@ -20,16 +24,33 @@ function encodePart(part: unknown): string {
   return `#${letter}${part < 0 ? complement(digits) : digits}`;
 }
 
+/**
+ * Also takes booleans, which sort before numbers, and any other number, which follows the whole number below it and
+ * then sorts by its bits. These are never stored or decoded.
+ */
+export function encodeIndexPart(part: unknown): string {
+  if (typeof part === "string" || Number.isSafeInteger(part)) return encodePart(part);
+  if (typeof part === "boolean") return part ? "#1" : "#0";
+  if (typeof part !== "number" || Number.isNaN(part)) {
+    const given = typeof part === "object" ? JSON.stringify(part) : String(part);
+    throw machineFailure(`a key of an index must be a list of text, numbers and booleans, and cannot have ${given}`);
+  }
+  FLOAT.setFloat64(0, part);
+  const bits = FLOAT.getBigUint64(0) ^ (part < 0 ? 2n ** 64n - 1n : 2n ** 63n);
+  const whole = part < Number.MIN_SAFE_INTEGER ? "#A" : encodePart(Math.min(Math.floor(part), Number.MAX_SAFE_INTEGER));
+  return `${whole}.${bits.toString(16).padStart(16, "0")}`;
+}
+
 function decodePart(text: string): string | number {
   if (text[0] !== "#") return text.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)));
   return text[1]! < "a" ? -Number(complement(text.slice(2))) : Number(text.slice(2));
 }
 
 /** The empty list is valid only as a bound, because it has the text of the empty string. */
-export function encodeKey(key: unknown, isBound = false): string {
+export function encodeKey(key: unknown, isBound = false, encode: PartEncoder = encodePart): string {
   if (!Array.isArray(key) || (key.length === 0 && !isBound)) return encodePart(key);
   let text = "";
-  for (const part of key) text += `${encodePart(part)}!`;
+  for (const part of key) text += `${encode(part)}!`;
   return text;
 }
 
@@ -37,8 +58,8 @@ export function encodeKey(key: unknown, isBound = false): string {
  * Returns the smallest encoded key that sorts after `key` and, if that is an array, after every array with it as a
  * prefix.
  */
-export function encodeSuccessor(key: unknown): string {
-  return Array.isArray(key) ? `${encodeKey(key).slice(0, -1)}"` : `${encodeKey(key)}\0`;
+export function encodeSuccessor(key: unknown, encode?: PartEncoder): string {
+  return Array.isArray(key) ? `${encodeKey(key, false, encode).slice(0, -1)}"` : `${encodeKey(key)}\0`;
 }
 
 export function decodeKey(text: string): Key {

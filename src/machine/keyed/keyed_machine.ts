@@ -27,6 +27,14 @@ import { timersOf } from "./timers.ts";
 import { periodsOf } from "./recurring.ts";
 import { dueWork, unavailable } from "../../node/machine/replicated/data_version.ts";
 import { migrationUpdate, recurrenceUpdate } from "../../node/machine/replicated/built_ins.ts";
+import { IndexLayer } from "../../node/machine/replicated/indexes/layer.ts";
+import { IndexOverlay } from "../../node/machine/replicated/indexes/overlay.ts";
+import { StoredIndexPage } from "../stored_indexes/page.ts";
+import { changedIndex } from "../stored_indexes/rows.ts";
+import { describeIndexFailure } from "../../node/machine/replicated/indexes/derived_index.ts";
+import { hasIndexRows } from "../../node/machine/replicated/index_rows.ts";
+import { isUpkeep, upkeepUpdate } from "../../node/machine/replicated/upkeep_updates.ts";
+import { storesIndexes } from "../../node/machine/replicated/layout.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
 
@@ -46,8 +54,12 @@ function createProgram(definition: KeyedFunctions): Program {
       queries: Object.keys(definition.queries ?? {}).sort(),
       source: sourceOf(definition.commands) + sourceOf(definition.queries),
     },
-    migrate: (keys, place) => new Page(catalog, keys, place).run(),
-    changedIndex: (keys) => catalog.changedIndex(keys),
+    migrate(keys, place) {
+      const Kind = storesIndexes(catalog.layoutIn(keys), keys) ? StoredIndexPage : Page;
+      new Kind(catalog, keys, place).run();
+    },
+    indexes: [...catalog.indexFunctions.values()],
+    changedIndex: (keys) => changedIndex(catalog.collections, keys, catalog.layoutIn(keys)),
     repair: (keys, key, value) => repair(catalog, keys, key, value),
     recurring: periodsOf(definition.commands, definition.recurring),
     hasCommand: (name) => Object.hasOwn(definition.commands, name),
@@ -61,7 +73,9 @@ function createProgram(definition: KeyedFunctions): Program {
     inspect(saved) {
       const { rows } = new Contents();
       rows.load(saved);
-      return catalog.open(new Workspace(rows, false, Infinity));
+      const keys = new Workspace(rows, false, Infinity);
+      keys.indexes = new IndexOverlay({ open: () => new IndexLayer() }, keys, saved.map(([key]) => key));
+      return catalog.open(keys);
     },
   };
 }
@@ -105,8 +119,13 @@ export class KeyedMachine implements PlacedMachine {
   dueTimers(now: number): Update[] {
     const { build, readAtNode, recurring } = this[PROGRAM];
     const data = this.#writer.dataVersion();
+    if (data.storesIndexes || hasIndexRows(this.#store.rows)) return [upkeepUpdate(".indexes.drop", null)];
     if (build !== undefined && dueWork(data) !== null) return [migrationUpdate(build.version)];
     if (data.hindrance !== null) throw new Error(unavailable(data.hindrance).text);
+    this.#writer.indexes.finish();
+    for (const { definition, failure } of this.#writer.indexes.all) {
+      if (failure !== null) throw new Error(describeIndexFailure(definition.name, failure));
+    }
     const upkeep = readAtNode ? null : recurrenceUpdate(this.#store.rows, recurring);
     const due: Update[] = upkeep === null ? [] : [upkeep];
     for (const [at, update] of timersIn(this.#store.rows)) {
@@ -118,6 +137,7 @@ export class KeyedMachine implements PlacedMachine {
 
   apply(command: Command, instanceNumber: number): Applied {
     if (this[PROGRAM].readAtNode) throw new Error("a node runs this machine: send the command through a client");
+    if (!isUpkeep(command as Update)) this.#writer.indexes.finish();
     this.#store.beginEntry();
     const revision = revisionAt(instanceNumber, this[PLACE].position);
     const { code: _, ...outcome } = this.#writer.apply({ ...command, session: [0, "", 0] }, this[PLACE], revision);
@@ -126,6 +146,7 @@ export class KeyedMachine implements PlacedMachine {
 
   read(key: string): string | null {
     if (this[PROGRAM].readAtNode) return this[PROGRAM].readAtNode(key);
+    this.#writer.indexes.finish();
     return isQuery(key) ? this.#writer.query(key, this[PLACE]) : this.#writer.row(key)?.[1] ?? null;
   }
 

@@ -1,19 +1,33 @@
 import { machineFailure } from "../../node/state/refusals.ts";
-import type { Item, Keys } from "../../node/machine/replicated/program.ts";
+import type { Bounds, Item, Keys } from "../../node/machine/replicated/program.ts";
 import { endOfPrefix, isBefore } from "../../node/state/store/key_order.ts";
 import type { Key, Range } from "./definition.ts";
-import { encodeKey, encodeSuccessor } from "./key_encoding.ts";
+import { encodeKey, encodeSuccessor, type PartEncoder } from "./key_encoding.ts";
 
-/**
- * Returns the rows of a range among the keys that start with `base`. An option of `null` counts as absent, because that
- * is how an `undefined` argument arrives.
- */
-export function scanRange(
+/** Returns the rows of a range among the keys that start with `base`. */
+export function scanRange(keys: Keys, base: string, range?: Range<Key>): readonly Item[] {
+  return scanRows(keys, boundsOf(keys, base, range));
+}
+
+export function scanRows(keys: Keys, { start, end, limit, reverse }: Bounds): readonly Item[] {
+  if (reverse) return keys.scanBefore(end, (key) => !isBefore(key, start), limit, start);
+  return keys.scan(start, (key) => isBefore(key, end), limit, end);
+}
+
+export function countRows(keys: Keys, bounds: Bounds): number {
+  // With `everyNode`, the command must fail as it does on a node whose collections lack the method.
+  if (!keys.hasCursors) throw new TypeError("count needs release 0.8: upgrade all nodes");
+  return keys.count!(bounds);
+}
+
+/** An option of `null` counts as absent, because that is how an `undefined` argument arrives. */
+export function boundsOf(
   keys: Keys,
   base: string,
-  range?: Range<Key>,
+  range: Range<Key> | undefined,
+  encodePart?: PartEncoder,
   encodeCursor: (cursor: unknown) => string = encodeKey,
-): readonly Item[] {
+): Bounds {
   const { prefix, from, after = null, before = null, limit = Infinity, reverse = null, ...rest } = range ?? {};
   for (const name in rest) {
     if (name === "cursor" && keys.hasCursors) continue;
@@ -27,11 +41,11 @@ export function scanRange(
   if (reverse !== null && typeof reverse !== "boolean") {
     throw machineFailure(`reverse must be true or false, not ${JSON.stringify(reverse)}`);
   }
-  const bound = (key: unknown): string => base + encodeKey(key ?? "", true);
+  const bound = (key: unknown): string => base + encodeKey(key ?? "", true, encodePart);
   const common = bound(prefix);
   const starts = [common, bound(from)];
   const ends = [endOfPrefix(common)];
-  if (after !== null) starts.push(base + encodeSuccessor(after));
+  if (after !== null) starts.push(base + encodeSuccessor(after, encodePart));
   if (before !== null) ends.push(bound(before));
   if (cursor !== null) {
     if (reverse) ends.push(base + encodeCursor(cursor));
@@ -39,6 +53,5 @@ export function scanRange(
   }
   const start = starts.reduce((latest, key) => isBefore(latest, key) ? key : latest);
   const end = ends.reduce((earliest, key) => isBefore(key, earliest) ? key : earliest);
-  if (reverse) return keys.scanBefore(end, (key) => !isBefore(key, start), limit, start);
-  return keys.scan(start, (key) => isBefore(key, end), limit, end);
+  return { start, end, limit, reverse: reverse ?? false };
 }

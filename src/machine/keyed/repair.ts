@@ -1,15 +1,16 @@
 import { fromJson } from "../../node/state/json.ts";
-import { hindranceOf, LAYOUT_KEY, versionIn } from "../../node/machine/replicated/layout.ts";
+import { hindranceOf, LAYOUT_KEY, storesIndexes, versionIn } from "../../node/machine/replicated/layout.ts";
 import { type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import { invalidArgument, quote } from "../../node/state/refusals.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
-import { withUnfilled } from "../migrations/plan.ts";
+import { withUnfilled } from "../stored_indexes/plan.ts";
 import type { Catalog } from "./catalog.ts";
-import { Indexes } from "./indexes.ts";
 import { Items } from "./items.ts";
 import { decodeKey, encodeKey } from "./key_encoding.ts";
 import { toJson } from "./plain_json.ts";
+import { StoredIndexes } from "../stored_indexes/rows.ts";
+import { entryOf } from "./index_entry.ts";
 
 /** Replaces or deletes an item. The value has the shape of the stored one, so a halted migration still converts it. */
 export function repair(catalog: Catalog, keys: Keys, key: string, value: string | null): void {
@@ -25,14 +26,16 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
   if (build === undefined) return new Items(keys, name).write(id, text);
   const layout = catalog.layoutIn(keys);
   const items = new ConvertingItems(keys, name, build, layout.steps);
-  if (text === null) return new Indexes(items).write(id, null);
+  const declared = collections.get(name) ?? [];
+  const stored = storesIndexes(layout, keys) ? new StoredIndexes(items, declared) : null;
+  if (text === null) return (stored ?? items).write(id, null);
   if (items.stored(id) === null && layout.steps.some(({ kind, target }) => kind !== "index" && target === name)) {
     throw invalidArgument(
       `${quote(key)} does not exist, so its version is unknown: add it once the migration has finished`,
     );
   }
   const version = versionIn(keys.get(MACHINE_PREFIX)) ?? build.version;
-  if (hindranceOf(build, version, layout) !== null) {
+  if (hindranceOf(build, version, layout, stored === null) !== null) {
     // This build's index functions do not fit the item yet.
     const next = withUnfilled(layout, version, name);
     if (next.unfilled.length > 0) keys.set(LAYOUT_KEY, JSON.stringify(next));
@@ -40,7 +43,9 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
   }
   try {
     keys.set(key, text);
-    new Indexes(items, collections.get(name)).refresh(id, items.converted(id, text));
+    const converted = items.converted(id, text);
+    for (const index of declared) entryOf(index, id, converted);
+    stored?.refresh(id, converted);
   } catch (error) {
     throw invalidArgument(
       `the value cannot be converted or indexed, so give it the stored shape: ${describeThrown(error)}`,

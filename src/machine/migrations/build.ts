@@ -1,7 +1,7 @@
 // Validates the `migrations` of a definition.
 import type { Build, PlannedStep } from "../../node/machine/replicated/program.ts";
 import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
-import type { DeclaredIndex } from "../keyed/indexes.ts";
+import type { DeclaredIndex } from "../keyed/index_entry.ts";
 
 type Definition = KeyedDefinition<Schema, object, object>;
 

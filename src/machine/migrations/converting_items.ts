@@ -3,8 +3,8 @@
 // Revisions could not tell the two apart, because a restore changes them.
 import { machineFailure } from "../../node/state/refusals.ts";
 import { fromJson } from "../../node/state/json.ts";
-import type { PendingStep } from "../../node/machine/replicated/layout.ts";
-import { type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
+import { MARKER_PREFIX, type PendingStep } from "../../node/machine/replicated/layout.ts";
+import type { Keys } from "../../node/machine/replicated/program.ts";
 import { keyError } from "../../node/state/limits.ts";
 import { isBefore } from "../../node/state/store/key_order.ts";
 import { synchronous } from "../handlers.ts";
@@ -12,8 +12,6 @@ import { Items } from "../keyed/items.ts";
 import { decodeKey } from "../keyed/key_encoding.ts";
 import { toJson } from "../keyed/plain_json.ts";
 import type { DeclaredBuild } from "./build.ts";
-
-const MARKER_PREFIX = `${MACHINE_PREFIX}.converted/`;
 
 /** Shows the items of a collection as they will be once its pending conversions have finished. */
 export class ConvertingItems extends Items {

@@ -1,9 +1,12 @@
 import { fromJson } from "../../node/state/json.ts";
 import {
   closesMachine,
+  formatLayout,
   type Layout,
   LAYOUT_KEY,
+  NO_LAYOUT,
   type PendingStep,
+  stepsAhead,
   versionIn,
 } from "../../node/machine/replicated/layout.ts";
 import { headerOf, type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
@@ -17,57 +20,58 @@ import { momentAt, synchronous } from "../handlers.ts";
 import type { Catalog } from "../keyed/catalog.ts";
 import { StoredCollection } from "../keyed/collection.ts";
 import type { Timers } from "../keyed/definition.ts";
-import { Indexes } from "../keyed/indexes.ts";
 import { Items } from "../keyed/items.ts";
 import { decodeKey } from "../keyed/key_encoding.ts";
 import { scanRange } from "../keyed/range.ts";
 import { timerCall, timersOf } from "../keyed/timers.ts";
 import type { DeclaredBuild } from "./build.ts";
 import { ConvertingItems, covers } from "./converting_items.ts";
-import { collectionOf, switched, withSource, withUnfilled } from "./plan.ts";
 
-type Visitor = (id: string, text: string, isFirst: boolean) => void;
+/** That of `each` returns the text that it leaves in the store. */
+export type Visitor = (id: string, text: string, isFirst: boolean) => unknown;
 
 /**
  * One transaction of a migration. It writes the items together with the cursor, so each is converted exactly once. The
  * switch shares a transaction with the first page, so a migration that fails at once can still be rolled back.
  */
 export class Page {
-  readonly #build: DeclaredBuild;
+  protected readonly build: DeclaredBuild;
   readonly #moment: Moment;
   readonly #timers: Timers;
-  #layout: Layout;
+  protected layout: Layout;
   #calls = 0;
   /** The row that is being handled. */
   #key: string | null = null;
 
-  constructor(private readonly catalog: Catalog, private readonly keys: Keys, place: CommandPlace) {
-    this.#build = catalog.build!;
-    this.#layout = catalog.layoutIn(keys);
+  constructor(protected readonly catalog: Catalog, protected readonly keys: Keys, place: CommandPlace) {
+    this.build = catalog.build!;
+    this.layout = catalog.layoutIn(keys);
     this.#moment = momentAt(place);
     this.#timers = timersOf(keys, catalog.definition.commands, place);
   }
 
   run(): void {
     const { keys, catalog: { definition: { name } } } = this;
-    const { version, indexes } = this.#build;
+    const { version } = this.build;
     const from = versionIn(keys.get(MACHINE_PREFIX));
     if (from !== version) {
-      this.#layout = from === null ? { indexes, unfilled: [], steps: [] } : switched(this.#layout, from, this.#build);
+      this.layout = this.switchFrom(from);
       keys.set(MACHINE_PREFIX, headerOf({ name, version }));
     }
-    for (let step = this.#layout.steps[0]; step !== undefined; step = this.#layout.steps[0]) {
+    for (let step = this.layout.steps[0]; step !== undefined; step = this.layout.steps[0]) {
       try {
-        this.#record(step, this.#advance(step.kind === "index" ? withSource(step, this.catalog) : step));
+        const rest = this.advance(step);
+        const { steps } = this.layout;
+        this.layout = { ...this.layout, steps: rest === null ? steps.slice(1) : steps.with(0, rest) };
       } catch (error) {
         const where = this.#key === null ? `migration ${step.version}` : `the migration of ${this.#key}`;
         throw new Error(`${where} has failed: ${describeThrown(error)}`, { cause: error });
       }
       if (keys.isPageFull()) break;
     }
-    const { steps } = this.#layout;
+    const { steps } = this.layout;
     const bounded = steps.some(closesMachine) ? steps : steps.map((step) => this.#withLastKey(step));
-    keys.set(LAYOUT_KEY, JSON.stringify({ ...this.#layout, steps: bounded }));
+    keys.set(LAYOUT_KEY, this.format(bounded));
   }
 
   /** Without a last key, commands could add items faster than the step reaches them. */
@@ -79,7 +83,7 @@ export class Page {
   }
 
   /** Returns what is left of the step. */
-  #advance(step: PendingStep): PendingStep | null {
+  protected advance(step: PendingStep): PendingStep | null {
     const { keys } = this;
     this.#key = null;
     if (step.kind === "run") {
@@ -88,7 +92,7 @@ export class Page {
     }
     const prefix = step.kind === "eachTimer" ? ALL_TIMERS : new Items(keys, step.target).prefix;
     const within = (key: string): boolean => key.startsWith(prefix) && covers(step, key.slice(prefix.length));
-    const visit = this.#visitorOf(step);
+    const visit = this.visitorOf(step);
     let { after, done = 0 } = step;
     do {
       const [row] = keys.scan(after === undefined ? prefix : `${prefix}${after}\0`, within, 1);
@@ -102,17 +106,22 @@ export class Page {
     return { ...step, after, done };
   }
 
-  #record({ kind, target }: PendingStep, rest: PendingStep | null): void {
-    const { indexes, unfilled, steps } = this.#layout;
-    this.#layout = {
-      indexes,
-      unfilled: kind === "index" && rest === null ? unfilled.filter((name) => collectionOf(name) !== target) : unfilled,
-      steps: rest === null ? steps.slice(1) : steps.with(0, rest),
-    };
+  /** Returns the layout with which this build takes over the data of a version, or starts without data. */
+  protected switchFrom(version: number | null): Layout {
+    return version === null ? NO_LAYOUT : { ...NO_LAYOUT, steps: stepsAhead(this.layout, version, this.build) };
   }
 
-  #visitorOf(step: PendingStep): Visitor {
-    const { keys, catalog } = this;
+  protected format(steps: readonly PendingStep[]): string {
+    return formatLayout(steps, this.build.indexes);
+  }
+
+  /** Writes an item for a step that closes the machine. */
+  protected write(items: Items, id: string, text: string | null): void {
+    items.write(id, text);
+  }
+
+  protected visitorOf(step: PendingStep): Visitor {
+    const { keys } = this;
     const { kind, target } = step;
     if (kind === "eachTimer") return (id, text) => this.#convertTimer(step, ALL_TIMERS + id, text);
     if (kind === "walk") {
@@ -120,25 +129,8 @@ export class Page {
       return (id, text) =>
         this.#call(step, collections, [decodeKey(id), fromJson(text)], this.#nextMoment(), this.#timers);
     }
-    const { steps } = this.#layout;
-    const declared = catalog.collections.get(target) ?? [];
-    const remaining = new ConvertingItems(keys, target, this.#build, steps.slice(1));
-    const indexes = new Indexes(remaining, declared);
-    if (kind === "index") {
-      return (id, text) => {
-        for (const { fullName } of indexes.refresh(id, remaining.converted(id, text))) {
-          const { unfilled } = this.#layout;
-          if (!unfilled.includes(fullName)) this.#layout = { ...this.#layout, unfilled: [...unfilled, fullName] };
-        }
-      };
-    }
-    const items = new ConvertingItems(keys, target, this.#build, steps);
-    const isIndexed = declared.length > 0 && !steps.some(closesMachine);
-    return (id, text, isFirst) => {
-      const stored = items.advance(id, text, isFirst);
-      // The conversion may have been corrected since the index was computed.
-      if (isIndexed) indexes.refresh(id, remaining.converted(id, stored));
-    };
+    const items = new ConvertingItems(keys, target, this.build, this.layout.steps);
+    return (id, text, isFirst) => items.advance(id, text, isFirst);
   }
 
   #convertTimer(step: PendingStep, key: string, text: string): void {
@@ -153,7 +145,7 @@ export class Page {
   }
 
   #call({ id }: PendingStep, ...given: unknown[]): unknown {
-    return synchronous("its function", this.#build.steps.find((step) => step.id === id)!.run(...given), "migration");
+    return synchronous("its function", this.build.steps.find((step) => step.id === id)!.run(...given), "migration");
   }
 
   /** Each call gets an ID of its own, because it may use that as a key. */
@@ -163,7 +155,6 @@ export class Page {
 
   /** The collections have no indexes, because those functions expect the items of the newest version. */
   #collections(walked?: string): Record<string, StoredCollection> {
-    const written = new Set<string>();
     const open = (items: Items): StoredCollection =>
       new StoredCollection(items, (id, text) => {
         if (items.name === walked && text !== null && items.keyOf(id) !== this.#key) {
@@ -171,9 +162,7 @@ export class Page {
             `walk cannot set other keys of ${walked}, which it might visit again: use another collection`,
           );
         }
-        new Indexes(items).write(id, text);
-        if (!written.has(items.name)) this.#layout = withUnfilled(this.#layout, this.#build.version, items.name);
-        written.add(items.name);
+        this.write(items, id, text);
       });
     const names = [...this.catalog.collections.keys()];
     return Object.fromEntries(names.map((name) => [name, open(new Items(this.keys, name))]));

@@ -1,6 +1,6 @@
 // The steps of a migration that run in pages.
 import type { Moment } from "../definition.ts";
-import type { Key, PagedStep, Timers, UntypedCollection } from "../keyed/definition.ts";
+import type { Countable, Key, PagedStep, Timers, UntypedCollection } from "../keyed/definition.ts";
 
 /**
  * Converts each item of a collection, while the machine keeps serving. Calls convert what they read until the migration
@@ -35,7 +35,7 @@ export function each<Old, K extends Key = Key>(
 export function walk<Old, K extends Key = Key>(
   collection: string,
   visit: (
-    collections: Readonly<Record<string, UntypedCollection>>,
+    collections: Readonly<Record<string, UntypedCollection & Countable<Key>>>,
     item: [key: K, value: Old],
     moment: Moment,
     timers: Timers,

@@ -107,7 +107,7 @@ export interface Routing {
 export interface Reports {
   status(awaited: readonly string[]): Pick<StatusResult, "machine" | "timers"> & { readonly troubles: Diagnostic[] };
   findings(awaited: readonly string[]): ShortageReport<ShortageCode>[];
-  usage(): Pick<StoreUsage, "reclaimable" | "commandBytes">;
+  usage(): Pick<StoreUsage, "reclaimable" | "commandBytes" | "indexBytes">;
   /** Returns `null` if the machine has no commands and queries. */
   activity(isVisible: (type: CallType, name: string) => boolean, hasQuorum: boolean): Activity | null;
   /** Explains why the machine rules out a quota; `null` if it does not. */

@@ -30,6 +30,9 @@ export interface Diagnostic {
     | "cannot_hold_quota"
     | "diverged"
     | "duplicate_node"
+    | "index_building"
+    | "index_failed"
+    | "index_halted"
     | "kept_state"
     | "lookup_failed"
     | "majority_unknown"
@@ -127,7 +130,9 @@ export function isDivergence({ code }: Diagnostic): boolean {
 
 /** Returns whether a rollout must stop at this problem, before it replaces the nodes that still work. */
 export function stopsRollout({ code }: Diagnostic): boolean {
-  return code === "migration_mistake" || code === "older_majority" || code === "switch_due" || code === "switch_failed";
+  return code === "migration_mistake" || code === "older_majority" || code === "switch_due" ||
+    code === "switch_failed" ||
+    code === "index_building" || code === "index_failed";
 }
 
 /** Returns whether the problem is that a node's updates are not being decided. */

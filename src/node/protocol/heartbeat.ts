@@ -26,8 +26,13 @@ export interface Hello {
   readonly code?: readonly (readonly [version: number, names: number, source: number, upgrade: number])[];
   /** The runtime that has printed that code. Absent for Deno. */
   readonly runtime?: string;
-  /** Set if its machine has `migrations`. `indexes` is a hash of their names. */
-  readonly build?: Readonly<{ version: number; indexes: number; hasMistake?: boolean; wantsLease?: boolean }>;
+  /**
+   * Set if its machine has `migrations`. `indexes` is a hash of their names. `indexState` is `ready`, `building`,
+   * `failed` or `stored`, and absent if the node or its file's library can only store indexes.
+   */
+  readonly build?: Readonly<
+    { version: number; indexes: number; hasMistake?: boolean; wantsLease?: boolean; indexState?: string }
+  >;
   /**
    * Hashes of a keyed machine's file. `shape` covers all that decides which calls it can run, and `source` the text of
    * its calls. `calls` has their names, unless the receiver is known to have the same shape.

@@ -220,6 +220,8 @@ export interface StatusResult extends Result<"status"> {
       readonly oldest: number;
       readonly indexes: Readonly<Record<string, number>>;
       readonly steps: readonly { readonly id: string }[];
+      /** Set once the indexes are only computed by each node, and no longer stored. */
+      readonly derivesIndexes?: boolean;
     };
     /** The current step of an unfinished migration. */
     readonly migration?: {

@@ -16,6 +16,8 @@ export interface StoreUsage {
   readonly maxLeaseBytes: number;
   /** An estimate of how much of the store each token's commands have added, the largest first. */
   readonly commandBytes?: readonly (readonly [token: string, bytes: number])[];
+  /** An estimate of the memory that this node's indexes take. They do not count towards `bytes`. */
+  readonly indexBytes?: number;
   /**
    * The part of `bytes` and `keys` that failed timers give up to other writes. Absent if there is none.
    *

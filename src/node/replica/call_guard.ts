@@ -1,7 +1,7 @@
 import type { Refusal } from "../state/refusals.ts";
 
-/** A timer is a command. The call of a migration is `to version N`. */
-export type CallKind = "command" | "query" | "migration";
+/** A timer is a command. The call of a migration is `to version N`. An index has one call for each item. */
+export type CallKind = "command" | "query" | "migration" | "index";
 
 /**
  * The host's record of the calls in which its process has died. It differs between nodes, so ask it only about code

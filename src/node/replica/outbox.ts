@@ -4,7 +4,7 @@ import { type ClientResponse, OPEN_ID } from "../protocol/requests.ts";
 import { BaseOutbox, type BaseTimer } from "../../paxos/chain/outbox.ts";
 
 type PartTimer = "join" | "recall" | "move" | "fetch" | "poll" | "reach" | "outvoted";
-type MachineTimer = "machine timer" | "reservation" | "reservation check" | "next slice";
+type MachineTimer = "machine timer" | "reservation" | "reservation check" | "next slice" | "index slice";
 type ServiceTimer = "deadline" | "expiry" | "status" | "live queries" | "live review";
 type StrategyTimer = "lease" | "election" | "extension" | "forward" | "tell" | "group commit" | "thrifty";
 type HostTimer = "room" | "flow control" | "leave";

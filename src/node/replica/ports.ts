@@ -127,6 +127,12 @@ export interface NodeOptions {
     readonly entryBytes?: number;
   };
   /**
+   * Returns whether the host has the memory to go on building indexes.
+   *
+   * @internal
+   */
+  readonly hasRoomForIndexes?: () => boolean;
+  /**
    * Calls `run`, and returns how long it took, in milliseconds. At the limit it interrupts it, and returns `Infinity`,
    * or `null` if the process was paused for most of that time. Without it, a state machine's calls have no time limit.
    *

@@ -12,6 +12,7 @@ const COST = {
   /** These include garbage. The resident size also keeps what long runs of overwrites leave unused in the heap. */
   perByte: { heap: 1.8, memory: 2.8 },
   memoryPerKey: 300,
+  perIndexByte: 1.8,
   /**
    * The least memory for a full store. Handling requests takes memory too, and the factors above allow for it only in a
    * large store.
@@ -76,12 +77,19 @@ export function capacityOf(
   const keys = Math.max(usage.keys, transfer?.totalKeys ?? 0);
   const keyBytes = keys < SAMPLE_KEYS ? USUAL_KEY_BYTES : bytes / keys;
   const growth = Math.max(quota - bytes, 0);
-  const now = { bytes: bytes + usage.leaseBytes, keys: keys + usage.leases };
-  const full = { bytes: now.bytes + growth, keys: Math.min(keys + growth / keyBytes, MAX_KEYS) + usage.leases };
+  const { indexBytes = 0 } = usage;
+  const fullKeys = Math.min(keys + growth / keyBytes, MAX_KEYS);
+  const now = { bytes: bytes + usage.leaseBytes, keys: keys + usage.leases, indexBytes };
+  const full = {
+    bytes: now.bytes + growth,
+    keys: fullKeys + usage.leases,
+    indexBytes: indexBytes * Math.max(fullKeys / Math.max(keys, SAMPLE_KEYS), 1),
+  };
 
   const memory = (resource: "heap" | "memory", limit: number | null): CapacityReport[] => {
     if (limit === null) return [];
-    const dataOf = ({ bytes, keys }: typeof now) => COST.perByte[resource] * bytes + COST.memoryPerKey * keys;
+    const dataOf = ({ bytes, keys, indexBytes }: typeof now) =>
+      COST.perByte[resource] * bytes + COST.memoryPerKey * keys + COST.perIndexByte * indexBytes;
     // If the limit is near or below `baseBytes`, the node evidently needs less than that, so assume that half is
     // available.
     const room = Math.max(limit - COST.baseBytes, limit / 2);
@@ -114,9 +122,11 @@ export function capacityOf(
   return estimates.map(measured);
 }
 
-/** Estimates what the keys and leases take of the memory or of the heap. */
-function storeBytesIn(resource: "heap" | "memory", { bytes, leaseBytes, keys, leases }: StoreUsage): number {
-  return COST.perByte[resource] * (bytes + leaseBytes) + COST.memoryPerKey * (keys + leases);
+/** Estimates what the keys, leases and indexes take of the memory or of the heap. */
+function storeBytesIn(resource: "heap" | "memory", usage: StoreUsage): number {
+  const { bytes, leaseBytes, keys, leases, indexBytes = 0 } = usage;
+  return COST.perByte[resource] * (bytes + leaseBytes) + COST.memoryPerKey * (keys + leases) +
+    COST.perIndexByte * indexBytes;
 }
 
 /** Returns whether the store takes so little of this memory or heap that deleting keys is no remedy. */
@@ -142,7 +152,8 @@ export function connectionMemoryOf(usage: StoreUsage, memoryBytes: number | null
   const { limitBytes, neededBytes, neededAtQuotaBytes } = memory;
   // A host may have been sized for a few large values, so further keys count only once they exist.
   const fullBytes = Math.max(
-    COST.baseBytes + COST.perByte.memory * Math.max(usage.maxBytes, usage.bytes) + COST.memoryPerKey * usage.keys,
+    COST.baseBytes + COST.perByte.memory * Math.max(usage.maxBytes, usage.bytes) + COST.memoryPerKey * usage.keys +
+      COST.perIndexByte * (usage.indexBytes ?? 0),
     COST.leastMemory.bytes + COST.leastMemory.perByte * usage.maxBytes,
   );
   return {

@@ -40,6 +40,12 @@ const HEAP_PER_WEIGHT = 2;
 /** A node that runs at all can hold a store of this fraction of its limit. */
 const MIN_STORE_SHARE = 1 / 32;
 
+/**
+ * A build of indexes may use up margins, as if the limits were this much higher. A node that writes have filled could
+ * otherwise not get its indexes back after a restart.
+ */
+export const BUILD_ALLOWANCE = 1.2;
+
 export interface DiskSpace {
   readonly freeBytes: number;
   /** The size of all files of the node, except its reserve. */
@@ -87,6 +93,11 @@ export function spareInMemory(limit: number, otherBytes: number, sample: HeapSam
   const droppableBytes = Math.min(EXECUTABLE_BYTES, otherBytes, (1 - USABLE_MEMORY) * limit);
   const usableBytes = USABLE_MEMORY * limit + droppableBytes - otherBytes;
   return ceilingOf(usableBytes / MEMORY_PER_LIVE_BYTE, limit, sample) - weight;
+}
+
+/** Returns the weight that takes as much of the heap as indexes of this size. */
+export function indexWeight(bytes: number): number {
+  return bytes / HEAP_PER_WEIGHT;
 }
 
 function ceilingOf(maxLiveBytes: number, limit: number, { liveBytes, weight }: HeapSample): number {

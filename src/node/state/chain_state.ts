@@ -21,6 +21,7 @@ import type { Store } from "./store/store.ts";
 import type { StoreRunner } from "./store/writer.ts";
 import { storeRunnerFor } from "./store/store_runner.ts";
 import { isCustomized, Values } from "./values.ts";
+import type { DerivedIndexes } from "../machine/replicated/indexes/derived_indexes.ts";
 
 export type { Snapshot };
 
@@ -30,6 +31,8 @@ export const DEFERS_UPGRADE: unique symbol = Symbol("defers upgrade");
 export const DEFERS_COMMANDS: unique symbol = Symbol("defers commands");
 /** @internal */
 export const DATA_VERSION: unique symbol = Symbol("data version");
+/** @internal */
+export const INDEXES: unique symbol = Symbol("indexes");
 /** @internal */
 export const CHANGED_IN: unique symbol = Symbol("changed in");
 
@@ -136,6 +139,15 @@ export class ChainState {
    */
   get [DATA_VERSION](): DataVersion | null {
     return this.#commands?.dataVersion() ?? null;
+  }
+
+  /**
+   * This node's indexes, which are no part of the replicated state; `null` without a keyed machine.
+   *
+   * @internal
+   */
+  get [INDEXES](): DerivedIndexes | null {
+    return this.#commands?.indexes ?? null;
   }
 
   /** The protocol version under which the next entry is applied. */

@@ -99,11 +99,17 @@ export interface Rules {
    */
   readonly reclaimsFailedTimers?: boolean;
   /**
-   * Whether a command that runs on every node may scan with a `cursor`.
+   * Whether a command that runs on every node may scan with a `cursor`, and `count`.
    *
    * @internal
    */
   readonly hasCursors?: boolean;
+  /**
+   * Whether every member can compute indexes, so that they need not be stored.
+   *
+   * @internal
+   */
+  readonly derivesIndexes?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
@@ -183,6 +189,7 @@ const VERSION_7: Rules = {
   detectsRuntimeErrors: true,
   reclaimsFailedTimers: true,
   hasCursors: true,
+  derivesIndexes: true,
 };
 
 /** The rules in version order. Never change a released version; append a new one. */

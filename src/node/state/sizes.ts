@@ -99,3 +99,8 @@ export function leaseBytes(lease: KeyLease): number {
   }
   return bytes;
 }
+
+/** V8 stores a string with two bytes per character if any of them is beyond Latin-1. */
+export function heapBytes(text: string): number {
+  return text.length * (/[\u0100-\uffff]/.test(text) ? 2 : 1);
+}

@@ -107,7 +107,7 @@ const machine = openRecord({ name: text(100), ...versions }, {
     oldest: whole(1),
     indexes: record({}, {}, "keep"),
     steps: listOf(openRecord({ id: text() })),
-  }),
+  }, { derivesIndexes: flag }),
   migration: openRecord({ step: text(), target: text(), done: whole(), later: whole(), closed: flag }, {
     total: whole(),
   }),
@@ -133,6 +133,7 @@ const usage = recordOf<StoreUsage>("remove", {
 }, {
   quota: whole(),
   commandBytes: listOf(tuple([text(), whole()])),
+  indexBytes: whole(),
   reclaimable: recordOf<Reclaimable>("remove", { bytes: whole(), keys: whole() }),
 });
 const capacity = listOf(recordOf<CapacityReport>("remove", {

@@ -156,7 +156,11 @@ const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks:
   runtime: text(16),
   recurring: whole(),
   idempotencyTtlMs: whole(),
-  build: openRecord({ version: whole(1), indexes: whole() }, { hasMistake: flag, wantsLease: flag }),
+  build: openRecord({ version: whole(1), indexes: whole() }, {
+    hasMistake: flag,
+    wantsLease: flag,
+    indexState: text(16),
+  }),
   file: openRecord({ shape: whole(), source: whole() }, {
     calls: openRecord({ commands: listOf(whole()), queries: listOf(whole()) }),
   }),

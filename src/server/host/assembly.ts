@@ -140,6 +140,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     marksStatusPolls: true,
     sizes,
     measureRoom: () => gauge.room(),
+    hasRoomForIndexes: () => gauge.hasRoomForIndexes(),
     ...(callGuard && { callGuard }),
     // Imported lazily, so that a node without a state machine spends no memory on it.
     ...(createMachine && { createMachine, runWithin: (await import("../../system/platform/run_within.ts")).runWithin }),

@@ -22,7 +22,7 @@ const REFUSED_MINUTES = [1, 10, 60, 360];
 const SUSPENDED_MINUTES = [0, 1, 2, 4, 8, 15];
 const REMEMBERED_MS = 86_400_000;
 const MAX_SUSPECTS = 4096;
-const SALTS = { command: 0, query: 1, migration: 2 };
+const SALTS = { command: 0, query: 1, migration: 2, index: 3 };
 
 /** `isShared` is set once the call has returned, if the promises of earlier calls are still to run. */
 type Trial = Readonly<{ id: number; nameId: number; name: string; isShared?: boolean }>;

@@ -8,15 +8,17 @@ import { serverPlatform } from "../../system/platform/server_platform.ts";
 import type { HostLimits } from "../../node/service/capacity.ts";
 import {
   betterSample,
+  BUILD_ALLOWANCE,
   type DiskSpace,
   type HeapSample,
+  indexWeight,
   keptOnDisk,
   spareInHeap,
   spareInMemory,
   spareOnDisk,
   WORKING_BYTES,
 } from "../../node/service/headroom.ts";
-import type { ChainState } from "../../node/state/chain_state.ts";
+import { type ChainState, INDEXES } from "../../node/state/chain_state.ts";
 import type { Draft } from "../../node/state/draft.ts";
 import { COPIES } from "../../node/replica/state_copies.ts";
 import { slotBytesFor } from "../../system/storage/state_log.ts";
@@ -85,7 +87,7 @@ export class HostGauge {
    * run.
    */
   readonly #collections = new FinalizationRegistry<null>(() => {
-    this.#sample = { liveBytes: getHeapStatistics().used_heap_size, weight: this.state.contents?.weight ?? 0 };
+    this.#sample = { liveBytes: getHeapStatistics().used_heap_size, weight: this.#weightInMemory };
     this.#collections.register({}, null);
   });
 
@@ -117,28 +119,49 @@ export class HostGauge {
     return { resource, spareWeight, entryBytes: largestEntry(disk, weight, this.segments.deletingBytes()) };
   }
 
+  hasRoomForIndexes(): boolean {
+    const { heap, memory } = this.#measureMemory(BUILD_ALLOWANCE);
+    return Math.min(heap, memory) > 0;
+  }
+
   limits(): Required<HostLimits> {
-    const { weight = 0, bytes = 0, longestValue = 0, rows, leases } = this.state.contents ?? {};
+    const { bytes = 0, longestValue = 0, rows, leases } = this.state.contents ?? {};
+    const { heapBytes, heap, memory } = this.#measureMemory();
+    const disk = this.#freeBytes > AMPLE_BYTES && !this.store.savesSpace ? this.#disk : this.#measureDisk();
+    return {
+      heapBytes: heapBytes || null,
+      memoryBytes: this.#memoryBytes,
+      diskBytes: disk && this.#freeBytes + disk.ownBytes,
+      freeDiskBytes: disk && this.#freeBytes,
+      spare: {
+        disk: disk ? spareOnDisk(disk, bytes + (leases?.bytes ?? 0), rows?.size ?? 0, longestValue) : Infinity,
+        heap,
+        memory,
+      },
+    };
+  }
+
+  get #weightInMemory(): number {
+    return (this.state.contents?.weight ?? 0) + indexWeight(this.state[INDEXES]?.bytes ?? 0);
+  }
+
+  /** Returns the heap limit, and the spare weight in the heap and in memory. `scale` multiplies both limits. */
+  #measureMemory(scale = 1): Readonly<Record<"heapBytes" | "heap" | "memory", number>> {
+    const weight = this.#weightInMemory;
     const { heap_size_limit: heapBytes, used_heap_size: liveBytes, total_physical_size: resident } =
       getHeapStatistics();
     const sample = this.#sample = betterSample(this.#sample, { liveBytes, weight });
-    const disk = this.#freeBytes > AMPLE_BYTES && !this.store.savesSpace ? this.#disk : this.#measureDisk();
     // V8 does not report the young generation's size. Estimate it from the new space, which is two thirds of it and
     // reaches its limit early when the store grows.
     const newSpace = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
     this.#youngBytes = Math.max(this.#youngBytes, 1.5 * (newSpace?.space_size ?? 0));
     const memoryBytes = this.#memoryBytes;
     const otherBytes = Math.max(serverPlatform.residentBytes() - resident, 0);
+    const oldBytes = heapBytes - this.#youngBytes + COVERED_YOUNG_BYTES;
     return {
-      heapBytes: heapBytes || null,
-      memoryBytes,
-      diskBytes: disk && this.#freeBytes + disk.ownBytes,
-      freeDiskBytes: disk && this.#freeBytes,
-      spare: {
-        disk: disk ? spareOnDisk(disk, bytes + (leases?.bytes ?? 0), rows?.size ?? 0, longestValue) : Infinity,
-        heap: heapBytes ? spareInHeap(heapBytes - this.#youngBytes + COVERED_YOUNG_BYTES, sample, weight) : Infinity,
-        memory: memoryBytes ? spareInMemory(memoryBytes, otherBytes, sample, weight) : Infinity,
-      },
+      heapBytes,
+      heap: heapBytes ? spareInHeap(scale * oldBytes, sample, weight) : Infinity,
+      memory: memoryBytes ? spareInMemory(scale * memoryBytes, otherBytes, sample, weight) : Infinity,
     };
   }
 

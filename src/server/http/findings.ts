@@ -64,7 +64,7 @@ function problemOf({ kind, code, text, next = RUN_DOCTOR }: Diagnostic): NodeFin
 }
 
 /**
- * Removes the value from a status, and the error text of a state machine's failed migration, which can quote its state.
+ * Removes the value from a status, and the error of a failed migration or index, which can quote the machine's state.
  */
 export function publicStatus<T extends StatusResult>(status: T): T {
   const { machine } = status;
@@ -78,6 +78,9 @@ export function publicStatus<T extends StatusResult>(status: T): T {
         ...(next && { next }),
         text: "a migration of the state machine cannot go on: the node's log says why",
       };
+    }
+    if (trouble.code === "index_failed" || trouble.code === "index_halted") {
+      return { ...trouble, text: trouble.text.replace(/\(.*\)/s, "(see the node's log)") };
     }
     const text = trouble.code === "upgrade_failed" && machine !== undefined
       ? `the state machine of node ${trouble.about} cannot be upgraded to version ${machine.version + 1}: ` +

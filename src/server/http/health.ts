@@ -52,9 +52,9 @@ export class Health {
     if (unusable !== undefined) return text(503, [unusable.text, ...reasons].join("\n"));
     // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
     // Nor does a restore, which may need a load balancer to keep the node, a file that waits for the operator, or a
-    // halted migration that leaves the machine open.
+    // halted index or migration that leaves the machine open.
     const isHealthy = status.troubles.every(({ about, code }) =>
-      (about ?? this.name) !== this.name || code === "restoring" || code === "kept_state" ||
+      (about ?? this.name) !== this.name || code === "restoring" || code === "kept_state" || code === "index_halted" ||
       (code === "migration_halted" && !status.machine?.migration?.closed)
     );
     return isHealthy ? text(200, "ok") : text(503, reasons.join("\n"));

@@ -28,15 +28,17 @@ export function machineView({ createMachine }: Subject): MachineView {
     const { program } = runner;
     if (program === null) return [fromJson(JSON.stringify(saved)), version];
     const build = program.build ?? { version, oldest: version, indexes: {}, steps: [] };
-    return isReadable(saved as Row[], build) ? [program.inspect(saved as Row[]), build.version] : null;
+    return isReadable(saved as Row[], build, program.indexes !== undefined)
+      ? [program.inspect(saved as Row[]), build.version]
+      : null;
   };
 }
 
-function isReadable(rows: readonly Row[], build: Build): boolean {
+function isReadable(rows: readonly Row[], build: Build, derives: boolean): boolean {
   const textOf = (wanted: string): string | undefined => rows.find(([key]) => key === wanted)?.[1];
   const version = versionIn(textOf(MACHINE_PREFIX));
   const layout = parseLayout(textOf(LAYOUT_KEY));
-  return version === null || (layout.unfilled.length === 0 && hindranceOf(build, version, layout) === null);
+  return version === null || (layout.unfilled.length === 0 && hindranceOf(build, version, layout, derives) === null);
 }
 
 /** Leaves the saved state of a machine that is not keyed as it is. */

@@ -2,7 +2,7 @@ import type { Update } from "../../state/entry.ts";
 import { fnv1a } from "../../state/hash.ts";
 
 export interface Call {
-  readonly kind: "command" | "timer" | "upkeep" | "query" | "migration";
+  readonly kind: "command" | "timer" | "upkeep" | "query" | "migration" | "index";
   /** Its name and argument. */
   readonly text: string;
   /** The name of the HTTP token that has sent it. */

@@ -79,17 +79,17 @@ export class LiveQueries {
     this.#unseen = instanceNumber;
     if (this.#all.size === 0) return;
     // Only the reads of a keyed machine are known.
-    if (store === null || runner.program === null) return this.#invalidateAll();
-    if (runner.version !== this.#version || store.history.from(instanceNumber) > unseen) return this.#invalidateAll();
+    if (store === null || runner.program === null) return this.invalidateAll();
+    if (runner.version !== this.#version || store.history.from(instanceNumber) > unseen) return this.invalidateAll();
     for (const [[, changes]] of store.history.since(unseen)) {
-      for (const change of changes) if (isKeyChange(change)) this.#changed(change[0]);
+      for (const change of changes) if (isKeyChange(change)) this.changed(change[0]);
     }
   }
 
   /** Call this when the node has started, or has replaced its state. */
   skipped(): void {
     this.#unseen = this.node.instanceNumber;
-    this.#invalidateAll();
+    this.invalidateAll();
   }
 
   /** Call this when the timer `live queries` expires. */
@@ -130,14 +130,16 @@ export class LiveQueries {
     return query;
   }
 
-  #changed(key: string): void {
+  /** Call this for an entry of an index too. */
+  changed(key: string): void {
+    if (this.#all.size === 0) return;
     // The header changes with a new version or a restore. The layout also changes with each page of a migration, which
     // alters no answer by itself.
-    if (key === MACHINE_PREFIX) this.#invalidateAll();
+    if (key === MACHINE_PREFIX) this.invalidateAll();
     else if (key !== LAYOUT_KEY) this.#index.readersOf(key).forEach((query) => this.#invalidate(query));
   }
 
-  #invalidateAll(): void {
+  invalidateAll(): void {
     for (const query of this.#all.values()) this.#invalidate(query);
   }
 

@@ -116,8 +116,10 @@ export class Scheduler implements Pacing {
     account.turn = ++this.#turns;
     account.usedMs = tookMs + (account.slice === batch ? account.usedMs : 0);
     account.slice = batch;
-    this.usage.add(id, call, tookMs);
-    this.counts.ran(call, tookMs);
+    if (call.kind !== "index") {
+      this.usage.add(id, call, tookMs);
+      this.counts.ran(call, tookMs);
+    }
     if (this.#slice.batch !== batch) this.#slice = { batch, usedMs: 0 };
     this.#slice.usedMs += tookMs;
     // No call may follow a suspect in its turn of the host's event loop.

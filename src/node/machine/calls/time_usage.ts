@@ -32,7 +32,7 @@ export class TimeUsage {
 
   add(account: string, call: Call, tookMs: number): void {
     // A migration is meant to use the spare time, and the status shows it separately.
-    if (call.kind === "upkeep" && parseBuiltIn(call.text)[0] === ".migrate") return;
+    if (call.kind === "upkeep" && [".migrate", ".indexes.drop"].includes(parseBuiltIn(call.text)[0]!)) return;
     const nowMs = this.node.env.now();
     if (nowMs >= this.#window.untilMs) this.#window = { untilMs: nowMs + WINDOW_MS, ms: 0, uses: new Map() };
     const window = this.#window;

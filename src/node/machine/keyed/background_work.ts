@@ -106,11 +106,18 @@ export class BackgroundWork {
     return rules.carriesOutputs === true && store !== null && !state[DEFERS_COMMANDS];
   }
 
+  /** A timer that finds an index unfinished would be set aside for longer than most builds take. */
+  get #runsTimers(): boolean {
+    return this.rollout.hindrance === null && this.rollout.indexState !== "building";
+  }
+
   *#work(now: number): Iterable<Update> {
     if (!this.#mayRun) return;
-    const pages = [this.upkeep.nextExpiry(now), this.rollout.next()].filter((page) => page !== null);
+    const pages = [this.upkeep.nextExpiry(now), this.rollout.next() ?? this.upkeep.nextIndexDrop(this.rollout)].filter((
+      page,
+    ) => page !== null);
     if (this.#pageGoesFirst) yield* pages;
-    if (this.rollout.hindrance === null) {
+    if (this.#runsTimers) {
       const upkeep = this.upkeep.next();
       if (upkeep !== null) yield upkeep;
       yield* this.#queue.due(now);
@@ -125,7 +132,7 @@ export class BackgroundWork {
     if (!this.#mayRun) return void (this.#nextAt = Infinity);
     const now = this.time.forQuery;
     const [next] = this.#work(now);
-    if (next === undefined && this.rollout.hindrance !== null) return void (this.#nextAt = Infinity);
+    if (next === undefined && !this.#runsTimers) return void (this.#nextAt = Infinity);
     // The members' turns count from when a timer can run, which may be long after its time.
     this.#nextAt = next === undefined ? Math.max(queue.searchAt, now) : Math.min(this.#nextAt, now);
     const waitMs = next === undefined ? this.#nextAt - now : this.#waitMs();

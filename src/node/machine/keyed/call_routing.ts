@@ -11,7 +11,8 @@ import type { Program } from "../replicated/program.ts";
 import { type Refusal, REFUSALS } from "../../state/refusals.ts";
 import { nameOf, namesIn } from "../calls/call_names.ts";
 import { DENO } from "../versions/machine_code.ts";
-import { indexesHash, type Rollout } from "./rollout.ts";
+import { indexesHash } from "./stored_index_upgrade.ts";
+import { indexRank, type Rollout } from "./rollout.ts";
 import type { BackgroundWork } from "./background_work.ts";
 import type { CallType } from "../../protocol/activity.ts";
 import type { KeyedNode } from "../runtime_node.ts";
@@ -70,8 +71,9 @@ export class CallRouting implements Routing {
     const hello = this.node.heartbeats.of(peer);
     if (hello === null || (hello.build ?? program.build) === undefined) return false;
     // The shape does not cover the functions of indexes.
-    const hasMistake = hello.build?.hasMistake || this.rollout.hasChangedIndex;
-    return hello.file?.shape !== this.#file?.shape || hasMistake || hello.build?.wantsLease === true;
+    const hasMistake = hello.build?.hasMistake || this.rollout.storedIndexes.mistake !== null;
+    return hello.file?.shape !== this.#file?.shape || hasMistake || hello.build?.wantsLease === true ||
+      this.#compareIndexes(peer) !== 0;
   }
 
   get isMixed(): boolean {
@@ -83,14 +85,13 @@ export class CallRouting implements Routing {
     const { options, state: { runner } } = this.node;
     const { build, file, runtime = DENO } = this.node.heartbeats.of(peer) ?? {};
     return build !== undefined && build.version === runner.program.build?.version &&
-      build.indexes === indexesHash(runner.program.build) &&
+      (build.indexes === indexesHash(runner.program.build) || !this.node.state[DATA_VERSION].storesIndexes) &&
       runtime === (options.runtime ?? DENO) && file?.source !== this.#file?.source;
   }
 
-  #fitsData({ build }: Member): boolean {
-    const { runner, [DATA_VERSION]: data } = this.node.state;
-    if (build === undefined) return data.version === runner.version && data.layout.steps.length === 0;
-    return build.version === data.version && build.indexes === indexesHash(data.layout) && !build.hasMistake;
+  /** Returns a positive number if the peer can read more of its indexes than this node, and a negative one if fewer. */
+  #compareIndexes(peer: string): number {
+    return indexRank(this.node.heartbeats.of(peer)?.build) - indexRank(this.rollout);
   }
 
   /** Returns `undefined` if the names are unknown, as are those of a node of 0.6. */
@@ -104,7 +105,7 @@ export class CallRouting implements Routing {
 
   #canRun(peer: string, kind: CallType, call: string): boolean {
     const hello = this.node.heartbeats.of(peer)!;
-    return this.#fitsData(hello) && this.#has(this.#callsOf(hello), kind, namesIn(call));
+    return this.rollout.fitsData(hello) && this.#has(this.#callsOf(hello), kind, namesIn(call));
   }
 
   #runsHere(update: Update): boolean {
@@ -121,25 +122,29 @@ export class CallRouting implements Routing {
 
   #mustKeepFrom(peer: string, update: Update): boolean {
     if (isMigration(update)) return this.rollout.lacking.includes(peer);
-    return isCommand(update) && this.#runsHere(update) && !this.#canRun(peer, "commands", update.value ?? "");
+    if (!isCommand(update) || !this.#runsHere(update)) return false;
+    return this.#compareIndexes(peer) < 0 || !this.#canRun(peer, "commands", update.value ?? "");
   }
 
   /** A master names only a peer to which it will yield. */
   peerForCommand(update: Update, self: { readonly isMaster: boolean }): string | null {
-    if (!this.isMixed || !isCommand(update) || this.#runsHere(update)) return null;
-    return this.#pick("commands", update.value ?? "", (peer) => !self.isMaster || this.compareAsMaster(peer) > 0);
+    if (!this.isMixed || !isCommand(update)) return null;
+    const isEligible = (peer: string): boolean => !self.isMaster || this.compareAsMaster(peer) > 0;
+    return this.#pick("commands", update.value ?? "", this.#runsHere(update), isEligible);
   }
 
   peerForQuery(call: string): string | null {
     const runsHere = (this.rollout.hindrance?.kind ?? "closed") === "closed" &&
       this.#has(this.#file?.calls, "queries", namesIn(call));
-    return runsHere ? null : this.#pick("queries", call, () => true);
+    return this.#pick("queries", call, runsHere, () => true);
   }
 
-  #pick(kind: CallType, call: string, isEligible: (peer: string) => boolean): string | null {
+  /** A call that `runsHere` still goes to a peer with more indexes, because only running it shows which it needs. */
+  #pick(kind: CallType, call: string, runsHere: boolean, isEligible: (peer: string) => boolean): string | null {
     const { env, peers, resendMs } = this.node;
     const silenceOf = (peer: string): number => this.#unanswered.get(peer) ?? 0;
-    const able = peers.filter((peer) => this.#isOtherVoter(peer) && isEligible(peer) && this.#canRun(peer, kind, call));
+    const able = peers.filter((peer) => !runsHere || this.#compareIndexes(peer) > 0)
+      .filter((peer) => this.#isOtherVoter(peer) && isEligible(peer) && this.#canRun(peer, kind, call));
     if (able.length === 0) return null;
     if (env.now() - this.#probedAtMs >= Math.max(PROBE_INTERVAL_MS, resendMs)) {
       this.#probedAtMs = env.now();
@@ -148,7 +153,8 @@ export class CallRouting implements Routing {
         this.node.heartbeats.ask(peer);
       }
     }
-    return able.sort((a, b) => silenceOf(a) - silenceOf(b)).find((peer) => silenceOf(peer) < MAX_UNANSWERED) ?? null;
+    able.sort((a, b) => this.#compareIndexes(b) - this.#compareIndexes(a) || silenceOf(a) - silenceOf(b));
+    return able.find((peer) => silenceOf(peer) < MAX_UNANSWERED) ?? null;
   }
 
   #isOtherVoter(peer: string): boolean {
@@ -157,8 +163,8 @@ export class CallRouting implements Routing {
   }
 
   /**
-   * A node that can switch the version comes first, then one that fits the data, and of two such, one that has all the
-   * other's commands and more. That order ignores the load, so the lease comes to rest.
+   * A node that can switch the version comes first, then one that fits the data, then one with its indexes, and then
+   * one that has all the other's commands and more. That order ignores the load, so the lease comes to rest.
    */
   compareAsMaster(peer: string): number {
     const hello = this.node.heartbeats.of(peer);
@@ -167,8 +173,9 @@ export class CallRouting implements Routing {
     const switches = ({ build }: Member): boolean => build?.wantsLease === true && (isEmpty || build.version > version);
     const own = this.rollout.tell();
     if (switches(hello) || switches(own)) return Number(switches(hello)) - Number(switches(own));
-    const fits = this.#fitsData(own);
-    if (!fits || !this.#fitsData(hello)) return Number(this.#fitsData(hello)) - Number(fits);
+    const fits = this.rollout.fitsData(own);
+    if (!fits || !this.rollout.fitsData(hello)) return Number(this.rollout.fitsData(hello)) - Number(fits);
+    if (this.#compareIndexes(peer) !== 0) return this.#compareIndexes(peer);
     const ours = new Set(this.#file?.calls.commands);
     const theirs = new Set(this.#callsOf(hello)?.commands ?? ours);
     return Number(theirs.isSupersetOf(ours)) - Number(ours.isSupersetOf(theirs));

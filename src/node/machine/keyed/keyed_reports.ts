@@ -10,6 +10,8 @@ import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "./
 import { reclaimableIn } from "../replicated/failed_timers.ts";
 import { storeOf } from "../../state/values.ts";
 import { timerActivity, timerReport } from "./timer_report.ts";
+import { INDEXES } from "../../state/chain_state.ts";
+import { indexTroubles } from "./index_report.ts";
 
 export function keyedReports(
   node: KeyedNode,
@@ -25,13 +27,15 @@ export function keyedReports(
     ...common,
     status(awaited) {
       const timers = timerReport(node.state, background.waiting);
-      const troubles = rolloutTroubles(node, rollout, awaited);
+      const troubles = [...rolloutTroubles(node, rollout, awaited), ...indexTroubles(node, rollout, awaited)];
       return { ...machineReport(node, rollout), ...(timers && { timers }), troubles };
     },
     usage() {
       const { contents, commandBytes } = storeOf(node.state.machine)!;
       const reclaimable = reclaimableIn(contents, node.state);
+      const indexBytes = node.state[INDEXES].bytes;
       return {
+        ...(indexBytes > 0 && { indexBytes }),
         ...(reclaimable.keys > 0 && { reclaimable }),
         ...(commandBytes && { commandBytes: bytesByToken(commandBytes) }),
       };

@@ -16,6 +16,8 @@ import { builtInOf } from "../replicated/built_ins.ts";
 import { isCommand, isQuery } from "../../state/calls.ts";
 import { keyedReports } from "./keyed_reports.ts";
 import { rulesOf } from "../../state/rules.ts";
+import { Indexer } from "./indexer.ts";
+import type { TimerName } from "../../replica/outbox.ts";
 
 const NO_IDEMPOTENCY = "idempotency keys need protocol version 6: start or upgrade all nodes, and see paxos status";
 const NO_BUILT_INS = "built-in commands need protocol version 6: upgrade all nodes, and see paxos status";
@@ -33,6 +35,7 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
   readonly routing: CallRouting;
   readonly reports: Reports;
   readonly #upkeep = new Upkeep(this.node);
+  readonly #indexer = new Indexer(this.node, this.calls);
   readonly #source: CommandSource = {
     due: (now, maxBytes, others) => this.background.due(now, maxBytes, others),
     refusalOf: (update) => this.routing.refusalOf(update),
@@ -79,9 +82,16 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
 
   review(): void {
     this.node.time.review?.();
-    this.rollout.sampleIndexes(this.calls.timeLimit);
+    this.#indexer.review();
+    this.rollout.storedIndexes.sample(this.calls.timeLimit);
     this.rollout.announce();
     this.background.review();
+  }
+
+  override timerFired(name: TimerName): void {
+    if (name !== "index slice") return super.timerFired(name);
+    this.#indexer.run();
+    this.review();
   }
 
   override tell(known: Hello | null): Partial<Hello> {
@@ -91,7 +101,7 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
   hear(peer: string): void {
     this.routing.heard(peer);
     // This heartbeat may have completed the majority.
-    if (this.rollout.work === "switch") this.node.out.setTimer("machine timer", 0);
+    if (this.rollout.work === "switch" || this.rollout.endsStoredIndexes) this.node.out.setTimer("machine timer", 0);
   }
 
   override receive(report: SlowCall): void {

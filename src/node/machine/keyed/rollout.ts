@@ -1,17 +1,15 @@
 import type { Hello } from "../../protocol/messages.ts";
-import { DATA_VERSION } from "../../state/chain_state.ts";
+import { DATA_VERSION, INDEXES } from "../../state/chain_state.ts";
 import type { Update } from "../../state/entry.ts";
-import { fnv1a } from "../../state/hash.ts";
 import { isMigration, migrationUpdate, parseBuiltIn, REPAIR } from "../replicated/built_ins.ts";
-import { type DataVersion, dueWork } from "../replicated/data_version.ts";
-import { type Hindrance, indexMistake } from "../replicated/layout.ts";
-import { type Build, MACHINE_PREFIX } from "../replicated/program.ts";
-import { Workspace } from "../replicated/workspace.ts";
+import { dueWork } from "../replicated/data_version.ts";
+import type { Hindrance } from "../replicated/layout.ts";
+import type { Build, IndexOutage } from "../replicated/program.ts";
 import { causeOfCode } from "../../state/refusals.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
-import type { TimeLimit } from "../calls/time_limit.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import { isUpkeep, type UpkeepUpdate } from "../replicated/upkeep_updates.ts";
+import { indexesHash, StoredIndexUpgrade } from "./stored_index_upgrade.ts";
 
 /** The pause before a failed page is tried again. */
 const RETRY_MS = 5000;
@@ -29,8 +27,14 @@ const MIGRATING: Hindrance = {
   next: "wait until that has finished or failed, and see paxos status",
 };
 
-export function indexesHash({ indexes }: Pick<Build, "indexes">): number {
-  return fnv1a(Object.keys(indexes).sort().join());
+/** With `stored`, an index has halted, and the node reads the rows of 0.7 instead. */
+type IndexState = "ready" | "stored" | IndexOutage;
+type Standing = Readonly<{ hasMistake: boolean; wantsLease: boolean; indexState?: IndexState }>;
+
+/** Returns 0 for a member that can read all its indexes, and less the fewer it can. */
+export function indexRank(member: { readonly indexState?: string | undefined } | undefined): number {
+  const state = member?.indexState;
+  return state === "building" ? -2 : state === "failed" ? -1 : 0;
 }
 
 /** A refused switch or page. It has changed nothing, so a restarted node learns of it from the next attempt. */
@@ -53,52 +57,44 @@ export interface MigrationFailure {
  */
 export class Rollout {
   #failure: MigrationFailure | null = null;
-  #announced = { hasMistake: false, wantsLease: false };
-  #indexMistake: Hindrance | null = null;
-  #sampled: DataVersion | null = null;
-  /** The prefixes of the collections that had no item to sample, as on a node that has yet to catch up. */
-  #unsampled: readonly string[] = [];
-  /** Such a sample proves nothing. It is not repeated, because it would block the node after every page. */
-  #wasSampleOverlong = false;
+  readonly storedIndexes: StoredIndexUpgrade;
+  #announced: Standing = { hasMistake: false, wantsLease: false, indexState: "ready" };
 
-  constructor(protected readonly node: KeyedNode) {}
+  constructor(protected readonly node: KeyedNode) {
+    this.storedIndexes = new StoredIndexUpgrade(node);
+  }
 
   get #build(): Build | undefined {
     return this.node.state.runner.program.build;
   }
 
   get hindrance(): Hindrance | null {
-    return this.node.state[DATA_VERSION].hindrance ?? this.#indexMistake;
+    return this.node.state[DATA_VERSION].hindrance ?? this.storedIndexes.mistake;
   }
 
-  get hasChangedIndex(): boolean {
-    return this.#indexMistake !== null;
+  /** `undefined` if the file has the library of 0.7. */
+  get indexState(): IndexState | undefined {
+    const { state } = this.node;
+    if (state.runner.program.indexes === undefined) return undefined;
+    const { all, outage } = state[INDEXES];
+    const readsRows = outage === "failed" && state[DATA_VERSION].storesIndexes && all.some(({ halt }) => halt !== null);
+    return readsRows ? "stored" : outage ?? "ready";
   }
 
-  /** Looks for an index function that has changed without a version, once for each layout. */
-  sampleIndexes(timeLimit: TimeLimit): void {
-    const build = this.#build;
-    if (build === undefined) return;
-    const { runner, store, [DATA_VERSION]: data } = this.node.state;
-    if (this.#sampled === data && !this.#unsampled.some((prefix) => this.#hasRows(prefix))) return;
-    this.#sampled = data;
-    this.#unsampled = [];
-    this.#indexMistake = null;
-    if (data.hindrance !== null || data.isRestoring || this.#wasSampleOverlong) return;
-    const suspects = Object.keys(build.indexes).filter((name) => build.indexes[name] !== data.layout.indexes[name]);
-    if (suspects.length === 0) return;
-    const prefixes = suspects.map((name) => `${MACHINE_PREFIX}${name.split(".")[0]}/`);
-    this.#unsampled = prefixes.filter((prefix) => !this.#hasRows(prefix));
-    const tookMs = timeLimit.run(runner.policyOf()!.timeLimitMs, () => {
-      const name = runner.program.changedIndex?.(new Workspace(store!.rows, false, Infinity));
-      if (name !== undefined) this.#indexMistake = indexMistake(name, "changed", data.version);
+  /** Returns whether a member's file can run calls on the data. */
+  fitsData({ build }: Pick<Hello, "build">): boolean {
+    const { runner, [DATA_VERSION]: data } = this.node.state;
+    if (build === undefined) return data.version === runner.version && data.layout.steps.length === 0;
+    return build.version === data.version && !build.hasMistake &&
+      this.storedIndexes.hashOf(build) === indexesHash(data.layout);
+  }
+
+  /** Whether a peer can run calls, with all its indexes. */
+  get hasServingPeer(): boolean {
+    return this.node.peers.some((peer) => {
+      const hello = this.node.heartbeats.of(peer);
+      return hello !== null && this.fitsData(hello) && indexRank(hello.build) === 0;
     });
-    this.#wasSampleOverlong = tookMs === Infinity;
-  }
-
-  #hasRows(prefix: string): boolean {
-    const [row] = this.node.state.store!.rows.from(prefix);
-    return row?.[0].startsWith(prefix) ?? false;
   }
 
   /** The last failure of a build with this node's version. */
@@ -121,40 +117,59 @@ export class Rollout {
     };
   }
 
-  get #standing(): { hasMistake: boolean; wantsLease: boolean } {
+  get #standing(): Standing {
     const wantsLease = this.work === "switch" &&
       this.node.env.now() >= (this.failure?.leaseAtMs ?? -Infinity);
-    return { hasMistake: this.hindrance?.kind === "mistake", wantsLease };
+    return { ...this.#fitness, wantsLease };
+  }
+
+  get #fitness(): Omit<Standing, "wantsLease"> {
+    const { hindrance, indexState } = this;
+    return { hasMistake: hindrance?.kind === "mistake", ...(indexState && { indexState }) };
+  }
+
+  /** Whether the stored indexes are about to go out of use. */
+  get endsStoredIndexes(): boolean {
+    return this.#build !== undefined && this.node.state[DATA_VERSION].storesIndexes &&
+      this.storedIndexes.isDue(this.#fitness);
   }
 
   /** Sends heartbeats at once if the peers must route differently. */
   announce(): void {
     if (this.#build === undefined) return;
-    const { hasMistake, wantsLease } = this.#announced;
-    this.#announced = this.#standing;
-    if (hasMistake !== this.#announced.hasMistake || wantsLease !== this.#announced.wantsLease) {
+    const known = this.#announced;
+    const { hasMistake, wantsLease, indexState } = this.#announced = this.#standing;
+    if (hasMistake !== known.hasMistake || wantsLease !== known.wantsLease || indexState !== known.indexState) {
       this.node.heartbeats.renew();
     }
   }
 
-  /** The peers that are not known to have this node's version and indexes. */
+  /** The peers that are not known to be ready for this node's version. */
   get lacking(): readonly string[] {
-    const { name: self, state: { members } } = this.node;
+    const { storedIndexes, node: { name: self, state: { members } } } = this;
     const own = this.#build;
+    const ownHash = own && storedIndexes.hashOf({ ...this.#fitness, indexes: indexesHash(own) });
     return members.names.filter((name) => {
+      if (name === self) return false;
       const theirs = this.node.heartbeats.of(name)?.build;
-      return name !== self &&
-        (theirs?.version !== own?.version || theirs?.indexes !== (own && indexesHash(own)) || theirs?.hasMistake);
+      if (theirs?.version !== own?.version || theirs?.hasMistake) return true;
+      // Once no member serves the old version, waiting for an index would close the whole machine.
+      return (theirs && storedIndexes.hashOf(theirs)) !== ownHash || (indexRank(theirs) < 0 && this.hasServingPeer);
     });
   }
 
   /** What this node has to do. A switch waits for a majority, so that every quorum has a node that can run calls. */
   get work(): "switch" | "page" | null {
     const { state, state: { members, rules } } = this.node;
-    if (this.#build === undefined || !rules.hasBuiltIns || this.hasChangedIndex) return null;
+    if (
+      this.#build === undefined || !rules.hasBuiltIns || this.storedIndexes.mistake !== null || this.endsStoredIndexes
+    ) return null;
     const work = dueWork(state[DATA_VERSION]);
     if (work !== "switch") return work;
-    const { lacking } = this;
+    const { indexState, lacking } = this;
+    if (indexState === "building" || (indexState === "failed" && this.hasServingPeer)) return null;
+    // The library of 0.7 would trust what is left of the rows.
+    if (indexState === undefined && this.storedIndexes.hasUnusedRows) return null;
     return members.hasQuorum((name) => !lacking.includes(name)) ? work : null;
   }
 

@@ -2,7 +2,7 @@
 // of `switch_failed` and `migration_halted` may have keys or errors, because `publicStatus` replaces just those.
 import { type Diagnostic, diagnostic, type ShortageCode, type ShortageReport } from "../../protocol/diagnostic.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
-import type { MigrationFailure, Rollout } from "./rollout.ts";
+import { indexRank, type MigrationFailure, type Rollout } from "./rollout.ts";
 import { DATA_VERSION, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../../state/chain_state.ts";
 import { closesMachine, type Hindrance, type PendingStep, plainBuild } from "../replicated/layout.ts";
 import { MACHINE_PREFIX } from "../replicated/program.ts";
@@ -32,6 +32,7 @@ export function machineReport(node: KeyedNode, rollout: Rollout): Pick<StatusRes
   const chosen = report.machine.version;
   const build = state.runner.program.build ?? (version === chosen ? undefined : plainBuild(chosen));
   const hindrance = hindranceOf(node, rollout);
+  const derives = rollout.indexState !== undefined && !data.storesIndexes;
   const isWaiting = hindrance?.kind === "newer" && build !== undefined && build.version > version;
   return {
     machine: {
@@ -39,7 +40,8 @@ export function machineReport(node: KeyedNode, rollout: Rollout): Pick<StatusRes
       version,
       ...((build ?? hindrance) && { next: null, lacking: [] }),
       ...(isWaiting && { next: build.version, lacking: rollout.lacking }),
-      ...(build && state.rules.hasBuiltIns && { file: { ...build, steps: build.steps.map(({ id }) => ({ id })) } }),
+      ...(build && state.rules.hasBuiltIns &&
+        { file: { ...build, steps: build.steps.map(({ id }) => ({ id })), ...(derives && { derivesIndexes: true }) } }),
       ...(steps.length > 0 && !isRestoring && { migration: progressOf(steps, state.store!) }),
     },
   };
@@ -95,6 +97,8 @@ export function rolloutTroubles(node: KeyedNode, rollout: Rollout, awaited: read
   if (version === undefined || !state.rules.hasBuiltIns) return [];
   // A failed switch stops counting with its majority, or it would hold up the rollback.
   if (failure !== null && work !== null) return [failureOf(failure, version, work)];
+  // `indexTroubles` says why the switch waits.
+  if (work === null && indexRank(rollout) < 0) return [];
   if (hindrance?.kind !== "newer" || state[DATA_VERSION].isEmpty || !mayHaveMajority(node, rollout, awaited)) return [];
   return [diagnostic("switch_due", name, `node ${name} has yet to try version ${version}`, "wait a moment")];
 }

@@ -6,7 +6,7 @@ import type { CommandPlace } from "../../state/state_machine.ts";
 import { Overlay } from "./overlay.ts";
 import { hasEnded } from "../replicated/timer_rows.ts";
 import { KeptAnswers } from "../replicated/kept_answers.ts";
-import { DATA_VERSION } from "../../state/chain_state.ts";
+import { DATA_VERSION, INDEXES } from "../../state/chain_state.ts";
 import { FULL_INSTANCE_WEIGHT } from "../../state/limits.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { Rollout } from "./rollout.ts";
@@ -15,12 +15,14 @@ import { dueWork } from "../replicated/data_version.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
 import { isMigration, parseBuiltIn } from "../replicated/built_ins.ts";
 import { isUpkeep } from "../replicated/upkeep_updates.ts";
+import { IndexOverlay } from "../replicated/indexes/overlay.ts";
 
 export type PageLimits = Readonly<{ ms: number; writes: number }>;
 
 /** Runs commands on an overlay of the store. */
 export class KeyedSpeculation implements Speculation {
   readonly #rows: Overlay;
+  readonly #indexes: IndexOverlay;
   readonly #answers: KeptAnswers;
   readonly #switches: boolean;
   #freeBytes: number;
@@ -36,6 +38,7 @@ export class KeyedSpeculation implements Speculation {
   ) {
     const quota = state.quota ?? state.rules.maxStateBytes;
     this.#rows = new Overlay(state.store!.rows);
+    this.#indexes = new IndexOverlay(state[INDEXES], { peek: (key) => this.#rows.get(key)?.[1] ?? null });
     this.#answers = new KeptAnswers(this.#rows, quota, idempotencyTtlMs);
     this.#switches = rollout.work === "switch" && updates!.some(isMigration);
     this.#freeBytes = shortage ? 0 : Math.max(quota - state.store!.bytes, 0);
@@ -64,6 +67,8 @@ export class KeyedSpeculation implements Speculation {
     const keys = new Workspace(this.#rows, true);
     const { rules, runner } = this.state;
     keys.hasBuiltIns = rules.hasBuiltIns ?? false;
+    keys.derivesIndexes = rules.derivesIndexes ?? false;
+    keys.indexes = this.#indexes;
     keys.endsPage = (writes) => elapsedMs() >= this.page.ms || writes >= this.page.writes;
     // A migration or a retry may have changed the timer since it was picked.
     const value = timer && this.#rows.get(timer)?.[1];
@@ -80,6 +85,7 @@ export class KeyedSpeculation implements Speculation {
     this.#weight += keys.weight / READS_PER_CHANGE;
     const endsTimer = timer !== undefined && output.code !== "unavailable";
     this.#rows.add(output.writes ?? (endsTimer ? writesToEnd(this.#rows, timer, place.now, rules) : []));
+    for (const [key] of output.writes ?? []) this.#indexes.mark(key);
     return output;
   }
 

@@ -6,6 +6,7 @@ import { excessFailures } from "../replicated/failed_timers.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { fnv1a } from "../../state/hash.ts";
 import type { KeyedNode } from "../runtime_node.ts";
+import type { Rollout } from "./rollout.ts";
 
 /** The pause after a refusal, so that a lasting one does not fill the chain. */
 const RETRY_MS = 5000;
@@ -69,6 +70,14 @@ export class Upkeep {
     const update = expiryUpdate(store!.rows, now - delayMs);
     if (update === null) this.#checkExpiryAtMs = env.now() + COMPARE_INTERVAL_MS;
     return update;
+  }
+
+  /** Returns the update that deletes the next page of 0.7's index rows. */
+  nextIndexDrop(rollout: Rollout): UpkeepUpdate | null {
+    if (this.node.env.now() < this.#retryAtMs) return null;
+    return rollout.endsStoredIndexes || rollout.storedIndexes.hasUnusedRows
+      ? upkeepUpdate(".indexes.drop", null)
+      : null;
   }
 
   /** Without this condition, nodes with different files would keep undoing each other's recurrences. */

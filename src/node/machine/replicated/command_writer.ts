@@ -30,6 +30,7 @@ import { countDropped, failedRow, reclaimableIn } from "./failed_timers.ts";
 import { hasEnded } from "./timer_rows.ts";
 import { IDEMPOTENCY_PREFIX } from "./kept_answers.ts";
 import { isUpkeep, timerKeyOf } from "./upkeep_updates.ts";
+import { DerivedIndexes } from "./indexes/derived_indexes.ts";
 
 /** The share of the room for leases beyond which results are refused, so that they cannot block locks. */
 const MAX_RESULT_SHARE = 0.75;
@@ -48,6 +49,7 @@ export class CommandWriter extends DirectWriter {
   /** What the current entry says about the members' disks and memory. */
   shortage: Entry["shortage"];
   readonly dataVersion: () => DataVersion;
+  readonly indexes: DerivedIndexes;
   #origin: "client" | "restore" | "command" | "upgrade" | "upkeep" | "page" = "client";
   #token: string | undefined;
   #resultGrowth = 0;
@@ -68,7 +70,8 @@ export class CommandWriter extends DirectWriter {
     private readonly refusalFor: (error: unknown, update: Update) => Refusal,
   ) {
     super(store, limits);
-    this.dataVersion = dataVersionReader(store, header, program.build);
+    this.dataVersion = dataVersionReader(store, header, program, limits);
+    this.indexes = new DerivedIndexes(store, program, this.dataVersion);
   }
 
   /** Whether a restore or `migrations` has taken the data away from the version that the chain has chosen. */
@@ -162,6 +165,8 @@ export class CommandWriter extends DirectWriter {
     keys.lacksTimers = !this.limits.rules.carriesOutputs;
     keys.hasCursors = this.limits.rules.hasCursors ?? false;
     keys.hasBuiltIns = this.limits.rules.hasBuiltIns ?? false;
+    keys.derivesIndexes = this.limits.rules.derivesIndexes ?? false;
+    keys.indexes = this.indexes;
     return keys;
   }
 
@@ -182,6 +187,8 @@ export class CommandWriter extends DirectWriter {
     if (this.#isCommitting) throw new Error(INTERRUPTED_STEP);
     const keys = new Workspace(this.store.rows, false);
     keys.reads = reads;
+    keys.derivesIndexes = this.limits.rules.derivesIndexes ?? false;
+    keys.indexes = this.indexes;
     const place = reads?.observe(given) ?? given;
     if (this.dataVersion().isRestoring) throw new RefusalError(REFUSALS.restoring());
     const builtIn = builtInOf("queries", key);

@@ -8,9 +8,12 @@ import {
   parseClosedHeader,
   parseLayout,
   plainBuild,
+  storesIndexes,
   versionIn,
 } from "./layout.ts";
-import { type Build, MACHINE_PREFIX } from "./program.ts";
+import { MACHINE_PREFIX, type Program } from "./program.ts";
+import type { Rules } from "../../state/rules.ts";
+import type { StoreLimits } from "../../state/store/writer.ts";
 
 /**
  * How this node's file relates to the stored data. It differs between nodes, so applying an output may use only
@@ -23,6 +26,7 @@ export interface DataVersion {
   /** Whether the machine has never written anything. It then takes any version without a migration. */
   readonly isEmpty: boolean;
   readonly isRestoring: boolean;
+  readonly storesIndexes: boolean;
   readonly hindrance: Hindrance | null;
 }
 
@@ -37,12 +41,18 @@ export function unavailable({ text, next }: Hindrance): Refusal {
 }
 
 /** Returns a cached reader. `ownHeader` has the version that the chain has chosen, which migrations do not change. */
-export function dataVersionReader(store: Store, ownHeader: string, build: Build | undefined): () => DataVersion {
-  let known: { header: string | undefined; row: string | undefined; data: DataVersion } | undefined;
+export function dataVersionReader(
+  store: Store,
+  ownHeader: string,
+  { build, indexes }: Program,
+  limits: StoreLimits,
+): () => DataVersion {
+  let known: { header: string | undefined; row: string | undefined; rules: Rules; data: DataVersion } | undefined;
   return () => {
     const row = store.rows.get(LAYOUT_KEY)?.[1];
     const header = store.rows.get(MACHINE_PREFIX)?.[1];
-    if (known !== undefined && known.header === header && known.row === row) return known.data;
+    const { rules } = limits;
+    if (known?.rules === rules && known.header === header && known.row === row) return known.data;
     const chosen = versionIn(ownHeader)!;
     const isEmpty = header === undefined;
     const version = versionIn(header) ?? (parseClosedHeader(header)?.version || chosen);
@@ -50,9 +60,10 @@ export function dataVersionReader(store: Store, ownHeader: string, build: Build 
     const isRestoring = !isEmpty && header !== ownHeader && !mayDiffer;
     const layout = parseLayout(row);
     const file = build ?? plainBuild(chosen);
-    const found = isRestoring ? null : hindranceOf(file, version, layout);
+    const stores = storesIndexes(layout, rules);
+    const found = isRestoring ? null : hindranceOf(file, version, layout, indexes !== undefined && !stores);
     const hindrance = found !== null && isEmpty ? STARTING : found;
-    known = { header, row, data: { version, layout, isEmpty, isRestoring, hindrance } };
+    known = { header, row, rules, data: { version, layout, isEmpty, isRestoring, storesIndexes: stores, hindrance } };
     return known.data;
   };
 }

@@ -1,10 +1,13 @@
-// The shape of a machine's data is itself data: the header has its version, and one row has the indexes and the pending
+// The shape of a machine's data is itself data: the header has its version, and one row has the pending
 // steps. Replicas apply writes to these as to any row, so they agree whatever their files declare (C12 in safety.md).
 import { tryParse } from "../../state/json.ts";
 import { type Build, MACHINE_PREFIX, type PlannedStep } from "./program.ts";
 
 /** Absent until a machine with `migrations` has started empty or changed the version. */
 export const LAYOUT_KEY = `${MACHINE_PREFIX}.layout`;
+
+/** Followed by `COLLECTION/ID`, it marks an item that was written before its conversion reached it. */
+export const MARKER_PREFIX = `${MACHINE_PREFIX}.converted/`;
 
 export interface PendingStep extends PlannedStep {
   /** The last key that it has handled, without the prefix of its target. */
@@ -18,8 +21,9 @@ export interface PendingStep extends PlannedStep {
 }
 
 export interface Layout {
+  /** The stored indexes. */
   readonly indexes: Build["indexes"];
-  /** The indexes that may be incomplete. */
+  /** Those that may be incomplete. */
   readonly unfilled: readonly string[];
   /** They run in this order. */
   readonly steps: readonly PendingStep[];
@@ -40,12 +44,33 @@ type Declared = Omit<Build, "steps"> & { readonly steps: readonly Pick<PlannedSt
 
 export const NO_LAYOUT: Layout = { indexes: {}, unfilled: [], steps: [] };
 
-/** Accepts any text, because a restore can write one. The indexes are then unknown, and a new version rebuilds them. */
+/** Accepts any text, because a restore can write one. */
 export function parseLayout(text: string | null | undefined): Layout {
-  const { indexes, unfilled, steps } = Object(text && tryParse(text));
+  const { indexes, unfilled, steps, derived } = Object(text && tryParse(text));
   const isValid = indexes instanceof Object && Array.isArray(unfilled) && Array.isArray(steps) &&
     steps.every((step) => typeof step?.target === "string" && Number.isSafeInteger(step.version));
-  return isValid ? { indexes, unfilled, steps } : NO_LAYOUT;
+  if (!isValid) return NO_LAYOUT;
+  return derived === true ? { ...NO_LAYOUT, steps } : { indexes, unfilled, steps };
+}
+
+/**
+ * Returns the row for data without stored indexes. It still names them, because the `restore` of 0.7 compares the names
+ * with the file's, and calls them unfilled, so that no code of 0.7 takes them for empty.
+ */
+export function formatLayout(steps: readonly PendingStep[], indexes: Build["indexes"]): string {
+  const unfilled = Object.keys(indexes);
+  return JSON.stringify({ indexes, unfilled, steps, ...(unfilled.length > 0 && { derived: true }) });
+}
+
+/** Returns the steps between the items of a version and a build, whether or not the build has taken effect. */
+export function stepsAhead({ steps }: Layout, from: number, build: Build): readonly PendingStep[] {
+  const added = build.steps.filter((step) => step.version > from);
+  return [...steps, ...added.map(({ id, version, kind, target }) => ({ id, version, kind, target }))];
+}
+
+/** Returns whether the indexes must also be kept as rows, because a member may have the code of 0.7. */
+export function storesIndexes({ indexes, steps }: Layout, rules: { readonly derivesIndexes?: boolean }): boolean {
+  return !rules.derivesIndexes || Object.keys(indexes).length > 0 || steps.some(({ kind }) => kind === "index");
 }
 
 /** Returns the version in a header; `null` if there is no header, or a restore has replaced it. */
@@ -75,10 +100,18 @@ export function plainBuild(version: number): Build {
 
 export function indexMistake(name: string, how: "added" | "changed" | "removed", version: number): Hindrance {
   const text = `the index ${name} was ${how} without a new version`;
-  return { kind: "mistake", text, next: `set version to ${version + 1}, and add ${version + 1}: [] to migrations` };
+  const next = `set version to ${version + 1}, and add ${version + 1}: [] to migrations; ` +
+    "or first upgrade all nodes, and any bundled library, to 0.8, whose indexes need no version";
+  return { kind: "mistake", text, next };
 }
 
-export function hindranceOf(build: Declared, version: number, { indexes, steps }: Layout): Hindrance | null {
+/** Unless the build `derives` its indexes, they must match the stored ones. */
+export function hindranceOf(
+  build: Declared,
+  version: number,
+  { indexes, steps }: Layout,
+  derives = false,
+): Hindrance | null {
   const versions = `the state machine's file has version ${build.version}, and its data has version ${version}`;
   if (build.version < version) {
     return { kind: "older", text: versions, next: "deploy the newer file, or restore an older backup" };
@@ -95,7 +128,7 @@ export function hindranceOf(build: Declared, version: number, { indexes, steps }
   if (build.version > version) {
     return { kind: "newer", text: versions, next: "see in paxos status whether the switch is waiting or has failed" };
   }
-  for (const name in { ...indexes, ...build.indexes }) {
+  for (const name in derives ? {} : { ...indexes, ...build.indexes }) {
     if (name in indexes && name in build.indexes) continue;
     return indexMistake(name, name in indexes ? "removed" : "added", version);
   }

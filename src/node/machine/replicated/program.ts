@@ -38,6 +38,35 @@ export interface Keys {
   defer(reason: string): never;
   /** Undoes the writes of `write` if it throws, because the call may catch that. Nodes before 0.8 lack this. */
   atomically?(write: () => void): void;
+  /** Returns how many keys are within the bounds. Nodes before 0.8 lack this and the following members. */
+  count?(bounds: Bounds): number;
+  /** Returns the entries that the node has computed, or why they cannot be read now. */
+  openIndex?(index: IndexFunction): IndexReader | IndexOutage;
+  /** See `Rules`. */
+  readonly derivesIndexes?: boolean;
+}
+
+/** Selects the keys or entries from `start` up to just before `end`. */
+export type Bounds = Readonly<{ start: string; end: string; limit: number; reverse: boolean }>;
+
+export interface IndexReader {
+  scan(bounds: Bounds): readonly string[];
+  count(bounds: Bounds): number;
+}
+
+export type IndexOutage = "building" | "failed";
+
+/** What a node needs to compute an index. It only sorts the entries, so their format belongs to the library. */
+export interface IndexFunction {
+  /** `COLLECTION.INDEX`. */
+  readonly name: string;
+  /** The prefix of the keys of its items. */
+  readonly prefix: string;
+  /**
+   * Returns a function from a stored item to its unique entry, or to `null` if the index leaves it out. It indexes the
+   * item as the file's conversions will leave it, and throws what the machine's code throws.
+   */
+  open(keys: Pick<Keys, "peek">): (key: string, text: string) => string | null;
 }
 
 /** A step of a migration. It is stored until it has finished. */
@@ -45,7 +74,7 @@ export interface PlannedStep {
   /** Changes if its migration gains, loses or reorders steps. */
   readonly id: string;
   readonly version: number;
-  /** `run` is a plain function. `index` is not declared: it brings the indexes of a collection up to date. */
+  /** `run` is a plain function. `index` is not declared: it fills the stored indexes of a collection. */
   readonly kind: "run" | "walk" | "eachTimer" | "each" | "index";
   /** The name of its collection or command. */
   readonly target: string;
@@ -56,7 +85,7 @@ export interface Build {
   readonly version: number;
   /** The oldest version of the data that it can migrate. */
   readonly oldest: number;
-  /** The hash of each index's source text, by `COLLECTION.INDEX`. */
+  /** The hash of each index's source text, by `COLLECTION.INDEX`. Only stored indexes depend on it. */
   readonly indexes: Readonly<Record<string, number>>;
   readonly steps: readonly PlannedStep[];
 }
@@ -83,6 +112,8 @@ export interface Program {
   readonly build?: Build | undefined;
   /** Switches the data to the build's version if need be, and runs one page of the pending steps. */
   migrate?(keys: Keys, place: CommandPlace): void;
+  /** Absent if the machine has a copy of the library from before 0.8, which stores its indexes. */
+  readonly indexes?: readonly IndexFunction[];
   /** Returns an index whose function disagrees with a sample of its stored entries. */
   changedIndex?(keys: Keys): string | undefined;
   command(keys: Keys, update: Omit<Update, "session">, place: CommandPlace): string | undefined;

@@ -9,6 +9,7 @@ export type UpkeepCall =
   | readonly [name: ".migrate", version: number]
   | readonly [name: ".recurring", periods: Periods]
   | readonly [name: ".timers.drop", count: number]
+  | readonly [name: ".indexes.drop", none: null]
   | readonly [name: ".idempotency.expire", none: null];
 
 export type UpkeepUpdate = Update & { readonly value: string; readonly timer: typeof UPKEEP_KEY };

@@ -4,8 +4,19 @@ import { machineFailure, RefusalError, REFUSALS } from "../../state/refusals.ts"
 import { OVERHEAD_BYTES } from "../../state/store/changes.ts";
 import { compareKeys, endOfPrefix } from "../../state/store/key_order.ts";
 import { SortedMap } from "../../state/store/sorted_map.ts";
-import { type Item, type Keys, MACHINE_PREFIX } from "./program.ts";
+import {
+  type Bounds,
+  type IndexFunction,
+  type IndexOutage,
+  type IndexReader,
+  type Item,
+  type Keys,
+  MACHINE_PREFIX,
+} from "./program.ts";
 import type { ReadSet } from "./read_set.ts";
+import { ALL_KEYS } from "./indexes/all_keys.ts";
+import { EntryReader } from "./indexes/reader.ts";
+import { IndexOverlay, type IndexSource } from "./indexes/overlay.ts";
 
 /** What a call reads. */
 export interface Rows {
@@ -32,10 +43,15 @@ export class Workspace implements Keys {
   hasCursors = true;
   /** See `Rules`. */
   hasBuiltIns = false;
+  derivesIndexes = true;
+  /** The indexes of `rows`. A workspace for the machine's code needs them, also to count its items. */
+  indexes: IndexSource | undefined;
   /** Lets the node end a page of a migration sooner. */
   endsPage: ((writes: number) => boolean) | undefined;
   /** Set for a live query. */
   reads: ReadSet | undefined;
+  /** The indexes with this call's writes, once it has read one. */
+  #ownIndexes: IndexOverlay | undefined;
   #writtenWeight = 0;
   #deferral: RefusalError | undefined;
   readonly #written = new Map<string, string | null>();
@@ -77,6 +93,7 @@ export class Workspace implements Keys {
     const problem = value === null ? null : keyError(key) ?? itemTooLarge({ key, value });
     if (problem !== null) throw machineFailure(problem);
     this.#count(key, value);
+    this.#ownIndexes?.mark(key);
     this.#undoLog?.push({ key, old: this.#written.get(key) });
     this.#written.set(key, value);
     this.#writtenWeight += key.length + (value?.length ?? 0) + OVERHEAD_BYTES;
@@ -148,6 +165,18 @@ export class Workspace implements Keys {
     }
     if (items.length === stored) return items;
     return items.sort(([a], [b]) => direction === "from" ? compareKeys(a, b) : compareKeys(b, a)).slice(0, limit);
+  }
+
+  count(bounds: Bounds): number {
+    return (this.openIndex(ALL_KEYS) as IndexReader).count(bounds);
+  }
+
+  openIndex(index: IndexFunction): IndexReader | IndexOutage {
+    this.#ownIndexes ??= new IndexOverlay(this.indexes!, this, this.#written.keys());
+    const entries = this.#ownIndexes.open(index);
+    if (typeof entries === "string") return entries;
+    if (entries.failures > 0) return "failed";
+    return new EntryReader(index, entries, this.reads, (entry) => this.#count(entry, null));
   }
 
   isPageFull(): boolean {

@@ -9,6 +9,7 @@ import { describeThrown } from "../../state/machine_errors.ts";
 import { outputBytes } from "../../state/sizes.ts";
 import { runUpgrade, withinLimit } from "../replicated/outputs.ts";
 import { savedText } from "../classic/speculation.ts";
+import { keysOf } from "../replicated/indexes/all_keys.ts";
 
 /** Runs the `upgrade` of a machine with `previous`, within its time limit. `call` names it for the call guard. */
 export function upgradeOutput({ node, room, scheduler, timeLimit }: RunParts, call: string, now: number): Output {
@@ -38,7 +39,9 @@ function speculateUpgrade(state: ChainState, place: Omit<CommandPlace, "position
       return { patch: [savedText(state)] };
     }
     const [rows, old] = runner.program === null ? [new Contents().rows, runner.save(rules)] : [state.store!.rows];
-    return withinLimit(runUpgrade(program, new Workspace(rows, true), old, place));
+    const keys = new Workspace(rows, true);
+    keys.indexes = { open: () => keysOf(rows) };
+    return withinLimit(runUpgrade(program, keys, old, place));
   } catch (error) {
     return { refusal: describeThrown(error) };
   }

@@ -4,6 +4,7 @@ import { OVERHEAD_BYTES } from "../../state/store/changes.ts";
 import type { Contents } from "../../state/store/contents.ts";
 import { isElectionFlags, storedBytes } from "../../state/store/row.ts";
 import type { Step } from "../../state/store/steps.ts";
+import { heapBytes } from "../../state/sizes.ts";
 
 /** Limits the scan of a deleted prefix. The space of further keys is not counted as freed. */
 const MAX_SCANNED_KEYS = 20_000;
@@ -11,8 +12,6 @@ const MAX_SCANNED_KEYS = 20_000;
 /** Returns what a key and its value take of a resource. */
 type Scale = (key: string, value: string) => number;
 
-/** V8 stores a string with two bytes per character if any of them is beyond Latin-1. */
-const heapBytes = (text: string): number => text.length * (/[\u0100-\uffff]/.test(text) ? 2 : 1);
 const inMemory: Scale = (key, value) => heapBytes(key) + heapBytes(value);
 
 interface Prediction {

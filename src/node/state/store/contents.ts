@@ -44,6 +44,8 @@ export class Contents {
   readonly failedTimers: { count: number; bytes: number } = { count: 0, bytes: 0 };
   /** @internal Called for each timer that is added, also by a rollback. */
   onTimerAdded: ((row: Row) => void) | null = null;
+  /** @internal Called for each row that is added or removed, also by a rollback. */
+  onRowChanged: ((key: string) => void) | null = null;
   /**
    * Called for each key and lease that is added or removed, with its size, which is negative for a removal.
    *
@@ -93,6 +95,7 @@ export class Contents {
     const key = row[0];
     const bytes = rowBytes(row);
     this.observer?.(row, sign * bytes);
+    this.onRowChanged?.(key);
     this.longestValue = Math.max(this.longestValue, row[1].length);
     if (this.onTimerAdded !== null && sign > 0 && key.startsWith(TIMER_PREFIX)) this.onTimerAdded(row);
     if (key.startsWith(FAILED_PREFIX)) {

@@ -27,6 +27,8 @@ export class SortedMap<Item> {
   #found: string | null = null;
   #leaf = 0;
   #count = 0;
+  /** A Fenwick tree of the sizes of the leaves. `rank` builds it, and it is dropped when a leaf comes or goes. */
+  #leafSizes: Int32Array | null = null;
 
   constructor(private readonly hashOf: (item: Item) => number) {}
 
@@ -67,7 +69,7 @@ export class SortedMap<Item> {
       hashes.splice(this.#count, 0, hash);
     }
     this.#count++;
-    this.#size++;
+    this.#resize(1);
     if (keys.length >= LEAF_SIZE) this.#split(leaf);
   }
 
@@ -77,11 +79,11 @@ export class SortedMap<Item> {
     keys.splice(--this.#count, 1);
     items.splice(this.#count, 1);
     this.#sum = this.#sum - hashes.splice(this.#count, 1)[0]! | 0;
-    this.#size--;
+    this.#resize(-1);
     if (keys.length > 0 || this.#leaf === 0) return;
     this.#leaves.splice(this.#leaf, 1);
     this.#bounds.splice(this.#leaf, 1);
-    this.#found = null;
+    this.#found = this.#leafSizes = null;
   }
 
   /** Yields the items at and after a key. The map must not change meanwhile. */
@@ -107,7 +109,18 @@ export class SortedMap<Item> {
   /** Returns how many keys are at or before this one. */
   rank(key: string): number {
     this.#find(key);
-    return this.#leaves.slice(0, this.#leaf).reduce((sum, { keys }) => sum + keys.length, this.#count);
+    const sizes = this.#leafSizes ??= fenwickTree(this.#leaves.map(({ keys }) => keys.length));
+    let rank = this.#count;
+    for (let end = this.#leaf; end > 0; end &= end - 1) rank += sizes[end - 1]!;
+    return rank;
+  }
+
+  /** Counts a key that the leaf of the last search has gained or lost. */
+  #resize(change: 1 | -1): void {
+    this.#size += change;
+    const sizes = this.#leafSizes;
+    if (sizes === null) return;
+    for (let at = this.#leaf; at < sizes.length; at |= at + 1) sizes[at]! += change;
   }
 
   toArray(): Item[] {
@@ -144,6 +157,15 @@ export class SortedMap<Item> {
     leaf.keys = keys.slice(0, half);
     leaf.items = items.slice(0, half);
     leaf.hashes = hashes.slice(0, half);
-    this.#found = null;
+    this.#found = this.#leafSizes = null;
   }
+}
+
+function fenwickTree(values: readonly number[]): Int32Array {
+  const tree = new Int32Array(values);
+  for (let at = 0; at < tree.length; at++) {
+    const parent = at | at + 1;
+    if (parent < tree.length) tree[parent]! += tree[at]!;
+  }
+  return tree;
 }

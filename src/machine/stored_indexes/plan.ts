@@ -1,7 +1,13 @@
 // The order of the pending steps: those up to the last one that closes the machine, then the indexes, then the
 // remaining conversions. An index is computed from the items as they will be, so it can serve before they have been
 // rewritten.
-import { closesMachine, type Layout, type PendingStep } from "../../node/machine/replicated/layout.ts";
+import {
+  closesMachine,
+  type Layout,
+  NO_LAYOUT,
+  type PendingStep,
+  stepsAhead,
+} from "../../node/machine/replicated/layout.ts";
 import type { Build } from "../../node/machine/replicated/program.ts";
 import { fnv1a } from "../../node/state/hash.ts";
 import type { Catalog } from "../keyed/catalog.ts";
@@ -14,9 +20,9 @@ export function collectionOf(index: string): string {
 }
 
 /** Returns the layout with which a build takes over the data of an older version. */
-export function switched(layout: Layout, from: number, { version, indexes, steps: declared }: Build): Layout {
-  const added = declared.filter((step) => step.version > from)
-    .map(({ id, version, kind, target }) => ({ id, version, kind, target }));
+export function switched(layout: Layout, from: number, build: Build): Layout {
+  const { version, indexes } = build;
+  const added = stepsAhead(NO_LAYOUT, from, build);
   // A version without any visible change can only be meant for a change in a function that an index calls.
   const rebuilds = added.length === 0 &&
     Object.keys({ ...indexes, ...layout.indexes }).every((name) => indexes[name] === layout.indexes[name]);

@@ -1,0 +1,85 @@
+import { isBefore } from "../../../state/store/key_order.ts";
+import { SortedMap } from "../../../state/store/sorted_map.ts";
+
+type Direction = "from" | "before";
+
+/** It is `null` if the item is absent or left out, and `false` if the machine's code has failed on it. */
+export type IndexEntry = string | null | false;
+
+/** One index in one state of its items. */
+export interface IndexEntries {
+  /** The number of items on which the machine's code has failed. */
+  readonly failures: number;
+  entryOf(key: string): IndexEntry;
+  countBefore(bound: string): number;
+  scan(direction: Direction, start: string): Iterable<string>;
+}
+
+const NO_HASH = (): number => 0;
+
+export function countBefore(map: Pick<SortedMap<unknown>, "get" | "rank">, bound: string): number {
+  return map.rank(bound) - Number(map.get(bound) !== undefined);
+}
+
+/** The entries of an index, or the changes to those of a `parent`, which must stay as it is meanwhile. */
+export class IndexLayer implements IndexEntries {
+  failures: number;
+  /** With this map, removing an entry runs no code on the item's old value. */
+  readonly #byKey = new SortedMap<IndexEntry>(NO_HASH);
+  readonly #added = new SortedMap<string>(NO_HASH);
+  /** The parent's entries for the items in this layer. It only grows. */
+  readonly #hidden = new SortedMap<true>(NO_HASH);
+  /** For the start of a scan, the last of the hidden entries that follow it, so that draining a queue is linear. */
+  readonly #skips = new Map<string, string>();
+
+  constructor(private readonly parent?: IndexEntries) {
+    this.failures = parent?.failures ?? 0;
+  }
+
+  entryOf(key: string): IndexEntry {
+    const own = this.#byKey.get(key);
+    return own === undefined ? this.parent?.entryOf(key) ?? null : own;
+  }
+
+  /** Returns the item's previous entry. */
+  put(key: string, entry: IndexEntry): IndexEntry {
+    const old = this.entryOf(key);
+    const isOwn = this.#byKey.get(key) !== undefined;
+    if (old === entry) {
+      // The replaced row's copy of the key would otherwise stay in memory.
+      if (isOwn) this.#byKey.set(key, old);
+      return old;
+    }
+    if (old && isOwn) this.#added.delete(old);
+    else if (old) this.#hidden.set(old, true);
+    if (entry) this.#added.set(entry, entry);
+    this.failures += Number(entry === false) - Number(old === false);
+    if (entry === null && this.parent === undefined) this.#byKey.delete(key);
+    else this.#byKey.set(key, entry);
+    return old;
+  }
+
+  countBefore(bound: string): number {
+    return (this.parent?.countBefore(bound) ?? 0) + countBefore(this.#added, bound) - countBefore(this.#hidden, bound);
+  }
+
+  scan(direction: Direction, start: string): Iterable<string> {
+    return this.parent === undefined ? this.#added[direction](start) : this.#merge(this.parent, direction, start);
+  }
+
+  *#merge(parent: IndexEntries, direction: Direction, start: string): Generator<string, void> {
+    const added = this.#added[direction](start);
+    let next = added.next().value;
+    let isAtStart = true;
+    for (const entry of parent.scan(direction, this.#skips.get(direction + start) ?? start)) {
+      if (this.#hidden.get(entry)) {
+        if (isAtStart) this.#skips.set(direction + start, entry);
+        continue;
+      }
+      isAtStart = false;
+      for (; next && isBefore(next, entry) === (direction === "from"); next = added.next().value) yield next;
+      yield entry;
+    }
+    for (; next; next = added.next().value) yield next;
+  }
+}
