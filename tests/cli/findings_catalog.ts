@@ -157,6 +157,23 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: ["doctor", "status"],
     next: "If that lasts, look at its log and its disk, then restart it.",
   },
+  index_building: {
+    meaning: "The node is computing its [indexes](machines.md#indexes), as after each start or restore.",
+    fails: NOT_READY,
+    next: "Wait a moment.",
+  },
+  index_failed: {
+    meaning: "An [index has failed](machines.md#when-an-index-fails) on an item, or does not fit in memory. " +
+      "Another node runs the calls.",
+    fails: NOT_READY,
+    next: "Go back to the old file, fix the function, change the item, or add memory.",
+  },
+  index_halted: {
+    meaning:
+      "Like `index_failed`, but no other node takes over, so this one stays ready and runs the calls that it can.",
+    fails: PROBLEM,
+    next: "The same as for `index_failed`.",
+  },
   kept_state: {
     meaning: "The node had keys that the others contradict, and has [kept its former " +
       "state](../guides/recovery.md#writes-lost-after-restoring-old-disks).",
@@ -201,8 +218,8 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
       "timer with `.timers.cancel`, or make room.",
   },
   migration_mistake: {
-    meaning: "The node's file lacks a migration, adds, changes or removes an index without a new version, or has " +
-      "`previous` although the data uses `migrations`.",
+    meaning: "The node's file lacks a migration, has `previous` although the data uses `migrations`, or " +
+      "changes an index without a version while that is [still stored](compatibility.md#indexes-of-07).",
     fails: NOT_READY,
     next: "Correct the file as the finding says, or go back to the old one. The data is unchanged.",
   },
@@ -282,7 +299,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   },
   other_source: {
     meaning:
-      "Nodes on the same runtime have different commands or queries for one version of a machine with `migrations`.",
+      "Nodes on the same runtime have different commands, queries or indexes for one version of a machine with `migrations`.",
     fails: [],
     next: "Finish the deploy, or roll it back.",
   },

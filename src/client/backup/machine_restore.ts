@@ -127,7 +127,7 @@ export class MachineRestore implements AsyncDisposable {
     const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
     let stored = 0;
     for await (const [old, item] of pairedWith(source, this.client, { ...this.call, prefix: key })) {
-      const isUnused = this.#running.file?.derivesIndexes && isIndexRow(old.key);
+      const isUnused = this.#running.file?.derived && isIndexRow(old.key);
       if (isUnused) continue;
       if (item === undefined && isTiedToState(old.key)) this.staleRows.push(old);
       // A migration would take the argument of this timer for one of the source's version.
@@ -179,7 +179,7 @@ function mismatch(
   if (saved.name === name && saved.version <= version && (saved.version === version || file !== undefined)) {
     const layout = parseLayout(layoutText);
     if (layoutText !== undefined && layout === NO_LAYOUT) return `its key ${LAYOUT_KEY} is damaged: use another backup`;
-    const hindrance = hindranceOf(build, saved.version, layout, file?.derivesIndexes);
+    const hindrance = hindranceOf(build, saved.version, layout, file?.derived);
     return hindrance?.kind === "mistake"
       ? `the nodes could not use it, because ${hindrance.text}: ${hindrance.next}`
       : null;

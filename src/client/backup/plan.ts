@@ -134,7 +134,7 @@ export async function planWrites(
   if (machine && header && restore) {
     const layout = Iterator.from(source.items()).find(({ key }) => key === LAYOUT_KEY)?.value;
     restore.check(machine, header, layout);
-    source = withoutUnusedIndexRows(source, layout, machine.file?.derivesIndexes);
+    source = withoutUnusedIndexRows(source, layout, machine.file?.derived);
     const replaces = overwrite && deletePrefix !== undefined && MACHINE_PREFIX.startsWith(deletePrefix);
     await restore.close(replaces ? undefined : source);
     // Commands or an upgrade may have run since the first read.

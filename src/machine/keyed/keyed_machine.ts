@@ -53,6 +53,9 @@ function createProgram(definition: KeyedFunctions): Program {
       commands: Object.keys(definition.commands).sort(),
       queries: Object.keys(definition.queries ?? {}).sort(),
       source: sourceOf(definition.commands) + sourceOf(definition.queries),
+      indexSource: sourceOf(
+        Object.fromEntries(catalog.indexFunctions.keys().map(({ fullName, keyOf }) => [fullName, keyOf])),
+      ),
     },
     migrate(keys, place) {
       const Kind = storesIndexes(catalog.layoutIn(keys), keys) ? StoredIndexPage : Page;

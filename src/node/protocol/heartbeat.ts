@@ -34,11 +34,12 @@ export interface Hello {
     { version: number; indexes: number; hasMistake?: boolean; wantsLease?: boolean; indexState?: string }
   >;
   /**
-   * Hashes of a keyed machine's file. `shape` covers all that decides which calls it can run, and `source` the text of
-   * its calls. `calls` has their names, unless the receiver is known to have the same shape.
+   * Hashes of a keyed machine's file. `shape` covers all that decides which calls it can run, `source` the text of
+   * its calls, and `indexSource` that of its indexes. `calls` has the names of the calls, unless the receiver is known
+   * to have the same shape.
    */
   readonly file?: Readonly<
-    { shape: number; source: number; calls?: Record<"commands" | "queries", readonly number[]> }
+    { shape: number; source: number; indexSource?: number; calls?: Record<"commands" | "queries", readonly number[]> }
   >;
   /** A hash of the recurring commands that its active version declares. Absent if there are none. */
   readonly recurring?: number;

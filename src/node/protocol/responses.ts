@@ -221,7 +221,7 @@ export interface StatusResult extends Result<"status"> {
       readonly indexes: Readonly<Record<string, number>>;
       readonly steps: readonly { readonly id: string }[];
       /** Set once the indexes are only computed by each node, and no longer stored. */
-      readonly derivesIndexes?: boolean;
+      readonly derived?: boolean;
     };
     /** The current step of an unfinished migration. */
     readonly migration?: {

@@ -107,7 +107,7 @@ const machine = openRecord({ name: text(100), ...versions }, {
     oldest: whole(1),
     indexes: record({}, {}, "keep"),
     steps: listOf(openRecord({ id: text() })),
-  }, { derivesIndexes: flag }),
+  }, { derived: flag }),
   migration: openRecord({ step: text(), target: text(), done: whole(), later: whole(), closed: flag }, {
     total: whole(),
   }),

@@ -162,6 +162,7 @@ const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks:
     indexState: text(16),
   }),
   file: openRecord({ shape: whole(), source: whole() }, {
+    indexSource: whole(),
     calls: openRecord({ commands: listOf(whole()), queries: listOf(whole()) }),
   }),
   room: openRecord({ resource: text(16), ceiling: whole(), weight: whole() }, { entryBytes: whole() }),

@@ -51,8 +51,17 @@ export function statusToJson(
   };
 }
 
-function usageToJson({ bytes, maxBytes, keys, leases, leaseBytes, maxLeaseBytes }: StoreUsage): Record<string, number> {
-  return { bytes, max_bytes: maxBytes, keys, leases, lease_bytes: leaseBytes, max_lease_bytes: maxLeaseBytes };
+function usageToJson(usage: StoreUsage): Record<string, number> {
+  const { bytes, maxBytes, keys, leases, leaseBytes, maxLeaseBytes, indexBytes } = usage;
+  return {
+    bytes,
+    max_bytes: maxBytes,
+    keys,
+    leases,
+    lease_bytes: leaseBytes,
+    max_lease_bytes: maxLeaseBytes,
+    ...(indexBytes && { index_bytes: indexBytes }),
+  };
 }
 
 function capacityToJson(report: CapacityReport): Record<string, unknown> {

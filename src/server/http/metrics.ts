@@ -154,6 +154,7 @@ function statusGauges(name: string, status: StatusResult): Family[] {
       gauge("paxos_store_leases", "Number of key leases and Consul sessions", usage.leases),
       gauge("paxos_store_lease_bytes", "Size of the key leases", usage.leaseBytes),
       gauge("paxos_store_lease_limit_bytes", "Size at which new leases are refused", usage.maxLeaseBytes),
+      gauge("paxos_index_bytes", "Estimated memory of this node's indexes", usage.indexBytes ?? 0),
     ],
     ...timers === undefined ? [] : [
       gauge("paxos_timers_failed", "Number of failed timers that are kept", timers.failed),

@@ -26,14 +26,19 @@ const MAX_UNANSWERED = 4;
 /** How long after its start a node expects each peer's first heartbeat, in units of `syncIntervalMs`. */
 const FIRST_HEARTBEAT_INTERVALS = 3;
 
-type File = Required<NonNullable<Hello["file"]>>;
+type File = NonNullable<Hello["file"]>;
 type Member = Pick<Hello, "build" | "file">;
 
 function describeFile({ code, build }: Program): File | undefined {
   if (code === undefined) return undefined;
   const calls = { commands: code.commands.map(fnv1a), queries: code.queries.map(fnv1a) };
   const data = build && [build.version, build.oldest, indexesHash(build), build.steps.map(({ id }) => id)];
-  return { shape: fnv1a(JSON.stringify([calls, data])), source: fnv1a(code.source), calls };
+  return {
+    shape: fnv1a(JSON.stringify([calls, data])),
+    source: fnv1a(code.source),
+    ...(build && code.indexSource !== undefined && { indexSource: fnv1a(code.indexSource) }),
+    calls,
+  };
 }
 
 /** @internal */
@@ -58,8 +63,8 @@ export class CallRouting implements Routing {
   tell(known: Hello | null): Pick<Hello, "file"> {
     this.#startedAtMs ??= this.node.env.now();
     if (this.#file === undefined) return {};
-    const { shape, source } = this.#file;
-    return { file: known?.file?.shape === shape ? { shape, source } : this.#file };
+    const { calls: _, ...hashes } = this.#file;
+    return { file: known?.file?.shape === hashes.shape ? hashes : this.#file };
   }
 
   heard(peer: string): void {
@@ -84,9 +89,12 @@ export class CallRouting implements Routing {
   hasOtherSource(peer: string): boolean {
     const { options, state: { runner } } = this.node;
     const { build, file, runtime = DENO } = this.node.heartbeats.of(peer) ?? {};
+    const own = this.#file;
+    const hasOtherIndexes = file?.indexSource !== undefined &&
+      file.indexSource !== (own?.indexSource ?? file.indexSource);
     return build !== undefined && build.version === runner.program.build?.version &&
       (build.indexes === indexesHash(runner.program.build) || !this.node.state[DATA_VERSION].storesIndexes) &&
-      runtime === (options.runtime ?? DENO) && file?.source !== this.#file?.source;
+      runtime === (options.runtime ?? DENO) && (file?.source !== own?.source || hasOtherIndexes);
   }
 
   /** Returns a positive number if the peer can read more of its indexes than this node, and a negative one if fewer. */
@@ -95,11 +103,11 @@ export class CallRouting implements Routing {
   }
 
   /** Returns `undefined` if the names are unknown, as are those of a node of 0.6. */
-  #callsOf({ file }: Member): File["calls"] | undefined {
+  #callsOf({ file }: Member): File["calls"] {
     return file?.shape === this.#file?.shape ? this.#file?.calls : file?.calls;
   }
 
-  #has(calls: File["calls"] | undefined, kind: CallType, names: readonly string[]): boolean {
+  #has(calls: File["calls"], kind: CallType, names: readonly string[]): boolean {
     return calls === undefined || names.every((name) => name.startsWith(".") || calls[kind].includes(fnv1a(name)));
   }
 
@@ -176,7 +184,7 @@ export class CallRouting implements Routing {
     const fits = this.rollout.fitsData(own);
     if (!fits || !this.rollout.fitsData(hello)) return Number(this.rollout.fitsData(hello)) - Number(fits);
     if (this.#compareIndexes(peer) !== 0) return this.#compareIndexes(peer);
-    const ours = new Set(this.#file?.calls.commands);
+    const ours = new Set(this.#file?.calls?.commands);
     const theirs = new Set(this.#callsOf(hello)?.commands ?? ours);
     return Number(theirs.isSupersetOf(ours)) - Number(ours.isSupersetOf(theirs));
   }

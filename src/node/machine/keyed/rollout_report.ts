@@ -41,7 +41,7 @@ export function machineReport(node: KeyedNode, rollout: Rollout): Pick<StatusRes
       ...((build ?? hindrance) && { next: null, lacking: [] }),
       ...(isWaiting && { next: build.version, lacking: rollout.lacking }),
       ...(build && state.rules.hasBuiltIns &&
-        { file: { ...build, steps: build.steps.map(({ id }) => ({ id })), ...(derives && { derivesIndexes: true }) } }),
+        { file: { ...build, steps: build.steps.map(({ id }) => ({ id })), ...(derives && { derived: true }) } }),
       ...(steps.length > 0 && !isRestoring && { migration: progressOf(steps, state.store!) }),
     },
   };
@@ -126,7 +126,7 @@ function otherRemedy(error: string): string {
 export function sourceFindings(node: KeyedNode, routing: CallRouting): ShortageReport<ShortageCode>[] {
   const others = node.peers.filter((peer) => routing.hasOtherSource(peer));
   if (others.length === 0) return [];
-  const text = `the commands or queries of node ${node.name} differ from those of ${others.join(", ")}`;
+  const text = `the commands, queries or indexes of node ${node.name} differ from those of ${others.join(", ")}`;
   return [{ code: "other_source", text, next: "finish the deploy, or roll it back" }];
 }
 

@@ -104,8 +104,10 @@ export interface Program {
   readonly recurring?: Periods;
   /** Absent in the same case. */
   hasCommand?(name: string): boolean;
-  /** Absent in the same case. The sorted names of its calls, and their text. */
-  readonly code?: Readonly<{ commands: readonly string[]; queries: readonly string[]; source: string }>;
+  /** Absent in the same case. The sorted names of its calls, their text, and since 0.8 that of its indexes. */
+  readonly code?: Readonly<
+    { commands: readonly string[]; queries: readonly string[]; source: string; indexSource?: string }
+  >;
   /** Absent in the same case. Replaces or deletes one item, by its key in the store. */
   repair?(keys: Keys, key: string, value: string | null): void;
   /** Present if the machine has `migrations`. */
