@@ -1,5 +1,5 @@
-// Times a conversion from euros to cents and the fill of a new index on three nodes, in both modes, under the load of
-// `fault deploys`. The same load then runs without a migration.
+// Times a conversion from euros to cents on three nodes, in both modes, under the load of `fault deploys`.
+// The same load then runs without a migration.
 //
 //   deno task bench migration [--items 50000,500000]
 //
@@ -13,7 +13,6 @@ import { log, optionsOf, parseItems } from "../torture/deploys/script.ts";
 import { printTable, rounded } from "./table.ts";
 
 const MODES = [{ mode: "Default", master: false }, { mode: "`--master`", master: true }];
-const MIGRATIONS = [["Conversion", "cents"], ["New index", "newIndex"]] as const;
 const BASELINE_MS = 3000;
 
 const sizes = optionsOf("tests/bench/migration.ts", () => {
@@ -36,9 +35,8 @@ async function measure(deployment: Deployment, model: Model, items: number, buil
   const baseline = await commandsDuring(() => sleep(BASELINE_MS));
   const secondsUntil = ({ atMs }: Progress) => (atMs - seen[0]!.atMs) / 1000;
   const seconds = secondsUntil(seen.at(-1)!);
-  const outage = secondsUntil(seen.find(({ unfilled }) => !unfilled.includes("orders.byCustomer"))!);
   return [
-    ...[seconds, 1e6 * seconds / items, outage].map(rounded),
+    ...[seconds, 1e6 * seconds / items].map(rounded),
     during.filter(({ ending }) => ending !== "answered").length,
     ...[during, baseline].map((calls) => latencies(calls).map(rounded).join(" / ")),
   ];
@@ -50,15 +48,13 @@ for (const { mode, master } of MODES) {
     await Deployment.run({ master }, async (deployment) => {
       const model = new Model(items);
       await deployment.bootstrap("newCommand", model);
-      for (const [title, build] of MIGRATIONS) {
-        rows.push([title, mode, items, ...await measure(deployment, model, items, build)]);
-        log(rows.at(-1)!.join(" | "));
-      }
+      rows.push([mode, items, ...await measure(deployment, model, items, "cents")]);
+      log(rows.at(-1)!.join(" | "));
       await model.checkSum(deployment.cluster.client, "A");
     });
   }
 }
 printTable([
-  ["Migration", "Mode", "Items", "Time, s", "Per item, µs", "Index outage, s", "Failed", "During, ms", "After, ms"],
-  ...MIGRATIONS.flatMap(([title]) => rows.filter((row) => row[0] === title)),
+  ["Mode", "Items", "Time, s", "Per item, µs", "Failed", "During, ms", "After, ms"],
+  ...rows,
 ]);

@@ -8,13 +8,15 @@ import type { Key } from "./definition.ts";
 
 export type PartEncoder = (part: unknown) => string;
 
+/** Testing for these is much faster than replacing none. */
+const ESCAPED = /[^&-\uffff]/;
 const FLOAT = new DataView(new ArrayBuffer(8));
 
 const complement = (digits: string): string => digits.replace(/\d/g, (digit) => String(9 - Number(digit)));
 const escape = (character: string): string => `%${character.charCodeAt(0).toString(16).padStart(2, "0")}`;
 
 function encodePart(part: unknown): string {
-  if (typeof part === "string") return part.replace(/[^&-\uffff]/g, escape);
+  if (typeof part === "string") return ESCAPED.test(part) ? part.replace(/[^&-\uffff]/g, escape) : part;
   if (typeof part !== "number" || !Number.isSafeInteger(part)) {
     const given = typeof part === "object" ? JSON.stringify(part) : String(part);
     throw machineFailure(`a key must be text, a whole number or a list of them, not ${given}`);

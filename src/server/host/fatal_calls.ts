@@ -84,7 +84,11 @@ export class FatalCalls implements CallGuard {
 
   announce(kind: CallKind, calls: readonly string[], limitMs: number): void {
     const ids = new Set<number>();
-    for (const call of calls) ids.add(idOf(kind, call)).add(nameIdOf(kind, call));
+    for (const call of calls) {
+      ids.add(idOf(kind, call));
+      // An index gets the same items again after a restart, so its name need not become a suspect.
+      if (kind !== "index") ids.add(nameIdOf(kind, call));
+    }
     this.#marker.add([...ids]);
     this.#limitMs = limitMs;
     this.#watchdog?.set(limitMs);

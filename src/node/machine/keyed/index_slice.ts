@@ -4,7 +4,7 @@ import type { TimeLimit } from "../calls/time_limit.ts";
 import type { DerivedIndex, DueItem } from "../replicated/indexes/derived_index.ts";
 
 /** No further item starts after this time. Committing the slice takes about as long again. */
-const SLICE_MS = 8;
+const SLICE_MS = 10;
 
 export type IndexBatch = Readonly<{ index: DerivedIndex; items: readonly DueItem[] }>;
 /** The item at which a slice has ended, because it has exceeded the limit, or has ended the process before. */
@@ -41,6 +41,6 @@ export function computeSlice(
 }
 
 /** Each revision of an item is a call of its own, so the guard finds the item, and a repair ends its refusal. */
-function callOf({ definition: { name } }: DerivedIndex, { key, row }: DueItem): string {
-  return `["${name}",${fnv1a(key)},${row?.[2] ?? 0}]`;
+function callOf({ definition: { name, prefix } }: DerivedIndex, { key, row }: DueItem): string {
+  return `["${name}",${fnv1a(key.slice(prefix.length)) ^ (row?.[2] ?? 0)}]`;
 }

@@ -6,7 +6,7 @@ import type { KeyedNode } from "../runtime_node.ts";
 import { computeSlice, type Culprit } from "./index_slice.ts";
 
 /** After a crash in a slice, each of its items takes a turn of the event loop, so a slice must stay small. */
-const SLICE_ITEMS = 1000;
+const SLICE_ITEMS = 2000;
 /** Marked items wait this long after a slice, because setting the time limit costs as much as dozens of them. */
 const COLLECT_MS = 10;
 /** Slices follow each other for this long while items are marked, so that they keep up with the largest entries. */
@@ -32,6 +32,8 @@ export class Indexer {
   #isScheduled = false;
   #ranAtMs = -Infinity;
   #slices = 0;
+  /** A trial ends its slice, and the next item is probably a suspect too, so selecting many would be wasted. */
+  #followsTrial = false;
   /** The item that has exceeded the limit in its first try. */
   #suspect: Culprit | null = null;
   readonly #retries = new WeakMap<DerivedIndex, Retry>();
@@ -78,12 +80,14 @@ export class Indexer {
     const suspect = this.#suspect;
     // The indexes take turns at going first, so that a slow function starves no other.
     due.push(...due.splice(0, suspect ? due.indexOf(suspect.index) : this.#slices++ % due.length));
-    const batches = due.map((index) => ({ index, items: index.due((sizes.pageWrites ?? SLICE_ITEMS) / due.length) }));
+    const size = this.#followsTrial ? 1 : sizes.pageWrites ?? SLICE_ITEMS;
+    const batches = due.map((index) => ({ index, items: index.due(size / due.length) }));
     const limitMs = Math.max(suspect ? runner.policyOf()!.timeLimitMs : 0, FIRST_LIMIT_MS);
     const { tookMs, culprit } = computeSlice(batches, limitMs, timeLimit, options.callGuard);
     for (const { index, items } of batches) {
       for (const entry of index.commit(items)) live.changed(watchedKey(index.definition, entry));
     }
+    this.#followsTrial = options.callGuard?.isOnTrial ?? false;
     scheduler.charge({ kind: "index", text: "" }, tookMs);
     const isFirstTry = culprit?.cause === "overlong" && culprit.index !== suspect?.index;
     this.#suspect = isFirstTry ? culprit : null;

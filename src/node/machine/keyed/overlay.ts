@@ -7,7 +7,7 @@ import { SortedMap } from "../../state/store/sorted_map.ts";
 /** The store as it will be after the earlier commands of an entry that is not chosen yet. */
 export class Overlay implements Rows {
   /** A deleted key has `null`. */
-  readonly #written = new SortedMap<Write>(() => 0);
+  readonly #written = new SortedMap<Write>();
 
   constructor(private readonly rows: Rows) {}
 

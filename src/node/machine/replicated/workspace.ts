@@ -153,7 +153,7 @@ export class Workspace implements Keys {
       else if (items.length === 0) (this.#skips ??= new Map()).set(direction + start, row[0]);
     }
     if (this.#sorted === undefined) {
-      const sorted = new SortedMap<Item>(() => 0);
+      const sorted = new SortedMap<Item>();
       for (const [key, value] of this.#written) if (value !== null) sorted.set(key, [key, value]);
       this.#sorted = sorted;
     }

@@ -12,7 +12,7 @@ interface Leaf<Item> {
 /**
  * A map in key order: a B-tree of two levels. Unlike `Map`, it never pauses to rehash a million keys.
  *
- * It adds up a hash of each item, and keeps those hashes, so that an item need not be read again when it is replaced.
+ * With `hashOf`, it adds up a hash of each item. It keeps the hashes, so that it need not read a replaced item again.
  */
 export class SortedMap<Item> {
   readonly #leaves: Leaf<Item>[] = [{ keys: [], items: [], hashes: [] }];
@@ -30,7 +30,7 @@ export class SortedMap<Item> {
   /** A Fenwick tree of the sizes of the leaves. `rank` builds it, and it is dropped when a leaf comes or goes. */
   #leafSizes: Int32Array | null = null;
 
-  constructor(private readonly hashOf: (item: Item) => number) {}
+  constructor(private readonly hashOf?: (item: Item) => number) {}
 
   get size(): number {
     return this.#size;
@@ -49,12 +49,13 @@ export class SortedMap<Item> {
   set(key: string, item: Item): void {
     const leaf = this.#find(key);
     const { keys, items, hashes } = leaf;
-    const hash = this.hashOf(item);
+    const hash = this.hashOf?.(item) ?? 0;
     this.#sum = this.#sum + hash | 0;
     if (this.#count > 0 && keys[this.#count - 1] === key) {
       // The old item's copy of the key would otherwise stay in memory.
       keys[this.#count - 1] = key;
       items[this.#count - 1] = item;
+      if (this.hashOf === undefined) return;
       this.#sum = this.#sum - hashes[this.#count - 1]! | 0;
       hashes[this.#count - 1] = hash;
       return;
@@ -62,11 +63,11 @@ export class SortedMap<Item> {
     if (this.#count === keys.length) {
       keys.push(key);
       items.push(item);
-      hashes.push(hash);
+      if (this.hashOf) hashes.push(hash);
     } else {
       keys.splice(this.#count, 0, key);
       items.splice(this.#count, 0, item);
-      hashes.splice(this.#count, 0, hash);
+      if (this.hashOf) hashes.splice(this.#count, 0, hash);
     }
     this.#count++;
     this.#resize(1);
@@ -78,7 +79,7 @@ export class SortedMap<Item> {
     if (this.#count === 0 || keys[this.#count - 1] !== key) return;
     keys.splice(--this.#count, 1);
     items.splice(this.#count, 1);
-    this.#sum = this.#sum - hashes.splice(this.#count, 1)[0]! | 0;
+    if (this.hashOf) this.#sum = this.#sum - hashes.splice(this.#count, 1)[0]! | 0;
     this.#resize(-1);
     if (keys.length > 0 || this.#leaf === 0) return;
     this.#leaves.splice(this.#leaf, 1);

@@ -13,7 +13,7 @@ import { IndexOverlay } from "./overlay.ts";
 import { heapBytes } from "../../../state/sizes.ts";
 
 /** What an entry or an error takes in the heap, besides its text. */
-const ENTRY_BYTES = 75;
+const ENTRY_BYTES = 60;
 const MAX_ERROR_LENGTH = 300;
 
 /** An item whose entry must be computed. It has no row if it was deleted. */

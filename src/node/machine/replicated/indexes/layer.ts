@@ -15,8 +15,6 @@ export interface IndexEntries {
   scan(direction: Direction, start: string): Iterable<string>;
 }
 
-const NO_HASH = (): number => 0;
-
 export function countBefore(map: Pick<SortedMap<unknown>, "get" | "rank">, bound: string): number {
   return map.rank(bound) - Number(map.get(bound) !== undefined);
 }
@@ -25,10 +23,10 @@ export function countBefore(map: Pick<SortedMap<unknown>, "get" | "rank">, bound
 export class IndexLayer implements IndexEntries {
   failures: number;
   /** With this map, removing an entry runs no code on the item's old value. */
-  readonly #byKey = new SortedMap<IndexEntry>(NO_HASH);
-  readonly #added = new SortedMap<string>(NO_HASH);
+  readonly #byKey = new SortedMap<IndexEntry>();
+  readonly #added = new SortedMap<string>();
   /** The parent's entries for the items in this layer. It only grows. */
-  readonly #hidden = new SortedMap<true>(NO_HASH);
+  readonly #hidden = new SortedMap<true>();
   /** For the start of a scan, the last of the hidden entries that follow it, so that draining a queue is linear. */
   readonly #skips = new Map<string, string>();
 
@@ -43,8 +41,9 @@ export class IndexLayer implements IndexEntries {
 
   /** Returns the item's previous entry. */
   put(key: string, entry: IndexEntry): IndexEntry {
-    const old = this.entryOf(key);
-    const isOwn = this.#byKey.get(key) !== undefined;
+    const own = this.#byKey.get(key);
+    const isOwn = own !== undefined;
+    const old = isOwn ? own : this.parent?.entryOf(key) ?? null;
     if (old === entry) {
       // The replaced row's copy of the key would otherwise stay in memory.
       if (isOwn) this.#byKey.set(key, old);
