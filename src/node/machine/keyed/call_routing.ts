@@ -75,8 +75,8 @@ export class CallRouting implements Routing {
     const { program } = this.node.state.runner;
     const hello = this.node.heartbeats.of(peer);
     if (hello === null || (hello.build ?? program.build) === undefined) return false;
-    // The shape does not cover the functions of indexes.
-    const hasMistake = hello.build?.hasMistake || this.rollout.storedIndexes.mistake !== null;
+    // The shape covers neither the functions of indexes nor the library.
+    const hasMistake = hello.build?.hasMistake || this.rollout.hindrance?.kind === "mistake";
     return hello.file?.shape !== this.#file?.shape || hasMistake || hello.build?.wantsLease === true ||
       this.#compareIndexes(peer) !== 0;
   }

@@ -25,6 +25,8 @@ export interface Layout {
   readonly indexes: Build["indexes"];
   /** Those that may be incomplete. */
   readonly unfilled: readonly string[];
+  /** Set if the machine has indexes, but their rows are gone or going. */
+  readonly derived?: true;
   /** They run in this order. */
   readonly steps: readonly PendingStep[];
 }
@@ -44,13 +46,19 @@ type Declared = Omit<Build, "steps"> & { readonly steps: readonly Pick<PlannedSt
 
 export const NO_LAYOUT: Layout = { indexes: {}, unfilled: [], steps: [] };
 
+const NO_INDEX_ROWS: Hindrance = {
+  kind: "mistake",
+  text: "the data has no stored indexes, which release 0.7 needs",
+  next: "upgrade all nodes, and bundle the file with the library of 0.8",
+};
+
 /** Accepts any text, because a restore can write one. */
 export function parseLayout(text: string | null | undefined): Layout {
   const { indexes, unfilled, steps, derived } = Object(text && tryParse(text));
   const isValid = indexes instanceof Object && Array.isArray(unfilled) && Array.isArray(steps) &&
     steps.every((step) => typeof step?.target === "string" && Number.isSafeInteger(step.version));
   if (!isValid) return NO_LAYOUT;
-  return derived === true ? { ...NO_LAYOUT, steps } : { indexes, unfilled, steps };
+  return derived === true ? { ...NO_LAYOUT, steps, derived } : { indexes, unfilled, steps };
 }
 
 /**
@@ -109,7 +117,7 @@ export function indexMistake(name: string, how: "added" | "changed" | "removed",
 export function hindranceOf(
   build: Declared,
   version: number,
-  { indexes, steps }: Layout,
+  { indexes, steps, derived }: Layout,
   derives = false,
 ): Hindrance | null {
   const versions = `the state machine's file has version ${build.version}, and its data has version ${version}`;
@@ -130,6 +138,7 @@ export function hindranceOf(
   }
   for (const name in derives ? {} : { ...indexes, ...build.indexes }) {
     if (name in indexes && name in build.indexes) continue;
+    if (derived) return NO_INDEX_ROWS;
     return indexMistake(name, name in indexes ? "removed" : "added", version);
   }
   if (!steps.some(closesMachine)) return null;
