@@ -1,7 +1,7 @@
 import { defineMachine } from "@paxos/paxos/machine";
 import { RESTORES } from "../../src/client/calls/writes.ts";
 import { DATA_VERSION } from "../../src/node/state/chain_state.ts";
-import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
+import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
 import { ByPrice, Euros } from "../machine/shops.ts";
 import { systemTest } from "../permissions.ts";
 import { fileOf, start } from "./backup_cluster.ts";
@@ -60,7 +60,6 @@ systemTest("a machine with migrations is restored and repaired in place", async 
     const before = await revision();
     const refusals = {
       "upgrade the machine first": backupOf(4, {}),
-      "was added without a new version": backupOf(3, {}),
       "migration 2 is unfinished": backupOf(2, layoutOf({ ...STEP, id: "2 1/2 each orders" })),
       "is damaged": backupOf(2, { "_machine/.layout": "{" }),
     };
@@ -72,6 +71,11 @@ systemTest("a machine with migrations is restored and repaired in place", async 
       restorer().check({ ...machine, file: { ...machine.file!, oldest: 2 } }, { key: "_machine/", value: headerOf(1) })
     );
     await assertRejects(() => check, Error, "a migration is missing");
+    const machine = await running();
+    const { derived: _, ...file } = machine.file!;
+    const checkWithStoredIndexes = () =>
+      restorer().check({ ...machine, file }, { key: "_machine/", value: headerOf(3) });
+    assertThrows(checkWithStoredIndexes, Error, "was added without a new version");
     assertEquals(await revision(), before);
   });
 
@@ -134,6 +138,39 @@ systemTest("a machine with migrations is restored and repaired in place", async 
     await restore(0, backupOf(1, ORDERS), ...REPLACE);
     assertEquals([await ask("one"), await cluster.values()], [1, { "_machine/": headerOf(1), ...ORDERS }]);
   });
+});
+
+systemTest("a restore ignores the stored indexes of a backup, and the nodes compute their own", async (t) => {
+  await using cluster = await start(ByPrice);
+  const { client, restore } = cluster;
+  const ask = async (...call: unknown[]) => JSON.parse(Object(await client.get({ key: JSON.stringify(call) })).value);
+  // An index that was read from these rows would be wrong.
+  const rows = {
+    "_machine/.index/orders/byEmail/zoe!#a1!": "#a1",
+    "_machine/.indexed/orders/#a1": "byEmail/zoe!#a1!",
+  };
+  const indexes = { "orders.byEmail": 0 };
+  const unfilled = Object.keys(indexes);
+  const filling = { id: "index orders", version: 3, kind: "index", target: "orders", after: "#a1", last: "#a2" };
+  const layouts = {
+    "of an older version": [1, { indexes, unfilled: [], steps: [] }],
+    "with other indexes than the file's": [3, { indexes, unfilled: [], steps: [] }],
+    "from while an index was filled": [3, { indexes, unfilled, steps: [filling] }],
+    "from while the rows were deleted": [3, { indexes, unfilled, steps: [], derived: true }],
+  } as const;
+  await ask("cents");
+  for (const [email, [version, layout]] of Object.entries(layouts)) {
+    await t.step(`a backup ${email}`, async () => {
+      const order = (euros: number) => JSON.stringify(version === 1 ? { email, euros } : { email, cents: 100 * euros });
+      const values = { [keyOf(1)]: order(2), [keyOf(2)]: order(1), "_machine/.layout": JSON.stringify(layout) };
+      const printed = await restore(0, backupOf(version, { ...rows, ...values }), ...REPLACE);
+      assertEquals(printed.match(/_machine\/\.index.*/), null);
+      assertEquals(await ask("of", email), [1, 2]);
+      assertEquals(await ask("of", "zoe"), []);
+      assertEquals(await ask("dearest"), 1);
+      assertEquals(Object(await client.kv.list("_machine/.index")).entries, []);
+    });
+  }
 });
 
 systemTest("--repair writes nothing to a cluster without a state machine", async () => {

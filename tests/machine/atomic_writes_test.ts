@@ -1,10 +1,10 @@
 // A command may catch the error of a write, and then commits whatever that has left behind.
 import { collection, defineMachine, each } from "../../src/machine/machine.ts";
 import { LAYOUT_KEY } from "../../src/node/machine/replicated/layout.ts";
-import { programOf } from "../../src/node/machine/replicated/program.ts";
 import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
+import { RowReadingReplica } from "./keyed_replica.ts";
 
 const Shop = defineMachine({
   name: "shop",
@@ -19,11 +19,9 @@ const Shop = defineMachine({
 
 for (const call of [["set", ["milk", 2]], ["set", ["tea", 2]], ["delete", "tea"]]) {
   Deno.test(`${JSON.stringify(call)} writes no item, index entry or marker, wherever the limit strikes`, () => {
-    const shop = new Shop();
+    const shop = new RowReadingReplica(new Shop()).migrate();
     shop.do("set", ["tea", 1]);
-    const program = programOf(shop)!;
-    const { rows } = new Contents();
-    rows.load(shop.save() as never);
+    const { program, store: { rows } } = shop;
     const { indexes, steps } = program.build!;
     rows.put(LAYOUT_KEY, [LAYOUT_KEY, JSON.stringify({ indexes, unfilled: [], steps }), 1]);
     const place = { instanceNumber: 9, position: 0, now: 0 };

@@ -1,17 +1,17 @@
 // Live queries at the nodes, on virtual time.
 import { collection, defineMachine, type Range } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
-import { hashOfAnswer } from "../../src/node/protocol/answer_order.ts";
-import type { ValueResult } from "../../src/node/protocol/requests.ts";
 import { MAX_LIVE_WEIGHT } from "../../src/node/machine/calls/live_queries.ts";
 import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import { MachineCluster, MODES, NAMES, START_MS } from "./machine_cluster.ts";
 import { Cents, Euros } from "./shops.ts";
+import { watch } from "./watch.ts";
 
 type Id = [row: string, seat: number];
 let runs = 0;
+let requests = 0;
 
 const Hall = defineMachine({
   name: "hall",
@@ -37,34 +37,6 @@ const Hall = defineMachine({
     large: (_, length: number) => "x".repeat(length),
   },
 });
-
-let requests = 0;
-
-/** Polls all nodes at once, and takes whichever answer comes first. After a refusal, it reads. */
-function watch(cluster: MachineCluster, ...call: unknown[]) {
-  const key = JSON.stringify(call);
-  const answers: ValueResult[] = [];
-  const poll = (mustRead = false) => {
-    const last = answers.at(-1);
-    const how = last && !mustRead
-      ? { local: true, after: { ranAt: last.ranAt!, hash: hashOfAnswer(last.value) } }
-      : { local: false };
-    const request = { operation: "get", requestId: `+live${++requests}`, key, timeoutMs: 1500, ...how } as const;
-    const [responses] = NAMES.map((name) => cluster.request(name, request));
-    const check = (waitedMs: number) => {
-      const found = responses!.find((response) => response.result === "value");
-      const isRefused = !found && responses!.some(({ result }) => result === "refused");
-      if (found && found.value === last?.value && mustRead) answers.pop();
-      if (found) answers.push(found);
-      if (found || waitedMs >= 1000) cluster.schedule(1, () => poll(isRefused));
-      else cluster.schedule(50, () => check(waitedMs + 50));
-    };
-    check(0);
-  };
-  poll();
-  cluster.run(150);
-  return { key, values: () => answers.map(({ value }) => JSON.parse(value ?? "null")) };
-}
 
 function storm(seed: number): void {
   const random = new Random(seed);
@@ -194,7 +166,7 @@ Deno.test("a node refuses live queries beyond its memory, and forgets those whos
   const poll = (length: number) => {
     const key = JSON.stringify(["large", length]);
     const how = { local: true, timeoutMs: 5000, after: { ranAt: [1e9, 0], hash: 0 } } as const;
-    const responses = cluster.request("A", { operation: "get", requestId: `+live${++requests}`, key, ...how });
+    const responses = cluster.request("A", { operation: "get", requestId: `+poll${++requests}`, key, ...how });
     cluster.run(50);
     return responses.map(({ result }) => result);
   };

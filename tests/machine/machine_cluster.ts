@@ -52,6 +52,12 @@ export class MachineCluster extends VirtualCluster {
   }
 
   restart(names: readonly string[], more: Partial<NodeOptions> = {}): void {
+    this.reboot(names, more);
+    this.run(5000);
+  }
+
+  /** Like `restart`, but lets no time pass. */
+  reboot(names: readonly string[], more: Partial<NodeOptions> = {}): void {
     this.#freeSessions.length = 0;
     for (const name of names) {
       const { Machine } = this;
@@ -69,7 +75,6 @@ export class MachineCluster extends VirtualCluster {
       this.crash(name);
       this.start(name, { createMachine: () => new Machine(), runWithin: timed, ...more });
     }
-    this.run(5000);
   }
 
   /** Sends an update as a client does: again and again, to one node after the other, until it has an outcome. */

@@ -1,18 +1,16 @@
 // Runs commands, pages of migrations and deploys in random order, beside a model that converts everything at once.
 import { collection, defineMachine, each, type MigrationStep, walk } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
-import { closesMachine, LAYOUT_KEY, parseLayout } from "../../src/node/machine/replicated/layout.ts";
+import { closesMachine } from "../../src/node/machine/replicated/layout.ts";
 import { Overlay } from "../../src/node/machine/keyed/overlay.ts";
-import { programOf } from "../../src/node/machine/replicated/program.ts";
-import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import { markOf } from "../../src/node/state/refusals.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
+import { KeyedReplica, RowReadingReplica } from "./keyed_replica.ts";
 
 const NAMES = ["a", "b"] as const;
 type Name = typeof NAMES[number];
-const PLACE = { instanceNumber: 1, position: 0, now: 0 };
 
 /** A value lists the steps that have converted it, so a missed, repeated or reordered step shows. */
 const groupOf = (value: string) => value.length % 4;
@@ -35,25 +33,18 @@ function build(migrations: Record<number, MigrationStep[]>, index: string | null
       indexed: (db, name: Name) => db[name][index as "by"].scan({ reverse: true }),
     },
   });
-  return programOf(new Machine())!;
+  return new Machine();
 }
 
-function play(random: Random, seen: Set<string>) {
-  const rows = new Overlay(new Contents().rows);
+function play(random: Random, seen: Set<string>, isStored: boolean) {
+  const Replica = isStored ? RowReadingReplica : KeyedReplica;
   const model = { a: new Map<number, string>(), b: new Map<number, string>() };
   const migrations: Record<number, MigrationStep[]> = {};
   let index: string | null = "first";
-  let program = build(migrations, index);
-  const layout = () => parseLayout(rows.get(LAYOUT_KEY)?.[1]);
-  const commit = (call: (keys: Workspace) => void) => {
-    const keys = new Workspace(rows, true);
-    keys.endsPage = () => random.chance(0.3);
-    call(keys);
-    rows.add(keys.writes);
-  };
-  const page = () => commit((keys) => program.migrate!(keys, PLACE));
-  const ask = (...call: unknown[]) =>
-    JSON.parse(program.query(new Workspace(rows, false), JSON.stringify(call), PLACE)!);
+  let replica = new Replica(build(migrations, index));
+  const layout = () => replica.data().layout;
+  const page = () => replica.apply(replica.page(() => random.chance(0.3)));
+  const ask = (...call: unknown[]) => replica.ask(call);
   const step = (): MigrationStep => {
     const name = random.pick(NAMES);
     const mark = String(random.below(1000));
@@ -68,6 +59,7 @@ function play(random: Random, seen: Set<string>) {
     assertEquals(ask("all", name), all);
     if (index === null) return 0;
     const indexed = all.filter(([, value]) => groupOf(value) > 0).sort(([, a], [, b]) => groupOf(a) - groupOf(b));
+    if (!isStored) replica.indexes.finish();
     try {
       assertEquals(ask("indexed", name), indexed.reverse());
       if (layout().steps[0]?.kind === "each") seen.add("an index during a conversion");
@@ -79,14 +71,13 @@ function play(random: Random, seen: Set<string>) {
   page();
   for (let turn = 0; turn < 200; turn++) {
     if (random.chance(0.03)) {
-      if (rows.from("_machine/.converted/")[Symbol.iterator]().next().value?.[0].includes(".converted")) {
-        seen.add("a switch with markers");
-      }
+      if (replica.rows.some(([key]) => key.startsWith("_machine/.converted/"))) seen.add("a switch with markers");
       do migrations[Object.keys(migrations).length + 2] = Array.from({ length: random.below(3) }, step); while (
         random.chance(0.3)
       );
       index = random.pick([index, index, "first", "second", null]);
-      program = build(migrations, index);
+      replica = new Replica(build(migrations, index), replica.rows);
+      if (!isStored) replica.indexes.finish();
       page();
     }
     if (random.chance(0.4)) page();
@@ -94,26 +85,28 @@ function play(random: Random, seen: Set<string>) {
     const name = random.pick(NAMES);
     const id = random.below(20);
     const value = random.chance(0.25) ? null : "x".repeat(random.below(4));
-    const call = JSON.stringify([value === null ? "remove" : "set", [name, id, value]]);
-    commit((keys) => program.command(keys, { value: call }, PLACE));
+    replica.do(value === null ? "remove" : "set", [name, id, value]);
     if (value === null) model[name].delete(id);
     else model[name].set(id, value);
     check(name);
   }
   for (let pages = 0; layout().steps.length > 0; page()) assert(pages++ < 1000, "the migration does not end");
   assertEquals(layout().unfilled, []);
-  const expected = 2 + model.a.size + model.b.size + 2 * (check("a") + check("b"));
-  assertEquals([...rows.from("")].length, expected, "markers or index rows are left");
+  const entries = check("a") + check("b");
+  const expected = 2 + model.a.size + model.b.size + (isStored ? 2 * entries : 0);
+  assertEquals(replica.rows.length, expected, "markers or index rows are left");
 }
 
-sampledTest(
-  "calls see each item converted exactly once and complete indexes, whenever pages and deploys happen",
-  (scale) => {
-    const seen = new Set<string>();
-    for (let seed = 1; seed <= scale(6, 40); seed++) play(new Random(seed), seen);
-    assertEquals([...seen].sort(), ["a switch with markers", "an index during a conversion"]);
-  },
-);
+for (const kind of ["derived", "stored"]) {
+  sampledTest(
+    `calls see each item converted exactly once and complete ${kind} indexes, whenever pages and deploys happen`,
+    (scale) => {
+      const seen = new Set<string>();
+      for (let seed = 1; seed <= scale(6, 40); seed++) play(new Random(seed), seen, kind === "stored");
+      assertEquals([...seen].sort(), ["a switch with markers", "an index during a conversion"]);
+    },
+  );
+}
 
 Deno.test("an overlay yields the same rows backwards as forwards", () => {
   const random = new Random(1);

@@ -1,6 +1,8 @@
 import { collection, defineMachine, each, eachTimer, migrate, setTime, walk } from "../../src/machine/machine.ts";
 import { migrationUpdate } from "../../src/node/machine/replicated/built_ins.ts";
-import { assertEquals, assertThrows } from "../assert.ts";
+import type { Row } from "../../src/node/state/store/steps.ts";
+import { assert, assertEquals, assertThrows } from "../assert.ts";
+import { RowReadingReplica } from "./keyed_replica.ts";
 import { ByPrice, Cents, Euros } from "./shops.ts";
 
 const old = (count: number) => ({
@@ -76,24 +78,31 @@ Deno.test("a migration that fails names the item and the reason", () => {
 });
 
 Deno.test("code that does not fit the data is refused, and changes nothing", () => {
-  const saved = migrate(new Cents(), old(3)).save();
+  const stored = new RowReadingReplica(new Cents()).migrate();
+  for (const id of [0, 1, 2]) stored.do("put", [id, `${id}`, 100]);
   const orders = collection<number, { email: string }>();
   const builds: [string, object][] = [
     ["file has version 1, and its data has version 2", { version: 1, migrations: {} }],
     ["orders.byPrice was added without a new version", { collections: ByPrice.definition.collections }],
     ["orders.byEmail was removed without a new version", { collections: { orders } }],
-    ["orders.byEmail has changed", { collections: { orders: orders.index("byEmail", ({ email }) => [`${email}.`]) } }],
   ];
   for (const [text, changes] of builds) {
     const shop = variant(changes);
-    shop.restore(saved);
-    assertThrows(() => shop.do("put", [9, "ann", 1]), Error, text);
+    shop.restore(stored.rows);
+    assertThrows(() => shop.apply({ value: '["put",[9,"ann",1]]' }, 9), Error, text);
     assertEquals(assertThrows(() => shop.ask("of", "1"), Error, text).message.match(/orders\/.*/), null);
-    assertEquals(shop.save(), saved);
+    assertEquals(shop.save(), stored.rows);
   }
-  const minified = variant({ collections: { orders: orders.index("byEmail", (o) => [o.email]) } });
-  minified.restore(saved);
-  assertEquals(minified.ask("of", "1"), [1]);
+  const indexedBy = (keyOf: (order: { email: string }) => [string]) =>
+    new RowReadingReplica(variant({ collections: { orders: orders.index("byEmail", keyOf) } }), stored.rows);
+  const changed = indexedBy(({ email }) => [`${email}.`]);
+  const keys = changed.workspace();
+  assertThrows(() => changed.run(["put", [9, "ann", 1]], keys), Error, "orders.byEmail has changed");
+  assertEquals(keys.writes, []);
+  const { message } = assertThrows(() => changed.ask(["of", "1"]), Error, "orders.byEmail has changed");
+  assertEquals(message.match(/orders\/.*/), null);
+  const minified = indexedBy((o) => [o.email]);
+  assertEquals(minified.ask(["of", "1"]), [1]);
 });
 
 Deno.test("an index is read in pages among equal keys, with inferred types", () => {
@@ -145,24 +154,25 @@ const numbered = (length: number, last: string) => ({
   items: { words: [...Array.from({ length }, (_, id) => [`${id}`, "abc"] as const), ["z", last] as const] },
 });
 
-Deno.test("an index that is fixed halfway starts again", () => {
-  const halted = words(2, { 2: [] }, (word) => [word]);
-  assertThrows(() => migrate(halted, numbered(600, "a".repeat(2000))), Error, "use a shorter one");
-  const fixed = words(2, { 2: [] }, (word) => [word.slice(0, 1)]);
-  fixed.restore(halted.save());
-  setTime(fixed, 1);
-  assertEquals(fixed.ask("count", ["a"]), 601);
+const numberedRows = (length: number, last: string) => migrate(words(1, {}), numbered(length, last)).save() as Row[];
+
+Deno.test("a stored index that is fixed halfway starts again", () => {
+  const halted = new RowReadingReplica(words(2, { 2: [] }, (word) => [word]), numberedRows(600, "a".repeat(2000)));
+  assertThrows(() => halted.migrate(), Error, "use a shorter one");
+  assert(halted.data().layout.steps[0]!.done! > 0);
+  const fixed = new RowReadingReplica(words(2, { 2: [] }, (word) => [word.slice(0, 1)]), halted.rows).migrate();
+  assertEquals(fixed.ask(["count", ["a"]]), 601);
 });
 
-Deno.test("a version without a visible change keeps the indexes from answering until they are checked", () => {
+Deno.test("a version without a visible change keeps the stored indexes from answering until they are checked", () => {
   const by = (helper: (word: string) => string) => (word: string): [string] => [helper(word)];
-  const next = words(3, { 3: [] }, by((word) => word.toLowerCase()));
-  next.restore(migrate(words(2, { 2: [] }, by(String)), numbered(3000, "Z")).save());
-  next.apply(migrationUpdate(3), 100);
-  assertThrows(() => next.ask("count", ["z"]), Error, "is being filled");
-  setTime(next, 1);
-  assertEquals(next.ask("count", ["z"]), 1);
-  assertThrows(() => next.ask("count", ["z", "z"] as never), Error, "the prefix is longer");
+  const { rows } = new RowReadingReplica(words(2, { 2: [] }, by(String)), numberedRows(3000, "Z")).migrate();
+  const next = new RowReadingReplica(words(3, { 3: [] }, by((word) => word.toLowerCase())), rows);
+  next.apply(next.page());
+  assertThrows(() => next.ask(["count", ["z"]]), Error, "is being filled");
+  next.migrate();
+  assertEquals(next.ask(["count", ["z"]]), 1);
+  assertThrows(() => next.ask(["count", ["z", "z"]]), Error, "the prefix is longer");
 });
 
 Deno.test("during a conversion, a call reads as much as before, and a key without room for its marker waits", () => {

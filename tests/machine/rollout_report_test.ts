@@ -1,17 +1,12 @@
-import { isAboutSpace } from "../../src/cli/status.ts";
-import { codeOf, findingsOf, noticesOf } from "../../src/client/diagnosis/findings.ts";
-import { summaryOf } from "../../src/client/diagnosis/summary.ts";
 import { collection, defineMachine, each, eachTimer } from "../../src/machine/machine.ts";
-import type { StatusResult } from "../../src/node/protocol/requests.ts";
 import { migrationUpdate } from "../../src/node/machine/replicated/built_ins.ts";
 import { LAYOUT_KEY, NO_LAYOUT } from "../../src/node/machine/replicated/layout.ts";
 import { ClusterLog } from "../../src/server/host/cluster_log.ts";
-import { publicStatus } from "../../src/server/http/findings.ts";
-import { Health } from "../../src/server/http/health.ts";
 import { writeResponse } from "../../src/server/http/store.ts";
 import { IdleFilter } from "../../src/server/logs/idle_filter.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
+import { assertSeen, observe } from "./operator_view.ts";
 import { ByPrice, Cents, Euros } from "./shops.ts";
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
 import type { Update } from "../../src/node/state/entry.ts";
@@ -23,38 +18,6 @@ function deploy(cluster: MachineCluster, Machine: MachineCluster["Machine"], ...
 
 const nodeOf = (cluster: MachineCluster, name: string) => cluster.nodes.find((node) => node.name === name)!;
 
-/** Returns what an operator sees. */
-async function observe(cluster: MachineCluster) {
-  const asked = NAMES.map((name) =>
-    cluster.request(name, { operation: "status", requestId: `+${name}${cluster.nowMs}`, reach: true })
-  );
-  cluster.run(500);
-  const reports = NAMES.map((name, index) => ({ name, status: asked[index]![0] as StatusResult }));
-  let ready = "";
-  let healthy = "";
-  for (const { name, status } of reports) {
-    const health = new Health({ status: () => Promise.resolve(status) } as never, name);
-    if ((await health.readyz(false)).status === 200) ready += name;
-    if ((await health.healthz()).status === 200) healthy += name;
-  }
-  const findings = findingsOf(reports, {});
-  const all = [...findings, ...noticesOf(reports)];
-  const fails = findings.length === 0 ? "nothing" : findings.every(isAboutSpace) ? "doctor" : "status";
-  return {
-    healthy,
-    verdict: `${ready} ready, ${fails} fails: ${[...new Set(all.map(codeOf))]}`,
-    text: [...summaryOf(reports), ...all.map(({ text }) => text)].join("\n"),
-    shown: JSON.stringify(reports.map(({ status }) => publicStatus(status))),
-  };
-}
-
-async function assertSeen(cluster: MachineCluster, expected: string, ...parts: string[]) {
-  const { verdict, text, shown } = await observe(cluster);
-  assertEquals(verdict, expected, text);
-  for (const part of parts) assert(text.includes(part), text);
-  assert(!/negative|orders\//.test(shown), shown);
-}
-
 function changesLoggedBy(cluster: MachineCluster, name: string): string[] {
   const changes: string[] = [];
   new ClusterLog(nodeOf(cluster, name), (change) => changes.push(change)).check();
@@ -65,6 +28,11 @@ function indexedBy(keyOf: (order: { email: string }) => [string], { definition }
   const orders = collection<number, { email: string; euros: number }>().index("byEmail", keyOf);
   return defineMachine({ ...definition as typeof Euros.definition, collections: { orders } });
 }
+
+/** With an index, a conversion that throws would show before the switch. */
+const UnindexedCents = defineMachine({ ...Cents.definition, collections: { orders: collection() as never } });
+
+const STORED_INDEXES = { newestVersion: 6 };
 
 function fail(): never {
   throw new Error("a bug");
@@ -84,8 +52,8 @@ const SlowCents = defineMachine({
 });
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  const shop = (count: number, badId?: number) => {
-    const cluster = new MachineCluster(Euros, { nodeClass });
+  const shop = (count: number, badId?: number, options = {}) => {
+    const cluster = new MachineCluster(Euros, { nodeClass, ...options });
     cluster.command("fill", count);
     if (badId !== undefined) cluster.command("put", [badId, "ann", -100]);
     return cluster;
@@ -107,23 +75,24 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals((await observe(cluster)).healthy, "");
   });
 
-  Deno.test(`a changed index function makes its nodes unready, and others run the calls, ${mode}`, async () => {
-    const cluster = shop(3);
+  Deno.test(`a changed stored index makes its nodes unready, and others run the calls, ${mode}`, async () => {
+    const cluster = shop(3, undefined, STORED_INDEXES);
     deploy(cluster, indexedBy(({ email }) => [email.toUpperCase()]), "A");
     deploy(cluster, indexedBy(fail), "B");
-    await assertSeen(cluster, "C ready, status fails: migration_mistake", "orders.byEmail was changed");
+    const verdict = "C ready, status fails: migration_mistake,index_failed,other_source";
+    await assertSeen(cluster, verdict, "orders.byEmail was changed");
     assertEquals(NAMES.map((name) => changesLoggedBy(cluster, name)), [["trouble"], ["trouble"], ["ready"]]);
     assertEquals(cluster.command("put", [7, "ann", 100]).outcome, "chosen");
     assertEquals(keyedRuntimeOf(nodeOf(cluster, "A"))!.routing.peerForQuery('["of","ann"]'), "C");
     deploy(cluster, indexedBy((renamed) => [renamed.email]), "A", "B");
-    await assertSeen(cluster, "ABC ready, nothing fails: ");
+    await assertSeen(cluster, "ABC ready, nothing fails: other_source");
   });
 
   Deno.test(`a failing switch keeps the new nodes unready from their start until the rollback, ${mode}`, async () => {
     const cluster = shop(3, 0);
-    deploy(cluster, Cents, "A");
+    deploy(cluster, UnindexedCents, "A");
     cluster.crash("B");
-    cluster.start("B", { createMachine: () => new Cents() });
+    cluster.start("B", { createMachine: () => new UnindexedCents() });
     for (let count = 0; count < 1000; count++, cluster.run(5)) {
       assert(nodeOf(cluster, "B").health.status(null).troubles.some(({ code }) => code?.startsWith("switch_")));
     }
@@ -137,7 +106,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 
   Deno.test(`a halted migration shows its progress, leaves the nodes ready, and logs its end, ${mode}`, async () => {
     itemMs = 1;
-    const cluster = shop(300, 299);
+    const cluster = shop(300, 299, STORED_INDEXES);
     deploy(cluster, SlowCents, "A");
     const lines: string[] = [];
     const log = new ClusterLog(nodeOf(cluster, "A"), (change, text) => change === "machine" && lines.push(text));
@@ -146,12 +115,13 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.run(6000);
     log.check();
     const progress = ["migration: indexing orders, 2", "of 300 items done, then 1 more step"];
-    await assertSeen(cluster, "ABC ready, status fails: migration_halted", "negative", ...progress);
+    await assertSeen(cluster, "ABC ready, status fails: migration_halted,index_halted", "negative", ...progress);
     assertEquals((await observe(cluster)).healthy, "ABC");
     // Shorter pages get closer to the item, which is no recovery.
     itemMs = 2;
     cluster.runUntil(() => {
-      assertEquals(nodeOf(cluster, "A").health.status(null).troubles.length, 1);
+      const { troubles } = nodeOf(cluster, "A").health.status(null);
+      assertEquals(troubles.map(({ code }) => code), ["migration_halted", "index_halted"]);
       return false;
     }, 6000);
     itemMs = 0;
@@ -173,7 +143,7 @@ Deno.test("a node whose file has a mistake is unready, and says which", async ()
     "orders.byPrice was added": defineMachine({ ...ByPrice.definition, version: 1, migrations: {} }),
     "replace previous": defineMachine({ ...plain, version: 2, previous: defineMachine(plain) }),
   };
-  const cluster = new MachineCluster(Euros);
+  const cluster = new MachineCluster(Euros, STORED_INDEXES);
   for (const [text, Machine] of Object.entries(mistakes)) {
     deploy(cluster, Machine, "A");
     await assertSeen(cluster, "BC ready, status fails: migration_mistake", text);
@@ -181,18 +151,18 @@ Deno.test("a node whose file has a mistake is unready, and says which", async ()
 });
 
 Deno.test("neither an unfilled index nor an unconvertible item counts as a changed function", async () => {
-  const cluster = new MachineCluster(Euros);
+  const cluster = new MachineCluster(Euros, STORED_INDEXES);
   cluster.command("fill", 3);
   cluster.command("put", [3, "ann", -100]);
   itemMs = 200;
   deploy(cluster, SlowCents, ...NAMES);
   itemMs = 0;
   deploy(cluster, indexedBy(({ email }) => [email.toUpperCase()], SlowCents), "A");
-  await assertSeen(cluster, "ABC ready, status fails: migration_halted");
+  await assertSeen(cluster, "ABC ready, status fails: migration_halted,index_halted,other_source");
 });
 
 Deno.test("the time limit ends the sample of an index", () => {
-  const cluster = new InterruptingCluster(Euros);
+  const cluster = new InterruptingCluster(Euros, STORED_INDEXES);
   cluster.command("fill", 1);
   deploy(cluster, indexedBy(() => (spend(Infinity), [""])), "A");
   assertEquals(changesLoggedBy(cluster, "A"), ["ready"]);

@@ -8,14 +8,19 @@ const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 for (const master of [false, true]) {
   systemTest(`a paused HTTP call ends with its connection or its token's right (master: ${master})`, async () => {
-    let indexKey = 0;
+    let isBroken = false;
     const attempts: string[] = [];
     const Users = defineMachine({
       name: "users",
       migrations: {},
-      collections: { users: collection<string, number>().index("all", () => [indexKey]) },
+      collections: { users: collection<string, number>().index("all", () => [isBroken ? NaN : 0]) },
       commands: {
-        add: ({ users }) => users.set("zoe", 1),
+        add({ users }) {
+          isBroken = false;
+          users.set("zoe", 1);
+          // Scans are unavailable while the function fails on a stored item.
+          isBroken = true;
+        },
         scan: ({ users }, caller: string) => (attempts.push(`command ${caller}`), users.all.scan()),
       },
       queries: { scan: ({ users }, caller: string) => (attempts.push(`query ${caller}`), users.all.scan()) },
@@ -24,8 +29,6 @@ for (const master of [false, true]) {
     const tokens = new TestTokens({ leaves: all, removed: all, narrowed: all });
     await using cluster = await HttpCluster.start({ createMachine: () => new Users(), tokens, master });
     assertEquals((await cluster.ask("POST", "/commands/add", { authorization: "Bearer leaves" }))[0], 200);
-    // Scans are unavailable while the function differs from the stored index.
-    indexKey = 1;
     const connection = new AbortController();
     const calls = ["leaves", "removed", "narrowed"].flatMap((token) => {
       const options = {

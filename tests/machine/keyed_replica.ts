@@ -1,0 +1,104 @@
+// The store and indexes of one node, for tests that decide when each call, page and slice runs.
+import type { StateMachine } from "../../src/machine/machine.ts";
+import { type DataVersion, dataVersionReader } from "../../src/node/machine/replicated/data_version.ts";
+import { DerivedIndexes } from "../../src/node/machine/replicated/indexes/derived_indexes.ts";
+import { watchedKey } from "../../src/node/machine/replicated/indexes/reader.ts";
+import { headerOf, type Program, programOf } from "../../src/node/machine/replicated/program.ts";
+import type { ReadSet } from "../../src/node/machine/replicated/read_set.ts";
+import { type Rows, Workspace } from "../../src/node/machine/replicated/workspace.ts";
+import type { Write } from "../../src/node/state/entry.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../src/node/state/limits.ts";
+import { NEWEST_VERSION, rulesOf } from "../../src/node/state/rules.ts";
+import type { Row } from "../../src/node/state/store/steps.ts";
+import { Store } from "../../src/node/state/store/store.ts";
+import { assert } from "../assert.ts";
+
+const PLACE = { instanceNumber: 1, position: 0, now: 0 };
+
+export class KeyedReplica {
+  readonly store = new Store();
+  readonly program: Program;
+  readonly data: () => DataVersion;
+  readonly indexes: DerivedIndexes;
+
+  constructor(machine: StateMachine, rows: readonly Row[] = [], private readonly protocol = NEWEST_VERSION) {
+    this.program = programOf(machine)!;
+    this.store.sort();
+    this.store.rows.load(rows);
+    const limits = { rules: rulesOf(protocol), quota: DEFAULT_QUOTA_BYTES };
+    this.data = dataVersionReader(this.store, headerOf({ name: "", version: 1 }), this.program, limits);
+    this.indexes = new DerivedIndexes(this.store, this.program, this.data);
+  }
+
+  get rows(): readonly Row[] {
+    return this.store.rows.list;
+  }
+
+  workspace(rows: Rows = this.store.rows): Workspace {
+    const keys = new Workspace(rows, true);
+    keys.derivesIndexes = rulesOf(this.protocol).derivesIndexes ?? false;
+    keys.indexes = this.indexes;
+    return keys;
+  }
+
+  apply(writes: readonly Write[], ending: "commit" | "rollBack" = "commit"): void {
+    for (const [key, value] of writes) this.store.write({ key, value }, 1);
+    this.store.rows[ending]();
+  }
+
+  /** Returns the writes of a command, without applying them. */
+  run(call: unknown[], keys = this.workspace()): Write[] {
+    keys.run(() => this.program.command(keys, { value: JSON.stringify(call) }, PLACE));
+    return keys.writes;
+  }
+
+  do(...call: unknown[]): void {
+    this.apply(this.run(call));
+  }
+
+  ask(call: unknown[], reads?: ReadSet): unknown {
+    const keys = this.workspace();
+    keys.reads = reads;
+    return JSON.parse(keys.run(() => this.program.query(keys, JSON.stringify(call), PLACE)) ?? "null");
+  }
+
+  /** Returns the writes of the next page, without applying them. */
+  page(endsPage?: () => boolean): Write[] {
+    const keys = this.workspace();
+    keys.endsPage = endsPage;
+    this.program.migrate!(keys, PLACE);
+    return keys.writes;
+  }
+
+  /** Switches to the file's version, and runs all pages. */
+  migrate(): this {
+    let pages = 0;
+    do {
+      assert(pages++ < 1000, "the migration does not end");
+      this.apply(this.page());
+    } while (this.data().layout.steps.length > 0);
+    return this;
+  }
+
+  /** Computes this many items of each index, out of more that are due. Returns what live queries would be told. */
+  slice(size: number): string[] {
+    return this.indexes.all.flatMap((index) => {
+      const items = index.due(size + 2);
+      index.compute(items, (position) => position < size);
+      return index.commit(items).map((entry) => watchedKey(index.definition, entry));
+    });
+  }
+}
+
+/** Keeps the stored indexes of protocol version 6, and reads them, as a node does that cannot compute its own. */
+export class RowReadingReplica extends KeyedReplica {
+  constructor(machine: StateMachine, rows?: readonly Row[]) {
+    super(machine, rows, 6);
+  }
+
+  override workspace(rows?: Rows): Workspace {
+    const keys = super.workspace(rows);
+    keys.indexes = { open: (index) => this.program.indexes!.includes(index) ? "failed" : this.indexes.open(index) };
+    return keys;
+  }
+}
