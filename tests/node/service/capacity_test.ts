@@ -45,6 +45,21 @@ Deno.test("small keys need more memory than large ones of the same total size", 
   assertEquals(levelOf(usageOf(10 * MB, 200_000), { memoryBytes: 950 * MB }), "notice");
 });
 
+Deno.test("indexes count towards the heap and the memory, grow with the store, and need no disk space", () => {
+  const usage = usageOf(64 * MB);
+  const reportOf = (limit: string, indexBytes: number) =>
+    capacityOf({ ...usage, indexBytes }, undefined, { ...UNKNOWN, [limit]: 2000 * MB })[0]!;
+  for (const limit of ["heapBytes", "memoryBytes"]) {
+    const plain = reportOf(limit, 0);
+    const indexed = reportOf(limit, 50 * MB);
+    assert(indexed.neededBytes >= plain.neededBytes + 50 * MB, limit);
+    assert(indexed.neededAtQuotaBytes >= plain.neededAtQuotaBytes + 200 * MB, limit);
+    assertEquals(plain.level, "ok");
+    assertEquals(reportOf(limit, 1500 * MB).level, "warning");
+  }
+  assertEquals(reportOf("diskBytes", 50 * MB), reportOf("diskBytes", 0));
+});
+
 Deno.test("an empty node is warned of the store that it receives", () => {
   const { quota: _, ...empty } = usageOf(0);
   const transfer = { from: "B", keys: 0, bytes: 0, totalKeys: 1e6, totalBytes: 310 * MB, instancesBehind: 0 };

@@ -40,3 +40,25 @@ longTest("a sorted map agrees with a Map while it grows over many leaves and shr
     assert(setRate === 0 ? model.size === 0 : model.size > 2000);
   }
 });
+
+Deno.test("rank counts the keys up to a given one, while leaves grow, split and disappear", () => {
+  const random = new Random(3);
+  const map = new SortedMap<number>(() => 0);
+  const isPresent = new Uint8Array(4000);
+  const keyOf = (number: number) => String(number).padStart(4, "0");
+  const change = (number: number, adds: boolean) => {
+    if (adds) map.set(keyOf(number), number);
+    else map.delete(keyOf(number));
+    isPresent[number] = Number(adds);
+    if (!random.chance(0.1)) return;
+    const probe = random.below(isPresent.length);
+    assertEquals(map.rank(keyOf(probe)), isPresent.subarray(0, probe + 1).reduce((sum, one) => sum + one));
+  };
+  assertEquals(map.rank("a"), 0);
+  for (const emptiedFrom of [1000, 0]) {
+    for (let step = 0; step < 5000; step++) change(random.below(isPresent.length), random.chance(0.9));
+    for (let step = 0; step < 2000; step++) change(emptiedFrom + step, false);
+    assertEquals(map.rank(""), 0);
+    assertEquals(map.rank("a"), map.size);
+  }
+});

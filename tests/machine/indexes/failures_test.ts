@@ -1,0 +1,180 @@
+// Index functions that throw, loop or end the process, and builds that lack memory.
+import { stopsRollout } from "../../../src/node/protocol/diagnostic.ts";
+import type { CallGuard } from "../../../src/node/replica/call_guard.ts";
+import { DATA_VERSION } from "../../../src/node/state/chain_state.ts";
+import { REFUSALS } from "../../../src/node/state/refusals.ts";
+import { assert, assertEquals, assertNotEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
+import { InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
+import { assertSeen, observe } from "../operator_view.ts";
+import { Cents, Euros } from "../shops.ts";
+import { watch } from "../watch.ts";
+import { Board, boardWith, callAt, readAt, taking, troublesOf } from "./boards.ts";
+
+const BAD_KEY = "_machine/cards/#a2";
+const ALL_WELL = "ABC ready, nothing fails: ";
+
+const onBadCard = (act: () => void) => boardWith({ keyOf: (column) => (column === "bad" && act(), column) });
+const Throwing = onBadCard(() => {
+  throw new Error("a (very)\nprivate reason");
+});
+
+function assertOnlyOneIndexFails(cluster: MachineCluster, name: string): void {
+  const { message } = assertThrows(() => readAt(cluster, name, "count", "todo"), Error, "cards.byColumn has failed");
+  assertEquals(message.match(/private|cards\//), null);
+  assertEquals(readAt(cluster, name, "newest"), 4);
+  assertEquals(readAt(cluster, name, "size"), 5);
+}
+
+async function assertRepairHelps(cluster: MachineCluster): Promise<void> {
+  assertEquals(cluster.command(".repair", { key: BAD_KEY, value: '{"column":"todo"}' }).outcome, "chosen");
+  assertEquals(cluster.everywhere("count", "todo"), 5);
+  await assertSeen(cluster, ALL_WELL);
+}
+
+/** Really interrupts only once the test has armed it, because each such call takes 50 ms. */
+class LoopingCluster extends InterruptingCluster {
+  isArmed = false;
+
+  protected override call(run: () => void): void {
+    if (this.isArmed) super.call(run);
+    else run();
+  }
+}
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  const withBadCard = <Cluster extends MachineCluster>(cluster: Cluster, Next: MachineCluster["Machine"]) => {
+    cluster.command("fill", 5);
+    cluster.command("move", [2, "bad"]);
+    cluster.run(100);
+    cluster.Machine = Next;
+    return cluster;
+  };
+  const before = (Next: MachineCluster["Machine"]) => withBadCard(new MachineCluster(Board, { nodeClass }), Next);
+
+  Deno.test(`a function that throws on an old item makes its node unready until the rollback, ${mode}`, async () => {
+    const cluster = before(Throwing);
+    cluster.restart(["A"]);
+    await assertSeen(cluster, "BC ready, status fails: index_failed", "cards.byColumn", BAD_KEY, "private", "--repair");
+    const { shown } = await observe(cluster);
+    assertStringIncludes(shown, "cards.byColumn");
+    assertEquals(shown.match(/private|very|cards\//), null);
+    assertEquals(cluster.logged(`has failed on ${BAD_KEY}`).length, 1);
+    assertOnlyOneIndexFails(cluster, "A");
+    assertEquals(callAt(cluster, "A", "query", "count", "bad").answer, 1);
+    assertEquals(callAt(cluster, "A", "command", "append", "todo").answer, 5);
+    cluster.Machine = Board;
+    cluster.restart(["A"]);
+    await assertSeen(cluster, ALL_WELL);
+  });
+
+  Deno.test(`an item of the last old node fails the new nodes' index until its repair, ${mode}`, async () => {
+    const cluster = new MachineCluster(Board, { nodeClass });
+    cluster.command("fill", 5);
+    const [old = "C"] = cluster.masters;
+    cluster.Machine = Throwing;
+    for (const name of NAMES) if (name !== old) cluster.restart([name]);
+    await assertSeen(cluster, ALL_WELL);
+    callAt(cluster, old, "command", "move", [2, "bad"]);
+    cluster.run(100);
+    await assertSeen(cluster, `${old} ready, status fails: index_failed`, BAD_KEY);
+    await assertRepairHelps(cluster);
+  });
+
+  Deno.test(`if a function throws on all nodes, they stay ready, and a command can change the item, ${mode}`, async () => {
+    const cluster = before(Throwing);
+    cluster.restart(NAMES);
+    await assertSeen(cluster, "ABC ready, status fails: index_halted", BAD_KEY);
+    const { healthy, shown } = await observe(cluster);
+    assertEquals(healthy, "ABC");
+    assertEquals(shown.match(/private|cards\//), null);
+    assertEquals(cluster.command("append", "todo").code, "unavailable");
+    assertEquals(cluster.command("move", [9, "bad"]).outcome, "not_chosen");
+    assertOnlyOneIndexFails(cluster, "A");
+    const live = watch(cluster, "count", "todo");
+    assertEquals(cluster.command("move", [2, "done"]).outcome, "chosen");
+    cluster.run(1500);
+    assertEquals(live.values(), [4]);
+    await assertSeen(cluster, ALL_WELL);
+  });
+
+  Deno.test(`a conversion that throws on an indexed item holds the switch until the repair, ${mode}`, async () => {
+    const cluster = new MachineCluster(Euros, { nodeClass });
+    cluster.command("put", [0, "ann", -100]);
+    cluster.Machine = Cents;
+    cluster.restart(["A"]);
+    cluster.reboot(["B"]);
+    for (let count = 0; count < 500; count++, cluster.run(10)) {
+      assert(cluster.node("B").health.status(null).troubles.some(stopsRollout));
+    }
+    await assertSeen(cluster, "C ready, status fails: index_failed,newer_file", "negative");
+    assertEquals(cluster.logged("has halted"), []);
+    callAt(cluster, "A", "command", ".repair", { key: "_machine/orders/#a0", value: '{"email":"ann","euros":1}' });
+    assert(cluster.runUntil(() => cluster.node("A").state[DATA_VERSION]!.version === 2));
+    assertEquals(readAt(cluster, "A", "of", "ann"), [0]);
+  });
+
+  Deno.test(`a function that loops halts only its index, until the item is repaired, ${mode}`, async () => {
+    const cluster = withBadCard(new LoopingCluster(Board, { nodeClass }), onBadCard(() => spend(Infinity)));
+    cluster.isArmed = true;
+    cluster.restart(["A"]);
+    cluster.isArmed = false;
+    await assertSeen(cluster, "BC ready, status fails: index_failed", BAD_KEY, "run for more than 1000 ms");
+    assertOnlyOneIndexFails(cluster, "A");
+    await assertRepairHelps(cluster);
+  });
+
+  Deno.test(`a function that has ended the process does not run on that item until its repair, ${mode}`, async () => {
+    const announced = new Set<string>();
+    const fatal = new Set<string>();
+    let running = "";
+    let crashes = 0;
+    const callGuard: CallGuard = {
+      announce: (kind, calls) => calls.forEach((call) => announced.add(kind + call)),
+      starts: (kind, call) => assert(announced.has(running = kind + call), `${call} was not announced`),
+      refusalOf: (kind, call) => fatal.has(kind + call) ? REFUSALS.fatal() : null,
+      isSuspended: () => false,
+      isOnTrial: false,
+      findings: [],
+    };
+    const cluster = before(onBadCard(() => (crashes++, fatal.add(running))));
+    cluster.reboot(["A"], { callGuard });
+    assert(cluster.runUntil(() => crashes > 0));
+    cluster.restart(["A"], { callGuard });
+    await assertSeen(cluster, "BC ready, status fails: index_failed", BAD_KEY, "ended the process");
+    assertOnlyOneIndexFails(cluster, "A");
+    await assertRepairHelps(cluster);
+    assertEquals(crashes, 1);
+  });
+
+  Deno.test(`a build that lacks memory halts, frees its entries, and is tried again, ${mode}`, async () => {
+    const cluster = before(boardWith({ keyOf: (column) => taking(10)(column).padEnd(1000, "x") }));
+    const indexBytes = () => cluster.node("A").health.size.usage!.indexBytes ?? 0;
+    let limit = 2000;
+    cluster.restart(["A"], { hasRoomForIndexes: () => indexBytes() < limit });
+    await assertSeen(cluster, "BC ready, status fails: index_failed", "does not fit", "more memory");
+    assertOnlyOneIndexFails(cluster, "A");
+    assert(indexBytes() < 1000);
+    assertNotEquals(callAt(cluster, "A", "command", "append", "todo").node, "A");
+    limit = Infinity;
+    cluster.run(60_000);
+    await assertSeen(cluster, ALL_WELL);
+    assertEquals(readAt(cluster, "A", "count", "todo".padEnd(1000, "x")), 5);
+  });
+
+  Deno.test(`an index that has halted at the time limit is tried again after pauses that double, ${mode}`, () => {
+    const triedAtMs = new Set<number>();
+    const Stalling = onBadCard(() => spend(triedAtMs.add(cluster.nowMs).size <= 4 ? Infinity : 0));
+    const cluster: LoopingCluster = withBadCard(new LoopingCluster(Board, { nodeClass }), Stalling);
+    cluster.isArmed = true;
+    cluster.restart(["A"]);
+    assertEquals(triedAtMs.size, 2);
+    cluster.run(50_000);
+    assertEquals(triedAtMs.size, 2);
+    cluster.run(120_000);
+    assertEquals(triedAtMs.size, 4);
+    assertEquals(troublesOf(cluster, "A"), ["index_failed"]);
+    cluster.run(20_000);
+    assertEquals(troublesOf(cluster, "A"), []);
+    assertEquals(readAt(cluster, "A", "count", "bad"), 1);
+  });
+}
