@@ -47,8 +47,7 @@ export function catchingErrors(log?: (event: NodeEvent) => unknown): (event: Nod
 }
 
 /**
- * Waits until a node has built its indexes and, if it has no peers, votes and has upgraded its state machine.
- * A restarted master waits out its lease.
+ * Waits until a node without peers votes and has upgraded its state machine. A restarted master waits out its lease.
  */
 export async function untilReady({ node, finished }: Server): Promise<void> {
   let untilMs = performance.now() + node.settings.leaseWindowMs + READY_TIMEOUT_MS;
@@ -59,13 +58,18 @@ export async function untilReady({ node, finished }: Server): Promise<void> {
     (!node.state.members.isFounding && node.mayVoteFor(node.name) && !node.machines.isDueAtOnce && !awaitsProtocol());
   while (!isReady() && performance.now() < untilMs) await sleep(1);
   const { upgradeFailure } = node.state.runner;
-  // The program may query its own replica at once.
-  while (untilMs > 0 && keyedRuntimeOf(node)?.rollout.indexState === "building") await sleep(1);
   if (node.peers.length > 0) return;
   if (upgradeFailure === null) return isReady() ? await untilMigrated({ node, finished }) : undefined;
   throw new ConfigurationError(
     `The state machine ${upgradeFailure}. Correct its upgrade, or run the previous version.`,
   );
+}
+
+/** Waits for the indexes of the saved state, because the program may query its own replica at once. */
+export async function untilIndexed({ node, finished }: Server): Promise<void> {
+  let hasEnded = false;
+  finished.then(() => hasEnded = true);
+  while (!hasEnded && keyedRuntimeOf(node)?.rollout.indexState === "building") await sleep(1);
 }
 
 /**

@@ -35,7 +35,7 @@ import type { PaxosClient } from "../client/client.ts";
 import { drain, routerOf } from "../client/calls/drain.ts";
 import { Counts } from "../server/http/counts.ts";
 import { monitoringOf } from "./monitoring.ts";
-import { catchingErrors, openLocalClient, untilReady } from "./own_node.ts";
+import { catchingErrors, openLocalClient, untilIndexed, untilReady } from "./own_node.ts";
 
 export type * from "../mod.ts";
 export type { Message, NodeEvent, NodeLog } from "../server/host/log.ts";
@@ -209,6 +209,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     routerOf(client).isStopping = true;
     client.close();
   });
+  await untilIndexed(server);
   if (names.length === 1 && !options.join && !configuration.join) await untilReady(server);
   let isObserved = options.log !== undefined;
   const notice = (change: string, text: string) => event({ kind: "notice", text, change });

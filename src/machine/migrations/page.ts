@@ -26,6 +26,7 @@ import { scanRange } from "../keyed/range.ts";
 import { timerCall, timersOf } from "../keyed/timers.ts";
 import type { DeclaredBuild } from "./build.ts";
 import { ConvertingItems, covers } from "./converting_items.ts";
+import { entryOf } from "../keyed/index_entry.ts";
 
 /** That of `each` returns the text that it leaves in the store. */
 export type Visitor = (id: string, text: string, isFirst: boolean) => unknown;
@@ -40,6 +41,8 @@ export class Page {
   readonly #timers: Timers;
   protected layout: Layout;
   #calls = 0;
+  /** The items that this page has written while the machine was closed. */
+  readonly #unchecked: (readonly [collection: string, id: string])[] = [];
   /** The row that is being handled. */
   #key: string | null = null;
 
@@ -63,6 +66,10 @@ export class Page {
         const rest = this.advance(step);
         const { steps } = this.layout;
         this.layout = { ...this.layout, steps: rest === null ? steps.slice(1) : steps.with(0, rest) };
+        // After a later page, the failure would keep the whole machine closed.
+        if (from !== version && !this.layout.steps.some(closesMachine)) {
+          for (const [name, id] of this.#unchecked.splice(0)) this.#checkIndexes(name, id, this.layout.steps);
+        }
       } catch (error) {
         const where = this.#key === null ? `migration ${step.version}` : `the migration of ${this.#key}`;
         throw new Error(`${where} has failed: ${describeThrown(error)}`, { cause: error });
@@ -129,8 +136,26 @@ export class Page {
       return (id, text) =>
         this.#call(step, collections, [decodeKey(id), fromJson(text)], this.#nextMoment(), this.#timers);
     }
-    const items = new ConvertingItems(keys, target, this.build, this.layout.steps);
-    return (id, text, isFirst) => items.advance(id, text, isFirst);
+    const { steps } = this.layout;
+    const items = new ConvertingItems(keys, target, this.build, steps);
+    return (id, text, isFirst) => {
+      const stored = items.advance(id, text, isFirst);
+      if (steps.some(closesMachine)) this.#unchecked.push([target, id]);
+      else if (stored !== text) this.#checkIndexes(target, id, steps.slice(1));
+      return stored;
+    };
+  }
+
+  /** Throws as `set` would. An item that cannot be indexed may have been converted wrongly, so its old value stays. */
+  #checkIndexes(collection: string, id: string, remaining: readonly PendingStep[]): void {
+    const declared = this.catalog.collections.get(collection)!;
+    if (declared.length === 0) return;
+    const items = new ConvertingItems(this.keys, collection, this.build, remaining);
+    this.#key = items.keyOf(id);
+    const text = this.keys.peek(this.#key);
+    if (text === null) return;
+    const converted = items.converted(id, text);
+    for (const index of declared) entryOf(index, id, converted);
   }
 
   #convertTimer(step: PendingStep, key: string, text: string): void {
@@ -163,6 +188,7 @@ export class Page {
           );
         }
         this.write(items, id, text);
+        this.#unchecked.push([items.name, id]);
       });
     const names = [...this.catalog.collections.keys()];
     return Object.fromEntries(names.map((name) => [name, open(new Items(this.keys, name))]));

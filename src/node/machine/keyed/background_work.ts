@@ -106,9 +106,9 @@ export class BackgroundWork {
     return rules.carriesOutputs === true && store !== null && !state[DEFERS_COMMANDS];
   }
 
-  /** A timer that finds an index unfinished would be set aside for longer than most builds take. */
+  /** If a timer found an index unavailable here, every node would set it aside. */
   get #runsTimers(): boolean {
-    return this.rollout.hindrance === null && this.rollout.indexState !== "building";
+    return this.rollout.hindrance === null && !this.rollout.awaitsIndexes;
   }
 
   *#work(now: number): Iterable<Update> {

@@ -15,8 +15,9 @@ export function indexTroubles({ name, state }: KeyedNode, rollout: Rollout, awai
   if (indexState === "building") {
     return [diagnostic("index_building", name, `node ${name} is building its indexes`, "wait a moment")];
   }
-  // Otherwise the node must stay ready, or one item could take all of them out of service.
-  const isReplaceable = indexState === "failed" && (rollout.hasServingPeer || awaited.length > 0);
+  // Otherwise the node must stay ready, or one item could take all of them out of service, or stall its own fix.
+  const isReplaceable = indexState === "failed" && !rollout.sharesIndexFailure &&
+    (rollout.hasServingPeer || awaited.length > 0);
   const code = isReplaceable ? "index_failed" : "index_halted";
   const failed = state[INDEXES].all.filter(({ failure }) => failure !== null).slice(0, MAX_FAILURES);
   return failed.map(({ definition, failure, failedItems }) => {

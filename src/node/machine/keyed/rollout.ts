@@ -56,6 +56,8 @@ export interface MigrationFailure {
  * @internal
  */
 export class Rollout {
+  /** Set once every member has lacked an index, for as long as this node does. A peer that serves then has the fix. */
+  sharesIndexFailure = false;
   #failure: MigrationFailure | null = null;
   readonly storedIndexes: StoredIndexUpgrade;
   #announced: Standing = { hasMistake: false, wantsLease: false, indexState: "ready" };
@@ -95,6 +97,12 @@ export class Rollout {
       const hello = this.node.heartbeats.of(peer);
       return hello !== null && this.fitsData(hello) && indexRank(hello.build) === 0;
     });
+  }
+
+  /** Whether timers and a switch must wait for this node's indexes, or be left to a peer. */
+  get awaitsIndexes(): boolean {
+    const { indexState } = this;
+    return indexState === "building" || (indexState === "failed" && this.hasServingPeer);
   }
 
   /** The last failure of a build with this node's version. */
@@ -139,8 +147,11 @@ export class Rollout {
     if (this.#build === undefined) return;
     const known = this.#announced;
     const { hasMistake, wantsLease, indexState } = this.#announced = this.#standing;
+    const { heartbeats, peers } = this.node;
+    this.sharesIndexFailure = indexState === "failed" &&
+      (this.sharesIndexFailure || peers.every((peer) => heartbeats.last(peer)?.build?.indexState === "failed"));
     if (hasMistake !== known.hasMistake || wantsLease !== known.wantsLease || indexState !== known.indexState) {
-      this.node.heartbeats.renew();
+      heartbeats.renew();
     }
   }
 
@@ -167,7 +178,7 @@ export class Rollout {
     const work = dueWork(state[DATA_VERSION]);
     if (work !== "switch") return work;
     const { indexState, lacking } = this;
-    if (indexState === "building" || (indexState === "failed" && this.hasServingPeer)) return null;
+    if (this.awaitsIndexes) return null;
     // The library of 0.7 would trust what is left of the rows.
     if (indexState === undefined && this.storedIndexes.hasUnusedRows) return null;
     return members.hasQuorum((name) => !lacking.includes(name)) ? work : null;
