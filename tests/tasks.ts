@@ -42,6 +42,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "queue": ["tests/torture/queue/run.ts", "A million jobs in the guide's queue, through kills and an upgrade"],
     "deploys": ["tests/torture/deploys/run.ts", "A fix, a rollback, a conversion and a new index, with kills"],
     "one-file": ["tests/torture/deploys/one_file.ts", "Move a machine and a backup of 0.6 to one file with migrations"],
+    "indexes": ["tests/torture/deploys/indexes.ts", "Add, change, break and upgrade indexes under load"],
     "rotation": ["tests/torture/rotation.ts", "Rotate tokens and certificates under load, without a failed request"],
     "previous-tests": ["tests/promises/previous_tests.ts", "The previous release's own tests against this program"],
     "overload": ["tests/torture/overload.ts", "More load than the cluster can handle"],

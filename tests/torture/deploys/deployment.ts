@@ -1,11 +1,12 @@
 // Three real nodes with default settings. Each has one machine file, which a deploy overwrites.
 import assert from "node:assert/strict";
+import { freePorts } from "../../../src/cli/shared/local_cluster.ts";
 import { type Layout, LAYOUT_KEY, parseLayout, versionIn } from "../../../src/node/machine/replicated/layout.ts";
 import { MACHINE_PREFIX } from "../../../src/node/machine/replicated/program.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../../src/node/state/limits.ts";
 import { join } from "../../../src/system/platform/paths.ts";
 import { Cluster } from "../../support/cluster.ts";
-import type { Program } from "../../support/paxos_process.ts";
+import { PaxosProcess, type Program } from "../../support/paxos_process.ts";
 import { sleep, until } from "../../support/until.ts";
 import * as builds from "./builds.ts";
 import type { Span } from "./load.ts";
@@ -18,21 +19,30 @@ export type Build = keyof typeof BUILDS;
 /** The state of a migration at some time. */
 export type Progress = Layout & { readonly atMs: number };
 
+interface Options {
+  readonly master: boolean;
+  readonly log?: (line: string) => void;
+  /** Whether callers use a new command or query only once all nodes have it. */
+  readonly callersWait?: boolean;
+}
+
 const POLLING = { timeoutMs: 300_000, intervalMs: 50 };
 const DOWN_MS = 1000;
 
 export class Deployment {
   /** From each signal until that node serves again. */
   readonly restarts: Span[] = [];
-  readonly #installed = new Map<string, { build: Build; program: Program | undefined }>();
+  readonly #installed = new Map<string, { build: Build; program: Program | undefined; bundle: string | undefined }>();
+  readonly #healthPorts = freePorts(3);
   readonly #aborted = Promise.withResolvers<never>();
   #isOver = false;
 
   /** Rejects if a node exits by itself or reports that replicas differ. Always removes the nodes and their files. */
   static async run<T>(
-    { master, log }: { master: boolean; log?: (line: string) => void },
+    options: Options,
     scenario: (deployment: Deployment) => Promise<T>,
   ): Promise<T> {
+    const { master, log } = options;
     await using cluster: Cluster = await Cluster.create({
       program: (name) => deployment.#installed.get(name)!.program,
       serveArgs: ["--quiet", ...master ? ["--master"] : []],
@@ -41,7 +51,7 @@ export class Deployment {
         if (/different states/.test(line)) deployment.#abort(`node ${name} printed: ${line}`);
       },
     });
-    const deployment = new Deployment(cluster);
+    const deployment = new Deployment(cluster, options);
     for (const file of ["shop.ts", "builds.ts"]) {
       await Deno.copyFile(new URL(file, import.meta.url), join(cluster.directory, file));
     }
@@ -55,7 +65,7 @@ export class Deployment {
     return await Promise.race([scenario(deployment), deployment.#aborted.promise]);
   }
 
-  private constructor(readonly cluster: Cluster) {}
+  private constructor(readonly cluster: Cluster, private readonly options: Options) {}
 
   get builds(): Build[] {
     return [...this.#installed.values()].map(({ build }) => build);
@@ -67,24 +77,51 @@ export class Deployment {
       .filter(({ commands, queries }) => name in commands || name in queries!).length;
   }
 
-  async bootstrap(build: Build, model: Model, program?: Program): Promise<void> {
+  /** Returns whether callers use a command or query. */
+  offers(name: string): boolean {
+    return this.declaring(name) >= (this.options.callersWait ? this.builds.length : 1);
+  }
+
+  async bootstrap(build: Build, model: Model, program?: Program, bundle?: string): Promise<void> {
     const { cluster } = this;
-    await this.deploy(cluster.names, build, program);
+    await this.deploy(cluster.names, build, program, bundle);
     await cluster.founded();
     await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES);
     if (build in builds) await this.awaitSwitch(build);
     await model.fill(cluster.client);
   }
 
-  /** Restarts these nodes together. `program` defaults to this checkout. */
-  async deploy(names: readonly string[], build: Build, program?: Program): Promise<void> {
+  /** Restarts these nodes together. `program` defaults to this checkout. A `bundle` replaces builds.ts. */
+  async deploy(names: readonly string[], build: Build, program?: Program, bundle?: string): Promise<void> {
     const startMs = performance.now();
     for (const code of await this.cluster.kill(names, "SIGTERM")) {
       assert(code === 0, `a node stopped with code ${code}`);
     }
-    for (const name of names) this.#installed.set(name, { build, program });
+    for (const name of names) this.#installed.set(name, { build, program, bundle });
     await Promise.all(names.map((name) => this.#start(name)));
     this.restarts.push({ startMs, endMs: performance.now() });
+  }
+
+  /** Restarts one node after the other, and waits for `/readyz` of each. */
+  async roll(names: Iterable<string>, build: Build, program?: Program, bundle?: string): Promise<void> {
+    for (const name of names) {
+      await this.deploy([name], build, program, bundle);
+      await this.awaitReadyz(name, 200);
+    }
+  }
+
+  async awaitReadyz(name: string, code: 200 | 503): Promise<void> {
+    await until(`/readyz of node ${name} answers ${code}`, async () => {
+      const response = await fetch(`http://${this.#healthAddress(name)}/readyz`);
+      return { status: response.status, text: await response.text() };
+    }, { holds: ({ status }) => status === code, intervalMs: POLLING.intervalMs, retryErrors: true });
+  }
+
+  /** Runs a command, which must succeed. */
+  async paxos(args: readonly string[], program?: Program): Promise<void> {
+    const process = new PaxosProcess([...args, "--config", this.cluster.configFile], undefined, {}, program);
+    assert(await process.exited === 0, `paxos ${args[0]} has failed:\n${process.tail}`);
+    this.options.log?.(`  paxos ${args[0]}: ${process.tail.split("\n").at(-1)}`);
   }
 
   async crash(name: string): Promise<void> {
@@ -130,22 +167,26 @@ export class Deployment {
     const { client, names } = this.cluster;
     await Promise.all(names.map((name) => model.checkSum(client, name)));
     const indexes = (Object.keys(INDEX_COLUMNS) as IndexName[]).filter((index) => this.declaring(index) > 0);
-    await model.checkScans(client, indexes);
+    await model.checkScans(client, indexes, names);
     const markers = await client.kv.list(`${MACHINE_PREFIX}.converted/`, PATIENT);
     assert(markers.outcome === "value", "the markers of converted items could not be listed");
     assert(markers.entries.length === 0, `a migration has left ${markers.entries[0]?.key} behind`);
   }
 
+  #healthAddress(name: string): string {
+    return `127.0.0.1:${this.#healthPorts[this.cluster.names.indexOf(name)]}`;
+  }
+
   async #start(name: string): Promise<void> {
     assert(!this.#isOver, "the run has ended");
     const { cluster } = this;
-    const { build } = this.#installed.get(name)!;
+    const { build, bundle } = this.#installed.get(name)!;
     const file = join(cluster.directory, `machine_${name}.ts`);
     Deno.writeTextFileSync(
       file,
-      `export { ${build} as default } from "./${build in builds ? "builds" : "shop"}.ts";\n`,
+      `export { ${build} as default } from "./${bundle ?? (build in builds ? "builds.ts" : "shop.ts")}";\n`,
     );
-    await cluster.startWith(name, "--node", file);
+    await cluster.startWith(name, "--node", file, "--metrics", this.#healthAddress(name));
     const node = cluster.running.get(name)!;
     node.exited.then((code) => {
       if (cluster.running.get(name) === node) this.#abort(`node ${name} has exited with ${code}:\n${node.tail}`);

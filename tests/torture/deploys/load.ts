@@ -28,6 +28,8 @@ export interface Call extends Span {
   readonly id: number;
   /** `undeclared` means that it has reached a build without that name. */
   readonly ending: "answered" | "unavailable" | "unknown" | "undeclared";
+  /** The outcome, unless it was answered. */
+  readonly failure?: string;
 }
 
 const EFFECTS = {
@@ -66,7 +68,7 @@ export async function underLoad(
     const lane = new Lane(number, client.machine(), deployment, model, calls);
     while (!isOver) {
       await lane.change();
-      await lane.ask(deployment.declaring(query) > 0 ? query : "orders");
+      await lane.ask(deployment.offers(query) ? query : "orders");
     }
   });
   await Promise.all([...clients, action(calls).finally(() => isOver = true)]);
@@ -76,7 +78,7 @@ export async function underLoad(
 /** A load whose calls all fail gets no wrong answer, so this waits until each client is served again. */
 export async function awaitService(deployment: Deployment, calls: readonly Call[]): Promise<void> {
   const from = calls.length;
-  const names = [...Object.keys(EFFECTS), ...QUERY_OF_LANE].filter((name) => deployment.declaring(name) > 0);
+  const names = [...Object.keys(EFFECTS), ...QUERY_OF_LANE].filter((name) => deployment.offers(name));
   await until("each client and each kind of call gets answers", () => {
     const answered = calls.slice(from).filter(({ ending }) => ending === "answered");
     return names.every((name) => answered.some((call) => call.name === name)) &&
@@ -101,7 +103,7 @@ class Lane {
     const { deployment, model: { rows } } = this;
     const id = this.#nextId();
     const found = rows[id] ?? null;
-    const choices = ["remove", "raise", "raise", deployment.declaring("halve") > 0 ? "halve" : "raise"] as const;
+    const choices = ["remove", "raise", "raise", deployment.offers("halve") ? "halve" : "raise"] as const;
     const name = found === null ? "add" : choices[randomBelow(choices.length)]!;
     const change = { client: this.number, serial: ++lastSerial, row: randomRow(id) };
     const before = deployment.builds;
@@ -152,7 +154,8 @@ class Lane {
     const result = await send();
     const ending = endingOf(name, result);
     assert(ending !== "undeclared" || !isEverywhere, `${name} was refused as undeclared, although all nodes have it`);
-    this.calls.push({ name, id: this.#id, startMs, endMs: performance.now(), ending });
+    const details = ending === "answered" ? {} : { failure: JSON.stringify(result) };
+    this.calls.push({ name, id: this.#id, startMs, endMs: performance.now(), ending, ...details });
     if (ending !== "answered") await sleep(PAUSE_AFTER_FAILURE_MS);
     return result;
   }

@@ -68,8 +68,8 @@ export class Model {
     assert(sum === expected, `the sum at node ${node} is ${sum} cents instead of ${expected}`);
   }
 
-  /** Compares a full scan with the model, and each index with that scan. The load must have ended. */
-  async checkScans(client: PaxosClient, indexes: readonly IndexName[]): Promise<void> {
+  /** Compares a full scan with the model, and each index at each node with that scan. The load must have ended. */
+  async checkScans(client: PaxosClient, indexes: readonly IndexName[], nodes: readonly string[]): Promise<void> {
     const shop: Shop = client.machine(PATIENT);
     const scanned: Row[] = [];
     for (const range of this.#pages()) scanned.push(...await answerOf(shop.ask("orders", range)));
@@ -77,7 +77,10 @@ export class Model {
     for (const index of indexes) {
       const column = INDEX_COLUMNS[index];
       const expected = scanned.filter((row) => row[column] !== 0).sort((a, b) => a[column] - b[column]);
-      assertRows(`the index ${index} differs from a full scan`, await scanIndex(shop, index), expected);
+      for (const node of nodes) {
+        const rows = await scanIndex(client.machine({ ...PATIENT, node }), index);
+        assertRows(`the index ${index} differs from a full scan at node ${node}`, rows, expected);
+      }
     }
   }
 

@@ -16,7 +16,7 @@ import { ALL_TIMERS } from "../../../src/node/machine/replicated/timer_rows.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import { join } from "../../../src/system/platform/paths.ts";
 import { serverOf } from "../../bench/versions.ts";
-import { PaxosProcess, type Program } from "../../support/paxos_process.ts";
+import type { Program } from "../../support/paxos_process.ts";
 import { sleep, until } from "../../support/until.ts";
 import { type Build, Deployment } from "./deployment.ts";
 import { awaitService, underLoad } from "./load.ts";
@@ -56,16 +56,6 @@ async function scenario(deployment: Deployment, old: Program): Promise<void> {
   const model = new Model(items);
   const backup = join(cluster.directory, "backup.json");
 
-  async function paxos(args: readonly string[], program?: Program): Promise<void> {
-    const process = new PaxosProcess(
-      [...args, "--config", cluster.configFile],
-      (line) => log(`  ${line}`),
-      {},
-      program,
-    );
-    assert(await process.exited === 0, `paxos ${args[0]} has failed`);
-  }
-
   async function roll(names: string, build: Build, program?: Program): Promise<void> {
     for (const name of names) {
       await deployment.deploy([name], build, program);
@@ -94,7 +84,7 @@ async function scenario(deployment: Deployment, old: Program): Promise<void> {
     await roll("ABC", "withPrevious", old);
     await deployment.awaitSwitch("withPrevious");
   });
-  await paxos(["backup", backup, "--checksum"], old);
+  await deployment.paxos(["backup", backup, "--checksum"], old);
   const backedUp = [...model.rows];
 
   if (together) {
@@ -110,7 +100,7 @@ async function scenario(deployment: Deployment, old: Program): Promise<void> {
   await phase("Version 4 on one node, and back", 2, () => roll("A", "newest").then(() => roll("A", current)));
   await phase("Conversion", 4, () => Promise.all([roll("ABC", "newest"), deployment.followMigration("newest")]));
 
-  await paxos(["restore", backup, "--overwrite", "--delete"]);
+  await deployment.paxos(["restore", backup, "--overwrite", "--delete"]);
   model.rows = backedUp;
   await phase("Conversion of the backup", 4, () => deployment.followMigration("newest"));
 }

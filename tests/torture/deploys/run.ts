@@ -17,14 +17,14 @@ import { decodeKey } from "../../../src/machine/keyed/key_encoding.ts";
 import { sleep, until } from "../../support/until.ts";
 import { type Build, Deployment, type Progress } from "./deployment.ts";
 import { awaitService, type Call, isCommand, type Span, underLoad } from "./load.ts";
-import { INDEX_COLUMNS, Model } from "./model.ts";
+import { Model } from "./model.ts";
 import { conclude, log, optionsOf, parseItems, type Phase } from "./script.ts";
 
 interface Deploy {
   readonly title: string;
   readonly build: Build;
   /** The last step of its migration. */
-  readonly step?: "each" | "index";
+  readonly step?: "each";
 }
 
 /** How long each mix of builds serves. */
@@ -33,7 +33,7 @@ const MIXED_MS = 1000;
 const BUGS: Readonly<Record<string, Deploy & { readonly from: Build }>> = {
   answer: { title: "Rollback that keeps the fix", from: "fix", build: "keepsFix" },
   sum: { title: "Double conversion of one order", from: "newCommand", build: "convertsTwice", step: "each" },
-  index: { title: "Index that lacks one order", from: "cents", build: "omitsItem", step: "index" },
+  index: { title: "Index that lacks one order", from: "cents", build: "omitsItem" },
 };
 
 const { items, master, bug } = optionsOf("tests/torture/deploys/run.ts", () => {
@@ -54,7 +54,7 @@ const DEPLOYS: readonly Deploy[] = [
   { title: "Rollback", build: "first" },
   { title: "New command", build: "newCommand" },
   { title: "Conversion", build: "cents", step: "each" },
-  { title: "New index", build: "newIndex", step: "index" },
+  { title: "New index", build: "newIndex" },
 ];
 
 const overlap = (a: Span, b: Span) => a.startMs < b.endMs && b.startMs < a.endMs;
@@ -108,7 +108,6 @@ function detailsOf(calls: readonly Call[], seen: readonly Progress[], restarts: 
   return [
     { title: "  while migrating", ms: migration.endMs - migration.startMs, calls: during },
     { title: "    apart from restarts", ms: NaN, calls: undisturbed },
-    { title: "    and from index queries", ms: NaN, calls: undisturbed.filter(({ name }) => !(name in INDEX_COLUMNS)) },
   ];
 }
 

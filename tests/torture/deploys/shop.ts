@@ -11,6 +11,8 @@ export type Receipt = { serial: number; build: string; found: Row | null };
 
 /** What `raise` adds by mistake, except in the build with the fix. */
 export const SURCHARGE = 1;
+/** The only order that the faulty builds get wrong. The load never changes it. */
+export const VICTIM = 6;
 const TICK_MS = 200;
 
 export const collections = {
@@ -22,10 +24,14 @@ export const collections = {
 export type State = Collections<typeof collections>;
 type View = { [Name in keyof State]: Pick<State[Name], "get" | "scan"> };
 
-export function codeOf(build: string, unit: "euros" | "cents") {
+/** `field` is the name under which the price is stored. */
+export function codeOf(build: string, unit: "euros" | "cents", field = "price") {
   const scale = unit === "euros" ? 100 : 1;
-  const rowOf = ([id, { customer, price }]: [number, Order]): Row => [id, customer, Math.round(price * scale)];
-  const store = ({ orders }: State, [id, customer, cents]: Row) => orders.set(id, { customer, price: cents / scale });
+  const rowOf = (
+    [id, order]: [number, Order],
+  ): Row => [id, order.customer, Math.round(order[field as "price"] * scale)];
+  const store = ({ orders }: State, [id, customer, cents]: Row) =>
+    orders.set(id, { customer, [field]: cents / scale } as Order);
 
   function edit(state: State, { client, serial, row: [id] }: Change, next: (found: Row) => Row | null): Receipt {
     if (serial <= (state.fences.get(client) ?? 0)) throw new Error("the client has given up this command");
