@@ -7,6 +7,7 @@ import type { NodeView } from "../../replica/node_view.ts";
 import { fnv1a } from "../../state/hash.ts";
 import { nameOf } from "./call_names.ts";
 import { UPKEEP_KEY } from "../replicated/upkeep_updates.ts";
+import { INDEXES } from "../../state/chain_state.ts";
 
 /**
  * How long a call that exceeded the limit is refused at first. It may depend on the state, so it is retried with
@@ -119,6 +120,9 @@ export class TimeLimit {
    * too.
    */
   refuse(kind: Kind, call: string, timer?: string): Refusal {
+    const index = this.node.state[INDEXES]?.takeInterrupted();
+    // The call is not to blame for the items that others have written.
+    if (index) return REFUSALS.unavailable(`the index ${index.name} is behind: try again later, and see paxos status`);
     const name = `the ${kind} ${nameOf(call)}`;
     const isRetry = timer !== undefined && this.#overlong.has(timer);
     // With an ID of its own, a timer's second try counts towards a suspension too.

@@ -23,8 +23,6 @@ import { codeDuringUpgrade } from "../versions/unknown_names.ts";
 const PROBE_INTERVAL_MS = 250;
 /** A peer gets no calls once it has left this many of those requests unanswered. */
 const MAX_UNANSWERED = 4;
-/** How long after its start a node expects each peer's first heartbeat, in units of `syncIntervalMs`. */
-const FIRST_HEARTBEAT_INTERVALS = 3;
 
 type File = NonNullable<Hello["file"]>;
 type Member = Pick<Hello, "build" | "file">;
@@ -45,7 +43,6 @@ function describeFile({ code, build }: Program): File | undefined {
 export class CallRouting implements Routing {
   readonly #unanswered = new Map<string, number>();
   #probedAtMs = -Infinity;
-  #startedAtMs: number | undefined;
   #described: readonly [Program | null, File | undefined] = [null, undefined];
 
   constructor(
@@ -61,7 +58,6 @@ export class CallRouting implements Routing {
   }
 
   tell(known: Hello | null): Pick<Hello, "file"> {
-    this.#startedAtMs ??= this.node.env.now();
     if (this.#file === undefined) return {};
     const { calls: _, ...hashes } = this.#file;
     return { file: known?.file?.shape === hashes.shape ? hashes : this.#file };
@@ -190,10 +186,8 @@ export class CallRouting implements Routing {
   }
 
   refusalOfName(kind: CallType, call: string): Refusal | null {
-    const { env, name: self, peers, settings, state: { runner } } = this.node;
-    const isUninformed = runner.program.build !== undefined &&
-      env.now() - this.#startedAtMs! < FIRST_HEARTBEAT_INTERVALS * settings.syncIntervalMs &&
-      peers.some((peer) => this.node.heartbeats.last(peer) === null);
+    const { name: self, peers } = this.node;
+    const { isUninformed } = this.rollout;
     if (!isUninformed && !this.isMixed) return null;
     const missing = namesIn(call).filter((name) => !this.#has(this.#file?.calls, kind, [name]));
     const isDeployed = (name: string): boolean =>

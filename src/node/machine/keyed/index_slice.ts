@@ -6,7 +6,7 @@ import type { DerivedIndex, DueItem } from "../replicated/indexes/derived_index.
 /** No further item starts after this time. Committing the slice takes about as long again. */
 const SLICE_MS = 10;
 
-export type IndexBatch = Readonly<{ index: DerivedIndex; items: readonly DueItem[] }>;
+export type IndexBatch = Readonly<{ index: DerivedIndex; items: readonly DueItem[]; repaired?: string | undefined }>;
 /** The item at which a slice has ended, because it has exceeded the limit, or has ended the process before. */
 export type Culprit = Readonly<{ index: DerivedIndex; key: string; cause: "overlong" | "fatal" }>;
 
@@ -22,13 +22,14 @@ export function computeSlice(
   let culprit: Culprit | null = null;
   const tookMs = timeLimit.run(limitMs + SLICE_MS, (elapsedMs) => {
     let hasStarted = false;
-    for (const [number, { index, items }] of batches.entries()) {
+    for (const [number, { index, items, repaired }] of batches.entries()) {
       index.compute(items, (position) => {
         if (hasStarted && (elapsedMs() >= SLICE_MS || guard?.isOnTrial)) return false;
         const call = calls[number]![position]!;
+        const { key, row } = items[position]!;
         // A suspended name would also stop the items that a repair has made harmless.
-        const isFatal = guard?.refusalOf("index", call) && !guard.isSuspended("index", call);
-        culprit = { index, key: items[position]!.key, cause: isFatal ? "fatal" : "overlong" };
+        const isFatal = row && key !== repaired && guard?.refusalOf("index", call) && !guard.isSuspended("index", call);
+        culprit = { index, key, cause: isFatal ? "fatal" : "overlong" };
         if (isFatal) return false;
         guard?.starts("index", call);
         return hasStarted = true;
@@ -40,7 +41,7 @@ export function computeSlice(
   return { tookMs: Math.min(tookMs, limitMs), culprit };
 }
 
-/** Each revision of an item is a call of its own, so the guard finds the item, and a repair ends its refusal. */
-function callOf({ definition: { name, prefix } }: DerivedIndex, { key, row }: DueItem): string {
-  return `["${name}",${fnv1a(key.slice(prefix.length)) ^ (row?.[2] ?? 0)}]`;
+/** Each item is a call of its own, so the guard finds it. Its value is left out, because peers may keep changing it. */
+function callOf({ definition: { name, prefix } }: DerivedIndex, { key }: DueItem): string {
+  return `["${name}",${fnv1a(key.slice(prefix.length))}]`;
 }

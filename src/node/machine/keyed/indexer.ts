@@ -4,6 +4,8 @@ import { type DerivedIndex, describeIndexFailure, type IndexFailure } from "../r
 import { watchedKey } from "../replicated/indexes/reader.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import { computeSlice, type Culprit } from "./index_slice.ts";
+import type { UpdateResult } from "../../state/session_records.ts";
+import { parseBuiltIn, REPAIR } from "../replicated/built_ins.ts";
 
 /** After a crash in a slice, each of its items takes a turn of the event loop, so a slice must stay small. */
 const SLICE_ITEMS = 2000;
@@ -11,8 +13,6 @@ const SLICE_ITEMS = 2000;
 const COLLECT_MS = 10;
 /** Slices follow each other for this long while items are marked, so that they keep up with the largest entries. */
 const CATCH_UP_MS = 40;
-/** How many marked items a scan computes itself, per millisecond of its time limit. */
-const BACKLOG_PER_MS = 10;
 /** A pause of the host can look like a loop, so an item gets the machine's limit after a first try with this one. */
 const FIRST_LIMIT_MS = 1000;
 /** The pause before a halted index is built again. It doubles with each halt. */
@@ -36,6 +36,8 @@ export class Indexer {
   #followsTrial = false;
   /** The item that has exceeded the limit in its first try. */
   #suspect: Culprit | null = null;
+  /** The item of a halted index that an operator has repaired. It gets a trial although the guard refuses it. */
+  readonly #repaired = new WeakMap<DerivedIndex, string>();
   readonly #retries = new WeakMap<DerivedIndex, Retry>();
   readonly #wasOpen = new WeakMap<DerivedIndex, boolean>();
   readonly #logged = new WeakMap<DerivedIndex, Readonly<{ key: string | null; atMs: number }>>();
@@ -44,10 +46,7 @@ export class Indexer {
 
   /** Call this whenever the state has changed, and periodically. */
   review(): void {
-    const { env, out, state: { runner, [INDEXES]: indexes } } = this.node;
-    const { all } = indexes;
-    if (all.length === 0) return;
-    indexes.maxBacklog = BACKLOG_PER_MS * runner.policyOf()!.timeLimitMs;
+    const { env, out, state: { [INDEXES]: { all } } } = this.node;
     for (const index of all) {
       this.#retryIfDue(index);
       this.#report(index);
@@ -56,6 +55,16 @@ export class Indexer {
     this.#isScheduled = true;
     const isUrgent = all.some(({ isBuilding, backlog }) => isBuilding || backlog >= SLICE_ITEMS);
     out.setTimer("index slice", isUrgent ? 0 : Math.max(this.#ranAtMs + COLLECT_MS - env.now(), 0));
+  }
+
+  /** Call this after each entry. */
+  applied(results: readonly UpdateResult[]): void {
+    for (const index of this.node.state[INDEXES].all) {
+      const key = index.halt?.key;
+      if (!key || !results.some((result) => repairs(result, key))) continue;
+      this.#repaired.set(index, key);
+      if (!index.isBuilding) index.build();
+    }
   }
 
   /** Call this when the timer expires, and then `review`. */
@@ -81,7 +90,11 @@ export class Indexer {
     // The indexes take turns at going first, so that a slow function starves no other.
     due.push(...due.splice(0, suspect ? due.indexOf(suspect.index) : this.#slices++ % due.length));
     const size = this.#followsTrial ? 1 : sizes.pageWrites ?? SLICE_ITEMS;
-    const batches = due.map((index) => ({ index, items: index.due(size / due.length) }));
+    const batches = due.map((index) => ({
+      index,
+      items: index.due(size / due.length),
+      repaired: this.#repaired.get(index),
+    }));
     const limitMs = Math.max(suspect ? runner.policyOf()!.timeLimitMs : 0, FIRST_LIMIT_MS);
     const { tookMs, culprit } = computeSlice(batches, limitMs, timeLimit, options.callGuard);
     for (const { index, items } of batches) {
@@ -91,6 +104,7 @@ export class Indexer {
     scheduler.charge({ kind: "index", text: "" }, tookMs);
     const isFirstTry = culprit?.cause === "overlong" && culprit.index !== suspect?.index;
     this.#suspect = isFirstTry ? culprit : null;
+    if (isFirstTry) culprit.index.isLagging = true;
     if (culprit !== null && !isFirstTry) {
       const what = culprit.cause === "fatal" ? "ended the process twice" : `run for more than ${limitMs} ms`;
       this.#halt(culprit.index, { key: culprit.key, error: `the function has ${what}` });
@@ -127,6 +141,11 @@ export class Indexer {
     this.#logged.set(index, { key: failure.key, atMs: env.now() });
     out.put({ kind: "trouble", text: describeIndexFailure(index.definition.name, failure) });
   }
+}
+
+function repairs({ applied, update }: UpdateResult, key: string): boolean {
+  const [name, argument] = parseBuiltIn(update.value);
+  return applied && name === REPAIR && Object(argument).key === key;
 }
 
 function hasWork({ isBuilding, backlog }: DerivedIndex): boolean {

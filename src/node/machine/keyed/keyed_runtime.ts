@@ -75,6 +75,7 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
 
   override applied(entry: Entry, results: readonly UpdateResult[]): void {
     super.applied(entry, results);
+    this.#indexer.applied(results);
     this.rollout.applied(results);
     this.#upkeep.applied(results);
     this.background.applied(entry, results);

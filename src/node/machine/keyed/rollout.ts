@@ -18,6 +18,8 @@ const OVERLONG_RETRY_MS = 60_000;
 /** The further pause before a node asks for the lease to retry a switch. Calls stall briefly whenever it moves. */
 const LEASE_RETRY_MS = 60_000;
 const MAX_LEASE_RETRY_MS = 30 * 60_000;
+/** How long after its start a node expects each peer's first heartbeat, in units of `syncIntervalMs`. */
+const FIRST_HEARTBEAT_INTERVALS = 3;
 /** The highest version that a heartbeat can name. */
 const ANY_VERSION = 2 ** 52;
 
@@ -60,6 +62,7 @@ export class Rollout {
   sharesIndexFailure = false;
   #failure: MigrationFailure | null = null;
   readonly storedIndexes: StoredIndexUpgrade;
+  #startedAtMs: number | undefined;
   #announced: Standing = { hasMistake: false, wantsLease: false, indexState: "ready" };
 
   constructor(protected readonly node: KeyedNode) {
@@ -99,10 +102,17 @@ export class Rollout {
     });
   }
 
+  /** Whether this node has `migrations`, and still expects the first heartbeat of a peer. */
+  get isUninformed(): boolean {
+    const { env, heartbeats, peers, settings } = this.node;
+    return env.now() - (this.#startedAtMs ?? -Infinity) < FIRST_HEARTBEAT_INTERVALS * settings.syncIntervalMs &&
+      peers.some((peer) => heartbeats.last(peer) === null);
+  }
+
   /** Whether timers and a switch must wait for this node's indexes, or be left to a peer. */
   get awaitsIndexes(): boolean {
     const { indexState } = this;
-    return indexState === "building" || (indexState === "failed" && this.hasServingPeer);
+    return indexState === "building" || (indexState === "failed" && (this.hasServingPeer || this.isUninformed));
   }
 
   /** The last failure of a build with this node's version. */
@@ -145,6 +155,7 @@ export class Rollout {
   /** Sends heartbeats at once if the peers must route differently. */
   announce(): void {
     if (this.#build === undefined) return;
+    this.#startedAtMs ??= this.node.env.now();
     const known = this.#announced;
     const { hasMistake, wantsLease, indexState } = this.#announced = this.#standing;
     const { heartbeats, peers } = this.node;

@@ -43,6 +43,10 @@ export class DerivedIndex {
   mayBeRepaired = false;
   /** Set while a step such as `walk` has yet to give the items the shape that the function expects. */
   awaitsMigration = false;
+  /** Set while a scan runs the function. It stays set if the time limit interrupts that. */
+  isComputing = false;
+  /** Set if the marked items have exceeded a time limit. Scans then leave them to the slices. */
+  isLagging = false;
   #entries = new IndexLayer();
   readonly #marked = new Set<string>();
   readonly #errors = new Map<string, string>();
@@ -90,7 +94,7 @@ export class DerivedIndex {
   /** Discards the entries, and does nothing until the next `build`. */
   stop(reason: IndexFailure): void {
     this.halt = reason;
-    this.mayBeRepaired = false;
+    this.mayBeRepaired = this.isLagging = false;
     this.bytes = 0;
     this.#isPaused = true;
     this.#cursor = this.definition.prefix;
@@ -113,7 +117,12 @@ export class DerivedIndex {
   open(): IndexEntries {
     if (this.#marked.size === 0) return this.#entries;
     this.#recent ??= new IndexOverlay({ open: () => this.#entries }, this.#keys, this.#marked, this.#noteChange);
-    return this.#recent.open(this.definition) as IndexEntries;
+    this.isComputing = true;
+    try {
+      return this.#recent.open(this.definition) as IndexEntries;
+    } finally {
+      this.isComputing = false;
+    }
   }
 
   due(limit: number): DueItem[] {
@@ -153,6 +162,7 @@ export class DerivedIndex {
     }
     this.#endBuildIfDone();
     this.#recent = null;
+    if (this.#marked.size === 0) this.isLagging = false;
     return this.#changed.splice(0);
   }
 

@@ -9,6 +9,9 @@ import { DerivedIndex } from "./derived_index.ts";
 import type { IndexEntries } from "./layer.ts";
 import { type IndexSource, itemKeyOf } from "./overlay.ts";
 
+/** A scan waits if more items are marked, as on a node that has just caught up. No command writes this many. */
+const MAX_BACKLOG = 100_000;
+
 /**
  * The indexes that a node computes from its own file. They are neither saved nor replicated. This class finds the items
  * whose entries may have changed, through a write, a page of a migration, a transfer or a restore.
@@ -16,8 +19,6 @@ import { type IndexSource, itemKeyOf } from "./overlay.ts";
  * @internal
  */
 export class DerivedIndexes implements IndexSource {
-  /** A scan waits if more items are marked, because it would be blamed for the time that they take. */
-  maxBacklog = Infinity;
   #all: readonly DerivedIndex[] = [];
   /** What the indexes were last brought in line with. */
   #seen: Readonly<{ contents: Contents; data: DataVersion; conversions: readonly PendingStep[] }> | null = null;
@@ -41,7 +42,7 @@ export class DerivedIndexes implements IndexSource {
   /** Why some index cannot be read now; `null` if all can. */
   get outage(): IndexOutage | null {
     const { all } = this;
-    if (all.some((index) => index.halt === null && this.#isBehind(index))) return "building";
+    if (all.some((index) => index.halt === null && isBehind(index))) return "building";
     return all.some(({ failure }) => failure !== null) ? "failed" : null;
   }
 
@@ -49,7 +50,7 @@ export class DerivedIndexes implements IndexSource {
     if (definition === ALL_KEYS) return keysOf(this.store.rows);
     const index = this.all.find((index) => index.definition === definition);
     if (index?.halt) return "failed";
-    return index === undefined || this.#isBehind(index) ? "building" : index.open();
+    return index === undefined || isBehind(index) ? "building" : index.open();
   }
 
   /** Does all the work at once, for a machine without a node. */
@@ -61,8 +62,13 @@ export class DerivedIndexes implements IndexSource {
     }
   }
 
-  #isBehind({ isBuilding, backlog }: DerivedIndex): boolean {
-    return isBuilding || backlog > this.maxBacklog;
+  /** Call this when a call has exceeded its limit. Returns the index that it was bringing up to date, if any. */
+  takeInterrupted(): IndexFunction | null {
+    const index = this.#all.find(({ isComputing }) => isComputing);
+    if (index === undefined) return null;
+    index.isComputing = false;
+    index.isLagging = index.backlog > 0;
+    return index.definition;
   }
 
   readonly #mark = (key: string): void => {
@@ -115,6 +121,10 @@ export class DerivedIndexes implements IndexSource {
     if (rest.after !== old.after) mark(old.after, rest.after);
     if (rest.last !== old.last) mark(rest.last);
   }
+}
+
+function isBehind({ isBuilding, isLagging, backlog }: DerivedIndex): boolean {
+  return isBuilding || isLagging || backlog > MAX_BACKLOG;
 }
 
 /** Returns whether a step is what its pages have left of an `old` one. */
