@@ -30,9 +30,26 @@ function shop(amount: number, changes: object = {}): () => StateMachine {
   return () => new Shop();
 }
 
-function inCents(convert: (euros: number) => number): () => StateMachine {
+function inCents(convert: (euros: number) => number, changes: object = {}): () => StateMachine {
   const step = each("prices", ({ amount }: { amount: number }) => ({ amount: convert(amount) }));
-  return shop(100, { version: 2, migrations: { 2: step } });
+  return shop(100, { version: 2, migrations: { 2: step }, ...changes });
+}
+
+/** A shop without `check`, and with a further index that no call reads. */
+function indexedBy(keyOf: (price: { amount: number }) => [number], changes: object = {}): () => StateMachine {
+  return shop(2, { collections: { prices: prices.index("other", keyOf) }, check: undefined, ...changes });
+}
+
+function firstViolation(
+  createMachine: () => StateMachine,
+  deployed?: () => StateMachine,
+  mayHaveBugs = false,
+  seeds = 20,
+) {
+  const buildOf = (createMachine: () => StateMachine) => ({ createMachine, ...definitionOf(createMachine())! });
+  const earlier = deployed && { earlierBuilds: [{ ...buildOf(deployed), mayHaveBugs }] };
+  const subject = { ...PLAIN, ...buildOf(createMachine), ...earlier };
+  return Array(seeds).keys().map((seed) => runStorm({ seed, forks: [] }, subject).violation).find(Boolean);
 }
 
 function outputOf(createMachine: () => StateMachine, createDeployed?: () => StateMachine): string {
@@ -50,7 +67,6 @@ systemTest("the dry run checks a later version, watches what an index returns, a
 });
 
 systemTest("the dry run finds each kind of mistake in a deploy", () => {
-  const negated = collection<string, { amount: number }>().index("byAmount", ({ amount }) => [-amount]);
   const mistakes: readonly (readonly [() => StateMachine, RegExp])[] = [
     [inCents(() => Object().a.b), /: stock upgrade .*the migration of \S+tea has failed.*_test.ts:\d+: The new file/],
     [inCents((euros) => 10 * euros), /: stock upgrade leaves prices\/tea = {"amount":10} .*check returned false/],
@@ -58,8 +74,6 @@ systemTest("the dry run finds each kind of mistake in a deploy", () => {
     [inCents(() => 100 + Math.floor(Math.random())), /: stock upgrade .*calls Math.random\(\)/],
     [shop(100), /: stock upgrade leaves .*check returned false/],
     [shop(100, { version: 2 }), /: upgrade .*a migration is missing/],
-    [shop(1, { collections: { prices: prices.index("other", () => [0]) } }), /added without a new version/],
-    [shop(1, { collections: { prices: negated } }), /: stock upgrade .*index prices.byAmount has changed/],
   ];
   for (const [createMachine, expected] of mistakes) assertMatch(outputOf(createMachine, shop(1)), expected);
 });
@@ -70,11 +84,65 @@ longTest("the dry run names the migrations that it has not tested", () => {
   assertMatch(outputOf(correct, shop(1)), /^A dry run without a cluster found no bugs/);
 });
 
+longTest("the dry run accepts an index that is added, changed or removed without a version", () => {
+  const inverse = collection<string, { amount: number }>().index("byAmount", ({ amount }) => [1 / amount, true]);
+  const changed = shop(1, { collections: { prices: inverse.index("other", () => [0]) } });
+  assertMatch(outputOf(changed, shop(1)), /^A dry run without a cluster found no bugs/);
+  assertMatch(outputOf(shop(1), changed), /^A dry run without a cluster found no bugs/);
+});
+
+systemTest("the dry run names an index that uses a clock or a random source, with its line", () => {
+  assertMatch(
+    outputOf(indexedBy(() => [Math.floor(Math.random())])),
+    /: stock the index prices.other calls Math.random\(\), for prices\/tea .*_test.ts:\d+: .*only on the item/,
+  );
+  assertMatch(outputOf(indexedBy(() => [new Date().getFullYear()])), /the index prices.other calls new Date\(\)/);
+  assertMatch(outputOf(indexedBy(() => [Date.now()]), shop(1)), /the index prices.other calls Date.now\(\)/);
+});
+
+systemTest("the dry run names an index that reads a variable", () => {
+  const expected = /the index prices.other gives another key than before, for prices\/tea .*only on the item/;
+  let count = 0;
+  assertMatch(outputOf(indexedBy(() => [count++])), expected);
+  const stock = ({ prices }: { prices: Map<string, { amount: number }> }): void => {
+    count = (prices.get("tea")?.amount ?? 0) + 1;
+    prices.set("tea", { amount: count });
+  };
+  assertMatch(outputOf(indexedBy(() => [count], { commands: { stock } })), expected);
+});
+
+const failsOnOldItem = indexedBy(({ amount }) => [amount === 1 ? Object().a.b : amount]);
+
+systemTest("the dry run names an old item on which a new index throws", () => {
+  assertMatch(
+    outputOf(failsOnOldItem, shop(1)),
+    /: stock upgrade the index prices.other has failed .*, for prices\/tea = {"amount":1} .*_test.ts:\d+: .*undefined/,
+  );
+});
+
+longTest("the dry run names an old item on which a new index loops", () => {
+  const looping = indexedBy(({ amount }) => {
+    while (amount === 1);
+    return [amount];
+  });
+  assertMatch(outputOf(looping, shop(1)), /: stock upgrade the index prices.other was stopped .*, for prices\/tea/);
+});
+
 Deno.test("a storm reports a failing migration", () => {
-  const buildOf = (createMachine: () => StateMachine) => ({ createMachine, ...definitionOf(createMachine())! });
-  const subject = { ...PLAIN, ...buildOf(inCents(() => Object().a.b)), earlierBuilds: [buildOf(shop(1))] };
-  const violations = Array(20).keys().map((seed) => runStorm({ seed, forks: [] }, subject).violation);
-  assertEquals(violations.find(Boolean)?.rule, "every migration succeeds");
+  const unindexed = { collections: { prices: collection() } };
+  assertEquals(firstViolation(inCents(() => Object().a.b, unindexed), shop(1))?.rule, "every migration succeeds");
+});
+
+Deno.test("a storm reports an old item on which a new index throws", () => {
+  assertMatch(firstViolation(failsOnOldItem, shop(1))!.message, /the index prices.other has failed on \S+tea/);
+});
+
+longTest("a storm reports an impure index, except in the deployed file", () => {
+  let count = 0;
+  const impure = indexedBy(() => [count++]);
+  assertMatch(firstViolation(impure)!.message, /the index prices.other has the entries .* but a full scan/);
+  assertMatch(firstViolation(shop(2), impure, false, 3)!.message, /the index prices.other/);
+  assertEquals(firstViolation(shop(2), impure, true, 3), undefined);
 });
 
 Deno.test("the replay command names the deployed file", () => {

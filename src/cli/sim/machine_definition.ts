@@ -2,8 +2,6 @@
 import type { Edition } from "../../machine/definition.ts";
 import { synchronous } from "../../machine/handlers.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
-import type { Schema } from "../../machine/keyed/definition.ts";
-import { indexCheck } from "../../sim/checkers/indexes.ts";
 
 /** The parts of a definition that the simulator uses. */
 export interface TestedDefinition {
@@ -13,18 +11,13 @@ export interface TestedDefinition {
   readonly hasSample: boolean;
   /** Generates a random command, as JSON. */
   sample(random: () => number, state: unknown, version?: number): string;
-  /**
-   * Throws if the state violates the user's invariant, or an index is wrong. Earlier versions are exempt, because the
-   * newest may fix their bugs.
-   */
+  /** Throws if the state violates the user's invariant. Earlier versions are exempt: the newest may fix their bugs. */
   check(state: unknown, version?: number): void;
 }
 
 interface UserDefinition extends Edition {
   readonly commands: object;
   readonly queries?: object;
-  readonly collections?: Schema;
-  readonly migrations?: object;
   sample?(random: () => number, state: unknown): unknown;
   check?(state: unknown): unknown;
 }
@@ -38,7 +31,6 @@ export function definitionOf(machine: StateMachine): TestedDefinition | null {
   if (typeof definition?.commands !== "object") return null;
   const { commands, queries = {}, version: newest = 1, previous } = definition;
   const older = previous && definitionOf(new previous());
-  const checkIndexes = definition.migrations && indexCheck(definition.collections!);
   const names = Object.keys(commands);
   const pick = <T>(random: () => number, list: readonly T[]) => list[Math.floor(random() * list.length)];
   return {
@@ -53,7 +45,6 @@ export function definitionOf(machine: StateMachine): TestedDefinition | null {
       return JSON.stringify(definition.sample?.(random, state) ?? guess.filter((part) => part !== undefined));
     },
     check: (state, version = newest) => {
-      checkIndexes?.(state);
       const result = version < newest ? undefined : definition.check?.(state);
       // Only a keyed machine's result is checked. Existing machines with `initial` may return anything, as in
       // `isBroken && fail()`.

@@ -17,7 +17,8 @@ export async function loadDeployed(path: string, machine: StateMachine | undefin
     throw new UsageError("--from needs a state machine with migrations: name its file with --node");
   }
   const { name }: KeyedFunctions = Object(machine).definition;
-  const deployed = (await loadComposition(path, false)).createMachine?.();
+  const { createMachine: createOriginal } = await loadComposition(path, false);
+  const deployed = createOriginal?.();
   await awaitPromisesOf(path);
   // A deployed machine has its upgrades behind it.
   const { previous: _, upgrade: __, ...definition }: KeyedFunctions = Object(deployed).definition ?? {};
@@ -26,7 +27,10 @@ export async function loadDeployed(path: string, machine: StateMachine | undefin
   }
   if (!definition.sample) throw new UsageError(`${path} has no sample(random, state) to make old data with: add one`);
   const Machine = defineMachine(definition as never);
-  return { createMachine: () => new Machine(), sample: definitionOf(new Machine())!.sample };
+  // A new file with the library of 0.7 needs the index rows that only the old file's own library writes.
+  const keepsLibrary = definition.migrations && programOf(machine!)!.indexes === undefined;
+  const createMachine = keepsLibrary ? createOriginal! : () => new Machine();
+  return { createMachine, sample: definitionOf(new Machine())!.sample, mayHaveBugs: true };
 }
 
 /** Watches the steps of the migrations in a dry run. */

@@ -2,7 +2,7 @@ import { formatCommand } from "../../node/state/entry_text.ts";
 import { DUE, type Versions } from "../../machine/versions.ts";
 import { runUpkeep } from "../../machine/migrations/migrate.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
-import { describeItems, type MachineView, machineView, type View } from "../../sim/storms/machine_view.ts";
+import { describeItems, isMigrated, type MachineView, machineView, type View } from "../../sim/storms/machine_view.ts";
 import type { Update } from "../../node/state/entry.ts";
 import { DEFAULT_TIME_LIMIT_MS } from "../../node/state/limits.ts";
 import type { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
@@ -14,6 +14,9 @@ import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { nameOf } from "../../node/machine/calls/call_names.ts";
 import type { AlteredResults } from "./altered_results.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
+import { indexFunctionCheck } from "./index_functions.ts";
+import { programOf } from "../../node/machine/replicated/program.ts";
+import type { Row } from "../../node/state/store/steps.ts";
 import { Replica } from "./replica.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
 import { endsInTime } from "./time_limit.ts";
@@ -69,6 +72,9 @@ export type Diagnosis = Omit<Failure, "commands">;
 /** Two replicas of a state machine. The second is restored from JSON before each command, as after a restart. */
 export class ReplicaPair {
   readonly #definition: TestedDefinition | null;
+  /** For a migration or an index. A node spreads that work over many calls, so a short limit for one does not apply. */
+  readonly #bulkLimitMs: number;
+  readonly #indexChecks: readonly ((rows: readonly Row[]) => Diagnosis | null)[];
   /** Creates the running build. */
   #create: () => StateMachine;
   #view: MachineView;
@@ -85,7 +91,10 @@ export class ReplicaPair {
     createDeployed: () => StateMachine = createMachine,
     private readonly altered?: AlteredResults,
   ) {
-    this.#definition = definitionOf(createMachine());
+    const machine: StateMachine & Partial<Versions> = createMachine();
+    this.#definition = definitionOf(machine);
+    this.#bulkLimitMs = Math.max(machine[VERSIONS]?.policyOf?.(1)?.timeLimitMs ?? 0, DEFAULT_TIME_LIMIT_MS);
+    this.#indexChecks = programOf(machine)?.indexes?.map((index) => indexFunctionCheck(index, this.#bulkLimitMs)) ?? [];
     this.#create = createDeployed;
     this.#view = machineView({ createMachine: createDeployed });
     this.#first = upgraded(createDeployed());
@@ -146,11 +155,12 @@ export class ReplicaPair {
     machine.restore(this.#first.save(NO_RESTORE));
     machine[PLACE] = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
     try {
-      // A node would spread this work over many calls, so a short limit for one call does not apply.
-      const limitMs = Math.max(machine[VERSIONS].policyOf!(1)!.timeLimitMs, DEFAULT_TIME_LIMIT_MS);
+      const limitMs = this.#bulkLimitMs;
       if (!endsInTime(limitMs, () => runUpkeep(machine))) throw new Error(`it was stopped after ${limitMs} ms`);
     } catch (error) {
-      return { what: (error as Error).message, why: DEPLOY_RULE, failsForAnyArgument: true };
+      const rows = machine.save() as Row[];
+      const ofIndex = isMigrated(rows, programOf(machine)!.build!) ? this.#checkIndexes(JSON.stringify(rows)) : null;
+      return { what: (error as Error).message, why: DEPLOY_RULE, ...ofIndex, failsForAnyArgument: true };
     }
     const state = JSON.stringify(machine.save());
     this.#count = machine[PLACE].instanceNumber;
@@ -158,7 +168,11 @@ export class ReplicaPair {
     this.#view = machineView({ createMachine: this.createMachine });
     this.#first = this.#restarted(state, 1);
     this.#second = this.#restarted(state, 1);
-    return this.#checkState(state);
+    return this.#checkIndexes(state) ?? this.#checkState(state);
+  }
+
+  #checkIndexes(state: string): Diagnosis | null {
+    return this.#indexChecks.values().map((check) => check(fromJson(state))).find(Boolean) ?? null;
   }
 
   #restarted(state: string, version: number): Replica {
@@ -183,6 +197,9 @@ export class ReplicaPair {
     if (one === null || other === null) {
       return { what: `it was stopped after ${limitMs} ms`, why: `A node would refuse it: ${OVERLONG_ADVICE}` };
     }
+    // This comes first, because an impure index can also make the replicas differ.
+    const ofIndex = wasOld ? null : this.#checkIndexes(other.state);
+    if (ofIndex !== null) return ofIndex;
     const differs = (from: typeof one) => from?.response !== other.response || from.state !== other.state;
     if (limitMs !== null) this.#nondeterministicCalls.clear();
     for (let again = 0; limitMs !== null && differs(one) && again < REPETITIONS; again++) {

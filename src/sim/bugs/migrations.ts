@@ -2,6 +2,9 @@
 import { collection, defineMachine, each } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
 import { Rollout } from "../../node/machine/keyed/rollout.ts";
+import { DerivedIndex } from "../../node/machine/replicated/indexes/derived_index.ts";
+import type { Input } from "../../node/replica/ports.ts";
+import { INDEXES } from "../../node/state/chain_state.ts";
 import type { Keys } from "../../node/machine/replicated/program.ts";
 import type { Build, Subject } from "../storms/subject.ts";
 import { type BugDefinition, PLAIN, withBuggyParts, withChange } from "./bug.ts";
@@ -12,10 +15,14 @@ function shop(version: number, price: number): Build & Pick<Subject, "check"> {
     version,
     migrations: version === 1 ? {} : { 2: each("prices", (euros: number) => 100 * euros) },
     collections: { prices: collection<string, number>().index("byPrice", (stored) => [stored]) },
-    commands: { stock: ({ prices }) => ["jam", "tea"].forEach((item) => prices.set(item, price)) },
+    commands: {
+      stock({ prices }) {
+        if (!prices.delete("jam")) prices.set("jam", price);
+        prices.set("tea", price);
+      },
+    },
     check({ prices }) {
       if (prices.scan().some(([, stored]) => stored !== price)) throw new Error("a price is not 100 cents");
-      if (prices.byPrice.scan().length !== prices.scan().length) throw new Error("the index differs from a full scan");
     },
   });
   return {
@@ -49,6 +56,15 @@ class IgnoresNewerData extends Rollout {
   }
 }
 
+class MissesWritesInBuild extends FollowingNode {
+  override step(input: Input): void {
+    for (const index of this.state[INDEXES]?.all ?? []) {
+      index.mark = (key) => index.isBuilding || DerivedIndex.prototype.mark.call(index, key);
+    }
+    super.step(input);
+  }
+}
+
 export const MIGRATION_BUGS: readonly BugDefinition[] = [
   {
     // The prices are in cents, and a node that still has the old build stores euros.
@@ -73,15 +89,11 @@ export const MIGRATION_BUGS: readonly BugDefinition[] = [
     }),
   },
   {
-    // A page adds the index entries of the converted items, and keeps those of the old ones.
+    // A node leaves all writes to the running build of an index, even those of items that the build has passed.
     name: "stale-index",
     rule: "an index that answers equals a full scan",
     ruleRef: "C14",
-    ...withPages((keys) => {
-      const set = keys.set.bind(keys);
-      keys.set = (key, value) => {
-        if (value !== null || !key.includes("/.index/")) set(key, value);
-      };
-    }),
+    ...withChange({ nodeClass: MissesWritesInBuild }, DEPLOYING),
+    kinds: ["error"],
   },
 ];

@@ -1,20 +1,67 @@
-import { indexesOf } from "../../machine/keyed/declaration.ts";
-import type { Collection, Key, Schema } from "../../machine/keyed/definition.ts";
+import { type DerivedIndex, describeIndexFailure } from "../../node/machine/replicated/indexes/derived_index.ts";
+import { type ChainState, INDEXES } from "../../node/state/chain_state.ts";
+import { DEFAULT_TIME_LIMIT_MS } from "../../node/state/limits.ts";
+import { describeThrown } from "../../node/state/machine_errors.ts";
+import { compareKeys, endOfPrefix } from "../../node/state/store/key_order.ts";
+import { ENTRY_START } from "../../machine/keyed/index_entry.ts";
+import type { Subject } from "../storms/subject.ts";
+import type { Violation } from "../world/events.ts";
+import type { Checker, Running } from "./checker.ts";
 
-type Items = Pick<Collection<Key, unknown>, "scan">;
+/** Opening an index caches the entries of marked items, which could hide a fault. This node's are left to itself. */
+const UNDISTURBED = "B";
+const END = endOfPrefix(ENTRY_START);
+const RULE = "an index equals a full scan, so its function must accept every item and depend on nothing else";
 
-/** Returns a function that throws unless each index has the items that a full scan finds for it, each once. */
-export function indexCheck(schema: Schema): (collections: unknown) => void {
-  const declared = indexesOf(schema);
-  const keysOf = (pairs: readonly [Key, unknown][]): string => pairs.map(([key]) => JSON.stringify(key)).sort().join();
-  return (collections) => {
-    for (const [collection, indexes] of declared) {
-      const items: Items = Object(collections)[collection];
-      for (const { name, fullName, keyOf } of indexes) {
-        const found = keysOf(Reflect.get(items, name).scan());
-        const expected = keysOf(items.scan().filter(([key, value]) => keyOf(value, key)));
-        if (found !== expected) throw new Error(`the index ${fullName} has [${found}], and a full scan [${expected}]`);
+/** Compares the indexes that the nodes hold with their items, after each change of either (C14). */
+export class IndexChecker implements Checker {
+  readonly #checked = new WeakMap<DerivedIndex, string>();
+
+  constructor(private readonly subject: Subject) {}
+
+  moment(hosts: Iterable<Running>): Violation | null {
+    const { earlierBuilds = [], endsInTime = (_, call) => (call(), true) } = this.subject;
+    for (const { name, node } of hosts) {
+      const build = earlierBuilds.find(({ createMachine }) => createMachine === node?.options.createMachine);
+      if (!node?.state.store || build?.mayHaveBugs) continue;
+      for (const index of node.state[INDEXES]?.all ?? []) {
+        const { definition, failure, backlog, isBuilding, awaitsMigration } = index;
+        const stage = `${node.instanceNumber} ${backlog} ${isBuilding} ${!failure}`;
+        if (awaitsMigration || (name === UNDISTURBED && backlog > 0) || this.#checked.get(index) === stage) continue;
+        this.#checked.set(index, stage);
+        const limitMs = Math.max(node.state.runner.policyOf()!.timeLimitMs, DEFAULT_TIME_LIMIT_MS);
+        let fault: string | null = `the index ${definition.name} was stopped after ${limitMs} ms`;
+        endsInTime(limitMs, () => fault = faultOf(index, node.state));
+        if (fault !== null) return { kind: "error", message: `at node ${name}, ${fault}`, rule: RULE };
       }
     }
+    return null;
+  }
+}
+
+function faultOf({ definition, failure }: DerivedIndex, state: ChainState): string | null {
+  const { name, prefix } = definition;
+  if (failure !== null) return describeIndexFailure(name, failure);
+  const live = state[INDEXES]!.open(definition);
+  if (typeof live === "string") return null;
+  const { rows } = state.store!;
+  const entryOf = definition.open({ peek: (key) => rows.get(key)?.[1] ?? null });
+  const entries: string[] = [];
+  for (const [key, text] of rows.list) {
+    try {
+      const entry = key.startsWith(prefix) ? entryOf(key, text) : null;
+      if (entry !== null) entries.push(entry);
+    } catch (error) {
+      return describeIndexFailure(name, { key, error: describeThrown(error) });
+    }
+  }
+  const bounds = [...entries.sort(compareKeys), END];
+  const compare = (what: string, ...both: unknown[]): string | null => {
+    const [found, expected] = both.map((value) => JSON.stringify(value));
+    return found === expected ? null : `the index ${name} has ${what} ${found}, but a full scan gives ${expected}`;
   };
+  return compare("the entries", [...live.scan("from", ENTRY_START)], entries) ??
+    compare("the reversed entries", [...live.scan("before", END)], entries.toReversed()) ??
+    compare("the ranks", bounds.map((bound) => live.countBefore(bound)), [...bounds.keys()]) ??
+    compare("the failure count", live.failures, 0);
 }

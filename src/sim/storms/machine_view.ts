@@ -1,5 +1,5 @@
 import { fromJson } from "../../node/state/json.ts";
-import { hindranceOf, LAYOUT_KEY, parseLayout, versionIn } from "../../node/machine/replicated/layout.ts";
+import { hindranceOf, type Layout, LAYOUT_KEY, parseLayout, versionIn } from "../../node/machine/replicated/layout.ts";
 import { type Build, MACHINE_PREFIX, programOf } from "../../node/machine/replicated/program.ts";
 import { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
 import type { Row } from "../../node/state/store/steps.ts";
@@ -12,6 +12,11 @@ const BOOKKEEPING = new RegExp(`^${MACHINE_PREFIX}($|\\.(layout$|index/|indexed/
 /** Returns whether the newest version of the subject's state machine keeps its state in the store. */
 export function isKeyed({ createMachine }: Subject): boolean {
   return programOf(createMachine?.() ?? null) !== null;
+}
+
+/** Returns whether the subject's nodes may have pages of a migration, or slices of an index, to run. */
+export function hasBulkWork({ createMachine, earlierBuilds }: Subject): boolean {
+  return earlierBuilds !== undefined || Boolean(programOf(createMachine?.() ?? null)?.indexes?.length);
 }
 
 /** The arguments of `sample` and `check`. */
@@ -34,10 +39,18 @@ export function machineView({ createMachine }: Subject): MachineView {
   };
 }
 
-function isReadable(rows: readonly Row[], build: Build, derives: boolean): boolean {
+function shapeOf(rows: readonly Row[]): Readonly<{ version: number | null; layout: Layout }> {
   const textOf = (wanted: string): string | undefined => rows.find(([key]) => key === wanted)?.[1];
-  const version = versionIn(textOf(MACHINE_PREFIX));
-  const layout = parseLayout(textOf(LAYOUT_KEY));
+  return { version: versionIn(textOf(MACHINE_PREFIX)), layout: parseLayout(textOf(LAYOUT_KEY)) };
+}
+
+export function isMigrated(rows: readonly Row[], build: Build): boolean {
+  const { version, layout } = shapeOf(rows);
+  return version === build.version && layout.steps.length === 0;
+}
+
+function isReadable(rows: readonly Row[], build: Build, derives: boolean): boolean {
+  const { version, layout } = shapeOf(rows);
   return version === null || (layout.unfilled.length === 0 && hindranceOf(build, version, layout, derives) === null);
 }
 

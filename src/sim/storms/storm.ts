@@ -8,7 +8,7 @@ import { type Cluster, worldOf } from "../world/cluster.ts";
 import { drawLogging, SERVER_LOGGING } from "../world/logging.ts";
 import { drawConfigurations, drawReleases } from "../faults/extra_faults.ts";
 import { CustomCommands } from "./custom_commands.ts";
-import { isKeyed } from "./machine_view.ts";
+import { hasBulkWork, isKeyed } from "./machine_view.ts";
 import { drawIndependentFaults } from "./independent_faults.ts";
 import { drawDeploys } from "../faults/deploys.ts";
 import { drawRefills } from "../faults/refills.ts";
@@ -50,6 +50,8 @@ const LOG_RATE = 0.4;
 const CLIENTS = 4;
 /** The mean duration of a slow command. */
 const SLOW_COMMAND_MS = 300;
+/** The mean delays of the slices of an index. Without one, a build would end before anything else could happen. */
+const SLICE_DELAYS_MS = [0, 5, 20, 100];
 const RETRY_MS = 400;
 const CLIENT_TIMEOUT_MS = 6000;
 
@@ -113,7 +115,7 @@ export class Storm implements Scheduler {
     const hasUsualSizes = subject.faults?.includes("links") && !subject.createMachine && logRandom.chance(0.8);
     this.cluster = {
       ...(hasUsualSizes && { logging: SERVER_LOGGING }),
-      ...(logs && { logging: drawLogging(logRandom, this.nodes, subject.earlierBuilds !== undefined) }),
+      ...(logs && { logging: drawLogging(logRandom, this.nodes, hasBulkWork(subject)) }),
       ...(!subject.bare && new Random(genes.seed, 121).chance(0.5) && { keepsLeader: true }),
       founded: subject.earlierBuilds !== undefined || (isBootstrapped && !files),
       ...(crowded ? { crowded } : maxSessions !== null && { maxSessions }),
@@ -181,6 +183,7 @@ export class Storm implements Scheduler {
   /** Schedules a timer to fire when it is due. */
   timer(node: string, name: string, dueMs: number, ticket: number): void {
     if (this.#liveness !== null) return this.#liveness.timer(node, name, dueMs, ticket);
+    if (name === "index slice") dueMs += this.#random.wait(this.#random.pick(SLICE_DELAYS_MS));
     this.#queue.add(dueMs, () => {
       if (this.world.timers(node).get(name)?.ticket === ticket) this.#step({ kind: "timer", node, name }, dueMs);
     });

@@ -49,6 +49,12 @@ export interface Subject {
   readonly joining?: number;
   /** Whether the cluster is already bootstrapped. By default the seed decides. */
   readonly founded?: boolean;
+  /**
+   * The protocol version of such a cluster, until its nodes upgrade it. The default is the newest.
+   *
+   * @internal
+   */
+  readonly firstVersion?: number;
   /** Creates the state machine. The default is `Values`. */
   readonly createMachine?: () => StateMachine;
   /**
@@ -88,7 +94,10 @@ export interface Subject {
  *
  * @internal
  */
-export type Build = Required<Pick<Subject, "createMachine" | "sample">>;
+export interface Build extends Required<Pick<Subject, "createMachine" | "sample">> {
+  /** Exempts its indexes from the checks, because a later build may be meant to fix them. */
+  readonly mayHaveBugs?: boolean;
+}
 
 /** The seeds of a storm. They determine every event. */
 export interface Genes {

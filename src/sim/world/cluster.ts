@@ -7,6 +7,7 @@ import { Members } from "../../node/state/members.ts";
 import { NEWEST_VERSION } from "../../node/state/rules.ts";
 import { ApartChecker } from "../checkers/apart.ts";
 import { stepCheckers } from "../checkers/all.ts";
+import { IndexChecker } from "../checkers/indexes.ts";
 import { InvariantChecker } from "../checkers/invariant.ts";
 import { RebootstrapChecker, RollbackChecker } from "../checkers/promises.ts";
 import { TrueChain } from "../checkers/true_chain.ts";
@@ -14,7 +15,7 @@ import type { Logging } from "./logging.ts";
 import { maySkipRollbackCheck, type Program } from "./protocol_v1.ts";
 import { bootstrappedStates } from "./bootstrap.ts";
 import { type Clock, DEFAULT_NODE } from "./host.ts";
-import { isKeyed, machineView } from "../storms/machine_view.ts";
+import { hasBulkWork, isKeyed, machineView } from "../storms/machine_view.ts";
 import type { Subject } from "../storms/subject.ts";
 import { LEASE_STORM_SETTINGS, STORM_MS, STORM_SETTINGS } from "../faults/fault_profile.ts";
 import { withChangingWindow } from "../faults/operator.ts";
@@ -84,8 +85,9 @@ export function worldOf(
   const windowsDiffer = subject.faults?.includes("operator") && founded && !isMixed && version === undefined;
   const quota = logging?.hasQuota ? DEFAULT_QUOTA_BYTES : undefined;
   const earlierMachines = subject.earlierBuilds?.map((build) => build.createMachine);
+  const firstVersion = version ?? subject.firstVersion ?? (isMixed ? 1 : NEWEST_VERSION);
   const initial = founded
-    ? bootstrappedStates(names, earlierMachines?.[0] ?? createMachine, version ?? (isMixed ? 1 : NEWEST_VERSION), quota)
+    ? bootstrappedStates(names, earlierMachines?.[0] ?? createMachine, firstVersion, quota)
     : new Map();
   const before = (founders: ReadonlyMap<string, string>) => {
     const state = new ChainState(new Members(founders), createMachine?.(), maxSessions);
@@ -133,6 +135,7 @@ export function worldOf(
         ? [new RollbackChecker((version) => maySkipRollbackCheck(hosts, version))]
         : []),
       ...(founded && logging?.hasQuota && !isMixed ? [new RebootstrapChecker()] : []),
+      ...(hasBulkWork(subject) ? [new IndexChecker(subject)] : []),
       ...(subject.createChecker ? [subject.createChecker()] : []),
       ...(subject.check ? [new InvariantChecker(subject.check, machineView(subject), isKeyed(subject))] : []),
     ],

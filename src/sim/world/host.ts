@@ -155,7 +155,9 @@ export class Host {
       if (understands(this.program, written)) outside.send(to, written);
       if (isFetch(message)) this.#changeLog?.advance();
     };
-    this.outside = { ...outside, send };
+    const setTimer: Outside["setTimer"] = (name, delayMs, fire) =>
+      outside.setTimer(name, delayMs, name === "index slice" ? () => this.#runInNoTime(fire) : fire);
+    this.outside = { ...outside, send, setTimer };
     this.random = new Random(options.seed, 7);
     this.#clocks = new HostClocks(options.clock, () => this.options.trueNow());
     this.joins = options.join ?? false;
@@ -245,6 +247,14 @@ export class Host {
     }
     this.#loop = this.createLoop(this.node, this.#changeLog ?? store);
     this.#loop.push({ kind: "start" });
+  }
+
+  /** Slices of an index are so frequent that a node would hardly run if they were as often slow as commands are. */
+  #runInNoTime(run: () => void): void {
+    const callMs = this[CALL_MS];
+    this[CALL_MS] = 0;
+    run();
+    this[CALL_MS] = callMs;
   }
 
   #runMachine(limitMs: number, run: (elapsedMs: () => number) => void): number | null {

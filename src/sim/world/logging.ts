@@ -29,7 +29,7 @@ export const AMPLE_WEIGHT = 100_000_000;
 export const SERVER_LOGGING: Logging = { sizes: { ...DEFAULT_SIZES, history: AMPLE_WEIGHT }, hasQuota: true };
 
 /** Draws small thresholds. For scale, one write weighs about 320, and one key in a page 120. */
-export function drawLogging(random: Random, nodes: readonly string[], hasDeploys = false): Logging {
+export function drawLogging(random: Random, nodes: readonly string[], hasBulkWork = false): Logging {
   const segment = random.pick([50, 50, 400, 1000]);
   const hasQuota = random.chance(0.8);
   return {
@@ -43,7 +43,7 @@ export function drawLogging(random: Random, nodes: readonly string[], hasDeploys
       kept: random.pick([0, 0, AMPLE_WEIGHT]),
       history: random.pick([400, 1500, AMPLE_WEIGHT]),
       answer: segment > 400 ? 100 : 1,
-      ...(hasDeploys && { pageWrites: random.pick([1, 2, 4, 12]) }),
+      ...(hasBulkWork && { pageWrites: random.pick([1, 2, 4, 12]) }),
     },
     hasQuota,
     ...(hasQuota && random.chance(0.15) && { except: random.pick(nodes) }),

@@ -109,6 +109,10 @@ class Player {
       links.some((link) => matches(link, letter)) && !except.some((pattern) => matches(pattern, letter));
     const endMs = this.#nextMs + MAX_PHASE_MS;
     for (;;) {
+      // After a slow command, the driver's messages would wait for an input that no peer has a reason to send.
+      if (world.hosts.get(driver)!.isBusy) {
+        for (const kind of ["pause", "resume"] as const) this.#apply({ kind, node: driver });
+      }
       for (const letter of this.#inFlight) {
         if (!this.#heldBack.has(letter) && !passes(letter)) this.#heldBack.add(letter);
       }

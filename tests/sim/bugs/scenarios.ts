@@ -1,9 +1,9 @@
 // Scenarios for the planted bugs that storms take too long to find. These bugs have no pin.
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
-import { DATA_VERSION } from "../../../src/node/state/chain_state.ts";
+import { DATA_VERSION, INDEXES } from "../../../src/node/state/chain_state.ts";
 import type { Bug } from "../../../src/sim/bugs/bug.ts";
 import { LEASE_SCENARIOS } from "./lease_scenarios.ts";
-import { play, type Scenario } from "./scenario.ts";
+import { play, type Scenario, type Step } from "./scenario.ts";
 import {
   catchesUp,
   cuts,
@@ -27,14 +27,26 @@ import {
 /** A and B choose x, and C hears nothing of it. */
 const C_MISSES_X = [writes(0, "A", "x"), drives("A", "B", isAnswered(0))];
 
+/** The shop starts, and stores two items. */
+const STOCKS = [
+  drives("A", "BC", ({ hosts }) => !hosts.get("A")!.node!.state[DATA_VERSION]!.isEmpty),
+  writes(0, "A", "stock"),
+  drives("A", "BC", isAnswered(0)),
+  // A decision is saved only with the next vote, and the items must outlast a restart.
+  writes(2, "A", "unknown"),
+  drives("A", "BC", isAnswered(2)),
+];
+
+const buildsIndex = (name: string): Step =>
+  drives(name, "", ({ hosts }) => hosts.get(name)!.node!.state[INDEXES]!.outage === null);
+
 /** A and B get the new build, and migrate two items in separate pages. */
 const MIGRATION: Scenario = {
   logging: { sizes: { ...DEFAULT_SIZES, pageWrites: 1 }, hasQuota: true },
   steps: [
-    drives("A", "BC", ({ hosts }) => !hosts.get("A")!.node!.state[DATA_VERSION]!.isEmpty),
-    writes(0, "A", "stock"),
-    drives("A", "BC", isAnswered(0)),
+    ...STOCKS,
     ...["B", "A"].flatMap((node) => [{ kind: "crash", node }, { kind: "deploy", node, build: 1 }] as const),
+    buildsIndex("B"),
     drives("A", "BC", ({ hosts }) => {
       const { version, layout } = hosts.get("C")!.node!.state[DATA_VERSION]!;
       return version === 2 && layout.steps.length === 0;
@@ -45,7 +57,19 @@ const MIGRATION: Scenario = {
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   ...LEASE_SCENARIOS,
   "double-conversion": MIGRATION,
-  "stale-index": MIGRATION,
+  "stale-index": {
+    ...MIGRATION,
+    steps: [
+      ...STOCKS,
+      ...restarts("C"),
+      drives("A", "BC", hasCaughtUp("C", "A")),
+      // C's build passes the first item, which the next command deletes.
+      { kind: "timer", node: "C", name: "index slice" },
+      writes(1, "A", "stock"),
+      drives("A", "BC", (world) => isAnswered(1)(world) && hasCaughtUp("C", "A")(world)),
+      buildsIndex("C"),
+    ],
+  },
   "old-build-writes": {
     ...MIGRATION,
     steps: [...MIGRATION.steps, writes(1, "C", "stock"), drives("C", "B", isAnswered(1))],

@@ -1,16 +1,20 @@
-// Storms that deploy eight builds of a bank, and compare it with a model that has no versions, pages or indexes.
+// Storms that deploy successive builds of a bank, and compare it with a model that has no versions, pages or indexes.
 import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { collection, defineMachine, each, walk } from "../../../src/machine/machine.ts";
-import { MasterNode } from "../../../src/mod.ts";
-import type { Effect } from "../../../src/node/replica/ports.ts";
+import { FollowingNode, MasterNode } from "../../../src/mod.ts";
+import type { Effect, NodeOptions } from "../../../src/node/replica/ports.ts";
 import { isCommand } from "../../../src/node/state/calls.ts";
 import type { Row } from "../../../src/node/state/store/steps.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
-import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
+import { MASTER_STORM_MS, STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
+import type { HostOptions } from "../../../src/sim/world/host.ts";
+import { type ChainState, DATA_VERSION, INDEXES } from "../../../src/node/state/chain_state.ts";
+import { hasIndexRows } from "../../../src/node/machine/replicated/index_rows.ts";
 
 type Balances = ReadonlyMap<string, number>;
+type Options = Partial<Record<"isFixed" | "canClose" | "hasMigrations" | "reindexed", boolean>>;
 
 const NAMES = [..."abcdefgh"];
 /** What each version stores for one euro. The factors are primes, so a missed or repeated step shows in the amount. */
@@ -23,19 +27,24 @@ const MIGRATIONS = [
   each("accounts", (amount: number) => 7 * amount),
 ];
 
-/** Calls take and return euros in every build. Version 3 adds an index, and version 6 removes it. */
-function bank(version: number, { isFixed = true, canClose = true, hasMigrations = true } = {}): Build & Subject {
+/**
+ * Calls take and return euros in every build. Version 3 adds an index, and version 6 removes it. A `reindexed` build
+ * has that index only if its version otherwise lacks it, and has other keys in the first index.
+ */
+function bank(version: number, options: Options = {}): Build & Subject {
+  const { isFixed = true, canClose = true, hasMigrations = true, reindexed = false } = options;
+  const hasOdd = (version >= 3 && version < 6) !== reindexed;
   const unit = UNITS[version]!;
   const inEuros = (pairs: [string, number][]) => pairs.map(([name, amount]) => [name, amount / unit]);
   const plain = collection<string, number>();
-  const sorted = plain.index("byAmount", (amount) => [amount]);
+  const sorted = plain.index("byAmount", (amount) => reindexed ? [true, amount / 4 - 1] : [amount]);
   const both = sorted.index("odd", (amount) => amount / unit % 2 === 1 ? [1] : undefined);
   const { definition } = defineMachine({
     name: "bank",
     version,
     ...(hasMigrations &&
       { migrations: Object.fromEntries(MIGRATIONS.slice(0, version - 1).map((steps, at) => [at + 2, steps])) }),
-    collections: { accounts: (version === 1 ? plain : version >= 3 && version < 6 ? both : sorted) as typeof both },
+    collections: { accounts: (hasOdd ? both : version === 1 ? plain : sorted) as typeof both },
     commands: {
       pay({ accounts }, names: string[]) {
         if (isFixed && names.length === 0) throw new Error("nobody to pay");
@@ -103,6 +112,7 @@ export class BankChecker implements Checker {
       if (node?.state.clusterId !== "first" || this.#checkedAt.get(node) === node.instanceNumber) continue;
       const balances = this.#models.get(node.instanceNumber);
       if (balances === undefined) continue;
+      if (this.#checkedAt.has(node)) this.#noteIndexes(node.state);
       this.#checkedAt.set(node, node.instanceNumber);
       for (const [query, expected] of Object.entries(answersOf(balances))) {
         const answer = this.#ask(() => node.state.read(JSON.stringify([query])));
@@ -113,6 +123,16 @@ export class BankChecker implements Checker {
       if (violation !== null) return violation;
     }
     return null;
+  }
+
+  #noteIndexes({ store, [DATA_VERSION]: data, [INDEXES]: indexes }: ChainState): void {
+    if (hasIndexRows(store!.rows)) this.seen.add(data!.storesIndexes ? "stored indexes" : "unused index rows");
+    for (const { isBuilding, backlog } of indexes!.all) {
+      if (backlog === 0) continue;
+      if (isBuilding) this.seen.add("a write behind a build");
+      else if (data!.hindrance?.kind === "newer") this.seen.add("marked items before a switch");
+      else if (data!.layout.steps[0]?.kind === "each") this.seen.add("marked items in a conversion");
+    }
   }
 
   /** Returns `null` if the node may decline to answer. */
@@ -133,13 +153,27 @@ export class BankChecker implements Checker {
     const under = (prefix: string) =>
       rows.filter(([key]) => key.startsWith(`_machine/${prefix}`)).sort().map(([, text]) => text);
     const { version } = JSON.parse(under("")[0] ?? "{}");
-    const { steps = [] } = JSON.parse(under(".layout")[0] ?? "{}");
+    const { steps = [], indexes = {}, derived } = JSON.parse(under(".layout")[0] ?? "{}");
     if (under(".converted/").length > 0) this.seen.add("a write ahead of the cursor");
     if (steps[0]?.version < version) this.seen.add("several versions at once");
     if (steps.length > 0) return null;
-    const left = [...under(".converted/"), ...version === 6 ? under(".index/accounts/odd/") : []];
+    const left = [...under(".converted/"), ...version === 6 && !derived ? under(".index/accounts/odd/") : []];
     const amounts = answersOf(balances).all.map(([, euros]) => euros * UNITS[version]!);
-    return compare("what is stored", `[${under("accounts/")}]`, amounts) ?? compare("what is left", `[${left}]`, []);
+    return compare("what is stored", `[${under("accounts/")}]`, amounts) ?? compare("what is left", `[${left}]`, []) ??
+      (derived ? null : this.#checkStoredIndexes(rows, indexes, balances));
+  }
+
+  /** The queries read the derived indexes, but a node of 0.7 would read these rows. */
+  #checkStoredIndexes(rows: readonly Row[], indexes: object, balances: Balances): Violation | null {
+    const { richest, odd } = answersOf(balances);
+    for (const [name, pairs] of Object.entries({ byAmount: richest.toReversed(), odd })) {
+      if (!(`accounts.${name}` in indexes)) continue;
+      const keys = rows.map(([key]) => key).filter((key) => key.startsWith(`_machine/.index/accounts/${name}/`)).sort();
+      const found = JSON.stringify(keys.map((key) => key.split("!").at(-2)));
+      const violation = compare(`the stored index ${name}`, found, pairs.map(([account]) => account));
+      if (violation !== null) return violation;
+    }
+    return null;
   }
 }
 
@@ -153,7 +187,33 @@ export const DEPLOYS: Subject = {
   createChecker: () => new BankChecker(),
 };
 
+/** Most of these deploys, and their rollbacks, add, change or remove an index without a version. */
+const REINDEXING: Subject = {
+  ...DEPLOYS,
+  ...bank(2, { reindexed: true }),
+  earlierBuilds: [bank(1), bank(1, { reindexed: true }), bank(1), bank(2, { reindexed: true }), bank(2)],
+};
+
+/** A node that starts in the first half of the storm has only protocol version 6, under which indexes are stored. */
+export function upgrading(subject: Subject): Subject {
+  const { nodeClass: Base = FollowingNode, stormMs = STORM_MS } = subject;
+  class Upgraded extends Base {
+    constructor(options: NodeOptions & Partial<Pick<HostOptions, "trueNow">>) {
+      super({ ...options, ...(options.trueNow!() < stormMs / 2 && { newestVersion: 6 }) });
+    }
+  }
+  // Version 2 is the first with an index.
+  return { ...subject, nodeClass: Upgraded, firstVersion: 6, earlierBuilds: subject.earlierBuilds!.slice(3) };
+}
+
+const MASTER: Subject = { nodeClass: MasterNode, stormMs: MASTER_STORM_MS };
+
 export const DEPLOY_SUBJECTS: Readonly<Record<string, Subject>> = {
   "deploys": DEPLOYS,
-  "deploys with a master": { ...DEPLOYS, nodeClass: MasterNode, stormMs: MASTER_STORM_MS },
+  "deploys with a master": { ...DEPLOYS, ...MASTER },
+  "index changes": REINDEXING,
+  // In a shorter storm, a master rarely has its lease while a peer builds an index.
+  "index changes with a master": { ...REINDEXING, nodeClass: MasterNode },
+  "deploys from protocol 6": upgrading(DEPLOYS),
+  "deploys from protocol 6 with a master": upgrading({ ...DEPLOYS, ...MASTER }),
 };

@@ -9,7 +9,7 @@ import { withParts } from "../../../src/sim/world/with_parts.ts";
 import { Rollout } from "../../../src/node/machine/keyed/rollout.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 import { longTest, repeatedTest } from "../../permissions.ts";
-import { BankChecker, DEPLOY_SUBJECTS, DEPLOYS } from "./deploy_subjects.ts";
+import { BankChecker, DEPLOY_SUBJECTS, DEPLOYS, upgrading } from "./deploy_subjects.ts";
 
 const MAX_SEEDS = 100;
 
@@ -20,9 +20,12 @@ for (const [name, subject] of Object.entries(DEPLOY_SUBJECTS)) {
   longTest(`storms reach each phase of a migration, and find no violation: ${name} (C12, C13, C14)`, () => {
     let missing = new Set([
       "is being filled",
-      "is migrating",
+      "a write behind a build",
+      "marked items before a switch",
+      "marked items in a conversion",
       "a write ahead of the cursor",
-      "several versions at once",
+      ...name.startsWith("deploys") ? ["is migrating", "several versions at once"] : [],
+      ...subject.firstVersion ? ["stored indexes", "unused index rows"] : [],
     ]);
     for (let seed = 0; seed < 2 || (missing.size > 0 && seed < MAX_SEEDS); seed++) {
       const checker = new BankChecker();
@@ -59,25 +62,26 @@ class OnlySwitches extends Rollout {
   }
 }
 
-const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
+const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp, adapt?: typeof upgrading]>> = {
   "double-conversion": [findBug("double-conversion")!.subject.nodeClass!, /, not \[/],
   "old-build-writes": [findBug("old-build-writes")!.subject.nodeClass!, /only on data of its own version/],
-  "stale-index": [findBug("stale-index")!.subject.nodeClass!, /index/],
+  "stale-index": [findBug("stale-index")!.subject.nodeClass!, /the index .* but a full scan/],
   "a command leaves no marker": [losingWrites((key) => key.includes(".converted/")), /, not \[/],
-  "a command ignores an index that is being filled": [
+  "a command ignores a stored index that is being filled": [
     losingWrites((key, keys) => key.includes(".index") && parseLayout(keys.get(LAYOUT_KEY)).unfilled.length > 0),
-    /index|richest|odd/,
+    /the stored index/,
+    upgrading,
   ],
   "no node continues a migration": [withParts(FollowingNode, { Rollout: OnlySwitches }), /after the last fault/],
 };
 
-for (const [name, [nodeClass, expected]] of Object.entries(PLANTED)) {
+for (const [name, [nodeClass, expected, adapt = (same: Subject) => same]] of Object.entries(PLANTED)) {
   repeatedTest(`storms with deploys find a planted bug: ${name}`, () => {
     for (let seed = 0; seed < MAX_SEEDS; seed++) {
-      const violation = violationIn(seed, { ...DEPLOYS, nodeClass });
+      const violation = violationIn(seed, adapt({ ...DEPLOYS, nodeClass }));
       if (violation === null) continue;
       assertMatch(violation.message, expected);
-      return assertEquals(violationIn(seed, DEPLOYS), null);
+      return assertEquals(violationIn(seed, adapt(DEPLOYS)), null);
     }
     throw new Error(`${MAX_SEEDS} storms have missed it`);
   });

@@ -41,7 +41,7 @@ for (const master of [false, true]) {
       // Clients never call `settle` or `audit`.
       const missing = new Set([
         ...["version 1", "each", "version 2"].flatMap((phase) => [`settle in ${phase}`, `withdraw in ${phase}`]),
-        ...["eachTimer", "walk", "each", "index", "version 2"].map((phase) => `.migrate in ${phase}`),
+        ...["eachTimer", "walk", "each", "version 2"].map((phase) => `.migrate in ${phase}`),
         "audit in version 2",
         "cancel in version 2",
       ]);

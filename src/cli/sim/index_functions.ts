@@ -1,0 +1,53 @@
+import type { IndexFunction } from "../../node/machine/replicated/program.ts";
+import { describeThrown } from "../../node/state/machine_errors.ts";
+import type { Row } from "../../node/state/store/steps.ts";
+import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
+import { describeItems } from "../../sim/storms/machine_view.ts";
+import { endsInTime } from "./time_limit.ts";
+
+const PURITY_RULE =
+  "Each node computes its own indexes, so their functions must depend only on the item and its key: " +
+  "let a command store any time, random number or variable in the item";
+const TOTALITY_RULE = "An index function must accept every stored item: return undefined to leave one out";
+
+type IndexMistake = Readonly<{ what: string; why: string; cause?: unknown }>;
+
+/** Returns a function that finds out whether an index is impure, throws or loops, in successive migrated states. */
+export function indexFunctionCheck(
+  index: IndexFunction,
+  limitMs: number,
+): (rows: readonly Row[]) => IndexMistake | null {
+  const entryOf = index.open({ peek: () => null });
+  const entries = new Map<string, string | null>();
+  let last: readonly Row[] = [];
+  return (rows) => {
+    // A command may both replace an item and change a variable, so the previous items are tried again.
+    const items = [...last, ...last = rows.filter(([key]) => key.startsWith(index.prefix))];
+    let at = 0;
+    let mistake: IndexMistake | null = null;
+    const blame = (what: string, why: string, cause?: unknown): void => {
+      mistake ??= {
+        what: `the index ${index.name} ${what}, for ${describeItems(items.slice(at, at + 1))}`,
+        why,
+        cause,
+      };
+    };
+    const compute = (): void => {
+      for (; at < items.length && mistake === null; at++) {
+        const [key, text] = items[at]!;
+        const entry = entryOf(key, text);
+        if (entries.getOrInsert(`${key}\n${text}`, entry) !== entry) {
+          blame("gives another key than before", PURITY_RULE);
+        }
+      }
+    };
+    try {
+      const onUse = (what: string): void => blame(`calls ${what}`, PURITY_RULE, new Error());
+      const hasEnded = withWatchedGlobals(onUse, () => endsInTime(limitMs, compute));
+      if (!hasEnded) blame(`was stopped after ${limitMs} ms`, TOTALITY_RULE);
+    } catch (error) {
+      blame(`has failed (${describeThrown(error)})`, TOTALITY_RULE, error);
+    }
+    return mistake;
+  };
+}
