@@ -67,7 +67,8 @@ export const restore: Command = command({
     source,
     origin: backup.origin,
     deletion,
-    success: `the cluster has ${count === 1 ? "the value" : `all ${count} values`} of ${backup.source}` +
+    success: (count) =>
+      `the cluster has ${count === 1 ? "the value" : `all ${count} values`} of ${backup.source}` +
       (prefix && ` under ${prefix}`) + (strip && `, without ${strip} in the keys`),
   });
 });

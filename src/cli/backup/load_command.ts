@@ -36,7 +36,7 @@ export interface Load extends Wording {
   readonly deletion: Deletion | null;
   readonly origin: Origin;
   /** Printed if the cluster has every item afterwards. */
-  readonly success?: string;
+  readonly success?: (items: number) => string;
 }
 
 export class LoadCommand implements ReadOptions, Disposable {
@@ -117,11 +117,14 @@ export class LoadCommand implements ReadOptions, Disposable {
         for (const change of plan.select("conflict", "held")) report.settled(change);
         const option = deletion === null ? "--overwrite" : "--delete";
         if (expiring > 0) warn(`${option} keeps expiring keys, because backups omit them: ${counted(expiring, "key")}`);
+        if (plan.items < source.count) {
+          warn("the index rows of release 0.7 are left out, because the nodes compute their own");
+        }
         if (plan.spared > 0) warn(`${option} keeps the state machine's keys, because ${wording.subject} has none`);
         const isComplete = report.code === EXIT.done && report.kept === 0 && !isDryRun;
         report.kept += expiring + plan.spared;
         report.summarize();
-        if (isComplete && success !== undefined) this.#print(success);
+        if (isComplete && success !== undefined) this.#print(success(plan.items));
         return report.code;
       } catch (error) {
         if (!(error instanceof ReadError)) throw error;

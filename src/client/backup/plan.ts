@@ -73,6 +73,11 @@ export class Plan implements Disposable {
 
   constructor(private readonly source: Items, readonly hasTransactions: boolean) {}
 
+  /** The number of the source's items that the cluster needs. */
+  get items(): number {
+    return this.source.count;
+  }
+
   get writes(): number {
     return WRITES.reduce((sum, action) => sum + this.counts[action], 0);
   }
