@@ -33,6 +33,14 @@ function indexedBy(keyOf: (order: { email: string }) => [string], { definition }
 const UnindexedCents = defineMachine({ ...Cents.definition, collections: { orders: collection() as never } });
 
 const STORED_INDEXES = { newestVersion: 6 };
+const HALTED_MIGRATIONS = [
+  { kind: "derived", options: {}, progress: ["migration: converting orders, 2", "of 300 items done\n"] },
+  {
+    kind: "stored",
+    options: STORED_INDEXES,
+    progress: ["migration: indexing orders, 2", "of 300 items done, then 1 more step"],
+  },
+];
 
 function fail(): never {
   throw new Error("a bug");
@@ -104,36 +112,37 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, "ABC ready, nothing fails: newer_file");
   });
 
-  Deno.test(`a halted migration shows its progress, leaves the nodes ready, and logs its end, ${mode}`, async () => {
-    itemMs = 1;
-    const cluster = shop(300, 299, STORED_INDEXES);
-    deploy(cluster, SlowCents, "A");
-    const lines: string[] = [];
-    const log = new ClusterLog(nodeOf(cluster, "A"), (change, text) => change === "machine" && lines.push(text));
-    log.check();
-    deploy(cluster, SlowCents, "B", "C");
-    cluster.run(6000);
-    log.check();
-    const progress = ["migration: indexing orders, 2", "of 300 items done, then 1 more step"];
-    await assertSeen(cluster, "ABC ready, status fails: migration_halted,index_halted", "negative", ...progress);
-    assertEquals((await observe(cluster)).healthy, "ABC");
-    // Shorter pages get closer to the item, which is no recovery.
-    itemMs = 2;
-    cluster.runUntil(() => {
-      const { troubles } = nodeOf(cluster, "A").health.status(null);
-      assertEquals(troubles.map(({ code }) => code), ["migration_halted", "index_halted"]);
-      return false;
-    }, 6000);
-    itemMs = 0;
-    const [key] = /_machine\/orders\/\S+/.exec((await observe(cluster)).text)!;
-    assertEquals(cluster.command(".repair", { key, value: null }).outcome, "chosen");
-    for (let count = 0; count < 20; count++, cluster.run(250)) log.check();
-    await assertSeen(cluster, "ABC ready, nothing fails: ");
-    assertEquals(lines, [
-      "version 2 of shop has taken effect, and its migration has begun",
-      "the migration to version 2 of shop has finished",
-    ]);
-  });
+  for (const { kind, options, progress } of HALTED_MIGRATIONS) {
+    Deno.test(`a halted migration with ${kind} indexes shows its progress, leaves the nodes ready, and logs its end, ${mode}`, async () => {
+      itemMs = 1;
+      const cluster = shop(300, 299, options);
+      deploy(cluster, SlowCents, "A");
+      const lines: string[] = [];
+      const log = new ClusterLog(nodeOf(cluster, "A"), (change, text) => change === "machine" && lines.push(text));
+      log.check();
+      deploy(cluster, SlowCents, "B", "C");
+      cluster.run(6000);
+      log.check();
+      await assertSeen(cluster, "ABC ready, status fails: migration_halted,index_halted", "negative", ...progress);
+      assertEquals((await observe(cluster)).healthy, "ABC");
+      // Shorter pages get closer to the item, which is no recovery.
+      itemMs = 2;
+      cluster.runUntil(() => {
+        const { troubles } = nodeOf(cluster, "A").health.status(null);
+        assertEquals(troubles.map(({ code }) => code), ["migration_halted", "index_halted"]);
+        return false;
+      }, 6000);
+      itemMs = 0;
+      const [key] = /_machine\/orders\/\S+/.exec((await observe(cluster)).text)!;
+      assertEquals(cluster.command(".repair", { key, value: null }).outcome, "chosen");
+      for (let count = 0; count < 20; count++, cluster.run(250)) log.check();
+      await assertSeen(cluster, "ABC ready, nothing fails: ");
+      assertEquals(lines, [
+        "version 2 of shop has taken effect, and its migration has begun",
+        "the migration to version 2 of shop has finished",
+      ]);
+    });
+  }
 }
 
 Deno.test("a node whose file has a mistake is unready, and says which", async () => {

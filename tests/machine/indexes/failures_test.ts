@@ -1,4 +1,5 @@
 // Index functions that throw, loop or end the process, and builds that lack memory.
+import { each, walk } from "../../../src/machine/machine.ts";
 import { stopsRollout } from "../../../src/node/protocol/diagnostic.ts";
 import type { CallGuard } from "../../../src/node/replica/call_guard.ts";
 import { DATA_VERSION } from "../../../src/node/state/chain_state.ts";
@@ -12,6 +13,14 @@ import { Board, boardWith, callAt, readAt, taking, troublesOf } from "./boards.t
 
 const BAD_KEY = "_machine/cards/#a2";
 const ALL_WELL = "ABC ready, nothing fails: ";
+const IDLE_GUARD: CallGuard = {
+  announce() {},
+  starts() {},
+  refusalOf: () => null,
+  isSuspended: () => false,
+  isOnTrial: false,
+  findings: [],
+};
 
 const onBadCard = (act: () => void) => boardWith({ keyOf: (column) => (column === "bad" && act(), column) });
 const Throwing = onBadCard(() => {
@@ -97,6 +106,35 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, ALL_WELL);
   });
 
+  Deno.test(`nodes whose index has failed everywhere stay ready while the fix is deployed, ${mode}`, async () => {
+    const cluster = before(Throwing);
+    cluster.restart(NAMES);
+    cluster.Machine = Board;
+    cluster.restart(["C"]);
+    await assertSeen(cluster, "ABC ready, status fails: index_halted");
+    assertEquals(callAt(cluster, "A", "query", "count", "bad").answer, 1);
+  });
+
+  Deno.test(`a node whose index has failed leaves timers to its peers, ${mode}`, () => {
+    const cluster = before(Throwing);
+    cluster.command("appendAfter", 6000);
+    cluster.restart(["A"]);
+    assertEquals(troublesOf(cluster, "A"), ["index_failed"]);
+    cluster.run(4000);
+    assertEquals(readAt(cluster, "B", "count", "later"), 1);
+  });
+
+  const lossySteps = [each("cards", () => ({})), walk("cards", ({ cards }, [id]) => cards!.set(id, {}))];
+  for (const migration of lossySteps) {
+    Deno.test(`a switch changes nothing if ${migration.kind} loses an indexed field, ${mode}`, () => {
+      const cluster = before(boardWith({ migration }));
+      const rows = cluster.node("A").state.store!.rows.list;
+      cluster.restart(NAMES);
+      assert(troublesOf(cluster, "A").includes("switch_failed"));
+      assertEquals(cluster.node("A").state.store!.rows.list, rows);
+    });
+  }
+
   Deno.test(`a conversion that throws on an indexed item holds the switch until the repair, ${mode}`, async () => {
     const cluster = new MachineCluster(Euros, { nodeClass });
     cluster.command("put", [0, "ann", -100]);
@@ -123,18 +161,33 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertRepairHelps(cluster);
   });
 
+  Deno.test(`a query is not blamed if the function loops on an item that a peer has just written, ${mode}`, () => {
+    const cluster = new LoopingCluster(Board, { nodeClass });
+    const [old = "A"] = cluster.masters;
+    const name = old === "B" ? "C" : "B";
+    cluster.Machine = onBadCard(() => spend(Infinity));
+    cluster.restart([name]);
+    cluster.propose(old, '["move",[2,"bad"]]');
+    assert(cluster.runUntil(() => cluster.node(name).state.store!.rows.get(BAD_KEY) !== undefined));
+    cluster.isArmed = true;
+    const answers = cluster.get(name, { key: '["count","bad"]', local: true });
+    cluster.run(5000);
+    cluster.isArmed = false;
+    assertStringIncludes(Object(answers[0]).reason, "cards.byColumn is behind");
+    assertEquals(troublesOf(cluster, name), ["index_failed"]);
+    assertEquals(callAt(cluster, old, "query", "count", "bad").answer, 1);
+  });
+
   Deno.test(`a function that has ended the process does not run on that item until its repair, ${mode}`, async () => {
     const announced = new Set<string>();
     const fatal = new Set<string>();
     let running = "";
     let crashes = 0;
     const callGuard: CallGuard = {
+      ...IDLE_GUARD,
       announce: (kind, calls) => calls.forEach((call) => announced.add(kind + call)),
       starts: (kind, call) => assert(announced.has(running = kind + call), `${call} was not announced`),
       refusalOf: (kind, call) => fatal.has(kind + call) ? REFUSALS.fatal() : null,
-      isSuspended: () => false,
-      isOnTrial: false,
-      findings: [],
     };
     const cluster = before(onBadCard(() => (crashes++, fatal.add(running))));
     cluster.reboot(["A"], { callGuard });
@@ -144,6 +197,23 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertOnlyOneIndexFails(cluster, "A");
     await assertRepairHelps(cluster);
     assertEquals(crashes, 1);
+  });
+
+  Deno.test(`a live count learns what has changed while its index was halted on all nodes, ${mode}`, () => {
+    let isFatal = false;
+    const refusalOf = (_: string, call: string) => isFatal && call.includes("byColumn") ? REFUSALS.fatal() : null;
+    const cluster = new MachineCluster(Board, { nodeClass }, { callGuard: { ...IDLE_GUARD, refusalOf } });
+    cluster.command("fill", 5);
+    cluster.run(100);
+    const live = watch(cluster, "count", "todo");
+    isFatal = true;
+    cluster.command("move", [2, "bad"]);
+    cluster.run(100);
+    for (const name of NAMES) assertEquals(troublesOf(cluster, name), ["index_halted"]);
+    isFatal = false;
+    cluster.command("move", [2, "done"]);
+    cluster.run(1500);
+    assertEquals(live.values(), [5, 4]);
   });
 
   Deno.test(`a build that lacks memory halts, frees its entries, and is tried again, ${mode}`, async () => {

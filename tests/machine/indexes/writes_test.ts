@@ -1,11 +1,11 @@
 // How the writes of a cluster reach its indexes and their live queries, and what that costs.
+import { ReadSet } from "../../../src/node/machine/replicated/read_set.ts";
 import { INDEXES } from "../../../src/node/state/chain_state.ts";
-import { assert, assertEquals } from "../../assert.ts";
+import { assert, assertEquals, assertThrows } from "../../assert.ts";
+import { KeyedReplica } from "../keyed_replica.ts";
 import { MachineCluster, MODES } from "../machine_cluster.ts";
 import { watch } from "../watch.ts";
 import { Board, boardWith, callAt } from "./boards.ts";
-import { KeyedReplica } from "../keyed_replica.ts";
-import { ReadSet } from "../../../src/node/machine/replicated/read_set.ts";
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`applying an entry runs no index function, and a slice then runs it once for each item, ${mode}`, () => {
@@ -56,6 +56,17 @@ Deno.test("a live count is told of an item that has left and returned between tw
   assertEquals(replica.ask(["count", "todo"], reads), 2);
   replica.do("move", [1, "todo"]);
   assert(replica.slice(10).some((key) => reads.ranges.some(({ start, end }) => start <= key && key < end)));
+});
+
+Deno.test("a scan waits for a slice if more items are marked than it may compute", () => {
+  const replica = new KeyedReplica(new Board()).migrate();
+  replica.indexes.finish();
+  replica.do("fill", 5);
+  const index = replica.indexes.all.find(({ definition }) => definition.name === "cards.byColumn")!;
+  while (index.backlog <= 100_000) index.mark(`_machine/cards/deleted${index.backlog}`);
+  assertThrows(() => replica.ask(["count", "todo"]), Error, "is being filled");
+  replica.slice(1);
+  assertEquals(replica.indexes.outage, null);
 });
 
 Deno.test("indexes may be larger than the quota, and the status has their size", () => {

@@ -1,0 +1,43 @@
+// During a conversion, the entry of an item can change although its row does not.
+import { each } from "../../../src/machine/machine.ts";
+import { LAYOUT_KEY } from "../../../src/node/machine/replicated/layout.ts";
+import { assertEquals } from "../../assert.ts";
+import { KeyedReplica } from "../keyed_replica.ts";
+import { Board, boardWith } from "./boards.ts";
+
+const Converting = boardWith({ migration: each("cards", () => ({ column: "converted" })) });
+const Keeping = boardWith({ migration: each("cards", (card) => card) });
+
+/** Returns a node with five cards, of which a page has converted the first. */
+function afterFirstPage(): KeyedReplica {
+  const old = new KeyedReplica(new Board()).migrate();
+  old.do("fill", 5);
+  const replica = new KeyedReplica(new Converting(), old.rows);
+  replica.apply(replica.page(() => true));
+  assertConverted(replica, 5);
+  return replica;
+}
+
+function assertConverted(replica: KeyedReplica, count: number): void {
+  replica.indexes.finish();
+  assertEquals(replica.ask(["count", "converted"]), count);
+}
+
+Deno.test("an index follows a restore that changes only the marker of an item", () => {
+  const replica = afterFirstPage();
+  replica.do("move", [3, "todo"]);
+  assertConverted(replica, 4);
+  replica.apply([["_machine/.converted/cards/#a3", null]]);
+  assertConverted(replica, 5);
+});
+
+Deno.test("an index follows pages of another file that write no item, and a restore that takes them back", () => {
+  const replica = afterFirstPage();
+  const [, layout] = replica.store.rows.get(LAYOUT_KEY)!;
+  for (const [endsAtOnce, converted] of [[true, 4], [false, 1]] as const) {
+    replica.apply(new KeyedReplica(new Keeping(), replica.rows).page(() => endsAtOnce));
+    assertConverted(replica, converted);
+    replica.apply([[LAYOUT_KEY, layout]]);
+    assertConverted(replica, 5);
+  }
+});
