@@ -88,8 +88,7 @@ export function capacityOf(
 
   const memory = (resource: "heap" | "memory", limit: number | null): CapacityReport[] => {
     if (limit === null) return [];
-    const dataOf = ({ bytes, keys, indexBytes }: typeof now) =>
-      COST.perByte[resource] * bytes + COST.memoryPerKey * keys + COST.perIndexByte * indexBytes;
+    const dataOf = (size: typeof now) => dataBytesIn(resource, size);
     // If the limit is near or below `baseBytes`, the node evidently needs less than that, so assume that half is
     // available.
     const room = Math.max(limit - COST.baseBytes, limit / 2);
@@ -122,16 +121,16 @@ export function capacityOf(
   return estimates.map(measured);
 }
 
-/** Estimates what the keys, leases and indexes take of the memory or of the heap. */
-function storeBytesIn(resource: "heap" | "memory", usage: StoreUsage): number {
-  const { bytes, leaseBytes, keys, leases, indexBytes = 0 } = usage;
-  return COST.perByte[resource] * (bytes + leaseBytes) + COST.memoryPerKey * (keys + leases) +
-    COST.perIndexByte * indexBytes;
+/** Estimates what data takes of the memory or of the heap. Leases count as keys. */
+function dataBytesIn(resource: "heap" | "memory", size: Pick<StoreUsage, "bytes" | "keys" | "indexBytes">): number {
+  return COST.perByte[resource] * size.bytes + COST.memoryPerKey * size.keys +
+    COST.perIndexByte * (size.indexBytes ?? 0);
 }
 
 /** Returns whether the store takes so little of this memory or heap that deleting keys is no remedy. */
 export function isUsedOtherwise({ resource, limitBytes }: CapacityReport, usage: StoreUsage): boolean {
-  return (resource === "memory" || resource === "heap") && storeBytesIn(resource, usage) < MINOR_SHARE * limitBytes;
+  const size = { ...usage, bytes: usage.bytes + usage.leaseBytes, keys: usage.keys + usage.leases };
+  return (resource === "memory" || resource === "heap") && dataBytesIn(resource, size) < MINOR_SHARE * limitBytes;
 }
 
 export interface ConnectionMemory {
@@ -152,8 +151,7 @@ export function connectionMemoryOf(usage: StoreUsage, memoryBytes: number | null
   const { limitBytes, neededBytes, neededAtQuotaBytes } = memory;
   // A host may have been sized for a few large values, so further keys count only once they exist.
   const fullBytes = Math.max(
-    COST.baseBytes + COST.perByte.memory * Math.max(usage.maxBytes, usage.bytes) + COST.memoryPerKey * usage.keys +
-      COST.perIndexByte * (usage.indexBytes ?? 0),
+    COST.baseBytes + dataBytesIn("memory", { ...usage, bytes: Math.max(usage.maxBytes, usage.bytes) }),
     COST.leastMemory.bytes + COST.leastMemory.perByte * usage.maxBytes,
   );
   return {

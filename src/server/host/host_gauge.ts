@@ -53,6 +53,9 @@ const WANTED_FREE_BYTES = 20_000_000;
 /** The weight of the segments for the largest value: its change, and a page of twice that size. */
 const OVERWRITE_WEIGHT = 3_300_000;
 
+/** After a longer pause between two checks, another build of indexes has begun. */
+const BUILD_GAP_MS = 10_000;
+
 /** The magic numbers of Linux for file systems that lose their content with a reboot or with their container. */
 const VOLATILE: Readonly<Record<number, string>> = {
   0x01021994: "tmpfs",
@@ -81,6 +84,8 @@ export class HostGauge {
   #blockBytes: number | undefined;
   #memoryBytes: number | null = knownMemory();
   #youngBytes = MIN_YOUNG_BYTES;
+  /** The last check for a build of indexes. */
+  #build: Readonly<{ sample: HeapSample; atMs: number }> | null = null;
   #sample: HeapSample = { liveBytes: Infinity, weight: 0 };
   /**
    * V8 does not report its live heap. The used heap comes closest after a full collection, which is when finalizers
@@ -120,7 +125,13 @@ export class HostGauge {
   }
 
   hasRoomForIndexes(): boolean {
+    const atMs = performance.now();
+    // A build makes much garbage, and so does a discarded index. Only the best sample since its start counts.
+    if (this.#build !== null && atMs - this.#build.atMs < BUILD_GAP_MS) {
+      this.#sample = betterSample(this.#sample, this.#build.sample);
+    }
     const { heap, memory } = this.#measureMemory(BUILD_ALLOWANCE);
+    this.#build = { sample: this.#sample, atMs };
     return Math.min(heap, memory) > 0;
   }
 

@@ -117,7 +117,9 @@ export class Indexer {
     const pauseMs = index.halt === null ? RETRY.firstMs : Math.min(2 * this.#retries.get(index)!.pauseMs, RETRY.maxMs);
     // Another file may keep writing the item, and each try blocks this node.
     const repairedAtMs = index.halt?.key === failure.key && index.mayBeRepaired ? nowMs + RETRY.firstMs : nowMs;
-    this.#retries.set(index, { atMs: nowMs + pauseMs, repairedAtMs, pauseMs });
+    // Nodes that have halted together must not stand still or die together again.
+    const atMs = nowMs + pauseMs * (1 + this.node.env.random() / 2);
+    this.#retries.set(index, { atMs, repairedAtMs, pauseMs });
     index.stop(failure);
   }
 
