@@ -4,6 +4,7 @@ import type { Terminal } from "../../src/cli/shared/terminal.ts";
 import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
 import { replayCommand } from "../../src/cli/sim/finding.ts";
 import { definitionOf } from "../../src/cli/sim/machine_definition.ts";
+import { ReplicaPair, UPGRADE } from "../../src/cli/sim/replica_pair.ts";
 import { collection, defineMachine, each, type StateMachine } from "../../src/machine/machine.ts";
 import { PLAIN } from "../../src/sim/bugs/bug.ts";
 import { runStorm } from "../../src/sim/storms/storm.ts";
@@ -89,6 +90,21 @@ longTest("the dry run accepts an index that is added, changed or removed without
   const changed = shop(1, { collections: { prices: inverse.index("other", () => [0]) } });
   assertMatch(outputOf(changed, shop(1)), /^A dry run without a cluster found no bugs/);
   assertMatch(outputOf(shop(1), changed), /^A dry run without a cluster found no bugs/);
+});
+
+systemTest("the dry run takes over the index rows of 0.7, with and without a new version", () => {
+  const createDeployed = (): StateMachine => {
+    const machine = shop(1)();
+    machine.restore([
+      ["_machine/", '{"name":"shop","version":1}', 0],
+      ["_machine/.index/prices/byAmount/#a1!tea!", "", 0],
+      ["_machine/.layout", '{"indexes":{"prices.byAmount":1},"unfilled":[],"steps":[]}', 0],
+      ["_machine/prices/tea", '{"amount":1}', 0],
+    ]);
+    return machine;
+  };
+  assertEquals(new ReplicaPair(indexedBy(() => [0]), createDeployed).run(UPGRADE), null);
+  assertEquals(new ReplicaPair(inCents((euros) => 100 * euros), createDeployed).run(UPGRADE), null);
 });
 
 systemTest("the dry run names an index that uses a clock or a random source, with its line", () => {

@@ -1,9 +1,11 @@
-import type { IndexFunction } from "../../node/machine/replicated/program.ts";
+import { type IndexFunction, programOf } from "../../node/machine/replicated/program.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
+import { fromJson } from "../../node/state/json.ts";
+import type { StateMachine } from "../../node/state/state_machine.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
-import { describeItems } from "../../sim/storms/machine_view.ts";
-import { endsInTime } from "./time_limit.ts";
+import { describeItems, isMigrated } from "../../sim/storms/machine_view.ts";
+import { bulkLimitMs, endsInTime } from "./time_limit.ts";
 
 const PURITY_RULE =
   "Each node computes its own indexes, so their functions must depend only on the item and its key: " +
@@ -12,11 +14,18 @@ const TOTALITY_RULE = "An index function must accept every stored item: return u
 
 type IndexMistake = Readonly<{ what: string; why: string; cause?: unknown }>;
 
-/** Returns a function that finds out whether an index is impure, throws or loops, in successive migrated states. */
-export function indexFunctionCheck(
-  index: IndexFunction,
-  limitMs: number,
-): (rows: readonly Row[]) => IndexMistake | null {
+/** Returns a function that looks for an index that is impure, throws or loops, in successive states, given as JSON. */
+export function indexFunctionCheck(machine: StateMachine): (state: string) => IndexMistake | null {
+  const { build, indexes = [] } = programOf(machine) ?? {};
+  if (indexes.length === 0) return () => null;
+  const checks = indexes.map((index) => checkOf(index, bulkLimitMs(machine)));
+  return (state) => {
+    const rows = fromJson<Row[]>(state);
+    return isMigrated(rows, build!) ? checks.values().map((check) => check(rows)).find(Boolean) ?? null : null;
+  };
+}
+
+function checkOf(index: IndexFunction, limitMs: number): (rows: readonly Row[]) => IndexMistake | null {
   const entryOf = index.open({ peek: () => null });
   const entries = new Map<string, string | null>();
   let last: readonly Row[] = [];

@@ -2,24 +2,21 @@ import { formatCommand } from "../../node/state/entry_text.ts";
 import { DUE, type Versions } from "../../machine/versions.ts";
 import { runUpkeep } from "../../machine/migrations/migrate.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
-import { describeItems, isMigrated, type MachineView, machineView, type View } from "../../sim/storms/machine_view.ts";
+import { describeItems, type MachineView, machineView, type View } from "../../sim/storms/machine_view.ts";
 import type { Update } from "../../node/state/entry.ts";
-import { DEFAULT_TIME_LIMIT_MS } from "../../node/state/limits.ts";
 import type { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
 import { markOf, OVERLONG_ADVICE } from "../../node/state/refusals.ts";
 import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/state/rules.ts";
-import { type Applied, PLACE, type StateMachine, VERSIONS } from "../../node/state/state_machine.ts";
+import { type Applied, PLACE, type StateMachine } from "../../node/state/state_machine.ts";
 import { APPLIED } from "../../node/state/store/transactions.ts";
 import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { nameOf } from "../../node/machine/calls/call_names.ts";
 import type { AlteredResults } from "./altered_results.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import { indexFunctionCheck } from "./index_functions.ts";
-import { programOf } from "../../node/machine/replicated/program.ts";
-import type { Row } from "../../node/state/store/steps.ts";
 import { Replica } from "./replica.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
-import { endsInTime } from "./time_limit.ts";
+import { bulkLimitMs, endsInTime } from "./time_limit.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { RETURNED_PROMISE } from "../../machine/handlers.ts";
 
@@ -72,9 +69,7 @@ export type Diagnosis = Omit<Failure, "commands">;
 /** Two replicas of a state machine. The second is restored from JSON before each command, as after a restart. */
 export class ReplicaPair {
   readonly #definition: TestedDefinition | null;
-  /** For a migration or an index. A node spreads that work over many calls, so a short limit for one does not apply. */
-  readonly #bulkLimitMs: number;
-  readonly #indexChecks: readonly ((rows: readonly Row[]) => Diagnosis | null)[];
+  readonly #checkIndexes: (state: string) => Diagnosis | null;
   /** Creates the running build. */
   #create: () => StateMachine;
   #view: MachineView;
@@ -91,10 +86,8 @@ export class ReplicaPair {
     createDeployed: () => StateMachine = createMachine,
     private readonly altered?: AlteredResults,
   ) {
-    const machine: StateMachine & Partial<Versions> = createMachine();
-    this.#definition = definitionOf(machine);
-    this.#bulkLimitMs = Math.max(machine[VERSIONS]?.policyOf?.(1)?.timeLimitMs ?? 0, DEFAULT_TIME_LIMIT_MS);
-    this.#indexChecks = programOf(machine)?.indexes?.map((index) => indexFunctionCheck(index, this.#bulkLimitMs)) ?? [];
+    this.#definition = definitionOf(createMachine());
+    this.#checkIndexes = indexFunctionCheck(createMachine());
     this.#create = createDeployed;
     this.#view = machineView({ createMachine: createDeployed });
     this.#first = upgraded(createDeployed());
@@ -155,11 +148,10 @@ export class ReplicaPair {
     machine.restore(this.#first.save(NO_RESTORE));
     machine[PLACE] = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
     try {
-      const limitMs = this.#bulkLimitMs;
+      const limitMs = bulkLimitMs(machine);
       if (!endsInTime(limitMs, () => runUpkeep(machine))) throw new Error(`it was stopped after ${limitMs} ms`);
     } catch (error) {
-      const rows = machine.save() as Row[];
-      const ofIndex = isMigrated(rows, programOf(machine)!.build!) ? this.#checkIndexes(JSON.stringify(rows)) : null;
+      const ofIndex = this.#checkIndexes(JSON.stringify(machine.save()));
       return { what: (error as Error).message, why: DEPLOY_RULE, ...ofIndex, failsForAnyArgument: true };
     }
     const state = JSON.stringify(machine.save());
@@ -169,10 +161,6 @@ export class ReplicaPair {
     this.#first = this.#restarted(state, 1);
     this.#second = this.#restarted(state, 1);
     return this.#checkIndexes(state) ?? this.#checkState(state);
-  }
-
-  #checkIndexes(state: string): Diagnosis | null {
-    return this.#indexChecks.values().map((check) => check(fromJson(state))).find(Boolean) ?? null;
   }
 
   #restarted(state: string, version: number): Replica {
