@@ -5,6 +5,7 @@ import type { Key } from "./definition.ts";
 import { decodeKey, encodeIndexPart, encodeKey, type PartEncoder } from "./key_encoding.ts";
 import { machineFailure } from "../../node/state/refusals.ts";
 import { synchronous } from "../handlers.ts";
+import { findNonJson } from "./plain_json.ts";
 
 export const ENTRY_START = "/";
 const MAX_ENTRY_LENGTH = 2048;
@@ -22,6 +23,12 @@ function isIndexPart(part: unknown): boolean {
   return typeof part === "string" || typeof part === "boolean" || Number.isFinite(part);
 }
 
+/** JSON would show a `Date` as text, and `NaN` as `null`. */
+function describeInvalid(parts: unknown): string {
+  const describe = (part: unknown): string => findNonJson(part) ?? JSON.stringify(part);
+  return Array.isArray(parts) ? `[${parts.map(describe).join(",")}]` : describe(parts);
+}
+
 /** Returns `null` for an item that the index leaves out. */
 export function entryOf(
   { fullName, keyOf }: DeclaredIndex,
@@ -36,7 +43,7 @@ export function entryOf(
   if (!Array.isArray(parts) || !parts.every(isIndexPart)) {
     throw machineFailure(
       `the index ${fullName} must return a list of text, finite numbers and booleans, ` +
-        `or undefined to leave the item out, not ${JSON.stringify(parts)}`,
+        `or undefined to leave the item out, not ${describeInvalid(parts)}`,
     );
   }
   // `+` would build a rope, which takes more memory.

@@ -27,9 +27,11 @@ export function indexView(items: Items, fullName: string, open: () => IndexReade
     const prefix = encodeKey(range?.prefix ?? [], true, encodeIndexPart);
     const encodeCursor = (cursor: unknown): string => {
       const parts = encodeKey(cursor, false, encodeIndexPart);
-      if (parts.startsWith(prefix)) return parts + lengthSuffixAt(reader, ENTRY_START + parts);
+      // Without the item's key, the next page would repeat this one.
+      const isWhole = (cursor as unknown[]).length > keyLengthAt(reader, ENTRY_START + prefix);
+      if (isWhole && parts.startsWith(prefix)) return parts + lengthSuffixAt(reader, ENTRY_START + parts);
       throw machineFailure(
-        `a cursor of the index ${fullName} must start with the prefix: ` +
+        `a cursor of the index ${fullName} must start with the prefix, and be complete: ` +
           "give the index key and then the item's key, as in [email, lastId]",
       );
     };
@@ -58,13 +60,23 @@ export function indexView(items: Items, fullName: string, open: () => IndexReade
   };
 }
 
+function firstWith(reader: IndexReader, prefix: string): string | undefined {
+  return reader.scan({ start: prefix, end: endOfPrefix(prefix), limit: 1, reverse: false })[0];
+}
+
+/** Returns the number of parts in the index keys with this prefix, or 0 if there are none. */
+function keyLengthAt(reader: IndexReader, prefix: string): number {
+  const entry = firstWith(reader, prefix);
+  return entry === undefined ? 0 : entry.slice(0, itemIn(entry)[1]).split("!").length - 1;
+}
+
 /**
  * Returns the length at the end of the entry with these parts, which may have been deleted. A cursor does not say where
  * its index key ends, so this takes that from a neighbour. Without one, the length makes no difference.
  */
 function lengthSuffixAt(reader: IndexReader, parts: string): string {
   const start = `${parts}!`;
-  const [neighbour] = reader.scan({ start, end: endOfPrefix(start), limit: 1, reverse: false });
+  const neighbour = firstWith(reader, start);
   if (neighbour === undefined) return "";
   const key = decodeKey(itemIn(neighbour)[0]);
   const furtherParts = neighbour.slice(start.length).split("!").length - 1;

@@ -30,7 +30,8 @@ export function indexTroubles({ name, state }: KeyedNode, rollout: Rollout, awai
     // A node of 0.7 would relay the details to callers without rights.
     const details = state.rules.derivesIndexes ? `${key}: ${error}` : "see the node's log";
     const text = `${subject} has failed on ${failedItems > 1 ? `${failedItems} items` : "an item"} (${details})`;
-    const next = "deploy a file that handles the item, or change it with a command or `paxos kv put|del --repair KEY`";
+    const next = "go back to the old file, deploy one that handles or migrates the item, " +
+      "or change it with a command or `paxos kv put|del --repair KEY`";
     return diagnostic(code, name, text, next);
   });
 }
