@@ -44,7 +44,8 @@ import { RollCall } from "./routing/roll_call.ts";
 import { Router } from "./routing/router.ts";
 import type { Member } from "../node/state/members.ts";
 import { watchEvents } from "./calls/watching.ts";
-import { advanceInstance, proposeUpdate, removeMember } from "./calls/writes.ts";
+import { askProtocolVersion, advanceInstance, proposeUpdate, removeMember } from "./calls/writes.ts";
+import { BindingSupport } from "./calls/binding.ts";
 
 export type * from "./public_types.ts";
 export type { ExplainedResult, GetOutcome, NodeAddress, ProposeOutcome, RefusalCause, StatusResult, WatchEvent };
@@ -136,7 +137,8 @@ export class PaxosClient extends ComposedCalls {
   private constructor(router: Router, maxOutageMs: number) {
     const outages = new OutageMonitor((node) => router.tracker.survey(node), maxOutageMs);
     const compoundWrite = router.compoundWrite.bind(router);
-    super((giveUp) => outages.limit(undefined, giveUp), compoundWrite);
+    const bindingSupport = new BindingSupport(router.exchange.options.local, () => askProtocolVersion(router));
+    super((giveUp) => outages.limit(undefined, giveUp), compoundWrite, bindingSupport);
     this.#router = router;
     const answers = async (node: string, timeoutMs: number) => await this.status(node, { timeoutMs }) !== null;
     const isSilent = (node: string) => router.exchange.link.hasSilentConnection?.(node) ?? false;

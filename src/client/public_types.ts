@@ -1,12 +1,13 @@
 // Types that the entry point re-exports.
+export type { ComposedCalls } from "./calls/composed.ts";
 export type {
   CommandOutcome,
-  ComposedCalls,
   MachineClient,
+  MachineOptions,
   MachineProxy,
   MachineType,
   QueryOutcome,
-} from "./calls/composed.ts";
+} from "./calls/machine_proxy.ts";
 export type { Condition, ConditionOptions, DeprecatedCalls, FormerOptions } from "./api/deprecated.ts";
 export type {
   CallOptions,

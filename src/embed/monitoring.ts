@@ -16,9 +16,9 @@ export function monitoringOf(
   const health = new Health(client, name);
   return {
     async health(check: string = "readyz"): Promise<Response> {
-      if (check === "readyz") return toResponse(await health.readiness(stopping));
+      if (check === "readyz" || check === "serving") return toResponse(await health.readiness(stopping, check));
       if (check === "livez" || check === "healthz") return toResponse(await health[check]());
-      throw new RangeError(`the health check is ${check}: use "readyz", "livez" or "healthz"`);
+      throw new RangeError(`the health check is ${check}: use "readyz", "serving", "livez" or "healthz"`);
     },
     async metrics(accept: string | null = null): Promise<Response> {
       const type = metricsType(accept);

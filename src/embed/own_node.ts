@@ -9,6 +9,7 @@ import type { NodeEvent } from "../server/host/log.ts";
 import type { Server } from "../server/host/server.ts";
 import { sleep } from "../system/platform/steady_timers.ts";
 import { keyedRuntimeOf } from "../node/machine/keyed/keyed_runtime.ts";
+import { isExclusive } from "../node/machine/replicated/layout.ts";
 
 /**
  * How long startup waits for the node to be ready. One with a full disk never is, and the client's calls then report
@@ -20,15 +21,40 @@ const READY_TIMEOUT_MS = 5000;
 export function openLocalClient(
   server: Server,
   { cluster, nodes, secretFile }: ClusterConfiguration,
+  warn: (text: string) => void,
 ): Promise<PaxosClient> {
   const { name, health, voter } = server.node;
   const connect: LocalNode["connect"] = (receive) => {
     const send = server.connect((response) => receive(structuredClone(response)));
     return (request) => send(structuredClone(request));
   };
-  const localNode = { name, hostname: server.hostname, isInTouch: () => health.isInTouch, connect };
+  const localNode = {
+    name,
+    hostname: server.hostname,
+    isInTouch: () => health.isInTouch,
+    connect,
+    protocolVersion: () => server.node.state.version,
+    noteUnbound: warningOfUnbound(server, warn),
+  };
   const addresses = { ...Object.fromEntries(nodes), [name]: parseAddress(voter.address)! };
   return PaxosClient.open({ cluster, nodes: addresses, secretFile, localNode });
+}
+
+/** Returns a function that warns of the first unbound call that the data's version might misread. */
+function warningOfUnbound({ node }: Server, warn: (text: string) => void): NonNullable<LocalNode["noteUnbound"]> {
+  let hasWarned = false;
+  return (table, name) => {
+    const { build, calls } = node.state.runner.program ?? {};
+    if (hasWarned || build === undefined) return;
+    const { version, isEmpty } = node.state[DATA_VERSION]!;
+    const since = calls?.unchangedSince(table, name, build.version) ?? build.version;
+    if (isEmpty || (since <= version && version <= build.version)) return;
+    hasWarned = true;
+    warn(
+      `version ${version} of the state machine may misread the call ${name}, because this process has version ` +
+        `${build.version}: bind the calls, as in client.machine(Machine)`,
+    );
+  };
 }
 
 /**
@@ -81,8 +107,13 @@ async function untilMigrated({ node, finished }: Pick<Server, "node" | "finished
   if (rollout === undefined) return;
   let hasEnded = false;
   finished.then(() => hasEnded = true);
-  const isUnavailable = () => rollout.hindrance !== null || node.state[DATA_VERSION]!.layout.unfilled.length > 0;
-  const hasWork = () => rollout.endsStoredIndexes || (rollout.work !== null && rollout.failure === null);
+  const isUnavailable = () => {
+    const { unfilled, steps } = node.state[DATA_VERSION]!.layout;
+    return rollout.hindrance !== null || unfilled.length > 0 || steps.some(isExclusive);
+  };
+  const hasWork = () =>
+    rollout.endsStoredIndexes || rollout.hindrance?.kind === "other" ||
+    (rollout.work !== null && rollout.failure === null);
   while (!hasEnded && (rollout.indexState === "building" || (hasWork() && isUnavailable()))) await sleep(1);
   const { failure, hindrance } = rollout;
   if (hindrance?.kind === "older" || hindrance?.kind === "mistake") {

@@ -115,9 +115,10 @@ export interface EmbeddedNode extends RunningNode, AsyncDisposable {
   readonly address: NodeAddress;
   /**
    * Answers like the route of this name in `paxos serve --http`: with 200, or with 503 and the reason. The default is
-   * `readyz`, which fails as soon as `stop` is called.
+   * `readyz`, which fails as soon as `stop` is called. Give a load balancer `serving`, which also fails while the
+   * calls of this process's version cannot run.
    */
-  health(check?: "readyz" | "livez" | "healthz"): Promise<Response>;
+  health(check?: "readyz" | "serving" | "livez" | "healthz"): Promise<Response>;
   /** Answers like `/metrics`, for Prometheus. Pass the request's `Accept` header to offer OpenMetrics too. */
   metrics(accept?: string | null): Promise<Response>;
 }
@@ -205,7 +206,9 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     server.stop();
     await server.finished;
   });
-  const client = resources.adopt(await openLocalClient(server, configuration), (client) => {
+  const warn = (text: string) =>
+    options.log ? log({ kind: "trouble", text }) : console.error(escapeForTerminal(`Node ${name}: ${text}`));
+  const client = resources.adopt(await openLocalClient(server, configuration, warn), (client) => {
     routerOf(client).isStopping = true;
     client.close();
   });

@@ -43,12 +43,7 @@ export class Handlers {
       )
     );
     if (place.onResult) calls.forEach(([name], index) => place.onResult!(name, results[index]));
-    const text: string | undefined = JSON.stringify(isList ? results : results[0]);
-    const bytes = utf8Bytes(text ?? "");
-    if (bytes <= this.maxResultBytes) return text;
-    throw machineFailure(
-      `the result takes ${bytes} bytes, and ${this.maxResultBytes} is the limit: use a query for the rest`,
-    );
+    return withinResultLimit(JSON.stringify(isList ? results : results[0]), this.maxResultBytes);
   }
 
   /** `do("bump", { idempotencyKey })` sends its options as the argument, so a repeat would run again. */
@@ -67,6 +62,12 @@ export class Handlers {
     place.onResult?.(name, result);
     return JSON.stringify(result) ?? null;
   }
+}
+
+export function withinResultLimit(result: string | undefined, maxBytes: number): string | undefined {
+  const bytes = utf8Bytes(result ?? "");
+  if (bytes <= maxBytes) return result;
+  throw machineFailure(`the result takes ${bytes} bytes, and ${maxBytes} is the limit: use a query for the rest`);
 }
 
 /**

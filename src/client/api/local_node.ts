@@ -14,6 +14,9 @@ export interface LocalNode {
   readonly hostname?: string;
   /** Returns whether the node has recently heard from a quorum. */
   isInTouch(): boolean;
+  protocolVersion?(): number;
+  /** Called for each call of the state machine that states no version. */
+  noteUnbound?(table: "commands" | "queries", name: string): void;
   /** Returns the function that sends a valid request. Like a datagram, it may stay unanswered. */
   connect(receive: (response: ClientResponse) => void): (request: ClientRequest) => void;
 }

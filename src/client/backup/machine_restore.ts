@@ -6,12 +6,12 @@
 // header to have its ID, so a later restore stops an earlier one.
 import type { CallOptions, KvStep, KvWriteOutcome, PaxosClient } from "../client.ts";
 import { RESTORES } from "../calls/writes.ts";
-import { headerOf, MACHINE_PREFIX as key } from "../../node/machine/replicated/program.ts";
+import { headerOf, MACHINE_PREFIX as key, TIMERS } from "../../node/machine/replicated/program.ts";
 import { valueBytes } from "../../node/state/sizes.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import {
-  closesMachine,
   hindranceOf,
+  isClosedBy,
   LAYOUT_KEY,
   NO_LAYOUT,
   parseClosedHeader,
@@ -123,7 +123,7 @@ export class MachineRestore implements AsyncDisposable {
    */
   async #refuseMerge(source: Items): Promise<void> {
     this.staleRows = [];
-    const mayConvertTimers = this.#header !== this.#formerHeader || parseLayout(this.#layout).steps.some(closesMachine);
+    const mayConvertTimers = this.#header !== this.#formerHeader || isClosedBy(parseLayout(this.#layout).steps, TIMERS);
     const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
     let stored = 0;
     for await (const [old, item] of pairedWith(source, this.client, { ...this.call, prefix: key })) {

@@ -1,4 +1,3 @@
-import type { Answer, Arguments, Names } from "../../machine/definition.ts";
 import { DeprecatedCalls } from "../api/deprecated.ts";
 import type { CompoundWrite } from "../api/on_behalf.ts";
 import type { HeldLease, LeaseOptions } from "../leases/lease.ts";
@@ -11,87 +10,22 @@ import {
   type UpdateOptions,
   type WatchOptions,
 } from "../api/options.ts";
-import type { FailureKind, GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "../api/outcomes.ts";
-import { kindOf } from "../transport/answers.ts";
+import type { GetOutcome, UpdateOutcome, WatchEvent } from "../api/outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
-import { ALL_VALUES, keyError, queryTooLong } from "../../node/state/limits.ts";
-import { fromJson } from "../../node/state/json.ts";
-import { idempotencyOptions } from "./writes.ts";
+import { ALL_VALUES, keyError } from "../../node/state/limits.ts";
+import { type BindingSupport, CallBinder } from "./binding.ts";
+import {
+  createProxy,
+  type MachineClient,
+  type MachineOptions,
+  type MachineProxy,
+  type MachineType,
+} from "./machine_proxy.ts";
 
 /** The method that follows the answers of a query. It is a symbol, because it is not part of the API. */
 export const WATCH_QUERY: unique symbol = Symbol("watch query");
 
 const CLOSED = "the client is closed";
-const CALL_OPTIONS = ["node", "timeoutMs"];
-const COMMAND_OPTIONS = ["idempotencyKey", ...CALL_OPTIONS];
-
-/** The type of a class returned by `defineMachine`. */
-export interface MachineType {
-  /** Its commands and queries. */
-  readonly definition: { readonly commands: object; readonly queries?: object };
-}
-
-/** A proposal outcome with the command's parsed result. `unknown` has no `kind`, because it may have succeeded. */
-export type CommandOutcome<Result, Failure = { readonly kind?: FailureKind }> =
-  | Extract<ProposeOutcome, { outcome: "chosen" }> & { readonly answer: Result }
-  | Extract<ProposeOutcome, { outcome: "not_chosen" }> & Failure
-  | Extract<ProposeOutcome, { outcome: "unknown" }> & { readonly kind?: undefined; readonly data?: undefined };
-
-/** A read outcome with the query's parsed result. */
-export type QueryOutcome<Result, Failure = { readonly kind?: FailureKind }> =
-  | Extract<GetOutcome, { outcome: "value" }> & { readonly answer: Result }
-  | Exclude<GetOutcome, { outcome: "value" }> & Failure & { readonly data?: unknown };
-
-/** The basic calls of a {@link MachineProxy}. Programs may implement it, as in a test double, so it never grows. */
-export interface MachineClient<Machine extends MachineType> {
-  /** Runs a command. */
-  do<Name extends Names<Machine["definition"]["commands"]>>(
-    name: Name,
-    ...argument: Arguments<Machine["definition"]["commands"][Name]>
-  ): Promise<CommandOutcome<Answer<Machine["definition"]["commands"][Name]>>>;
-  /** Runs a query. */
-  ask<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
-    name: Name,
-    ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>
-  ): Promise<QueryOutcome<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>>>;
-}
-
-/** A typed proxy for the cluster's state machine. {@link ComposedCalls.machine} has an example. */
-export interface MachineProxy<Machine extends MachineType> extends MachineClient<Machine> {
-  /**
-   * Runs a command. If the machine has `idempotencyTtlMs`, a repeat with the same `idempotencyKey` gets the first
-   * answer, and does not run. Pass `undefined` before the options if the command has no argument.
-   */
-  do<Name extends Names<Machine["definition"]["commands"]>>(
-    name: Name,
-    ...argument: Arguments<Machine["definition"]["commands"][Name]> | [
-      argument: Arguments<Machine["definition"]["commands"][Name]>[0],
-      options: CallOptions & { readonly idempotencyKey?: string | null | undefined },
-    ]
-  ): Promise<CommandOutcome<Answer<Machine["definition"]["commands"][Name]>, { readonly kind: FailureKind }>>;
-  /** Runs a query. */
-  ask<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
-    name: Name,
-    ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]> | [
-      argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>[0],
-      options: CallOptions,
-    ]
-  ): Promise<QueryOutcome<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>, { readonly kind: FailureKind }>>;
-  /**
-   * Yields a query's answer, and each changed answer after it. It may skip answers, but never goes back in time, and
-   * always reaches the latest. It waits out failovers and deploys, and ends with `signal`, with `close`, or when you
-   * leave the loop. Pass `undefined` before the options if the query has no argument.
-   *
-   * @throws {WatchRefusedError} If the query fails, or after `maxOutageMs` without a quorum.
-   */
-  watch<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
-    name: Name,
-    ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]> | [
-      argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>[0],
-      options: Pick<WatchOptions, "signal">,
-    ]
-  ): AsyncGenerator<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>, void, void>;
-}
 
 /** Higher-level client operations built on `get`, `propose` and `watch`. */
 export abstract class ComposedCalls extends DeprecatedCalls {
@@ -100,6 +34,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   readonly #updates: UpdateQueues = new UpdateQueues(this);
   readonly #limitOutage: (giveUp: (reason: string) => void) => () => void;
   readonly #compoundWrite: CompoundWrite;
+  readonly #bindingSupport: BindingSupport | undefined;
   #isClosed = false;
 
   /**
@@ -111,10 +46,12 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   constructor(
     limitOutage: (giveUp: (reason: string) => void) => () => void = () => () => {},
     compoundWrite: CompoundWrite = (options, write) => write(options),
+    bindingSupport?: BindingSupport,
   ) {
     super();
     this.#limitOutage = limitOutage;
     this.#compoundWrite = compoundWrite;
+    this.#bindingSupport = bindingSupport;
   }
 
   /** Reads a value. */
@@ -222,8 +159,8 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   }
 
   /**
-   * Returns a typed proxy for the cluster's state machine: `client.machine<typeof Stock>()`. A type-only import of the
-   * machine is enough.
+   * Returns a typed proxy for the cluster's state machine: `client.machine(Stock)`. If that has `migrations`, the
+   * calls are bound to its version, so no other version can misread them.
    *
    * ```ts
    * import { defineMachine } from "@paxos/paxos/machine";
@@ -236,65 +173,41 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    *   queries: { count: (state) => state.count },
    * });
    * await using node = await runNode({ machine: Counter });
-   * const counter = node.client.machine<typeof Counter>();
+   * const counter = node.client.machine(Counter);
    *
    * const added = await counter.do("add", 2);
    * if (added.outcome === "chosen") console.log(added.answer); // 2
    * const found = await counter.ask("count");
    * if (found.outcome === "value") console.log(found.answer); // 2
    * ```
+   *
+   * @throws {TypeError} If the machine's `calls` do not list what its version has changed.
    */
-  machine<Machine extends MachineType, Client = MachineProxy<Machine>>(options?: CallOptions): Client;
+  machine<Machine extends MachineType, Client = MachineProxy<Machine>>(
+    machine: Machine,
+    options?: MachineOptions,
+  ): Client;
   /**
-   * The signature that wrappers and test doubles must match. They also match the first one, because TypeScript ignores
+   * Needs only the machine's type: `client.machine<typeof Stock>({ version: 2 })`. Without `version`, the calls are
+   * unbound, and run in whichever version the data has.
+   */
+  machine<Machine extends MachineType, Client = MachineProxy<Machine>>(options?: MachineOptions): Client;
+  /**
+   * The signature that wrappers and test doubles must match. They also match the others, because TypeScript ignores
    * the type parameters of overloads when it compares them.
    */
   machine<Machine extends MachineType>(options?: CallOptions): MachineClient<Machine>;
-  machine<Machine extends MachineType>(options: CallOptions = {}): MachineProxy<Machine> {
-    return {
-      do: async (name: string, ...given: readonly unknown[]) => {
-        const reason = optionsError(given, COMMAND_OPTIONS);
-        if (reason !== null) return { outcome: "not_chosen", reason, cause: "refused", kind: "argument", node: null };
-        const { idempotencyKey, ...own } = Object(given[1]);
-        const once = idempotencyOptions(idempotencyKey ?? undefined);
-        const outcome = await this.propose(encodeCall(name, given), { ...options, ...own, ...once });
-        if (outcome.outcome === "not_chosen") return { ...outcome, kind: kindOf(outcome) };
-        return outcome.outcome === "chosen" ? { ...outcome, answer: fromJson(outcome.result ?? "null") } : outcome;
-      },
-      ask: async (name: string, ...given: readonly unknown[]) => {
-        const key = encodeCall(name, given);
-        const reason = optionsError(given, CALL_OPTIONS) ?? queryTooLong(key);
-        if (reason !== null) return { outcome: "refused", reason, cause: "refused", kind: "argument" };
-        const outcome = await this.get({ ...options, ...given[1] as CallOptions, key });
-        if (outcome.outcome !== "value") return { ...outcome, kind: kindOf(outcome) };
-        return { ...outcome, answer: fromJson(outcome.value ?? "null") };
-      },
-      watch: (name: string, argument?: unknown, { signal }: WatchOptions = {}) => {
-        if ((argument as WatchOptions | undefined)?.signal instanceof AbortSignal) {
-          throw new TypeError("watch takes its options third: pass undefined first, if the query has no argument");
-        }
-        const key = JSON.stringify(argument === undefined ? [name] : [name, argument]);
-        return this.#parsedAnswers(key, { ...options, ...(signal && { signal }) });
-      },
-    } as MachineProxy<Machine>;
+  machine<Machine extends MachineType>(
+    given: Machine | MachineOptions = {},
+    more: MachineOptions = {},
+  ): MachineProxy<Machine> {
+    const [definition, options] = typeof given === "function"
+      ? [(given as Machine).definition, more]
+      : [undefined, given as MachineOptions];
+    return createProxy(new CallBinder(definition, this.#bindingSupport), options, {
+      propose: (value, options) => this.propose(value, options),
+      get: (options) => this.get(options),
+      watch: (key, options) => this[WATCH_QUERY](key, options),
+    });
   }
-
-  async *#parsedAnswers(key: string, options: WatchOptions): AsyncGenerator<unknown, void, void> {
-    for await (const { value } of this[WATCH_QUERY](key, options)) yield fromJson(value ?? "null");
-  }
-}
-
-/** An `undefined` before the options stands for no argument. Alone, it is sent as `null`, as in release 0.6. */
-function encodeCall(name: string, given: readonly unknown[]): string {
-  const hasArgument = given.length === 1 || given[0] !== undefined;
-  return JSON.stringify(hasArgument ? [name, given[0]] : [name]);
-}
-
-/** Checks what follows the argument of `do` or `ask`. */
-function optionsError([, options = {}, ...more]: readonly unknown[], known: readonly string[]): string | null {
-  if (typeof options !== "object" || Array.isArray(options) || more.length > 0) {
-    return "a call takes one argument, and then options: put several values in an object";
-  }
-  const unknown = Object.keys(options ?? {}).find((name) => !known.includes(name));
-  return unknown === undefined ? null : `there is no option ${JSON.stringify(unknown)}: use one of ${known.join(", ")}`;
 }

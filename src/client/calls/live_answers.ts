@@ -142,7 +142,7 @@ function judge(response: ClientResponse): Verdict<LiveAnswer | Refused> {
 }
 
 function isLasting(refused: Refused): boolean {
-  return kindOf(refused) !== "unavailable" || refused.code === "tcp_blocked";
+  return kindOf(refused) !== "unavailable" || refused.code === "tcp_blocked" || refused.code === "outdated_call";
 }
 
 function isEarlier(cursor: AnswerCursor, seen: AnswerCursor): boolean {

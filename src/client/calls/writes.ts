@@ -23,6 +23,7 @@ const MAY_BE_REMOVED = "the member may still be removed";
 export const RESTORES: unique symbol = Symbol("restores");
 
 const IDEMPOTENCY: unique symbol = Symbol("idempotency");
+const PROTOCOL_TIMEOUT_MS = 1000;
 const OLD_NODE = "idempotency keys need release 0.7: upgrade all nodes";
 
 type Idempotency = Pick<Update, "idempotencyKey" | "mayIgnoreKey">;
@@ -122,6 +123,12 @@ export async function proposeUpdate(
 
 async function notSent(router: Router): Promise<ProposeOutcome> {
   return { outcome: "not_chosen", ...await router.stopRefusal(), node: null };
+}
+
+/** Returns `undefined` if no node answers soon. */
+export async function askProtocolVersion(router: Router): Promise<number | undefined> {
+  const status = await firstStatus(router, await router.candidates(), performance.now() + PROTOCOL_TIMEOUT_MS);
+  return status?.rules?.version;
 }
 
 async function firstStatus(

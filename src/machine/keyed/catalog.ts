@@ -1,4 +1,11 @@
-import { type Layout, LAYOUT_KEY, parseLayout, stepsAhead, versionIn } from "../../node/machine/replicated/layout.ts";
+import {
+  isClosedBy,
+  type Layout,
+  LAYOUT_KEY,
+  parseLayout,
+  stepsAhead,
+  versionIn,
+} from "../../node/machine/replicated/layout.ts";
 import {
   type IndexFunction,
   type IndexOutage,
@@ -15,10 +22,12 @@ import { Items } from "./items.ts";
 import { type DeclaredIndex, entryOf } from "./index_entry.ts";
 import { indexView } from "./indexes.ts";
 import { storedIndexesOf } from "../stored_indexes/rows.ts";
+import { CallConversions } from "../migrations/call_conversions.ts";
 
 /** The collections, indexes and migrations of a definition. */
 export class Catalog {
   readonly collections: ReadonlyMap<string, readonly DeclaredIndex[]>;
+  readonly calls: CallConversions;
   readonly build: DeclaredBuild | undefined;
   readonly indexFunctions = new Map<DeclaredIndex, IndexFunction>();
   #cached: { readonly text: string | null; readonly layout: Layout } = { text: null, layout: parseLayout(null) };
@@ -26,7 +35,8 @@ export class Catalog {
   constructor(readonly definition: KeyedDefinition<Schema, object, object>) {
     if (!definition.collections) throw new Error(`${definition.name} has no state: give it collections or initial`);
     this.collections = indexesOf(definition.collections);
-    this.build = buildOf(definition, [...this.collections.values()].flat());
+    this.calls = new CallConversions(definition);
+    this.build = buildOf(definition, [...this.collections.values()].flat(), this.calls.names.commands);
     for (const [name, declared] of this.collections) {
       for (const index of declared) this.indexFunctions.set(index, this.#functionOf(name, index));
     }
@@ -37,6 +47,11 @@ export class Catalog {
     // Such a node would not compare the versions of the file and the data.
     if (keys.defer === undefined) throw new Error("a machine with migrations needs release 0.7: upgrade this node");
     return this.#parse(keys.get(LAYOUT_KEY));
+  }
+
+  /** See `DeployRecord`. It does not count towards the limit of the call. */
+  timerVersionIn(keys: Keys): number | undefined {
+    return this.build && this.#parse(keys.peek(LAYOUT_KEY)).deploy?.timerVersion;
   }
 
   #parse(text: string | null): Layout {
@@ -61,13 +76,15 @@ export class Catalog {
   }
 
   /** Returns the collections for a command or query. */
-  open(keys: Keys): Record<string, StoredCollection> {
+  open(keys: Keys): Record<string, object> {
     const layout = this.layoutIn(keys);
     const { steps } = layout;
-    const collections: Record<string, StoredCollection> = {};
+    const collections: Record<string, object> = {};
     for (const [name, declared] of this.collections) {
       const items = steps.length === 0 ? new Items(keys, name) : new ConvertingItems(keys, name, this.build!, steps);
-      collections[name] = this.#withIndexes(items, declared, layout);
+      collections[name] = isClosedBy(steps, name)
+        ? closedCollection(keys, name, declared)
+        : this.#withIndexes(items, declared, layout);
     }
     return collections;
   }
@@ -93,4 +110,18 @@ export class Catalog {
     }
     return collection;
   }
+}
+
+/** Stands for a collection that a `walk` uses. A call that only receives it goes on. */
+function closedCollection(keys: Keys, name: string, declared: readonly DeclaredIndex[]): object {
+  const wait = (): never =>
+    keys.defer(`the collection ${name} is being migrated: try again later, and see paxos status`);
+  const reads = { scan: wait, count: wait };
+  return {
+    get: wait,
+    set: wait,
+    delete: wait,
+    ...reads,
+    ...Object.fromEntries(declared.map(({ name }) => [name, reads])),
+  };
 }

@@ -201,12 +201,24 @@ export interface PagedStep {
   readonly target: string;
   /** Handles one item or timer. */
   readonly run: (...given: never[]) => unknown;
+  /** The only collections that a `walk` closes. */
+  readonly uses?: readonly string[];
 }
 
 /** A step of a migration. A plain function runs once, with the limits of a command. */
 export type MigrationStep<Name extends PropertyKey = string> =
   | PagedStep
   | ((collections: Readonly<Record<Name, UntypedCollection & Countable<Key>>>, moment: Moment, timers: Timers) => void);
+
+/** Converts a call of the previous version. A part that is left out has not changed; with none, the call cannot run. */
+export interface CallConversion {
+  /** Its new name. */
+  readonly as?: string;
+  /** Returns the new argument for an old one. */
+  readonly argument?: (old: never) => unknown;
+  /** Returns the answer that the old caller expects, for a new one. */
+  readonly answer?: (answer: never) => unknown;
+}
 
 /** A state machine whose state is in the store. Values, arguments and results must be JSON. */
 export interface KeyedDefinition<
@@ -220,11 +232,21 @@ export interface KeyedDefinition<
   readonly collections: S;
   /**
    * For each version, the step or steps that convert the data of the version before it. With this property, even if it
-   * is empty, the machine needs no `previous`, and a new `version` only when its items change their shape.
+   * is empty, the machine needs no `previous`, and a new `version` only when its items or calls change their shape.
    */
   readonly migrations?: Readonly<
     Record<number, MigrationStep<Migrated> | readonly MigrationStep<Migrated>[]>
   >;
+  /**
+   * For each version, the commands and queries whose name, argument or answer it has changed, by their previous names.
+   * The conversions serve old processes, old web pages and waiting timers. It needs `migrations`.
+   */
+  readonly calls?: Readonly<Record<number, Readonly<Record<string, CallConversion>>>>;
+  /**
+   * Identifies this build, as a commit does. Only a build that a majority has migrates the data. The default is a hash
+   * of the files that `paxos serve` has loaded. An embedded node has no default.
+   */
+  readonly buildId?: string | undefined;
   /**
    * Lets commands have an idempotency key. For at least this many milliseconds, a repeat with that key gets the first
    * answer, and does not run. It cannot be combined with `everyNode`.

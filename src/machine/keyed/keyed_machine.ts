@@ -35,6 +35,10 @@ import { describeIndexFailure } from "../../node/machine/replicated/indexes/deri
 import { hasIndexRows } from "../../node/machine/replicated/index_rows.ts";
 import { isUpkeep, upkeepUpdate } from "../../node/machine/replicated/upkeep_updates.ts";
 import { storesIndexes } from "../../node/machine/replicated/layout.ts";
+import { canRunTimer, currentTimerCall } from "../migrations/timer_versions.ts";
+import { declaredBuildId } from "../../node/machine/replicated/build_id.ts";
+import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
+import { unchangedSince } from "../migrations/call_changes.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
 
@@ -47,11 +51,25 @@ function sourceOf(functions: object = {}): string {
 function createProgram(definition: KeyedFunctions): Program {
   const catalog = new Catalog(definition);
   const handlers = new Handlers(definition, MAX_KEYED_RESULT_BYTES, false);
+  const { calls } = catalog;
+  const { buildId } = definition;
+  if (buildId !== undefined && (typeof buildId !== "string" || buildId === "")) {
+    throw new Error(
+      `buildId of ${definition.name} is ${JSON.stringify(buildId)}: use text, such as the ID of a commit`,
+    );
+  }
   return {
     build: catalog.build,
+    buildId: buildId && declaredBuildId(buildId),
+    calls: catalog.build && {
+      oldest: calls.oldest,
+      unchangedSince: (...call) => unchangedSince(calls.changes, ...call),
+      convert: calls.convert,
+      canRunTimer: (...timer) => canRunTimer(calls, ...timer),
+    },
     code: {
-      commands: Object.keys(definition.commands).sort(),
-      queries: Object.keys(definition.queries ?? {}).sort(),
+      commands: calls.names.commands.toSorted(),
+      queries: calls.names.queries.toSorted(),
       source: sourceOf(definition.commands) + sourceOf(definition.queries),
       indexSource: sourceOf(
         Object.fromEntries(catalog.indexFunctions.keys().map(({ fullName, keyOf }) => [fullName, keyOf])),
@@ -65,9 +83,16 @@ function createProgram(definition: KeyedFunctions): Program {
     changedIndex: (keys) => changedIndex(catalog.collections, keys, catalog.layoutIn(keys)),
     repair: (keys, key, value) => repair(catalog, keys, key, value),
     recurring: periodsOf(definition.commands, definition.recurring),
-    hasCommand: (name) => Object.hasOwn(definition.commands, name),
-    command: (keys, command, place) =>
-      handlers.command(catalog.open(keys), command, place, timersOf(keys, definition.commands, place)),
+    hasCommand: (name) => calls.names.commands.includes(name),
+    command(keys, command, place) {
+      const collections = catalog.open(keys);
+      if (command.timer !== undefined && catalog.build !== undefined && !isRecurrenceKey(command.timer)) {
+        const unstated = catalog.timerVersionIn(keys) ?? calls.version;
+        command = { ...command, value: currentTimerCall(calls, keys, command.value!, unstated) };
+      }
+      const timers = timersOf(keys, definition.commands, place, () => catalog.timerVersionIn(keys) && calls.version);
+      return handlers.command(collections, command, place, timers);
+    },
     query: (keys, key, place) => handlers.query(catalog.open(keys), key, place),
     upgrade(keys, old, place) {
       const timers = timersArgument(definition.upgrade, timersOf(keys, definition.commands, place)) as [Timers];

@@ -1,5 +1,5 @@
 import { fromJson } from "../../node/state/json.ts";
-import { hindranceOf, LAYOUT_KEY, storesIndexes, versionIn } from "../../node/machine/replicated/layout.ts";
+import { hindranceOf, isClosedBy, LAYOUT_KEY, storesIndexes, versionIn } from "../../node/machine/replicated/layout.ts";
 import { type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import { invalidArgument, quote } from "../../node/state/refusals.ts";
@@ -35,7 +35,7 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
     );
   }
   const version = versionIn(keys.get(MACHINE_PREFIX)) ?? build.version;
-  if (hindranceOf(build, version, layout, stored === null) !== null) {
+  if (hindranceOf(build, version, layout, stored === null) !== null || isClosedBy(layout.steps, name)) {
     // This build's index functions do not fit the item yet.
     const next = withUnfilled(layout, version, name);
     if (next.unfilled.length > 0) keys.set(LAYOUT_KEY, JSON.stringify(next));

@@ -7,13 +7,20 @@ import { toJson } from "./plain_json.ts";
 import type { Timers } from "./definition.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
 import { parseCommands } from "../calls.ts";
+import { withVersion } from "../migrations/timer_versions.ts";
 
 const padded = (number: number, digits: number): string => String(number).padStart(digits, "0");
 
 /**
  * Returns the timers as one call sees them. Their IDs sort by time, and then in the order in which they were scheduled.
+ * `versionOf` returns the version that a new timer must state, if any.
  */
-export function timersOf(keys: Keys, commands: object, { instanceNumber, position, now }: CommandPlace): Timers {
+export function timersOf(
+  keys: Keys,
+  commands: object,
+  { instanceNumber, position, now }: CommandPlace,
+  versionOf: () => number | undefined = () => undefined,
+): Timers {
   let count = 0;
   return {
     schedule(at, name, argument) {
@@ -23,7 +30,7 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
       if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
         throw machineFailure(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
       }
-      const value = timerCall(name, argument, Object.keys(commands));
+      const value = timerCall(name, argument, Object.keys(commands), versionOf());
       const time = padded(Math.max(Math.ceil(at), now + 1), TIME_DIGITS);
       for (;;) {
         const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}`;
@@ -43,7 +50,7 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
 }
 
 /** Returns the value of a timer's row. Throws unless it is a valid call of one of these commands. */
-export function timerCall(name: string, argument: unknown, commands: readonly string[]): string {
+export function timerCall(name: string, argument: unknown, commands: readonly string[], version?: number): string {
   const value = toJson(argument === undefined ? [name] : [name, argument]);
   try {
     parseCommands({ value }, commands, false);
@@ -51,6 +58,6 @@ export function timerCall(name: string, argument: unknown, commands: readonly st
     // The machine has written this call, not its client.
     throw machineFailure((error as Error).message);
   }
-  if (utf8Bytes(value) <= MAX_TIMER_BYTES) return value;
+  if (utf8Bytes(value) <= MAX_TIMER_BYTES) return withVersion(value, argument !== undefined, version);
   throw machineFailure(`the timer takes more than ${MAX_TIMER_BYTES} bytes: store the data, and pass its key`);
 }

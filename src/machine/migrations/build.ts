@@ -1,5 +1,5 @@
 // Validates the `migrations` of a definition.
-import type { Build, PlannedStep } from "../../node/machine/replicated/program.ts";
+import { type Build, type PlannedStep, TIMERS } from "../../node/machine/replicated/program.ts";
 import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
 import type { DeclaredIndex } from "../keyed/index_entry.ts";
 
@@ -11,8 +11,12 @@ export interface DeclaredBuild extends Build {
   readonly steps: readonly DeclaredStep[];
 }
 
-/** Returns `undefined` for a definition without `migrations`. */
-export function buildOf(definition: Definition, indexes: readonly DeclaredIndex[]): DeclaredBuild | undefined {
+/** Returns `undefined` for a definition without `migrations`. `commands` includes the former names. */
+export function buildOf(
+  definition: Definition,
+  indexes: readonly DeclaredIndex[],
+  commands: readonly string[],
+): DeclaredBuild | undefined {
   const { name, version = 1, migrations } = definition;
   if (migrations === undefined) {
     if (indexes.length === 0) return undefined;
@@ -33,25 +37,35 @@ export function buildOf(definition: Definition, indexes: readonly DeclaredIndex[
     );
   }
   const oldest = version - versions.length;
-  const steps = versions.flatMap((_, count) => stepsOf(definition, oldest + 1 + count));
+  const steps = versions.flatMap((_, count) => stepsOf(definition, oldest + 1 + count, commands));
   return { version, oldest, steps, indexes: Object.fromEntries(indexes.map(({ fullName, hash }) => [fullName, hash])) };
 }
 
-function stepsOf(definition: Definition, version: number): DeclaredStep[] {
-  const { name, migrations, collections, commands } = definition;
+function stepsOf(definition: Definition, version: number, commands: readonly string[]): DeclaredStep[] {
+  const { name, migrations, collections } = definition;
   const subject = `migration ${version} of ${name}`;
   const given = migrations![version];
   if (given === undefined) throw new Error(`${subject} is missing: add it; it can be [] if no item changes`);
   return [given].flat().map((step, position, { length }) => {
-    const { kind, target, run } = typeof step === "function" ? { kind: "run", target: "", run: step } : Object(step);
+    const { kind, target, run, uses } = typeof step === "function"
+      ? { kind: "run", target: "", run: step }
+      : Object(step);
     if (typeof run !== "function" || !["run", "each", "walk", "eachTimer"].includes(kind)) {
       throw new Error(`${subject} is invalid: use each, walk or eachTimer with a name and a function, or a function`);
     }
     // A misspelled name would convert nothing, and leave old data to new code.
-    if (kind !== "run" && !Object.hasOwn(kind === "eachTimer" ? commands : collections, target)) {
-      const what = kind === "eachTimer" ? "command" : "collection";
-      throw new Error(`${subject} needs the ${what} ${JSON.stringify(target)}: correct the name, or declare it again`);
+    const [what, known] = kind === "eachTimer" ? ["command", commands] : ["collection", Object.keys(collections)];
+    for (const needed of kind === "run" ? [] : [target, ...uses ?? []]) {
+      if (known.includes(needed) || (needed === TIMERS && needed !== target)) continue;
+      throw new Error(`${subject} needs the ${what} ${JSON.stringify(needed)}: correct the name, or declare it again`);
     }
-    return { id: `${version} ${position + 1}/${length} ${kind} ${target}`, version, kind, target, run };
+    return {
+      id: `${version} ${position + 1}/${length} ${kind} ${target}`,
+      version,
+      kind,
+      target,
+      run,
+      ...(uses && { uses }),
+    };
   });
 }

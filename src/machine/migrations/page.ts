@@ -1,7 +1,8 @@
 import { fromJson } from "../../node/state/json.ts";
 import {
-  closesMachine,
   formatLayout,
+  isClosedBy,
+  isExclusive,
   type Layout,
   LAYOUT_KEY,
   NO_LAYOUT,
@@ -27,6 +28,9 @@ import { timerCall, timersOf } from "../keyed/timers.ts";
 import type { DeclaredBuild } from "./build.ts";
 import { ConvertingItems, covers } from "./converting_items.ts";
 import { entryOf } from "../keyed/index_entry.ts";
+import { callAfter } from "./call_conversions.ts";
+import { nameAfter, readTimer } from "./timer_versions.ts";
+import { onlyUsed, withDeclaredUses } from "./uses.ts";
 
 /** That of `each` returns the text that it leaves in the store. */
 export type Visitor = (id: string, text: string, isFirst: boolean) => unknown;
@@ -41,7 +45,7 @@ export class Page {
   readonly #timers: Timers;
   protected layout: Layout;
   #calls = 0;
-  /** The items that this page has written while the machine was closed. */
+  /** The items that this page has written while their collections were closed. */
   readonly #unchecked: (readonly [collection: string, id: string])[] = [];
   /** The row that is being handled. */
   #key: string | null = null;
@@ -50,7 +54,7 @@ export class Page {
     this.build = catalog.build!;
     this.layout = catalog.layoutIn(keys);
     this.#moment = momentAt(place);
-    this.#timers = timersOf(keys, catalog.definition.commands, place);
+    this.#timers = timersOf(keys, catalog.definition.commands, place, () => this.#timerVersion);
   }
 
   run(): void {
@@ -58,16 +62,19 @@ export class Page {
     const { version } = this.build;
     const from = versionIn(keys.get(MACHINE_PREFIX));
     if (from !== version) {
-      this.layout = this.switchFrom(from);
+      const listsCalls = from !== null && Object.keys(this.catalog.calls.changes).length > 0;
+      const deploy = listsCalls ? { timerVersion: from, ...this.layout.deploy } : this.layout.deploy;
+      this.layout = { ...this.switchFrom(from), ...(deploy && { deploy }) };
       keys.set(MACHINE_PREFIX, headerOf({ name, version }));
     }
+    this.layout = { ...this.layout, steps: withDeclaredUses(this.layout.steps, this.build) };
     for (let step = this.layout.steps[0]; step !== undefined; step = this.layout.steps[0]) {
       try {
         const rest = this.advance(step);
         const { steps } = this.layout;
         this.layout = { ...this.layout, steps: rest === null ? steps.slice(1) : steps.with(0, rest) };
-        // After a later page, the failure would keep the whole machine closed.
-        if (from !== version && !this.layout.steps.some(closesMachine)) {
+        // After a later page, the failure would keep the collections closed.
+        if (from !== version && !this.layout.steps.some(isExclusive)) {
           for (const [name, id] of this.#unchecked.splice(0)) this.#checkIndexes(name, id, this.layout.steps);
         }
       } catch (error) {
@@ -77,8 +84,13 @@ export class Page {
       if (keys.isPageFull()) break;
     }
     const { steps } = this.layout;
-    const bounded = steps.some(closesMachine) ? steps : steps.map((step) => this.#withLastKey(step));
+    const bounded = steps.map((step) => isClosedBy(steps, step.target) ? step : this.#withLastKey(step));
     keys.set(LAYOUT_KEY, this.format(bounded));
+  }
+
+  /** The version that the timers of the current step must state, if any. */
+  get #timerVersion(): number | undefined {
+    return this.layout.deploy?.timerVersion && this.layout.steps[0]!.version;
   }
 
   /** Without a last key, commands could add items faster than the step reaches them. */
@@ -119,7 +131,7 @@ export class Page {
   }
 
   protected format(steps: readonly PendingStep[]): string {
-    return formatLayout(steps, this.build.indexes);
+    return formatLayout({ ...this.layout, indexes: this.build.indexes, steps });
   }
 
   /** Writes an item for a step that closes the machine. */
@@ -132,15 +144,14 @@ export class Page {
     const { kind, target } = step;
     if (kind === "eachTimer") return (id, text) => this.#convertTimer(step, ALL_TIMERS + id, text);
     if (kind === "walk") {
-      const collections = this.#collections(target);
-      return (id, text) =>
-        this.#call(step, collections, [decodeKey(id), fromJson(text)], this.#nextMoment(), this.#timers);
+      const [collections, timers] = onlyUsed(step, this.#collections(target), this.#timers);
+      return (id, text) => this.#call(step, collections, [decodeKey(id), fromJson(text)], this.#nextMoment(), timers);
     }
     const { steps } = this.layout;
     const items = new ConvertingItems(keys, target, this.build, steps);
     return (id, text, isFirst) => {
       const stored = items.advance(id, text, isFirst);
-      if (steps.some(closesMachine)) this.#unchecked.push([target, id]);
+      if (isClosedBy(steps, target)) this.#unchecked.push([target, id]);
       else if (stored !== text) this.#checkIndexes(target, id, steps.slice(1));
       return stored;
     };
@@ -159,13 +170,18 @@ export class Page {
   }
 
   #convertTimer(step: PendingStep, key: string, text: string): void {
-    const { call: [name, argument], state } = timerOf([key, text], 0);
-    if (name !== step.target || isRecurrenceKey(key)) return;
+    const { calls } = this.catalog;
+    const { call: row, state } = timerOf([key, text], 0);
+    const [[oldName, old], version] = readTimer(calls, row, this.layout.deploy?.timerVersion ?? step.version);
+    const path = calls.pathOf("commands", oldName, version, step.version - 1);
+    if (path.name !== step.target || isRecurrenceKey(key)) return;
+    const [, argument] = callAfter(path, old);
+    const name = nameAfter(calls, step);
     const converted = this.#call(step, argument);
     if (converted === undefined && argument !== undefined) {
       throw new Error("the conversion has returned nothing: return the new argument");
     }
-    const call = timerCall(name, converted, [name]);
+    const call = timerCall(name, converted, [name], this.#timerVersion);
     this.keys.set(key, state === "failed" ? JSON.stringify({ ...fromJson<object>(text), call: fromJson(call) }) : call);
   }
 

@@ -1,6 +1,7 @@
 // The steps of a migration that run in pages.
 import type { Moment } from "../definition.ts";
 import type { Countable, Key, PagedStep, Timers, UntypedCollection } from "../keyed/definition.ts";
+import { TIMERS } from "../../node/machine/replicated/program.ts";
 
 /**
  * Converts each item of a collection, while the machine keeps serving. Calls convert what they read until the migration
@@ -30,7 +31,8 @@ export function each<Old, K extends Key = Key>(
 
 /**
  * Visits each item of a collection once, to move, delete or sum up items. `visit` may change that item and any other
- * collection. Calls are unavailable meanwhile.
+ * collection. All calls are unavailable meanwhile, unless `uses` lists the other collections that it needs. Then only
+ * the calls that touch one of its collections wait, and it gets the timers only with `timers: true`.
  */
 export function walk<Old, K extends Key = Key>(
   collection: string,
@@ -40,8 +42,14 @@ export function walk<Old, K extends Key = Key>(
     moment: Moment,
     timers: Timers,
   ) => void,
+  options?: { readonly uses: readonly string[]; readonly timers?: boolean },
 ): PagedStep {
-  return { kind: "walk", target: collection, run: visit };
+  if (options === undefined) return { kind: "walk", target: collection, run: visit };
+  if (!Array.isArray(options.uses)) {
+    throw new Error('the options of walk need a list of collections: { uses: ["NAME"] }');
+  }
+  const uses = [...new Set([collection, ...options.uses, ...options.timers ? [TIMERS] : []])];
+  return { kind: "walk", target: collection, run: visit, uses };
 }
 
 /** Converts the argument of each waiting or failed timer of a command. Calls are unavailable meanwhile. */

@@ -22,7 +22,8 @@ export function collectionOf(index: string): string {
 /** Returns the layout with which a build takes over the data of an older version. */
 export function switched(layout: Layout, from: number, build: Build): Layout {
   const { version, indexes } = build;
-  const added = stepsAhead(NO_LAYOUT, from, build);
+  // Stored indexes are filled only after a `walk`, so that closes the whole machine.
+  const added = stepsAhead(NO_LAYOUT, from, build).map(({ uses: _, ...step }) => step);
   // A version without any visible change can only be meant for a change in a function that an index calls.
   const rebuilds = added.length === 0 &&
     Object.keys({ ...indexes, ...layout.indexes }).every((name) => indexes[name] === layout.indexes[name]);

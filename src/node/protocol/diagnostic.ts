@@ -93,10 +93,12 @@ export function descriptionOf({ text, next }: Pick<Diagnostic, "text" | "next">)
 export type ShortageCode =
   | "busy_machine"
   | "call_suspended"
+  | "different_builds"
+  | "edited_migration"
   | "fatal_call"
   | "missing_command"
   | `${"failed" | "waiting"}_timers`
-  | `${"newer" | "older" | "no_usable"}_file`
+  | `${"newer" | "older" | "other" | "no_usable"}_file`
   | "no_room"
   | "other_source"
   | "volatile_state"

@@ -28,10 +28,10 @@ export interface Hello {
   readonly runtime?: string;
   /**
    * Set if its machine has `migrations`. `indexes` is a hash of their names. `indexState` is `ready`, `building`,
-   * `failed` or `stored`, and absent if the node or its file's library can only store indexes.
+   * `failed` or `stored`, and absent if the node or its file's library can only store indexes. `id` is its build ID.
    */
   readonly build?: Readonly<
-    { version: number; indexes: number; hasMistake?: boolean; wantsLease?: boolean; indexState?: string }
+    { version: number; indexes: number; hasMistake?: boolean; wantsLease?: boolean; indexState?: string; id?: string }
   >;
   /**
    * Hashes of a keyed machine's file. `shape` covers all that decides which calls it can run, `source` the text of

@@ -223,6 +223,8 @@ export interface StatusResult extends Result<"status"> {
       /** Set once the indexes are only computed by each node, and no longer stored. */
       readonly derived?: boolean;
     };
+    /** `false` if some calls that were written for the version of the node's file cannot run. Otherwise absent. */
+    readonly serving?: boolean;
     /** The current step of an unfinished migration. */
     readonly migration?: {
       /** `each`, `walk`, `eachTimer`, `index`, or `run` for a plain function. */
@@ -237,6 +239,8 @@ export interface StatusResult extends Result<"status"> {
       readonly later: number;
       /** Whether all calls have to wait. */
       readonly closed: boolean;
+      /** The collections that the steps with `uses` have closed. */
+      readonly uses?: readonly string[];
     };
   };
   /** How full the store is. Absent from nodes that do not support protocol version 3. */

@@ -19,6 +19,7 @@ const NOTICES: readonly string[] = [
   "busy_machine",
   "newer_file",
   "older_file",
+  "other_file",
   "other_source",
 ] satisfies ShortageCode[];
 

@@ -19,6 +19,8 @@ const CODES = {
   /** The answers that are kept for idempotency keys have used up their share of the store. */
   answers_full: ["no_room", "unavailable"],
   key_reused: ["refused", "argument"],
+  /** The answer for the idempotency key belongs to another version of the command. */
+  key_answered: ["refused", "argument"],
   too_large: ["too_large", "bug"],
   sessions_full: ["busy", "unavailable"],
   results_full: ["busy", "unavailable"],
@@ -42,6 +44,8 @@ const CODES = {
   unknown_name: ["refused", "argument"],
   /** The call needs the next version of the machine or the protocol. Unlike `unavailable`, clients do not repeat it. */
   awaits_upgrade: ["refused", "unavailable"],
+  /** The call is from an earlier version, and has no conversion. Clients do not repeat it either. */
+  outdated_call: ["refused", "unavailable"],
 } as const;
 
 export const OVERLONG_ADVICE = "check it for an endless loop, or raise the machine's timeLimitMs";
@@ -175,6 +179,17 @@ export const REFUSALS = {
   keyReused: () => ({
     code: "key_reused",
     text: "the idempotency key was used for another command or argument: use a new key for each call",
+  }),
+  keyAnswered: (version: number) => ({
+    code: "key_answered",
+    text: `the idempotency key has been answered for version ${version}, in which the command differs: ` +
+      "repeat the call with that version, or read its effect",
+  }),
+  outdatedCall: (version: number, changedIn: number) => ({
+    code: "outdated_call",
+    text:
+      `the call is for version ${version} of the state machine, and version ${changedIn} has no conversion for it: ` +
+      "update the caller, or add one to calls",
   }),
   noIdempotency: () => ({
     code: "machine_failed",

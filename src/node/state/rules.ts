@@ -110,6 +110,12 @@ export interface Rules {
    * @internal
    */
   readonly derivesIndexes?: boolean;
+  /**
+   * Whether calls may state their version, and the layout records which build and steps have migrated the data.
+   *
+   * @internal
+   */
+  readonly checksDeploys?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
@@ -190,6 +196,7 @@ const VERSION_7: Rules = {
   reclaimsFailedTimers: true,
   hasCursors: true,
   derivesIndexes: true,
+  checksDeploys: true,
 };
 
 /** The rules in version order. Never change a released version; append a new one. */

@@ -108,7 +108,9 @@ const machine = openRecord({ name: text(100), ...versions }, {
     indexes: record({}, {}, "keep"),
     steps: listOf(openRecord({ id: text() })),
   }, { derived: flag }),
+  serving: flag,
   migration: openRecord({ step: text(), target: text(), done: whole(), later: whole(), closed: flag }, {
+    uses: listOf(text()),
     total: whole(),
   }),
 });

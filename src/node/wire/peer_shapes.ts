@@ -160,6 +160,7 @@ const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks:
     hasMistake: flag,
     wantsLease: flag,
     indexState: text(16),
+    id: text(32),
   }),
   file: openRecord({ shape: whole(), source: whole() }, {
     indexSource: whole(),

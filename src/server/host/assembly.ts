@@ -1,6 +1,5 @@
 // Builds a server's parts from its configuration.
 import { OUTPUTS_REFUSAL } from "../../node/machine/versions/machine_versions.ts";
-import process from "node:process";
 import { blameNameClash } from "../../node/replica/compat/name_clashes.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { Owner } from "../../node/replica/node_state.ts";
@@ -40,6 +39,9 @@ import { HealthMonitor } from "./health_monitor.ts";
 import { HostGauge, volatileFileSystemOf } from "./host_gauge.ts";
 import { DEFAULT_SIZES } from "../../node/replica/sizes.ts";
 import { sleep } from "../../system/platform/steady_timers.ts";
+import { sourceBuildId } from "../../node/machine/replicated/build_id.ts";
+import { sourceHash } from "./source_hash.ts";
+import process from "node:process";
 
 /** The node class and the state machine that a server runs. */
 export interface Composition {
@@ -145,6 +147,10 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     // Imported lazily, so that a node without a state machine spends no memory on it.
     ...(createMachine && { createMachine, runWithin: (await import("../../system/platform/run_within.ts")).runWithin }),
   });
+  const { program } = node.state.runner;
+  if (program?.build !== undefined && options.sourcePath !== undefined) {
+    program.buildId ??= sourceBuildId(sourceHash(options.sourcePath));
+  }
   const upgradeWarning = upgradeFormat1(options.stateDir, path, owner, node.save(), options.machine);
   if (upgradeWarning !== null) warn(upgradeWarning);
   const store = StateStore.open(path, options.machine);

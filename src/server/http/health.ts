@@ -21,7 +21,10 @@ interface Clock {
 
 const SYSTEM_CLOCK: Clock = { now: () => performance.now(), sleep: (ms) => within(ms, new Promise(() => {})) };
 
-/** Answers `/healthz`, `/livez` and `/readyz`. */
+/** `serving` also requires that the calls of the node's own version can run. A deploy that waited for it would stall. */
+type ReadinessCheck = "readyz" | "serving";
+
+/** Answers `/healthz`, `/livez`, `/readyz` and `/serving`. */
 export class Health {
   constructor(readonly client: PaxosClient, readonly name: string, private readonly clock: Clock = SYSTEM_CLOCK) {}
 
@@ -70,7 +73,7 @@ export class Health {
    * Readiness, for load balancers and rolling restarts. It requires a vote, because a rolling restart then stops the
    * next node.
    */
-  async readyz(isStopping: boolean): Promise<HttpResponse> {
+  async readyz(isStopping: boolean, check: ReadinessCheck = "readyz"): Promise<HttpResponse> {
     if (isStopping) return text(503, "the node is stopping");
     const status = await this.#settledStatus();
     if (status === null) return text(503, "the node does not answer", TRY_AGAIN);
@@ -81,12 +84,17 @@ export class Health {
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
     const isReady = status.votes && !status.troubles.some((trouble) => isStall(trouble) || stopsRollout(trouble));
+    if (isReady && check === "serving" && status.machine?.serving === false) {
+      const versions =
+        `the file has version ${status.machine.file?.version}, and the data version ${status.machine.version}`;
+      return text(503, `${versions}: finish the deploy`, TRY_AGAIN);
+    }
     return isReady ? text(200, "ok") : text(503, reasons, TRY_AGAIN);
   }
 
   /** Like `readyz`, but the node may begin to stop while the check waits for its peers or for a transfer. */
-  async readiness(stopping: AbortSignal): Promise<HttpResponse> {
-    const answer = await this.readyz(stopping.aborted);
+  async readiness(stopping: AbortSignal, check?: ReadinessCheck): Promise<HttpResponse> {
+    const answer = await this.readyz(stopping.aborted, check);
     return stopping.aborted ? await this.readyz(true) : answer;
   }
 

@@ -4,7 +4,7 @@ import type { Access, Route } from "./access/access.ts";
 import { keyOfCall } from "./access/calls.ts";
 import { failedQueryToJson, withKind } from "./json.ts";
 import { allowOnly } from "./parameters.ts";
-import { bodyOf, decodeKey, parseJson, RequestError } from "./requests.ts";
+import { bodyOf, decodeKey, type HttpRequest, parseJson, RequestError } from "./requests.ts";
 import { type HttpResponse, json, notAllowed, text } from "./responses.ts";
 import { pollQuery } from "./query_polls.ts";
 import { type ReadFailure, readFailureResponse, writeResponse } from "./store.ts";
@@ -12,6 +12,8 @@ import { refuseConditions } from "./store_routes.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { idempotencyOf } from "./idempotency_header.ts";
 import { takesCalls } from "../../node/machine/replicated/active_version.ts";
+import { bind, refusesBindings } from "../../node/state/calls.ts";
+import { parseBuiltIn } from "../../node/machine/replicated/built_ins.ts";
 
 export const commandRoute: Route = async (access, request, { pathname, searchParams: query }) => {
   if (request.method !== "POST") return notAllowed("POST");
@@ -20,7 +22,7 @@ export const commandRoute: Route = async (access, request, { pathname, searchPar
   const name = nameOf(access, pathname);
   access.expectWrite({ key: keyOfCall("commands", name) });
   const options = access.cluster();
-  const value = encodeCall(name, await bodyOf(request), "the body");
+  const value = bound(access, request, encodeCall(name, await bodyOf(request), "the body"));
   const idempotency = idempotencyOf(access, request);
   const outcome = await access.propose(
     { value },
@@ -36,7 +38,7 @@ export const queryRoute: Route = async (access, request, { pathname, searchParam
   allowOnly(query, "argument", ...query.has("after") ? ["after"] : ["after", "local"]);
   const name = nameOf(access, pathname);
   const argument = new TextEncoder().encode(query.get("argument") ?? "");
-  const key = encodeCall(name, argument, "?argument, in which text needs quotes,");
+  const key = bound(access, request, encodeCall(name, argument, "?argument, in which text needs quotes,"));
   const { reads } = access.get(key);
   const tooLong = queryTooLong(key);
   if (tooLong !== null) return text(413, tooLong);
@@ -45,6 +47,19 @@ export const queryRoute: Route = async (access, request, { pathname, searchParam
   if (found.outcome === "value") return text(200, found.value ?? "null", { "content-type": "application/json" });
   return failureResponse(found);
 };
+
+/** Applies the header `Machine-Version`. It is ignored where a member of 0.7 would refuse a bound call. */
+function bound(access: Access, { headers }: HttpRequest, call: string): string {
+  const header = headers.get("machine-version");
+  const { runner, version: protocol } = access.cluster().node.state;
+  if (header === null || runner.program === null || refusesBindings(protocol) || parseBuiltIn(call).length > 0) {
+    return call;
+  }
+  if (!/^[1-9]\d{0,14}$/.test(header)) {
+    throw new RequestError("Machine-Version is invalid: send it once, with a whole number from 1");
+  }
+  return bind(call, { since: Number(header), version: Number(header) });
+}
 
 function failureResponse(found: ReadFailure): HttpResponse {
   const body = failedQueryToJson(found);

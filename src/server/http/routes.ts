@@ -82,6 +82,7 @@ export const ROUTES: ReadonlyMap<string, RouteEntry> = new Map([
   ["/healthz", readOnly("probe", ({ monitoring }) => monitoring.health.healthz())],
   ["/livez", readOnly("probe", ({ monitoring }) => monitoring.health.livez())],
   ["/readyz", readOnly("probe", ({ monitoring, stopping }) => monitoring.readiness(stopping))],
+  ["/serving", readOnly("probe", ({ monitoring, stopping }) => monitoring.health.readiness(stopping, "serving"))],
   ["/status", readOnly("monitor", ({ monitoring }, access) => monitoring.status(access))],
   ["/events", readOnly("monitor", ({ monitoring }, access, request) => monitoring.events(access, request))],
 ]);

@@ -178,7 +178,7 @@ export function writeResponse(
     return json(504, { ...body, node: outcome.node ?? name, ...(stopping.aborted && { reason }) });
   }
   // To a client that sends idempotency keys, 409 means that its first request is still running.
-  if (outcome.code === "key_reused") return json(422, body);
+  if (outcome.code === "key_reused" || outcome.code === "key_answered") return json(422, body);
   const status = outcome.unsupported ? 501 : REFUSED[outcome.cause ?? "refused"];
   return status === 503 ? json(status, { ...body, cause: outcome.cause }, TRY_AGAIN) : json(status, body);
 }

@@ -1,5 +1,12 @@
 import { fromJson } from "../../node/state/json.ts";
-import { hindranceOf, type Layout, LAYOUT_KEY, parseLayout, versionIn } from "../../node/machine/replicated/layout.ts";
+import {
+  hindranceOf,
+  isExclusive,
+  type Layout,
+  LAYOUT_KEY,
+  parseLayout,
+  versionIn,
+} from "../../node/machine/replicated/layout.ts";
 import { type Build, MACHINE_PREFIX, programOf } from "../../node/machine/replicated/program.ts";
 import { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
 import type { Row } from "../../node/state/store/steps.ts";
@@ -51,7 +58,9 @@ export function isMigrated(rows: readonly Row[], build: Build): boolean {
 
 function isReadable(rows: readonly Row[], build: Build, derives: boolean): boolean {
   const { version, layout } = shapeOf(rows);
-  return version === null || (layout.unfilled.length === 0 && hindranceOf(build, version, layout, derives) === null);
+  return version === null ||
+    (layout.unfilled.length === 0 && !layout.steps.some(isExclusive) &&
+      hindranceOf(build, version, layout, derives) === null);
 }
 
 /** Leaves the saved state of a machine that is not keyed as it is. */

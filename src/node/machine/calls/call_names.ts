@@ -1,5 +1,6 @@
 import type { Update } from "../../state/entry.ts";
 import { fnv1a } from "../../state/hash.ts";
+import { unbind } from "../../state/calls.ts";
 
 export interface Call {
   readonly kind: "command" | "timer" | "upkeep" | "query" | "migration" | "index";
@@ -20,7 +21,7 @@ export function nameHashOf({ value }: Pick<Update, "value">): number {
 /** Returns the name in a call, or the names in a list of them. */
 export function namesIn(call: string): readonly string[] {
   try {
-    const json: unknown = JSON.parse(call);
+    const json: unknown = JSON.parse(unbind(call)[0]);
     if (Array.isArray(json)) return (json.every(Array.isArray) ? json : [json]).map(([name]) => String(name));
   } catch {
     // A call without an argument may be a bare name.

@@ -1,4 +1,4 @@
-import { DEFERS_COMMANDS } from "../../state/chain_state.ts";
+import { DATA_VERSION, DEFERS_COMMANDS } from "../../state/chain_state.ts";
 import type { Entry, Update } from "../../state/entry.ts";
 import { describeText } from "../../state/entry_text.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
@@ -14,6 +14,8 @@ import type { Upkeep } from "./upkeep.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { PageLimits } from "./speculation.ts";
 import { isUpkeep } from "../replicated/upkeep_updates.ts";
+import { TIMERS } from "../replicated/program.ts";
+import { isClosedBy, isExclusive } from "../replicated/layout.ts";
 
 const MAX_PER_ENTRY = 256;
 /**
@@ -88,7 +90,8 @@ export class BackgroundWork {
 
   /** Where the next page of a migration ends, unless its size ends it sooner. */
   pageLimits(timeLimitMs: number): PageLimits {
-    const later = this.#hasClients && this.rollout.hindrance === null ? PAGES.besideClients : PAGES.alone;
+    const isAwaited = this.rollout.hindrance !== null || this.node.state[DATA_VERSION].layout.steps.some(isExclusive);
+    const later = this.#hasClients && !isAwaited ? PAGES.besideClients : PAGES.alone;
     const { ms, writes } = this.rollout.work === "switch" ? PAGES.first : later;
     return { ms: Math.min(ms, timeLimitMs / 4), writes: this.node.sizes.pageWrites ?? writes };
   }
@@ -108,12 +111,13 @@ export class BackgroundWork {
 
   /** If a timer found an index unavailable here, every node would set it aside. */
   get #runsTimers(): boolean {
-    return this.rollout.hindrance === null && !this.rollout.awaitsIndexes;
+    return this.rollout.hindrance === null && !this.rollout.awaitsIndexes &&
+      !isClosedBy(this.node.state[DATA_VERSION].layout.steps, TIMERS);
   }
 
   *#work(now: number): Iterable<Update> {
     if (!this.#mayRun) return;
-    const pages = [this.upkeep.nextExpiry(now), this.rollout.next() ?? this.upkeep.nextIndexDrop(this.rollout)].filter((
+    const pages = [this.upkeep.nextExpiry(now), this.upkeep.nextOfDeploy(this.rollout)].filter((
       page,
     ) => page !== null);
     if (this.#pageGoesFirst) yield* pages;

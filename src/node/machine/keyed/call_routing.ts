@@ -74,7 +74,7 @@ export class CallRouting implements Routing {
     // The shape covers neither the functions of indexes nor the library.
     const hasMistake = hello.build?.hasMistake || this.rollout.hindrance?.kind === "mistake";
     return hello.file?.shape !== this.#file?.shape || hasMistake || hello.build?.wantsLease === true ||
-      this.#compareIndexes(peer) !== 0;
+      this.#compareIndexes(peer) !== 0 || (hello.build?.id !== program.buildId && this.rollout.hasStepsAhead);
   }
 
   get isMixed(): boolean {

@@ -12,6 +12,8 @@ import { storeOf } from "../../state/values.ts";
 import { timerActivity, timerReport } from "./timer_report.ts";
 import { INDEXES } from "../../state/chain_state.ts";
 import { indexTroubles } from "./index_report.ts";
+import type { TimerAudit } from "./timer_audit.ts";
+import { buildFindings, editFindings, strandedTimerFindings } from "./deploy_findings.ts";
 
 export function keyedReports(
   node: KeyedNode,
@@ -19,9 +21,18 @@ export function keyedReports(
   rollout: Rollout,
   routing: CallRouting,
   background: BackgroundWork,
+  audit: TimerAudit,
 ): Reports {
-  const deployFindings: Reports["findings"] = (awaited) =>
-    fileFindings(node, rollout, awaited).concat(sourceFindings(node, routing));
+  const deployFindings: Reports["findings"] = (
+    awaited,
+  ) => [
+    ...fileFindings(node, rollout, awaited),
+    ...sourceFindings(node, routing),
+    ...buildFindings(node, rollout),
+    ...editFindings(node),
+    // The report on timers has those that are due.
+    ...strandedTimerFindings(node, [...audit.commands].filter((name) => background.waiting.get(name) !== "missing")),
+  ];
   const common = callReports(node, calls, deployFindings);
   return {
     ...common,

@@ -18,6 +18,8 @@ import { keyedReports } from "./keyed_reports.ts";
 import { rulesOf } from "../../state/rules.ts";
 import { Indexer } from "./indexer.ts";
 import type { TimerName } from "../../replica/outbox.ts";
+import { TimerAudit } from "./timer_audit.ts";
+import { handOverUpdate } from "./builds.ts";
 
 const NO_IDEMPOTENCY = "idempotency keys need protocol version 6: start or upgrade all nodes, and see paxos status";
 const NO_BUILT_INS = "built-in commands need protocol version 6: upgrade all nodes, and see paxos status";
@@ -36,6 +38,7 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
   readonly reports: Reports;
   readonly #upkeep = new Upkeep(this.node);
   readonly #indexer = new Indexer(this.node, this.calls);
+  readonly #timerAudit = new TimerAudit(this.node);
   readonly #source: CommandSource = {
     due: (now, maxBytes, others) => this.background.due(now, maxBytes, others),
     refusalOf: (update) => this.routing.refusalOf(update),
@@ -49,7 +52,7 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
     super(node, calls);
     this.background = new BackgroundWork(node, time, calls.timeLimit, this.#upkeep, calls.scheduler, rollout);
     this.routing = new CallRouting(node, rollout, this.background);
-    this.reports = keyedReports(node, calls, rollout, this.routing, this.background);
+    this.reports = keyedReports(node, calls, rollout, this.routing, this.background, this.#timerAudit);
   }
 
   rejectionOf({ idempotencyKey, value }: Update): Rejection | null {
@@ -90,6 +93,7 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
   }
 
   override timerFired(name: TimerName): void {
+    if (name === "sync") this.#timerAudit.advance(this.routing.isMixed);
     if (name !== "index slice") return super.timerFired(name);
     this.#indexer.run();
     this.review();
@@ -102,7 +106,9 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
   hear(peer: string): void {
     this.routing.heard(peer);
     // This heartbeat may have completed the majority.
-    if (this.rollout.work === "switch" || this.rollout.endsStoredIndexes) this.node.out.setTimer("machine timer", 0);
+    if (this.rollout.work === "switch" || this.rollout.endsStoredIndexes || handOverUpdate(this.node) !== null) {
+      this.node.out.setTimer("machine timer", 0);
+    }
   }
 
   override receive(report: SlowCall): void {

@@ -3,13 +3,16 @@ import { DATA_VERSION, INDEXES } from "../../state/chain_state.ts";
 import type { Update } from "../../state/entry.ts";
 import { isMigration, migrationUpdate, parseBuiltIn, REPAIR } from "../replicated/built_ins.ts";
 import { dueWork } from "../replicated/data_version.ts";
-import type { Hindrance } from "../replicated/layout.ts";
+import { type Hindrance, stepsAhead } from "../replicated/layout.ts";
 import type { Build, IndexOutage } from "../replicated/program.ts";
 import { causeOfCode } from "../../state/refusals.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import { isUpkeep, type UpkeepUpdate } from "../replicated/upkeep_updates.ts";
 import { indexesHash, StoredIndexUpgrade } from "./stored_index_upgrade.ts";
+import { Builds } from "./builds.ts";
+import { hasUserSteps, mayConvert } from "../replicated/deploy_record.ts";
+import { isSameBuild } from "../replicated/build_id.ts";
 
 /** The pause before a failed page is tried again. */
 const RETRY_MS = 5000;
@@ -90,7 +93,7 @@ export class Rollout {
   fitsData({ build }: Pick<Hello, "build">): boolean {
     const { runner, [DATA_VERSION]: data } = this.node.state;
     if (build === undefined) return data.version === runner.version && data.layout.steps.length === 0;
-    return build.version === data.version && !build.hasMistake &&
+    return build.version === data.version && !build.hasMistake && mayConvert(data.layout, build.id) &&
       this.storedIndexes.hashOf(build) === indexesHash(data.layout);
   }
 
@@ -128,10 +131,11 @@ export class Rollout {
   tell(): Pick<Hello, "build" | "machine"> {
     const build = this.#build;
     if (build === undefined) return {};
+    const { buildId: id } = this.node.state.runner.program;
     return {
       // It can replicate whichever version the chain has chosen.
       machine: { ...this.node.state.runner.identity, newest: ANY_VERSION },
-      build: { version: build.version, indexes: indexesHash(build), ...this.#standing },
+      build: { version: build.version, indexes: indexesHash(build), ...(id && { id }), ...this.#standing },
     };
   }
 
@@ -174,10 +178,23 @@ export class Rollout {
     return members.names.filter((name) => {
       if (name === self) return false;
       const theirs = this.node.heartbeats.of(name)?.build;
-      if (theirs?.version !== own?.version || theirs?.hasMistake) return true;
+      if (theirs?.version !== own?.version || theirs?.hasMistake || this.isOtherBuild(theirs?.id)) return true;
       // Once no member serves the old version, waiting for an index would close the whole machine.
       return (theirs && storedIndexes.hashOf(theirs)) !== ownHash || (indexRank(theirs) < 0 && this.hasServingPeer);
     });
+  }
+
+  /** Whether this node's file has functions of migrations that have yet to run on the data. */
+  get hasStepsAhead(): boolean {
+    const { layout, version, isEmpty } = this.node.state[DATA_VERSION];
+    return this.#build !== undefined && !isEmpty && hasUserSteps(stepsAhead(layout, version, this.#build));
+  }
+
+  /** Returns whether a peer with this node's version might convert the data differently. */
+  protected isOtherBuild(id: string | undefined): boolean {
+    const { node, node: { state: { runner: { program } } } } = this;
+    return !isSameBuild(id, program.buildId) && this.hasStepsAhead &&
+      !new Builds(node, this.#build!.version).arePerHost;
   }
 
   /** What this node has to do. A switch waits for a majority, so that every quorum has a node that can run calls. */
@@ -212,7 +229,7 @@ export class Rollout {
     if (name === ".timers.cancel") return null;
     if (name !== REPAIR) return hindrance;
     if (this.failure !== null) return null;
-    const isConverting = this.node.state[DATA_VERSION].layout.steps.some(({ kind }) => kind !== "index");
+    const isConverting = hasUserSteps(this.node.state[DATA_VERSION].layout.steps);
     return hindrance ?? (isConverting ? MIGRATING : null);
   }
 

@@ -1,5 +1,5 @@
 // Reports how a node's file relates to the data of its state machine, and how far a migration has come. Only the texts
-// of `switch_failed` and `migration_halted` may have keys or errors, because `publicStatus` replaces just those.
+// of `switch_failed` and `migration_halted` may have keys or errors, because `publicStatus` replaces those.
 import { type Diagnostic, diagnostic, type ShortageCode, type ShortageReport } from "../../protocol/diagnostic.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
 import { indexRank, type MigrationFailure, type Rollout } from "./rollout.ts";
@@ -11,6 +11,8 @@ import { causeOfCode } from "../../state/refusals.ts";
 import type { Store } from "../../state/store/store.ts";
 import type { CallRouting } from "./call_routing.ts";
 import type { KeyedNode } from "../runtime_node.ts";
+import type { DataVersion } from "../replicated/data_version.ts";
+import { mayConvert } from "../replicated/deploy_record.ts";
 
 type MigrationReport = NonNullable<NonNullable<StatusResult["machine"]>["migration"]>;
 
@@ -42,14 +44,28 @@ export function machineReport(node: KeyedNode, rollout: Rollout): Pick<StatusRes
       ...(isWaiting && { next: build.version, lacking: rollout.lacking }),
       ...(build && state.rules.hasBuiltIns &&
         { file: { ...build, steps: build.steps.map(({ id }) => ({ id })), ...(derives && { derived: true }) } }),
+      ...(build && !servesCallers(build.version, data) && { serving: false }),
       ...(steps.length > 0 && !isRestoring && { migration: progressOf(steps, state.store!) }),
     },
   };
 }
 
+/** Returns whether all calls that were written for this version can run. */
+function servesCallers(version: number, { version: current, layout }: DataVersion): boolean {
+  return version <= current && version >= (layout.deploy?.oldestCaller ?? current);
+}
+
 function progressOf(steps: readonly PendingStep[], { rows }: Store): MigrationReport {
   const { kind, target, after = "", last, done = 0 } = steps[0]!;
-  const progress = { step: kind, target, done, later: steps.length - 1, closed: steps.some(closesMachine) };
+  const uses = [...new Set(steps.flatMap(({ uses = [] }) => uses))];
+  const progress = {
+    step: kind,
+    target,
+    done,
+    later: steps.length - 1,
+    closed: steps.some(closesMachine),
+    ...(uses.length > 0 && { uses }),
+  };
   if (kind === "run" || kind === "eachTimer") return progress;
   const collection = MACHINE_PREFIX + target;
   // "0" is the character after "/".
@@ -130,7 +146,7 @@ export function sourceFindings(node: KeyedNode, routing: CallRouting): ShortageR
   return [{ code: "other_source", text, next: "finish the deploy, or roll it back" }];
 }
 
-/** Reports a file of another version than the data. Every rollout has these, so they must not be diagnostics. */
+/** Reports a file of another version or build than the data. Every rollout has these, so they are no diagnostics. */
 export function fileFindings(
   node: KeyedNode,
   rollout: Rollout,
@@ -138,14 +154,17 @@ export function fileFindings(
 ): ShortageReport<ShortageCode>[] {
   const { name, peers, heartbeats, state, state: { rules, runner } } = node;
   const hindrance = hindranceOf(node, rollout);
-  if ((hindrance?.kind !== "newer" && hindrance?.kind !== "older") || awaited.length > 0) return [];
-  const { version, isEmpty } = state[DATA_VERSION];
+  if (hindrance === null || hindrance.kind === "mistake" || hindrance.kind === "closed" || awaited.length > 0) {
+    return [];
+  }
+  const { version, isEmpty, layout } = state[DATA_VERSION];
   const isNewer = hindrance.kind === "newer";
   const isDue = isNewer && (rules.hasBuiltIns || isEmpty) && mayHaveMajority(node, rollout, []);
   if (isDue || !node.hasVote || state.members.isFounding) return [];
   const isServed = peers.some((peer) => {
     const hello = heartbeats.of(peer);
-    return hello !== null && !hello.build?.hasMistake && (hello.build?.version ?? runner.version) === version;
+    return hello !== null && !hello.build?.hasMistake && mayConvert(layout, hello.build?.id) &&
+      (hello.build?.version ?? runner.version) === version;
   });
   const what = isServed ? "leaves calls to other nodes" : "cannot run calls, and hears no member that can";
   const deploy = rules.hasBuiltIns ? "deploy the same file to a majority" : "upgrade all nodes to protocol version 6";

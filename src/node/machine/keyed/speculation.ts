@@ -24,6 +24,7 @@ export class KeyedSpeculation implements Speculation {
   readonly #rows: Overlay;
   readonly #indexes: IndexOverlay;
   readonly #answers: KeptAnswers;
+  readonly #version: number;
   readonly #switches: boolean;
   #freeBytes: number;
   /** The weight of what the commands have read, as it counts towards a full instance. */
@@ -39,7 +40,8 @@ export class KeyedSpeculation implements Speculation {
     const quota = state.quota ?? state.rules.maxStateBytes;
     this.#rows = new Overlay(state.store!.rows);
     this.#indexes = new IndexOverlay(state[INDEXES], { peek: (key) => this.#rows.get(key)?.[1] ?? null });
-    this.#answers = new KeptAnswers(this.#rows, quota, idempotencyTtlMs);
+    this.#version = state[DATA_VERSION].version;
+    this.#answers = new KeptAnswers(this.#rows, quota, idempotencyTtlMs, state.runner.program);
     this.#switches = rollout.work === "switch" && updates!.some(isMigration);
     this.#freeBytes = shortage ? 0 : Math.max(quota - state.store!.bytes, 0);
   }
@@ -53,6 +55,8 @@ export class KeyedSpeculation implements Speculation {
   endsAfter(update: Update, output: Output | null, bytes: number): boolean {
     if (output?.writes?.some(([, value]) => value !== null)) this.#freeBytes -= bytes;
     const mayOpen = isMigration(update) && this.rollout.hindrance !== null;
+    // After this, the build may no longer run calls.
+    if (isUpkeep(update) && parseBuiltIn(update.value)[0] === ".migrate.handOver") return true;
     return this.#weight >= FULL_INSTANCE_WEIGHT || this.#freeBytes < 0 || mayOpen;
   }
 
@@ -66,9 +70,7 @@ export class KeyedSpeculation implements Speculation {
     this.#assertVersion(update);
     const keys = new Workspace(this.#rows, true);
     const { rules, runner } = this.state;
-    keys.hasBuiltIns = rules.hasBuiltIns ?? false;
-    keys.derivesIndexes = rules.derivesIndexes ?? false;
-    keys.indexes = this.#indexes;
+    keys.prepare(rules, this.#indexes, this.#version);
     keys.endsPage = (writes) => elapsedMs() >= this.page.ms || writes >= this.page.writes;
     // A migration or a retry may have changed the timer since it was picked.
     const value = timer && this.#rows.get(timer)?.[1];

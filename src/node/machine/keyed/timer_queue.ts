@@ -159,6 +159,6 @@ export class TimerQueue {
 }
 
 /** Parses only the name, because the argument may be long. */
-function commandOf({ value }: Pick<Update, "value">): string {
+export function commandOf({ value }: Pick<Update, "value">): string {
   return String(tryParse(QUOTED_NAME.exec(value!)?.[1] ?? '""'));
 }

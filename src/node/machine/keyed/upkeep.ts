@@ -7,6 +7,7 @@ import type { UpdateResult } from "../../state/sessions.ts";
 import { fnv1a } from "../../state/hash.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { Rollout } from "./rollout.ts";
+import { handOverUpdate } from "./builds.ts";
 
 /** The pause after a refusal, so that a lasting one does not fill the chain. */
 const RETRY_MS = 5000;
@@ -72,9 +73,11 @@ export class Upkeep {
     return update;
   }
 
-  /** Returns the update that deletes the next page of 0.7's index rows. */
-  nextIndexDrop(rollout: Rollout): UpkeepUpdate | null {
-    if (this.node.env.now() < this.#retryAtMs) return null;
+  /** Returns the next update of a deploy: a hand-over, a page of a migration, or one that deletes 0.7's index rows. */
+  nextOfDeploy(rollout: Rollout): UpkeepUpdate | null {
+    if (this.node.env.now() < this.#retryAtMs) return rollout.next();
+    const next = handOverUpdate(this.node) ?? rollout.next();
+    if (next !== null) return next;
     return rollout.endsStoredIndexes || rollout.storedIndexes.hasUnusedRows
       ? upkeepUpdate(".indexes.drop", null)
       : null;

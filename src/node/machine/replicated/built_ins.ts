@@ -11,6 +11,7 @@ import { type Rows, Workspace } from "./workspace.ts";
 import { expireAnswers, expiredAnswers } from "./kept_answers.ts";
 import { isUpkeep, type UpkeepCall, type UpkeepUpdate, upkeepUpdate } from "./upkeep_updates.ts";
 import { dropIndexRows } from "./index_rows.ts";
+import { handOver } from "./deploy_record.ts";
 
 type BuiltIn = (keys: Keys, argument: never, now: number, program: Program) => unknown;
 
@@ -26,6 +27,7 @@ export const BUILT_INS: Readonly<Record<"queries" | "commands" | "upkeep", Reado
   ]),
   upkeep: new Map<UpkeepCall[0], BuiltIn>([
     [".timers.drop", dropFailures],
+    [".migrate.handOver", handOver],
     [".recurring", setRecurrences],
     [".indexes.drop", dropIndexRows],
     [".idempotency.expire", expireAnswers],

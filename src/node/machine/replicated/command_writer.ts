@@ -31,6 +31,7 @@ import { hasEnded } from "./timer_rows.ts";
 import { IDEMPOTENCY_PREFIX } from "./kept_answers.ts";
 import { isUpkeep, timerKeyOf } from "./upkeep_updates.ts";
 import { DerivedIndexes } from "./indexes/derived_indexes.ts";
+import { runBound } from "./bound_calls.ts";
 
 /** The share of the room for leases beyond which results are refused, so that they cannot block locks. */
 const MAX_RESULT_SHARE = 0.75;
@@ -164,9 +165,7 @@ export class CommandWriter extends DirectWriter {
     const keys = new Workspace(this.store.rows, true);
     keys.lacksTimers = !this.limits.rules.carriesOutputs;
     keys.hasCursors = this.limits.rules.hasCursors ?? false;
-    keys.hasBuiltIns = this.limits.rules.hasBuiltIns ?? false;
-    keys.derivesIndexes = this.limits.rules.derivesIndexes ?? false;
-    keys.indexes = this.indexes;
+    keys.prepare(this.limits.rules, this.indexes, this.dataVersion().version);
     return keys;
   }
 
@@ -187,14 +186,14 @@ export class CommandWriter extends DirectWriter {
     if (this.#isCommitting) throw new Error(INTERRUPTED_STEP);
     const keys = new Workspace(this.store.rows, false);
     keys.reads = reads;
-    keys.derivesIndexes = this.limits.rules.derivesIndexes ?? false;
-    keys.indexes = this.indexes;
+    keys.prepare(this.limits.rules, this.indexes, this.dataVersion().version);
     const place = reads?.observe(given) ?? given;
     if (this.dataVersion().isRestoring) throw new RefusalError(REFUSALS.restoring());
     const builtIn = builtInOf("queries", key);
     if (builtIn !== null) return builtIn(keys, place.now, this.program) ?? null;
     this.#checkVersion();
-    return keys.run(() => this.program.query(keys, key, place));
+    const run = (call: string): string | undefined => this.program.query(keys, call, place) ?? undefined;
+    return keys.run(() => runBound(this.program, keys, "queries", key, run)) ?? null;
   }
 
   #commit(writes: readonly Write[], header: string | undefined, place: CommandPlace, revision: number): Outcome {

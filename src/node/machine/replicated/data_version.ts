@@ -14,6 +14,7 @@ import {
 import { MACHINE_PREFIX, type Program } from "./program.ts";
 import type { Rules } from "../../state/rules.ts";
 import type { StoreLimits } from "../../state/store/writer.ts";
+import { mayConvert } from "./deploy_record.ts";
 
 /**
  * How this node's file relates to the stored data. It differs between nodes, so applying an output may use only
@@ -36,6 +37,12 @@ const STARTING: Hindrance = {
   next: "wait until a majority has the same file, and see paxos status",
 };
 
+const OTHER_BUILD: Hindrance = {
+  kind: "other",
+  text: "another build of the same version is migrating the data",
+  next: "wait for the migration, or deploy one build to a majority",
+};
+
 export function unavailable({ text, next }: Hindrance): Refusal {
   return REFUSALS.unavailable(`${text}: ${next}`);
 }
@@ -44,9 +51,10 @@ export function unavailable({ text, next }: Hindrance): Refusal {
 export function dataVersionReader(
   store: Store,
   ownHeader: string,
-  { build, indexes }: Program,
+  program: Program,
   limits: StoreLimits,
 ): () => DataVersion {
+  const { build, indexes } = program;
   let known: { header: string | undefined; row: string | undefined; rules: Rules; data: DataVersion } | undefined;
   return () => {
     const row = store.rows.get(LAYOUT_KEY)?.[1];
@@ -62,7 +70,8 @@ export function dataVersionReader(
     const file = build ?? plainBuild(chosen);
     const stores = storesIndexes(layout, rules);
     const found = isRestoring ? null : hindranceOf(file, version, layout, indexes !== undefined && !stores);
-    const hindrance = found !== null && isEmpty ? STARTING : found;
+    const isOther = !isRestoring && (found?.kind ?? "closed") === "closed" && !mayConvert(layout, program.buildId);
+    const hindrance = isOther ? OTHER_BUILD : found !== null && isEmpty ? STARTING : found;
     known = { header, row, rules, data: { version, layout, isEmpty, isRestoring, storesIndexes: stores, hindrance } };
     return known.data;
   };
@@ -70,7 +79,9 @@ export function dataVersionReader(
 
 /** Returns what a build with `migrations` has to do next. A switch also needs the consent of a majority. */
 export function dueWork({ isEmpty, isRestoring, hindrance, layout }: DataVersion): "switch" | "page" | null {
-  if (isRestoring || hindrance?.kind === "older" || hindrance?.kind === "mistake") return null;
+  if (isRestoring || hindrance?.kind === "older" || hindrance?.kind === "other" || hindrance?.kind === "mistake") {
+    return null;
+  }
   if (isEmpty || hindrance?.kind === "newer") return "switch";
   return layout.steps.length > 0 ? "page" : null;
 }

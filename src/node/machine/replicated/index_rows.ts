@@ -15,8 +15,8 @@ export function hasIndexRows(rows: Rows): boolean {
   return first !== undefined && isIndexRow(first[0]);
 }
 
-export function withoutStoredIndexes({ indexes, steps }: Layout): string {
-  return formatLayout(steps.filter(({ kind }) => kind !== "index"), indexes);
+export function withoutStoredIndexes(layout: Layout): string {
+  return formatLayout({ ...layout, steps: layout.steps.filter(({ kind }) => kind !== "index") });
 }
 
 /** Deletes a page of the rows. The first page takes them out of use. */

@@ -7,12 +7,13 @@ import { MAX_KEYS } from "../../state/limits.ts";
 import { kindOfCode, REFUSALS, refusedOutput } from "../../state/refusals.ts";
 import { valueBytes } from "../../state/sizes.ts";
 import { addText } from "../../state/store/digest.ts";
-import { type Item, type Keys, MACHINE_PREFIX } from "./program.ts";
+import { type Item, type Keys, MACHINE_PREFIX, type Program } from "./program.ts";
 import { TIME_DIGITS, timeOf } from "./timer_rows.ts";
 import { type Rows, Workspace } from "./workspace.ts";
+import { unbind } from "../../state/calls.ts";
 
 export const IDEMPOTENCY_PREFIX = `${MACHINE_PREFIX}.idempotency/`;
-/** `TOKEN/KEY` has a hash of the call, and its answer. */
+/** `TOKEN/KEY` has a hash of the call, its answer, and the version for which that is meant. */
 const ANSWERS = `${IDEMPOTENCY_PREFIX}a/`;
 /** `TIME/TOKEN/KEY` has the size that was charged for that answer. */
 const EXPIRIES = `${IDEMPOTENCY_PREFIX}e/`;
@@ -47,7 +48,7 @@ function normalize(call: string): string {
 }
 
 function fingerprintOf({ value }: Update): string {
-  const call = normalize(value ?? "");
+  const call = normalize(unbind(value ?? "")[0]);
   return `${fnv1a(call).toString(36)}.${(addText(1, call) >>> 0).toString(36)}`;
 }
 
@@ -64,14 +65,22 @@ function charge(keys: Keys, id: string, bytes: number): void {
 
 /** The answers as the proposer of one entry sees them. `ttlMs` is 0 if the machine has not opted in. */
 export class KeptAnswers {
-  constructor(private readonly rows: Rows, private readonly quota: number, private readonly ttlMs: number) {}
+  constructor(
+    private readonly rows: Rows,
+    private readonly quota: number,
+    private readonly ttlMs: number,
+    private readonly program: Pick<Program, "build" | "calls"> = {},
+  ) {}
 
   /** Returns the output of a command that must not run because of its key; `null` if it may. */
   screen(update: Update): Output | null {
     const id = idOf(update);
     const kept = this.rows.get(ANSWERS + id);
     if (kept !== undefined) {
-      const { call, result, refusal, data } = Object(tryParse(kept[1]));
+      const { call, result, refusal, data, version } = Object(tryParse(kept[1]));
+      if (Number.isInteger(version) && !this.#meansTheSameIn(version, update)) {
+        return refusedOutput(REFUSALS.keyAnswered(version));
+      }
       if (call !== fingerprintOf(update)) return refusedOutput(REFUSALS.keyReused());
       // A restore can write any value, and peers would drop an entry with a field of another type.
       if (typeof refusal !== "string") return { writes: [], ...(typeof result === "string" && { result }) };
@@ -83,11 +92,22 @@ export class KeptAnswers {
     return own >= this.quota / 2 - total ? refusedOutput(REFUSALS.answersFull(own, update.token)) : null;
   }
 
+  /** Returns whether the command and its answer have the same shape in another version. */
+  #meansTheSameIn(other: number, { value }: Update): boolean {
+    const [call, binding] = unbind(value ?? "");
+    if (binding === null || (binding.since <= other && other <= binding.version)) return true;
+    const [name] = [tryParse(call)].flat();
+    if (typeof name !== "string") return false;
+    const since = this.program.calls?.unchangedSince("commands", name, Math.max(other, binding.version));
+    return (since ?? Infinity) <= Math.min(other, binding.version);
+  }
+
   /** Returns the writes that keep a result or a deliberate refusal. After any other failure, a repeat runs again. */
   writesFor(update: Update, { result, refusal, code, data }: Output, now: number): Write[] {
     if (this.ttlMs === 0 || (refusal !== undefined && kindOfCode(code) !== "refusal")) return [];
     const id = idOf(update);
-    const answer = JSON.stringify({ call: fingerprintOf(update), result, refusal, data });
+    const version = unbind(update.value ?? "")[1]?.version ?? this.program.build?.version;
+    const answer = JSON.stringify({ call: fingerprintOf(update), result, refusal, data, version });
     const expiresAt = Math.ceil((now + this.ttlMs) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
     const expiryKey = `${EXPIRIES}${String(expiresAt).padStart(TIME_DIGITS, "0")}/${id}`;
     // The minimum makes the share of the quota a share of the number of keys too.

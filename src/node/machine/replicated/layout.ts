@@ -20,7 +20,20 @@ export interface PendingStep extends PlannedStep {
   readonly source?: number;
 }
 
+/** What the deploys so far have left for later ones. Any part may be absent, as in the data of 0.7. */
+export interface DeployRecord {
+  /** The only build that may run the pending steps, and calls beside them. */
+  readonly buildId?: string | undefined;
+  /** For each version, a hash of the IDs of the steps with which it has taken effect. */
+  readonly applied?: Readonly<Record<number, number>>;
+  /** The oldest version whose calls the switching build could all run. */
+  readonly oldestCaller?: number;
+  /** The version of the timers that do not state one. While it is absent, none does, and all have the data's. */
+  readonly timerVersion?: number;
+}
+
 export interface Layout {
+  readonly deploy?: DeployRecord;
   /** The stored indexes. */
   readonly indexes: Build["indexes"];
   /** Those that may be incomplete. */
@@ -34,15 +47,16 @@ export interface Layout {
 /** Why a build cannot run the machine's calls. */
 export interface Hindrance {
   /**
-   * Whether the build is `older` or `newer` than the data, has a `mistake`, or a migration has `closed` the machine.
+   * Whether the build is `older` or `newer` than the data, has a `mistake`, must leave a migration to an `other`
+   * build, or a migration has `closed` the machine.
    */
-  readonly kind: "older" | "newer" | "mistake" | "closed";
+  readonly kind: "older" | "newer" | "mistake" | "other" | "closed";
   readonly text: string;
   readonly next: string;
 }
 
 /** The part of a build that decides which data it can use. */
-type Declared = Omit<Build, "steps"> & { readonly steps: readonly Pick<PlannedStep, "id">[] };
+type Declared = Omit<Build, "steps"> & { readonly steps: readonly Pick<PlannedStep, "id" | "uses">[] };
 
 export const NO_LAYOUT: Layout = { indexes: {}, unfilled: [], steps: [] };
 
@@ -54,26 +68,31 @@ const NO_INDEX_ROWS: Hindrance = {
 
 /** Accepts any text, because a restore can write one. */
 export function parseLayout(text: string | null | undefined): Layout {
-  const { indexes, unfilled, steps, derived } = Object(text && tryParse(text));
+  const { indexes, unfilled, steps, derived, deploy } = Object(text && tryParse(text));
   const isValid = indexes instanceof Object && Array.isArray(unfilled) && Array.isArray(steps) &&
-    steps.every((step) => typeof step?.target === "string" && Number.isSafeInteger(step.version));
+    steps.every((step) =>
+      typeof step?.target === "string" && Number.isSafeInteger(step.version) && Array.isArray(step.uses ?? [])
+    ) && typeof (deploy?.buildId ?? "") === "string";
   if (!isValid) return NO_LAYOUT;
-  return derived === true ? { ...NO_LAYOUT, steps, derived } : { indexes, unfilled, steps };
+  return { ...derived === true ? { ...NO_LAYOUT, derived } : { indexes, unfilled }, steps, ...(deploy && { deploy }) };
 }
 
 /**
  * Returns the row for data without stored indexes. It still names them, because the `restore` of 0.7 compares the names
  * with the file's, and calls them unfilled, so that no code of 0.7 takes them for empty.
  */
-export function formatLayout(steps: readonly PendingStep[], indexes: Build["indexes"]): string {
+export function formatLayout({ indexes, steps, deploy }: Layout): string {
   const unfilled = Object.keys(indexes);
-  return JSON.stringify({ indexes, unfilled, steps, ...(unfilled.length > 0 && { derived: true }) });
+  return JSON.stringify({ indexes, unfilled, steps, ...(unfilled.length > 0 && { derived: true }), deploy });
 }
 
 /** Returns the steps between the items of a version and a build, whether or not the build has taken effect. */
 export function stepsAhead({ steps }: Layout, from: number, build: Build): readonly PendingStep[] {
   const added = build.steps.filter((step) => step.version > from);
-  return [...steps, ...added.map(({ id, version, kind, target }) => ({ id, version, kind, target }))];
+  return [
+    ...steps,
+    ...added.map(({ id, version, kind, target, uses }) => ({ id, version, kind, target, ...(uses && { uses }) })),
+  ];
 }
 
 /** Returns whether the indexes must also be kept as rows, because a member may have the code of 0.7. */
@@ -97,8 +116,17 @@ export function parseClosedHeader(header: string | null | undefined): { readonly
 }
 
 /** Returns whether calls must wait for this step, because its effect on an item cannot be computed from that item. */
-export function closesMachine({ kind }: PlannedStep): boolean {
+export function isExclusive({ kind }: PlannedStep): boolean {
   return kind !== "each" && kind !== "index";
+}
+
+export function closesMachine(step: PlannedStep): boolean {
+  return isExclusive(step) && step.uses === undefined;
+}
+
+/** Returns whether a collection, or `TIMERS`, must wait for any of these steps. */
+export function isClosedBy(steps: readonly PlannedStep[], name: string): boolean {
+  return steps.some((step) => isExclusive(step) && (step.uses?.includes(name) ?? true));
 }
 
 /** Returns what a file without `migrations` can use. */
@@ -141,7 +169,9 @@ export function hindranceOf(
     if (derived) return NO_INDEX_ROWS;
     return indexMistake(name, name in indexes ? "removed" : "added", version);
   }
-  if (!steps.some(closesMachine)) return null;
+  // The library closes single collections, so a file that knows nothing of `uses` must wait for the whole step.
+  const isNarrow = ({ id, uses }: PendingStep) => uses && build.steps.some((step) => step.id === id && step.uses);
+  if (steps.filter(isExclusive).every(isNarrow)) return null;
   const text = `the state machine is migrating to version ${version}`;
   return { kind: "closed", text, next: "try again later, and see paxos status" };
 }

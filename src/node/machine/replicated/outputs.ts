@@ -11,6 +11,8 @@ import { builtInOf, isMigration } from "./built_ins.ts";
 import { endTimer } from "./recurrences.ts";
 import type { Rules } from "../../state/rules.ts";
 import { isUpkeep } from "./upkeep_updates.ts";
+import { recordingDeploy } from "./deploy_record.ts";
+import { runBound } from "./bound_calls.ts";
 
 /** Reading is this much cheaper than a change, when it comes to filling an instance. */
 export const READS_PER_CHANGE = 10;
@@ -19,7 +21,7 @@ export const READS_PER_CHANGE = 10;
 export function runCommand(program: Program, keys: Workspace, update: Update, place: CommandPlace): Output {
   const { timer, value } = update;
   if (isMigration(update)) {
-    program.migrate!(keys, place);
+    recordingDeploy(program, keys, () => program.migrate!(keys, place));
     return { writes: keys.writes };
   }
   if (timer !== undefined) {
@@ -29,8 +31,10 @@ export function runCommand(program: Program, keys: Workspace, update: Update, pl
   // The program refuses a command with a condition, which a built-in one would ignore.
   const mayBeBuiltIn = keys.hasBuiltIns && update.expect === undefined && update.expectInstance === undefined;
   const builtIn = mayBeBuiltIn ? builtInOf(isUpkeep(update) ? "upkeep" : "commands", value) : null;
+  const run = (call: string) =>
+    program.command(keys, call === (value ?? "") ? update : { ...update, value: call }, place);
   const result = keys.run(() =>
-    builtIn === null ? program.command(keys, update, place) : builtIn(keys, place.now, program)
+    builtIn === null ? runBound(program, keys, "commands", value ?? "", run) : builtIn(keys, place.now, program)
   );
   const { writes } = keys;
   return result === undefined || timer !== undefined ? { writes } : { writes, result };

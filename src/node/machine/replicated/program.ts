@@ -78,6 +78,30 @@ export interface PlannedStep {
   readonly kind: "run" | "walk" | "eachTimer" | "each" | "index";
   /** The name of its collection or command. */
   readonly target: string;
+  /** The only collections that a `walk` closes, and `TIMERS` if it uses those. */
+  readonly uses?: readonly string[];
+}
+
+/** Stands for the timers among the names of collections, which start with a letter. */
+export const TIMERS = ".timers";
+
+export type CallTable = "commands" | "queries";
+
+/** What the `calls` of a definition say about earlier versions. */
+export interface CallHistory {
+  /** The oldest version whose calls can all run. */
+  readonly oldest: number;
+  /** Returns the version since which a call of this version has meant the same. */
+  unchangedSince(table: CallTable, name: string, version: number): number;
+  /** Converts a call of an earlier version, passes it to `run`, and converts its result back. */
+  convert(
+    table: CallTable,
+    call: string,
+    version: number,
+    run: (call: string) => string | undefined,
+  ): string | undefined;
+  /** Returns whether the file can run a timer once these steps have finished. See `DeployRecord` for `timerVersion`. */
+  canRunTimer(value: string, timerVersion: number, steps: readonly PlannedStep[]): boolean;
 }
 
 /** What the file of a machine with `migrations` declares about its data. */
@@ -102,7 +126,7 @@ export interface Program {
   readAtNode?: (key: string) => string | null;
   /** Absent if the machine has a copy of the library from before 0.7. */
   readonly recurring?: Periods;
-  /** Absent in the same case. */
+  /** Absent in the same case. Former names count, here and in `code`. */
   hasCommand?(name: string): boolean;
   /** Absent in the same case. The sorted names of its calls, their text, and since 0.8 that of its indexes. */
   readonly code?: Readonly<
@@ -112,6 +136,10 @@ export interface Program {
   repair?(keys: Keys, key: string, value: string | null): void;
   /** Present if the machine has `migrations`. */
   readonly build?: Build | undefined;
+  /** Present in the same case, since 0.8. */
+  readonly calls?: CallHistory | undefined;
+  /** Tells apart the files of one version (see `build_id.ts`). Without a declared one, the host may set it. */
+  buildId?: string | undefined;
   /** Switches the data to the build's version if need be, and runs one page of the pending steps. */
   migrate?(keys: Keys, place: CommandPlace): void;
   /** Absent if the machine has a copy of the library from before 0.8, which stores its indexes. */

@@ -7,6 +7,7 @@ export const UPKEEP_KEY = "_machine/.upkeep";
 
 export type UpkeepCall =
   | readonly [name: ".migrate", version: number]
+  | readonly [name: ".migrate.handOver", buildId: string | null]
   | readonly [name: ".recurring", periods: Periods]
   | readonly [name: ".timers.drop", count: number]
   | readonly [name: ".indexes.drop", none: null]

@@ -17,6 +17,7 @@ import type { ReadSet } from "./read_set.ts";
 import { ALL_KEYS } from "./indexes/all_keys.ts";
 import { EntryReader } from "./indexes/reader.ts";
 import { IndexOverlay, type IndexSource } from "./indexes/overlay.ts";
+import type { Rules } from "../../state/rules.ts";
 
 /** What a call reads. */
 export interface Rows {
@@ -44,6 +45,8 @@ export class Workspace implements Keys {
   /** See `Rules`. */
   hasBuiltIns = false;
   derivesIndexes = true;
+  checksDeploys = false;
+  dataVersion = 1;
   /** The indexes of `rows`. A workspace for the machine's code needs them, also to count its items. */
   indexes: IndexSource | undefined;
   /** Lets the node end a page of a migration sooner. */
@@ -70,6 +73,16 @@ export class Workspace implements Keys {
     private readonly isWritable: boolean,
     private readonly maxWeight: number = MAX_CALL_WEIGHT,
   ) {}
+
+  /** Sets what every call of the machine needs. */
+  prepare(rules: Rules, indexes: IndexSource, dataVersion: number): this {
+    this.hasBuiltIns = rules.hasBuiltIns ?? false;
+    this.derivesIndexes = rules.derivesIndexes ?? false;
+    this.checksDeploys = rules.checksDeploys ?? false;
+    this.indexes = indexes;
+    this.dataVersion = dataVersion;
+    return this;
+  }
 
   /** Leaves out the items that the call has both added and deleted, so the writes are no larger than the changes. */
   get writes(): Write[] {

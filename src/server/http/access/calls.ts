@@ -5,6 +5,7 @@ import { MAX_KEY_UNITS } from "../../../node/state/limits.ts";
 import { tryParse } from "../../../node/state/json.ts";
 import { BUILT_INS } from "../../../node/machine/replicated/built_ins.ts";
 import { ALL_TIMERS } from "../../../node/machine/replicated/timer_rows.ts";
+import { unbind } from "../../../node/state/calls.ts";
 
 type Kind = "commands" | "queries";
 
@@ -24,7 +25,7 @@ export function keyOfCall(kind: Kind, name: unknown): string {
  * argument, is not used as a name.
  */
 export function keysOfCalls(kind: Kind, text: string): string[] {
-  const json: unknown = /^[\p{ID_Continue}$.-]+$/u.test(text) ? [text] : tryParse(text);
+  const json: unknown = /^[\p{ID_Continue}$.-]+$/u.test(text) ? [text] : tryParse(unbind(text)[0]);
   const calls: unknown[] = Array.isArray(json) && Array.isArray(json[0]) ? json : [json];
   const names = calls.flatMap((call): unknown[] => {
     const [name, argument] = Array.isArray(call) ? call : [];

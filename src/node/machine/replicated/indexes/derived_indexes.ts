@@ -2,7 +2,7 @@ import type { Contents } from "../../../state/store/contents.ts";
 import { isBefore } from "../../../state/store/key_order.ts";
 import type { Store } from "../../../state/store/store.ts";
 import type { DataVersion } from "../data_version.ts";
-import { closesMachine, hindranceOf, type PendingStep, stepsAhead } from "../layout.ts";
+import { hindranceOf, isClosedBy, type PendingStep, stepsAhead } from "../layout.ts";
 import { type IndexFunction, type IndexOutage, MACHINE_PREFIX, type Program } from "../program.ts";
 import { ALL_KEYS, keysOf } from "./all_keys.ts";
 import { DerivedIndex } from "./derived_index.ts";
@@ -91,7 +91,7 @@ export class DerivedIndexes implements IndexSource {
     if (steps === null) this.#all = [];
     else if (!isProgress) this.#all = this.program.indexes!.map((index) => new DerivedIndex(index, contents.rows));
     else for (const old of seen.conversions) this.#markPassed(old, conversions.find(({ id }) => id === old.id));
-    for (const index of this.#all) index.awaitsMigration = steps!.some(closesMachine);
+    for (const index of this.#all) index.awaitsMigration = isClosedBy(steps!, index.definition.name.split(".")[0]!);
     contents.onRowChanged = this.#mark;
     this.#seen = { contents, data, conversions };
   }

@@ -1,0 +1,162 @@
+import type { Answer, Arguments, Names } from "../../machine/definition.ts";
+import type { CallOptions, GetOptions, WatchOptions } from "../api/options.ts";
+import type { FailureKind, GetOutcome, ProposeOutcome } from "../api/outcomes.ts";
+import { kindOf } from "../transport/answers.ts";
+import { idempotencyOptions } from "./writes.ts";
+import type { CallBinder } from "./binding.ts";
+import { fromJson } from "../../node/state/json.ts";
+import { queryTooLong } from "../../node/state/limits.ts";
+
+const CALL_OPTIONS = ["node", "timeoutMs", "version"];
+const COMMAND_OPTIONS = ["idempotencyKey", ...CALL_OPTIONS];
+
+/** The options of a {@link MachineProxy}, or of one of its calls. */
+export interface MachineOptions extends CallOptions {
+  /**
+   * The version of the machine for which the argument was written, and the answer is expected. A server that forwards
+   * the call of a web page passes the page's version.
+   */
+  readonly version?: number | undefined;
+}
+
+/** The type of a class returned by `defineMachine`. */
+export interface MachineType {
+  /** Its commands and queries. */
+  readonly definition: { readonly commands: object; readonly queries?: object };
+}
+
+/** A proposal outcome with the command's parsed result. `unknown` has no `kind`, because it may have succeeded. */
+export type CommandOutcome<Result, Failure = { readonly kind?: FailureKind }> =
+  | Extract<ProposeOutcome, { outcome: "chosen" }> & { readonly answer: Result }
+  | Extract<ProposeOutcome, { outcome: "not_chosen" }> & Failure
+  | Extract<ProposeOutcome, { outcome: "unknown" }> & { readonly kind?: undefined; readonly data?: undefined };
+
+/** A read outcome with the query's parsed result. */
+export type QueryOutcome<Result, Failure = { readonly kind?: FailureKind }> =
+  | Extract<GetOutcome, { outcome: "value" }> & { readonly answer: Result }
+  | Exclude<GetOutcome, { outcome: "value" }> & Failure & { readonly data?: unknown };
+
+/** The basic calls of a {@link MachineProxy}. Programs may implement it, as in a test double, so it never grows. */
+export interface MachineClient<Machine extends MachineType> {
+  /** Runs a command. */
+  do<Name extends Names<Machine["definition"]["commands"]>>(
+    name: Name,
+    ...argument: Arguments<Machine["definition"]["commands"][Name]>
+  ): Promise<CommandOutcome<Answer<Machine["definition"]["commands"][Name]>>>;
+  /** Runs a query. */
+  ask<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
+    name: Name,
+    ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>
+  ): Promise<QueryOutcome<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>>>;
+}
+
+/** A typed proxy for the cluster's state machine. `PaxosClient.machine` has an example. */
+export interface MachineProxy<Machine extends MachineType> extends MachineClient<Machine> {
+  /**
+   * Runs a command. If the machine has `idempotencyTtlMs`, a repeat with the same `idempotencyKey` gets the first
+   * answer, and does not run. Pass `undefined` before the options if the command has no argument.
+   */
+  do<Name extends Names<Machine["definition"]["commands"]>>(
+    name: Name,
+    ...argument: Arguments<Machine["definition"]["commands"][Name]> | [
+      argument: Arguments<Machine["definition"]["commands"][Name]>[0],
+      options: MachineOptions & { readonly idempotencyKey?: string | null | undefined },
+    ]
+  ): Promise<CommandOutcome<Answer<Machine["definition"]["commands"][Name]>, { readonly kind: FailureKind }>>;
+  /** Runs a query. */
+  ask<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
+    name: Name,
+    ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]> | [
+      argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>[0],
+      options: MachineOptions,
+    ]
+  ): Promise<QueryOutcome<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>, { readonly kind: FailureKind }>>;
+  /**
+   * Yields a query's answer, and each changed answer after it. It may skip answers, but never goes back in time, and
+   * always reaches the latest. It waits out failovers and deploys, and ends with `signal`, with `close`, or when you
+   * leave the loop. Pass `undefined` before the options if the query has no argument.
+   *
+   * @throws {WatchRefusedError} If the query fails, or after `maxOutageMs` without a quorum.
+   */
+  watch<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
+    name: Name,
+    ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]> | [
+      argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>[0],
+      options: Pick<WatchOptions & MachineOptions, "signal" | "version">,
+    ]
+  ): AsyncGenerator<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>, void, void>;
+}
+
+interface Transport {
+  propose(value: string, options: CallOptions): Promise<ProposeOutcome>;
+  get(options: GetOptions): Promise<GetOutcome>;
+  watch(key: string, options: WatchOptions): AsyncIterable<{ readonly value: string | null }>;
+}
+
+export function createProxy<Machine extends MachineType>(
+  binder: CallBinder,
+  defaults: MachineOptions,
+  transport: Transport,
+): MachineProxy<Machine> {
+  const { version: usual, ...options } = { ...defaults };
+  async function* answers(key: string | Promise<string>, options: WatchOptions): AsyncGenerator<unknown, void, void> {
+    for await (const { value } of transport.watch(await key, options)) yield fromJson(value ?? "null");
+  }
+  // Waiting only if need be keeps a call ahead of a `stop` or `close` that follows it.
+  return {
+    do: async (name: string, ...given: readonly unknown[]) => {
+      const { idempotencyKey, version = usual, ...own } = Object(given[1]);
+      const reason = optionsError(given, COMMAND_OPTIONS) ?? versionError(version);
+      if (reason !== null) return { outcome: "not_chosen", reason, cause: "refused", kind: "argument", node: null };
+      const once = idempotencyOptions(idempotencyKey ?? undefined);
+      const call = binder.bind("commands", name, encodeCall(name, given), version);
+      const outcome = await transport.propose(typeof call === "string" ? call : await call, {
+        ...options,
+        ...own,
+        ...once,
+      });
+      if (outcome.outcome === "not_chosen") return { ...outcome, kind: kindOf(outcome) };
+      return outcome.outcome === "chosen" ? { ...outcome, answer: fromJson(outcome.result ?? "null") } : outcome;
+    },
+    ask: async (name: string, ...given: readonly unknown[]) => {
+      const { version = usual, ...own } = Object(given[1]);
+      const mistake = optionsError(given, CALL_OPTIONS) ?? versionError(version);
+      const call = mistake === null ? binder.bind("queries", name, encodeCall(name, given), version) : "";
+      const key = typeof call === "string" ? call : await call;
+      const reason = mistake ?? queryTooLong(key);
+      if (reason !== null) return { outcome: "refused", reason, cause: "refused", kind: "argument" };
+      const outcome = await transport.get({ ...options, ...own, key });
+      if (outcome.outcome !== "value") return { ...outcome, kind: kindOf(outcome) };
+      return { ...outcome, answer: fromJson(outcome.value ?? "null") };
+    },
+    watch: (name: string, argument?: unknown, { signal, version = usual }: WatchOptions & MachineOptions = {}) => {
+      if ((argument as WatchOptions | undefined)?.signal instanceof AbortSignal) {
+        throw new TypeError("watch takes its options third: pass undefined first, if the query has no argument");
+      }
+      const mistake = versionError(version);
+      if (mistake !== null) throw new TypeError(mistake);
+      const call = JSON.stringify(argument === undefined ? [name] : [name, argument]);
+      return answers(binder.bind("queries", name, call, version), { ...options, ...(signal && { signal }) });
+    },
+  } as MachineProxy<Machine>;
+}
+
+function versionError(version: unknown): string | null {
+  if (version === undefined || (Number.isSafeInteger(version) && Number(version) >= 1)) return null;
+  return "the option version is invalid: give the version of the machine as a whole number from 1";
+}
+
+/** An `undefined` before the options stands for no argument. Alone, it is sent as `null`, as in release 0.6. */
+function encodeCall(name: string, given: readonly unknown[]): string {
+  const hasArgument = given.length === 1 || given[0] !== undefined;
+  return JSON.stringify(hasArgument ? [name, given[0]] : [name]);
+}
+
+/** Checks what follows the argument of `do` or `ask`. */
+function optionsError([, options = {}, ...more]: readonly unknown[], known: readonly string[]): string | null {
+  if (typeof options !== "object" || Array.isArray(options) || more.length > 0) {
+    return "a call takes one argument, and then options: put several values in an object";
+  }
+  const unknown = Object.keys(options ?? {}).find((name) => !known.includes(name));
+  return unknown === undefined ? null : `there is no option ${JSON.stringify(unknown)}: use one of ${known.join(", ")}`;
+}

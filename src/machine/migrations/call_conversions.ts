@@ -1,0 +1,136 @@
+import { type Call, parseCommands, parseQuery } from "../calls.ts";
+import type { CallConversion, KeyedDefinition, Schema } from "../keyed/definition.ts";
+import { type CallChanges, changeIn, parseCallName } from "./call_changes.ts";
+import type { CallHistory, CallTable } from "../../node/machine/replicated/program.ts";
+import { MAX_KEYED_RESULT_BYTES } from "../../node/state/limits.ts";
+import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
+import { fromJson } from "../../node/state/json.ts";
+import { synchronous, withinResultLimit } from "../handlers.ts";
+
+type Definition = KeyedDefinition<Schema, object, object>;
+
+/** The way of a call through later versions, as far as it can be converted. */
+export interface ConversionPath {
+  readonly name: string;
+  readonly version: number;
+  readonly conversions: readonly CallConversion[];
+}
+
+const PARTS: Readonly<Record<string, string>> = { as: "string", argument: "function", answer: "function" };
+
+function isConvertible({ as, argument, answer }: CallConversion): boolean {
+  return (as ?? argument ?? answer) !== undefined;
+}
+
+/** Each function gets JSON, as it would from a caller, and as the next version's code would. */
+function convertPart(conversions: readonly CallConversion[], part: "argument" | "answer", given: unknown): unknown {
+  return conversions.reduce((value, { [part]: convert }) => {
+    if (convert === undefined) return value;
+    const converted = synchronous(`the conversion of an ${part}`, convert(value as never), "call");
+    if (converted !== undefined) return fromJson(JSON.stringify(converted));
+    if ((value ?? null) === null) return undefined;
+    throw machineFailure(`the conversion of an ${part} has returned nothing: return the ${part}, or null`);
+  }, given);
+}
+
+/** Validates the `calls` of a definition, and converts the calls of its earlier versions. */
+export class CallConversions {
+  readonly version: number;
+  readonly changes: CallChanges;
+  /** The current names and the former ones. */
+  readonly names: Readonly<Record<CallTable, string[]>>;
+
+  constructor(private readonly definition: Definition) {
+    const { version = 1, calls = {}, commands, queries = {}, migrations } = definition;
+    this.version = version;
+    this.changes = calls;
+    this.names = { commands: Object.keys(commands), queries: Object.keys(queries) };
+    for (const [number, list] of Object.entries(calls)) {
+      if (migrations === undefined) throw new Error(`calls needs migrations: add them to ${definition.name}`);
+      if (
+        !/^[1-9]\d*$/.test(number) || Number(number) < 2 || Number(number) > version || Object(list) !== list ||
+        Array.isArray(list)
+      ) {
+        throw new Error(
+          `${definition.name} has version ${version}, and its calls for ${number} are invalid: ` +
+            "use the versions from 2 up to that one, as in calls: { 2: { NAME: { argument } } }",
+        );
+      }
+      for (const [key, change] of Object.entries(list)) this.#declare(Number(number), key, change);
+    }
+  }
+
+  #declare(version: number, key: string, change: CallConversion): void {
+    const subject = `${JSON.stringify(key)} in the calls of version ${version}`;
+    if (
+      typeof change !== "object" || !change ||
+      Object.entries(change).some(([part, value]) => PARTS[part] !== typeof value)
+    ) {
+      throw new Error(
+        `${subject} is invalid: give it a name as "as", functions as "argument" and "answer", or nothing: {}`,
+      );
+    }
+    const [candidates, name] = parseCallName(key);
+    const tables = candidates.filter((table) => {
+      let current = name;
+      for (const [number, list] of Object.entries(this.changes)) {
+        if (Number(number) >= version) current = changeIn(list, table, current)?.as ?? current;
+      }
+      return this.isCurrent(table, current);
+    });
+    // With a misspelled name, the real call would count as unchanged.
+    if (tables.length === 0) throw new Error(`${subject} leads to no command or query: correct the name, or remove it`);
+    if (tables.length > 1 && isConvertible(change)) {
+      throw new Error(`${subject} is both a command and a query: write "commands.${name}" or "queries.${name}"`);
+    }
+    for (const table of tables) if (!this.names[table].includes(name)) this.names[table].push(name);
+  }
+
+  isCurrent(table: CallTable, name: string): boolean {
+    return Object.hasOwn(this.definition[table] ?? {}, name);
+  }
+
+  /** The oldest version whose calls can all be converted. */
+  get oldest(): number {
+    let { version } = this;
+    while (this.changes[version] !== undefined && Object.values(this.changes[version]!).every(isConvertible)) version--;
+    return version;
+  }
+
+  /** Passes over the versions without a list. */
+  pathOf(table: CallTable, name: string, from: number, to: number = this.version): ConversionPath {
+    const conversions: CallConversion[] = [];
+    for (const version of Object.keys(this.changes).map(Number)) {
+      const change = version > from && version <= to ? changeIn(this.changes[version], table, name) : undefined;
+      if (change === undefined) continue;
+      if (!isConvertible(change)) return { name, version: version - 1, conversions };
+      conversions.push(change);
+      name = change.as ?? name;
+    }
+    return { name, version: Math.max(from, to), conversions };
+  }
+
+  readonly convert: CallHistory["convert"] = (table, text, from, run) => {
+    let listed = from;
+    while (this.changes[listed + 1] !== undefined) listed++;
+    const { calls, isList } = table === "commands"
+      ? parseCommands({ value: text }, this.names.commands, false)
+      : { calls: [parseQuery(text, this.names.queries, false)], isList: false };
+    const paths = calls.map(([name]) => this.pathOf(table, name, from, listed));
+    const stuck = paths.find(({ version }) => version < this.version);
+    if (stuck !== undefined) throw new RefusalError(REFUSALS.outdatedCall(from, stuck.version + 1));
+    if (paths.every(({ conversions }) => conversions.length === 0)) return run(text);
+    const converted = paths.map((path, position) => callAfter(path, calls[position]![1]));
+    const result = run(JSON.stringify(isList ? converted : converted[0]));
+    const parsed = result === undefined ? undefined : fromJson(result);
+    const answers = (isList ? parsed as unknown[] : [parsed])
+      .map((answer, position) => convertPart(paths[position]!.conversions.toReversed(), "answer", answer));
+    const json: string | undefined = JSON.stringify(isList ? answers : answers[0]);
+    return table === "commands" ? withinResultLimit(json, MAX_KEYED_RESULT_BYTES) : json;
+  };
+}
+
+export function callAfter({ name, conversions }: ConversionPath, old: unknown): Call {
+  const argument = convertPart(conversions, "argument", old);
+  return argument === undefined ? [name] : [name, argument];
+}

@@ -1,0 +1,61 @@
+// Keeps the `DeployRecord` in the layout. The node does that, so it also works for a file with the library of 0.7.
+import type { Workspace } from "./workspace.ts";
+import { type Build, type Keys, MACHINE_PREFIX, type PlannedStep, type Program } from "./program.ts";
+import { type DeployRecord, type Layout, LAYOUT_KEY, NO_LAYOUT, parseLayout, versionIn } from "./layout.ts";
+import { fnv1a } from "../../state/hash.ts";
+import { fromJson } from "../../state/json.ts";
+import { isSameBuild } from "./build_id.ts";
+
+/** Every page writes the layout, and a full store has only a small reserve for it. */
+const RECORDED_VERSIONS = 32;
+
+function stepsHash({ steps }: Build, version: number): number {
+  return fnv1a(steps.filter((step) => step.version === version).map(({ id }) => id).join());
+}
+
+function amend(keys: Keys, change: DeployRecord): void {
+  const text = keys.peek(LAYOUT_KEY);
+  const layout = parseLayout(text);
+  if (layout === NO_LAYOUT) return;
+  const deploy = { ...layout.deploy, ...change, ...(!hasUserSteps(layout.steps) && { buildId: undefined }) };
+  keys.set(LAYOUT_KEY, JSON.stringify({ ...fromJson<object>(text!), deploy }));
+}
+
+/** Returns whether any of these steps runs a function of a migration. */
+export function hasUserSteps(steps: readonly PlannedStep[]): boolean {
+  return steps.some(({ kind }) => kind !== "index");
+}
+
+/** Calls `runPage`, and records the build if that has switched the version. */
+export function recordingDeploy({ build, buildId, calls }: Program, keys: Workspace, runPage: () => void): void {
+  const from = versionIn(keys.peek(MACHINE_PREFIX));
+  const { deploy = {} } = parseLayout(keys.peek(LAYOUT_KEY));
+  runPage();
+  if (!keys.checksDeploys) return;
+  const { oldest, version } = build!;
+  if (from === version) return amend(keys, deploy);
+  const applied: Record<number, number> = {};
+  for (let number = Math.max(oldest, version - RECORDED_VERSIONS) + 1; number <= version; number++) {
+    const hash = number > (from ?? 0) ? stepsHash(build!, number) : deploy.applied?.[number];
+    if (hash !== undefined) applied[number] = hash;
+  }
+  amend(keys, { ...deploy, buildId, applied, oldestCaller: calls?.oldest ?? version });
+}
+
+/** Hands the pending steps to another build, or with `null` to any. */
+export function handOver(keys: Keys, buildId: string | null): void {
+  amend(keys, { buildId: buildId ?? undefined });
+}
+
+/** Returns whether a build may run the pending steps, and the calls that convert what they read. */
+export function mayConvert({ deploy }: Layout, buildId: string | undefined): boolean {
+  return deploy?.buildId === undefined || isSameBuild(deploy.buildId, buildId);
+}
+
+/** Returns the versions that have taken effect with other steps. A migration that was deleted or emptied passes. */
+export function editedVersions(build: Build, { deploy }: Layout): number[] {
+  return [...new Set(build.steps.map(({ version }) => version))].filter((version) => {
+    const applied = deploy?.applied?.[version];
+    return applied !== undefined && applied !== stepsHash(build, version);
+  });
+}
