@@ -137,8 +137,8 @@ export class PaxosClient extends ComposedCalls {
   private constructor(router: Router, maxOutageMs: number) {
     const outages = new OutageMonitor((node) => router.tracker.survey(node), maxOutageMs);
     const compoundWrite = router.compoundWrite.bind(router);
-    const bindingSupport = new BindingSupport(router.exchange.options.local, () => askProtocolVersion(router));
-    super((giveUp) => outages.limit(undefined, giveUp), compoundWrite, bindingSupport);
+    const protocol = { local: router.exchange.options.local, ask: () => askProtocolVersion(router) };
+    super((giveUp) => outages.limit(undefined, giveUp), compoundWrite, protocol);
     this.#router = router;
     const answers = async (node: string, timeoutMs: number) => await this.status(node, { timeoutMs }) !== null;
     const isSilent = (node: string) => router.exchange.link.hasSilentConnection?.(node) ?? false;

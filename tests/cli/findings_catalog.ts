@@ -112,6 +112,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: ["doctor", "status"],
     next: "[Repair the node](../guides/recovery.md#repair-a-node). If the state is from a later release, install that.",
   },
+  different_builds: {
+    meaning: "A majority has a new version of the state machine, but no [build](machines.md#which-build-migrates) of it has a majority.",
+    fails: WARNING,
+    next: "Replace the wrong build before you restart the remaining nodes.",
+  },
   diverged: {
     meaning: "No majority of the members shares a state, as when two of two members differ.",
     fails: NOT_READY,
@@ -121,6 +126,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     meaning: "A copy of a node's state file runs beside the original. The probes fail on the copy.",
     fails: NOT_READY,
     next: "Stop the copy.",
+  },
+  edited_migration: {
+    meaning: "A migration in the node's file has other steps than those with which its version has taken effect.",
+    fails: WARNING,
+    next: "Move the new steps to a new version.",
   },
   fatal_call: {
     meaning: "The node refuses a call in which it has [crashed twice](machines.md#calls-that-end-the-process).",
@@ -224,7 +234,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Correct the file as the finding says, or go back to the old one. The data is unchanged.",
   },
   missing_command: {
-    meaning: "Timers are due, but the state machine no longer has their command.",
+    meaning: "The node's file has neither the command of some timers, nor a [conversion](machines.md#calls-across-versions) for them.",
     fails: WARNING,
     next: "Deploy the command again, or [redirect or cancel them](machines.md#list-cancel-and-retry).",
   },
@@ -285,6 +295,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     meaning: "Nodes or clients disagree on the cluster name, initial members, addresses, mode or lease length.",
     fails: PROBLEM,
     next: "Make the configurations agree, and restart the node.",
+  },
+  other_file: {
+    meaning: "Another [build](machines.md#which-build-migrates) of the same version is migrating the data, and runs the calls meanwhile.",
+    fails: [],
+    next: "Finish the deploy.",
   },
   other_machine: {
     meaning: "The node cannot join, because it lacks the cluster's state machine or its version.",

@@ -34,7 +34,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   readonly #updates: UpdateQueues = new UpdateQueues(this);
   readonly #limitOutage: (giveUp: (reason: string) => void) => () => void;
   readonly #compoundWrite: CompoundWrite;
-  readonly #bindingSupport: BindingSupport | undefined;
+  readonly #protocol: ProtocolSource;
   #isClosed = false;
 
   /**
@@ -46,12 +46,12 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   constructor(
     limitOutage: (giveUp: (reason: string) => void) => () => void = () => () => {},
     compoundWrite: CompoundWrite = (options, write) => write(options),
-    bindingSupport?: BindingSupport,
+    protocol: ProtocolSource = { ask: () => Promise.resolve(undefined) },
   ) {
     super();
     this.#limitOutage = limitOutage;
     this.#compoundWrite = compoundWrite;
-    this.#bindingSupport = bindingSupport;
+    this.#protocol = protocol;
   }
 
   /** Reads a value. */
@@ -204,7 +204,8 @@ export abstract class ComposedCalls extends DeprecatedCalls {
     const [definition, options] = typeof given === "function"
       ? [(given as Machine).definition, more]
       : [undefined, given as MachineOptions];
-    return createProxy(new CallBinder(definition, this.#bindingSupport), options, {
+    return createProxy(definition, options, {
+protocol: this.#protocol,
       propose: (value, options) => this.propose(value, options),
       get: (options) => this.get(options),
       watch: (key, options) => this[WATCH_QUERY](key, options),

@@ -87,18 +87,34 @@ export interface MachineProxy<Machine extends MachineType> extends MachineClient
   ): AsyncGenerator<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>, void, void>;
 }
 
+let binding: typeof import("./binding.ts") | undefined;
+let loading: Promise<NonNullable<typeof binding>> | undefined;
+
 interface Transport {
+  readonly protocol: ProtocolSource;
   propose(value: string, options: CallOptions): Promise<ProposeOutcome>;
   get(options: GetOptions): Promise<GetOutcome>;
   watch(key: string, options: WatchOptions): AsyncIterable<{ readonly value: string | null }>;
 }
 
 export function createProxy<Machine extends MachineType>(
-  binder: CallBinder,
+  definition: object | undefined,
   defaults: MachineOptions,
   transport: Transport,
 ): MachineProxy<Machine> {
-  const { version: usual, ...options } = { ...defaults };
+  const { version: usual = versionOf(definition), ...options } = { ...defaults };
+  const { calls = {} } = Object(definition);
+  function encode(table: CallTable, name: string, text: string, version: number | undefined): string | Promise<string> {
+    // Built-in calls have no versions.
+    if (String(name).startsWith(".")) return text;
+    if (version === undefined) {
+      transport.protocol.local?.noteUnbound?.(table, name);
+      return text;
+    }
+    if (binding !== undefined) return binding.bindCall(transport.protocol, calls, { table, name, text, version });
+    loading ??= import("./binding.ts").then((loaded) => binding = loaded);
+    return loading.then(() => encode(table, name, text, version));
+  }
   async function* answers(key: string | Promise<string>, options: WatchOptions): AsyncGenerator<unknown, void, void> {
     for await (const { value } of transport.watch(await key, options)) yield fromJson(value ?? "null");
   }
@@ -109,7 +125,7 @@ export function createProxy<Machine extends MachineType>(
       const reason = optionsError(given, COMMAND_OPTIONS) ?? versionError(version);
       if (reason !== null) return { outcome: "not_chosen", reason, cause: "refused", kind: "argument", node: null };
       const once = idempotencyOptions(idempotencyKey ?? undefined);
-      const call = binder.bind("commands", name, encodeCall(name, given), version);
+      const call = encode("commands", name, encodeCall(name, given), version);
       const outcome = await transport.propose(typeof call === "string" ? call : await call, {
         ...options,
         ...own,
@@ -121,7 +137,7 @@ export function createProxy<Machine extends MachineType>(
     ask: async (name: string, ...given: readonly unknown[]) => {
       const { version = usual, ...own } = Object(given[1]);
       const mistake = optionsError(given, CALL_OPTIONS) ?? versionError(version);
-      const call = mistake === null ? binder.bind("queries", name, encodeCall(name, given), version) : "";
+      const call = mistake === null ? encode("queries", name, encodeCall(name, given), version) : "";
       const key = typeof call === "string" ? call : await call;
       const reason = mistake ?? queryTooLong(key);
       if (reason !== null) return { outcome: "refused", reason, cause: "refused", kind: "argument" };
@@ -136,9 +152,21 @@ export function createProxy<Machine extends MachineType>(
       const mistake = versionError(version);
       if (mistake !== null) throw new TypeError(mistake);
       const call = JSON.stringify(argument === undefined ? [name] : [name, argument]);
-      return answers(binder.bind("queries", name, call, version), { ...options, ...(signal && { signal }) });
+      return answers(encode("queries", name, call, version), { ...options, ...(signal && { signal }) });
     },
   } as MachineProxy<Machine>;
+}
+
+/** Returns `undefined` for a machine without `migrations`, whose calls stay unbound. */
+function versionOf(definition: object | undefined): number | undefined {
+  const { name, version = 1, migrations, calls } = Object(definition);
+  if (migrations === undefined) return undefined;
+  if (version === 1 || calls?.[version] !== undefined) return version;
+  // Guessing none would lose data, and guessing all would stop the application.
+  throw new TypeError(
+    `${name} does not say which calls version ${version} has changed: ` +
+      `list them in calls: { ${version}: { NAME: { argument, answer } } }, or write { ${version}: {} } for none`,
+  );
 }
 
 function versionError(version: unknown): string | null {

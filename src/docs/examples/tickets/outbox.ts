@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { PaxosClient } from "@paxos/client";
-import type { default as Shop, Order } from "./shop.ts";
+import Shop, { type Order } from "./shop.ts";
 
 /** Sends each confirmation at least once: if a process dies between `send` and `confirmMail`, it is sent again. */
 export async function runOutbox(client: PaxosClient, send: (order: Order) => unknown, signal: AbortSignal) {
-  const shop = client.machine<typeof Shop>();
+  const shop = client.machine(Shop);
   while (!signal.aborted) {
     try {
       for await (const key of shop.watch("nextMail", undefined, { signal })) {

@@ -1,3 +1,4 @@
+import process from "node:process";
 import { collection, defineMachine, Refusal, withSchema } from "@paxos/client/machine";
 import { z } from "zod";
 
@@ -18,7 +19,10 @@ type MailKey = [queuedAt: number, orderId: string];
 
 export default defineMachine({
   name: "tickets",
+  version: 1,
   migrations: {},
+  // Set this to the commit in each deploy, so that an abandoned build cannot migrate the data.
+  buildId: process.env.BUILD_ID,
   timeLimitMs: 1000,
   idempotencyTtlMs: 3_600_000,
   collections: {

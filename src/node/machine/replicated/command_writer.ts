@@ -140,7 +140,8 @@ export class CommandWriter extends DirectWriter {
     if (update.idempotencyKey !== undefined && !update.mayIgnoreKey) return refusedOutput(REFUSALS.noIdempotency());
     const keys = this.#workspace();
     try {
-      if (!isMigration(update)) this.#checkVersion();
+      // The upkeep of a deploy is what makes the file fit the data.
+      if (!isUpkeep(update) || this.program.build === undefined) this.#checkVersion();
       return runCommand(this.program, keys, update, place);
     } catch (error) {
       // The stack overflows at a different depth on each node, and all must find the instance equally full.
