@@ -44,8 +44,7 @@ import { RollCall } from "./routing/roll_call.ts";
 import { Router } from "./routing/router.ts";
 import type { Member } from "../node/state/members.ts";
 import { watchEvents } from "./calls/watching.ts";
-import { askProtocolVersion, advanceInstance, proposeUpdate, removeMember } from "./calls/writes.ts";
-import { BindingSupport } from "./calls/binding.ts";
+import { advanceInstance, askProtocolVersion, proposeUpdate, removeMember } from "./calls/writes.ts";
 
 export type * from "./public_types.ts";
 export type { ExplainedResult, GetOutcome, NodeAddress, ProposeOutcome, RefusalCause, StatusResult, WatchEvent };

@@ -113,7 +113,8 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "[Repair the node](../guides/recovery.md#repair-a-node). If the state is from a later release, install that.",
   },
   different_builds: {
-    meaning: "A majority has a new version of the state machine, but no [build](machines.md#which-build-migrates) of it has a majority.",
+    meaning:
+      "A majority has a new version of the state machine, but no [build](machines.md#which-build-migrates) of it has a majority.",
     fails: WARNING,
     next: "Replace the wrong build before you restart the remaining nodes.",
   },
@@ -234,7 +235,8 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Correct the file as the finding says, or go back to the old one. The data is unchanged.",
   },
   missing_command: {
-    meaning: "The node's file has neither the command of some timers, nor a [conversion](machines.md#calls-across-versions) for them.",
+    meaning:
+      "The node's file has neither the command of some timers, nor a [conversion](machines.md#calls-across-versions) for them.",
     fails: WARNING,
     next: "Deploy the command again, or [redirect or cancel them](machines.md#list-cancel-and-retry).",
   },
@@ -297,7 +299,8 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Make the configurations agree, and restart the node.",
   },
   other_file: {
-    meaning: "Another [build](machines.md#which-build-migrates) of the same version is migrating the data, and runs the calls meanwhile.",
+    meaning:
+      "Another [build](machines.md#which-build-migrates) of the same version is migrating the data, and runs the calls meanwhile.",
     fails: [],
     next: "Finish the deploy.",
   },

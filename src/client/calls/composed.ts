@@ -13,7 +13,6 @@ import {
 import type { GetOutcome, UpdateOutcome, WatchEvent } from "../api/outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
 import { ALL_VALUES, keyError } from "../../node/state/limits.ts";
-import { type BindingSupport, CallBinder } from "./binding.ts";
 import {
   createProxy,
   type MachineClient,
@@ -21,6 +20,7 @@ import {
   type MachineProxy,
   type MachineType,
 } from "./machine_proxy.ts";
+import type { ProtocolSource } from "./binding.ts";
 
 /** The method that follows the answers of a query. It is a symbol, because it is not part of the API. */
 export const WATCH_QUERY: unique symbol = Symbol("watch query");
@@ -205,7 +205,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
       ? [(given as Machine).definition, more]
       : [undefined, given as MachineOptions];
     return createProxy(definition, options, {
-protocol: this.#protocol,
+      protocol: this.#protocol,
       propose: (value, options) => this.propose(value, options),
       get: (options) => this.get(options),
       watch: (key, options) => this[WATCH_QUERY](key, options),

@@ -3,9 +3,10 @@ import type { CallOptions, GetOptions, WatchOptions } from "../api/options.ts";
 import type { FailureKind, GetOutcome, ProposeOutcome } from "../api/outcomes.ts";
 import { kindOf } from "../transport/answers.ts";
 import { idempotencyOptions } from "./writes.ts";
-import type { CallBinder } from "./binding.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { queryTooLong } from "../../node/state/limits.ts";
+import type { CallTable } from "../../node/machine/replicated/program.ts";
+import type { ProtocolSource } from "./binding.ts";
 
 const CALL_OPTIONS = ["node", "timeoutMs", "version"];
 const COMMAND_OPTIONS = ["idempotencyKey", ...CALL_OPTIONS];

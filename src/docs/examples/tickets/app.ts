@@ -7,7 +7,10 @@ import { cors } from "hono/cors";
 import { streamSSE } from "hono/streaming";
 import Shop from "./shop.ts";
 
-const PAGE = readFileSync(new URL("page.html", import.meta.url), "utf8").replace("MACHINE_VERSION", String(Shop.definition.version));
+const PAGE = readFileSync(new URL("page.html", import.meta.url), "utf8").replace(
+  "MACHINE_VERSION",
+  String(Shop.definition.version),
+);
 const STATUS = { argument: 400, refusal: 409, bug: 500, unavailable: 503, unknown: 504 } as const;
 
 /** A tab outlives a deploy, so its calls have the version of its page. */
@@ -34,7 +37,10 @@ export function createApp(node: EmbeddedNode, stopping: AbortSignal, origins: st
   for (const command of ["hold", "release", "buy"] as const) {
     app.post(`/${command}`, async (c) => {
       const body = await c.req.json().catch(() => null);
-      const write = await shop.do(command, body as never, { ...versionOf(c), idempotencyKey: c.req.header("Idempotency-Key") });
+      const write = await shop.do(command, body as never, {
+        ...versionOf(c),
+        idempotencyKey: c.req.header("Idempotency-Key"),
+      });
       return write.outcome === "chosen" ? c.json(write.answer) : fail(c, write);
     });
   }
@@ -43,7 +49,10 @@ export function createApp(node: EmbeddedNode, stopping: AbortSignal, origins: st
     return read.outcome === "value" ? c.json(read.answer) : fail(c, read);
   });
   app.get("/seats", (c) => {
-    const maps = shop.watch("seatMap", undefined, { ...versionOf(c), signal: AbortSignal.any([c.req.raw.signal, stopping]) });
+    const maps = shop.watch("seatMap", undefined, {
+      ...versionOf(c),
+      signal: AbortSignal.any([c.req.raw.signal, stopping]),
+    });
     return streamSSE(c, async (stream) => {
       for await (const map of maps) await stream.writeSSE({ data: JSON.stringify(map) });
     });
