@@ -46,7 +46,8 @@ const Shop = defineMachine({
   queries: { count: ({ orders }) => orders.byEmail.scan({ prefix: ["user0@example.com"] }).length },
 });
 
-const [startMs, before] = [performance.now(), process.cpuUsage()];
+const startMs = performance.now();
+const before = process.cpuUsage();
 await using node = await runNode({ machine: Shop, stateDir });
 const shop = node.client.machine<typeof Shop>({ timeoutMs: 60_000 });
 for (let first = 0; step === "load" && first < items; first += BATCH) {

@@ -17,7 +17,6 @@ import { asTyped } from "./self.ts";
 import type { Terminal } from "./terminal.ts";
 import { secretWarnings } from "../../system/security/secret.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
-import { outageCause } from "./outage_cause.ts";
 
 export const TIMEOUT = { "timeout TIME": "how long to wait, such as 500ms or 1m (default: 5s)" } as const;
 export const WRITE_TIMEOUT = {
@@ -60,7 +59,7 @@ export async function withClient<T>(
     ...(secretFile !== undefined && { secretFile }),
     locate: () => currentNodes(configuration),
   });
-  client.outages.findCause = () => outageCause(client, configuration);
+  client.outages.findCause = async () => (await import("./outage_cause.ts")).outageCause(client, configuration);
   try {
     const explained = <T>(outcome: Promise<T>) => explainWait(client, configuration, terminal, outcome);
     return await use(client, { configuration, explained });

@@ -38,7 +38,10 @@ export function unbind(text: string): readonly [call: string, binding: Binding |
   return [text.slice(0, 1 - suffix.length), { since: Number(since ?? version), version: Number(version) }];
 }
 
-/** Returns whether a cluster may have members that refuse a bound call. A new node reports version 1 until it has joined. */
+/**
+ * Returns whether a cluster may have members that refuse a bound call. A new node reports version 1 until it has
+ * joined.
+ */
 export function refusesBindings(protocolVersion: number): boolean {
   return protocolVersion > 1 && !rulesOf(Math.min(protocolVersion, NEWEST_VERSION)).checksDeploys;
 }

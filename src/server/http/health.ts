@@ -21,7 +21,9 @@ interface Clock {
 
 const SYSTEM_CLOCK: Clock = { now: () => performance.now(), sleep: (ms) => within(ms, new Promise(() => {})) };
 
-/** `serving` also requires that the calls of the node's own version can run. A deploy that waited for it would stall. */
+/**
+ * `serving` also requires that the calls of the node's own version can run. A deploy that waited for it would stall.
+ */
 type ReadinessCheck = "readyz" | "serving";
 
 /** Answers `/healthz`, `/livez`, `/readyz` and `/serving`. */

@@ -1,5 +1,5 @@
-// A build ID comes from a definition's `buildId`, or else from the files that `serve` has loaded. It never comes from the
-// text of functions, which bundlers and runtimes change.
+// A build ID comes from a definition's `buildId`, or else from the files that `serve` has loaded. It never comes from
+// the text of functions, which bundlers and runtimes change.
 import { fnv1a } from "../../state/hash.ts";
 
 const DECLARED = "id ";
