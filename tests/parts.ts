@@ -38,6 +38,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/network/host_limits_test.ts",
     "tests/long/rotation_test.ts",
     "tests/long/fatal_calls_test.ts",
+    "tests/long/harmful_indexes_test.ts",
     "tests/embed/migrations_test.ts",
     "tests/server/consul/leaks_test.ts",
     "tests/server/consul/orphans_test.ts",
