@@ -10,6 +10,7 @@ import type { Server } from "../server/host/server.ts";
 import { sleep } from "../system/platform/steady_timers.ts";
 import { keyedRuntimeOf } from "../node/machine/keyed/keyed_runtime.ts";
 import { isExclusive } from "../node/machine/replicated/layout.ts";
+import { loadBinding } from "../client/calls/machine_proxy.ts";
 
 /**
  * How long startup waits for the node to be ready. One with a full disk never is, and the client's calls then report
@@ -18,7 +19,7 @@ import { isExclusive } from "../node/machine/replicated/layout.ts";
 const READY_TIMEOUT_MS = 5000;
 
 /** Opens a client that prefers this node. Messages are copied, so that the program cannot alter the node's state. */
-export function openLocalClient(
+export async function openLocalClient(
   server: Server,
   { cluster, nodes, secretFile }: ClusterConfiguration,
   warn: (text: string) => void,
@@ -37,7 +38,8 @@ export function openLocalClient(
     noteUnbound: warningOfUnbound(server, warn),
   };
   const addresses = { ...Object.fromEntries(nodes), [name]: parseAddress(voter.address)! };
-  return PaxosClient.open({ cluster, nodes: addresses, secretFile, localNode });
+  await loadBinding();
+  return await PaxosClient.open({ cluster, nodes: addresses, secretFile, localNode });
 }
 
 /** Returns a function that warns of the first unbound call that the data's version might misread. */

@@ -12,7 +12,7 @@ const UNBOUND = "paxos: calls run unbound until all nodes have release 0.8, so d
 /** Tells a client the protocol version of its cluster. */
 export interface ProtocolSource {
   readonly local?: LocalNode | undefined;
-  /** Returns `undefined` if no node tells. */
+  /** Returns `undefined` if no node answers soon. */
   ask(): Promise<number | undefined>;
 }
 
@@ -20,23 +20,29 @@ const SUPPORT = new WeakMap<ProtocolSource, BindingSupport>();
 
 /** Finds out whether the cluster takes bound calls. */
 class BindingSupport {
-  #known: boolean | Promise<boolean> = false;
+  #known = false;
+  #asking: Promise<boolean | null> | null = null;
   #askAtMs = -Infinity;
   #hasWarned = false;
 
   constructor(private readonly source: ProtocolSource) {}
 
-  get isSupported(): boolean | Promise<boolean> {
+  isSupported(untilMs: number): boolean | Promise<boolean> {
     const known = this.source.local?.protocolVersion?.();
     if (known !== undefined) return this.#judge(known);
     if (performance.now() < this.#askAtMs) return this.#known;
-    this.#askAtMs = Infinity;
-    return this.#known = this.source.ask().catch(() => undefined).then((version = 1) => {
-      // In doubt the call is bound, because a refusal loses nothing.
-      const isSupported = this.#known = this.#judge(version);
-      if (!isSupported || version === 1) this.#askAtMs = performance.now() + RECHECK_MS;
-      return isSupported;
-    });
+    this.#asking ??= this.#ask();
+    // In doubt the call is bound, because a refusal loses nothing.
+    return this.#asking.then((answer) => answer ?? (performance.now() >= untilMs || this.isSupported(untilMs)));
+  }
+
+  async #ask(): Promise<boolean | null> {
+    const version = await this.source.ask().catch(() => 1);
+    this.#asking = null;
+    if (version === undefined) return null;
+    this.#known = this.#judge(version);
+    this.#askAtMs = this.#known && version > 1 ? Infinity : performance.now() + RECHECK_MS;
+    return this.#known;
   }
 
   #judge(protocolVersion: number): boolean {
@@ -50,10 +56,12 @@ class BindingSupport {
 export function bindCall(
   source: ProtocolSource,
   changes: CallChanges,
-  { table, name, text, version }: Readonly<{ table: CallTable; name: string; text: string; version: number }>,
+  { table, name, text, version, untilMs }: Readonly<
+    { table: CallTable; name: string; text: string; version: number; untilMs: number }
+  >,
 ): string | Promise<string> {
   if (!SUPPORT.has(source)) SUPPORT.set(source, new BindingSupport(source));
-  const { isSupported } = SUPPORT.get(source)!;
+  const isSupported = SUPPORT.get(source)!.isSupported(untilMs);
   const bound = bind(text, { since: unchangedSince(changes, table, name, version), version });
   const choose = (isSupported: boolean): string => isSupported ? bound : text;
   return typeof isSupported === "boolean" ? choose(isSupported) : isSupported.then(choose);

@@ -46,7 +46,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   constructor(
     limitOutage: (giveUp: (reason: string) => void) => () => void = () => () => {},
     compoundWrite: CompoundWrite = (options, write) => write(options),
-    protocol: ProtocolSource = { ask: () => Promise.resolve(undefined) },
+    protocol: ProtocolSource = { ask: () => Promise.resolve(1) },
   ) {
     super();
     this.#limitOutage = limitOutage;

@@ -1,5 +1,5 @@
 import type { Answer, Arguments, Names } from "../../machine/definition.ts";
-import type { CallOptions, GetOptions, WatchOptions } from "../api/options.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS, type GetOptions, type WatchOptions } from "../api/options.ts";
 import type { FailureKind, GetOutcome, ProposeOutcome } from "../api/outcomes.ts";
 import { kindOf } from "../transport/answers.ts";
 import { idempotencyOptions } from "./writes.ts";
@@ -8,6 +8,8 @@ import { queryTooLong } from "../../node/state/limits.ts";
 import type { CallTable } from "../../node/machine/replicated/program.ts";
 import type { ProtocolSource } from "./binding.ts";
 
+/** After a shorter wait for the protocol version, a call keeps its timeout, whose default depends on its size. */
+const UNCOUNTED_WAIT_MS = 500;
 const CALL_OPTIONS = ["node", "timeoutMs", "version"];
 const COMMAND_OPTIONS = ["idempotencyKey", ...CALL_OPTIONS];
 
@@ -91,6 +93,11 @@ export interface MachineProxy<Machine extends MachineType> extends MachineClient
 let binding: typeof import("./binding.ts") | undefined;
 let loading: Promise<NonNullable<typeof binding>> | undefined;
 
+/** An embedded node calls this at its start, so that its first bound call gets ahead of a `stop` too. */
+export function loadBinding(): Promise<NonNullable<typeof binding>> {
+  return loading ??= import("./binding.ts").then((loaded) => binding = loaded);
+}
+
 interface Transport {
   readonly protocol: ProtocolSource;
   propose(value: string, options: CallOptions): Promise<ProposeOutcome>;
@@ -105,44 +112,48 @@ export function createProxy<Machine extends MachineType>(
 ): MachineProxy<Machine> {
   const { version: usual = versionOf(definition), ...options } = { ...defaults };
   const { calls = {} } = Object(definition);
-  function encode(table: CallTable, name: string, text: string, version: number | undefined): string | Promise<string> {
+  function encode(
+    table: CallTable,
+    name: string,
+    text: string,
+    version: number | undefined,
+    timeoutMs: number = DEFAULT_TIMEOUT_MS,
+  ): string | Promise<string> {
     // Built-in calls have no versions.
     if (String(name).startsWith(".")) return text;
     if (version === undefined) {
       transport.protocol.local?.noteUnbound?.(table, name);
       return text;
     }
-    if (binding !== undefined) return binding.bindCall(transport.protocol, calls, { table, name, text, version });
-    loading ??= import("./binding.ts").then((loaded) => binding = loaded);
-    return loading.then(() => encode(table, name, text, version));
+    const call = { table, name, text, version, untilMs: performance.now() + timeoutMs };
+    return binding?.bindCall(transport.protocol, calls, call) ??
+      loadBinding().then(({ bindCall }) => bindCall(transport.protocol, calls, call));
   }
-  async function* answers(key: string | Promise<string>, options: WatchOptions): AsyncGenerator<unknown, void, void> {
-    for await (const { value } of transport.watch(await key, options)) yield fromJson(value ?? "null");
-  }
-  // Waiting only if need be keeps a call ahead of a `stop` or `close` that follows it.
   return {
     do: async (name: string, ...given: readonly unknown[]) => {
       const { idempotencyKey, version = usual, ...own } = Object(given[1]);
       const reason = optionsError(given, COMMAND_OPTIONS) ?? versionError(version);
       if (reason !== null) return { outcome: "not_chosen", reason, cause: "refused", kind: "argument", node: null };
       const once = idempotencyOptions(idempotencyKey ?? undefined);
-      const call = encode("commands", name, encodeCall(name, given), version);
-      const outcome = await transport.propose(typeof call === "string" ? call : await call, {
-        ...options,
-        ...own,
-        ...once,
-      });
+      const all = { ...options, ...own, ...once };
+      const call = encode("commands", name, encodeCall(name, given), version, all.timeoutMs);
+      const outcome = await whenEncoded(call, all, transport.propose);
       if (outcome.outcome === "not_chosen") return { ...outcome, kind: kindOf(outcome) };
       return outcome.outcome === "chosen" ? { ...outcome, answer: fromJson(outcome.result ?? "null") } : outcome;
     },
     ask: async (name: string, ...given: readonly unknown[]) => {
       const { version = usual, ...own } = Object(given[1]);
-      const mistake = optionsError(given, CALL_OPTIONS) ?? versionError(version);
-      const call = mistake === null ? encode("queries", name, encodeCall(name, given), version) : "";
-      const key = typeof call === "string" ? call : await call;
-      const reason = mistake ?? queryTooLong(key);
-      if (reason !== null) return { outcome: "refused", reason, cause: "refused", kind: "argument" };
-      const outcome = await transport.get({ ...options, ...own, key });
+      const refusal = { outcome: "refused", cause: "refused", kind: "argument" } as const;
+      const reason = optionsError(given, CALL_OPTIONS) ?? versionError(version);
+      if (reason !== null) return { ...refusal, reason };
+      const all = { ...options, ...own };
+      const call = encode("queries", name, encodeCall(name, given), version, all.timeoutMs);
+      const outcome = await whenEncoded(
+        call,
+        all,
+        async (key, rest) => queryTooLong(key) ?? await transport.get({ ...rest, key }),
+      );
+      if (typeof outcome === "string") return { ...refusal, reason: outcome };
       if (outcome.outcome !== "value") return { ...outcome, kind: kindOf(outcome) };
       return { ...outcome, answer: fromJson(outcome.value ?? "null") };
     },
@@ -153,9 +164,42 @@ export function createProxy<Machine extends MachineType>(
       const mistake = versionError(version);
       if (mistake !== null) throw new TypeError(mistake);
       const call = JSON.stringify(argument === undefined ? [name] : [name, argument]);
-      return answers(encode("queries", name, call, version), { ...options, ...(signal && { signal }) });
+      return answersOf(transport, () => encode("queries", name, call, version), {
+        ...options,
+        ...(signal && { signal }),
+      });
     },
   } as MachineProxy<Machine>;
+}
+
+/** It waits only if need be, which keeps a call ahead of a `stop` that follows it. */
+async function whenEncoded<T>(
+  call: string | Promise<string>,
+  options: CallOptions,
+  send: (text: string, options: CallOptions) => Promise<T>,
+): Promise<T> {
+  if (typeof call === "string") return await send(call, options);
+  const startMs = performance.now();
+  const text = await call;
+  const waitedMs = Math.floor(performance.now() - startMs);
+  if (waitedMs < UNCOUNTED_WAIT_MS) return await send(text, options);
+  return await send(text, { ...options, timeoutMs: Math.max((options.timeoutMs ?? DEFAULT_TIMEOUT_MS) - waitedMs, 1) });
+}
+
+/** A watch outlives the upgrade after which it can be bound, so it starts again if its key has changed. */
+async function* answersOf(
+  transport: Transport,
+  encode: () => string | Promise<string>,
+  options: WatchOptions,
+): AsyncGenerator<unknown, void, void> {
+  const key = await encode();
+  let isStale = false;
+  for await (const { value } of transport.watch(key, options)) {
+    isStale = await encode() !== key;
+    if (isStale) break;
+    yield fromJson(value ?? "null");
+  }
+  if (isStale) yield* answersOf(transport, encode, options);
 }
 
 /** Returns `undefined` for a machine without `migrations`, whose calls stay unbound. */

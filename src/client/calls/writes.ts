@@ -125,10 +125,11 @@ async function notSent(router: Router): Promise<ProposeOutcome> {
   return { outcome: "not_chosen", ...await router.stopRefusal(), node: null };
 }
 
-/** Returns `undefined` if no node answers soon. */
+/** Returns `undefined` if no node answers soon, and 1 if the answer does not tell. */
 export async function askProtocolVersion(router: Router): Promise<number | undefined> {
-  const status = await firstStatus(router, await router.candidates(), performance.now() + PROTOCOL_TIMEOUT_MS);
-  return status?.rules?.version;
+  const untilMs = performance.now() + PROTOCOL_TIMEOUT_MS;
+  const status = await firstStatus(router, await router.candidates(), untilMs);
+  return status?.rules?.version ?? (untilMs - performance.now() < PROTOCOL_TIMEOUT_MS / 2 ? undefined : 1);
 }
 
 async function firstStatus(

@@ -7,6 +7,7 @@ import {
   versionIn,
 } from "../../node/machine/replicated/layout.ts";
 import {
+  type DeployRecord,
   type IndexFunction,
   type IndexOutage,
   type IndexReader,
@@ -49,9 +50,9 @@ export class Catalog {
     return this.#parse(keys.get(LAYOUT_KEY));
   }
 
-  /** See `DeployRecord`. It does not count towards the limit of the call. */
-  timerVersionIn(keys: Keys): number | undefined {
-    return this.build && this.#parse(keys.peek(LAYOUT_KEY)).deploy?.timerVersion;
+  /** It does not count towards the limit of the call. */
+  deployIn(keys: Keys): DeployRecord {
+    return (this.build && this.#parse(keys.peek(LAYOUT_KEY)).deploy) ?? {};
   }
 
   #parse(text: string | null): Layout {

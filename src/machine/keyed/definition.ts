@@ -239,9 +239,9 @@ export interface KeyedDefinition<
   >;
   /**
    * For each version, the commands and queries whose name, argument or answer it has changed, by their previous names.
-   * The conversions serve old processes, old web pages and waiting timers. It needs `migrations`.
+   * The conversions serve old processes, old web pages and waiting timers. A removed call has `null`.
    */
-  readonly calls?: Readonly<Record<number, Readonly<Record<string, CallConversion>>>>;
+  readonly calls?: Readonly<Record<number, Readonly<Record<string, CallConversion | null>>>>;
   /**
    * Identifies this build, as a commit does. Only a build that a majority has migrates the data. The default is a hash
    * of the files that `paxos serve` has loaded. An embedded node has no default.

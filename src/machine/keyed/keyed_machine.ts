@@ -35,10 +35,11 @@ import { describeIndexFailure } from "../../node/machine/replicated/indexes/deri
 import { hasIndexRows } from "../../node/machine/replicated/index_rows.ts";
 import { isUpkeep, upkeepUpdate } from "../../node/machine/replicated/upkeep_updates.ts";
 import { storesIndexes } from "../../node/machine/replicated/layout.ts";
-import { canRunTimer, currentTimerCall } from "../migrations/timer_versions.ts";
+import { TimerCall } from "../migrations/timer_versions.ts";
 import { declaredBuildId } from "../../node/machine/replicated/build_id.ts";
 import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
 import { unchangedSince } from "../migrations/call_changes.ts";
+import { tryParse } from "../../node/state/json.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
 
@@ -52,6 +53,7 @@ function createProgram(definition: KeyedFunctions): Program {
   const catalog = new Catalog(definition);
   const handlers = new Handlers(definition, MAX_KEYED_RESULT_BYTES, false);
   const { calls } = catalog;
+  const commands = Object.keys(definition.commands);
   const { buildId } = definition;
   if (buildId !== undefined && (typeof buildId !== "string" || buildId === "")) {
     throw new Error(
@@ -65,7 +67,7 @@ function createProgram(definition: KeyedFunctions): Program {
       oldest: calls.oldest,
       unchangedSince: (...call) => unchangedSince(calls.changes, ...call),
       convert: calls.convert,
-      canRunTimer: (...timer) => canRunTimer(calls, ...timer),
+      canRunTimer: (value, deploy, steps) => new TimerCall(calls, deploy, tryParse(value)).canRunAfter(steps),
     },
     code: {
       commands: calls.names.commands.toSorted(),
@@ -83,19 +85,20 @@ function createProgram(definition: KeyedFunctions): Program {
     changedIndex: (keys) => changedIndex(catalog.collections, keys, catalog.layoutIn(keys)),
     repair: (keys, key, value) => repair(catalog, keys, key, value),
     recurring: periodsOf(definition.commands, definition.recurring),
-    hasCommand: (name) => calls.names.commands.includes(name),
+    hasCommand: (name) => calls.isCurrent("commands", name) || calls.isRenamed(name),
     command(keys, command, place) {
       const collections = catalog.open(keys);
       if (command.timer !== undefined && catalog.build !== undefined && !isRecurrenceKey(command.timer)) {
-        const unstated = catalog.timerVersionIn(keys) ?? calls.version;
-        command = { ...command, value: currentTimerCall(calls, keys, command.value!, unstated) };
+        const call = new TimerCall(calls, catalog.deployIn(keys), tryParse(command.value!)).in(calls.version);
+        if (call === null) keys.defer("the timer is from an earlier version, and has no conversion: add one to calls");
+        command = { ...command, value: JSON.stringify(call) };
       }
-      const timers = timersOf(keys, definition.commands, place, () => catalog.timerVersionIn(keys) && calls.version);
+      const timers = timersOf(keys, commands, place, () => catalog.deployIn(keys).timerVersion && calls.version);
       return handlers.command(collections, command, place, timers);
     },
     query: (keys, key, place) => handlers.query(catalog.open(keys), key, place),
     upgrade(keys, old, place) {
-      const timers = timersArgument(definition.upgrade, timersOf(keys, definition.commands, place)) as [Timers];
+      const timers = timersArgument(definition.upgrade, timersOf(keys, commands, place)) as [Timers];
       synchronous("upgrade", definition.upgrade?.(catalog.open(keys), old as never, momentAt(place), ...timers));
     },
     inspect(saved) {

@@ -1,5 +1,5 @@
 import { atomically, type Keys } from "../../node/machine/replicated/program.ts";
-import { TIME_DIGITS, TIMER_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
+import { TIME_DIGITS, TIMER_PREFIX, withVersion } from "../../node/machine/replicated/timer_rows.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../node/state/limits.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
 import { revisionAt } from "../../node/state/store/steps.ts";
@@ -7,7 +7,6 @@ import { toJson } from "./plain_json.ts";
 import type { Timers } from "./definition.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
 import { parseCommands } from "../calls.ts";
-import { withVersion } from "../migrations/timer_versions.ts";
 
 const padded = (number: number, digits: number): string => String(number).padStart(digits, "0");
 
@@ -17,7 +16,7 @@ const padded = (number: number, digits: number): string => String(number).padSta
  */
 export function timersOf(
   keys: Keys,
-  commands: object,
+  commands: readonly string[],
   { instanceNumber, position, now }: CommandPlace,
   versionOf: () => number | undefined = () => undefined,
 ): Timers {
@@ -30,7 +29,7 @@ export function timersOf(
       if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
         throw machineFailure(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
       }
-      const value = timerCall(name, argument, Object.keys(commands), versionOf());
+      const value = timerCall(name, argument, commands, versionOf());
       const time = padded(Math.max(Math.ceil(at), now + 1), TIME_DIGITS);
       for (;;) {
         const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}`;

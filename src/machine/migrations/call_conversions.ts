@@ -1,6 +1,6 @@
 import { type Call, parseCommands, parseQuery } from "../calls.ts";
 import type { CallConversion, KeyedDefinition, Schema } from "../keyed/definition.ts";
-import { type CallChanges, changeIn, parseCallName } from "./call_changes.ts";
+import { type CallChanges, changeIn, isNewName, parseCallName } from "./call_changes.ts";
 import type { CallHistory, CallTable } from "../../node/machine/replicated/program.ts";
 import { MAX_KEYED_RESULT_BYTES } from "../../node/state/limits.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
@@ -18,8 +18,8 @@ export interface ConversionPath {
 
 const PARTS: Readonly<Record<string, string>> = { as: "string", argument: "function", answer: "function" };
 
-function isConvertible({ as, argument, answer }: CallConversion): boolean {
-  return (as ?? argument ?? answer) !== undefined;
+function isConvertible(change: CallConversion | null | undefined): change is CallConversion {
+  return (change?.as ?? change?.argument ?? change?.answer) !== undefined;
 }
 
 /** Each function gets JSON, as it would from a caller, and as the next version's code would. */
@@ -60,27 +60,31 @@ export class CallConversions {
     }
   }
 
-  #declare(version: number, key: string, change: CallConversion): void {
+  #declare(version: number, key: string, change: CallConversion | null): void {
     const subject = `${JSON.stringify(key)} in the calls of version ${version}`;
     if (
-      typeof change !== "object" || !change ||
-      Object.entries(change).some(([part, value]) => PARTS[part] !== typeof value)
+      typeof change !== "object" || Object.entries(change ?? {}).some(([part, value]) => PARTS[part] !== typeof value)
     ) {
       throw new Error(
         `${subject} is invalid: give it a name as "as", functions as "argument" and "answer", or nothing: {}`,
       );
     }
     const [candidates, name] = parseCallName(key);
+    let isRemoved = false;
     const tables = candidates.filter((table) => {
       let current = name;
       for (const [number, list] of Object.entries(this.changes)) {
-        if (Number(number) >= version) current = changeIn(list, table, current)?.as ?? current;
+        const later = Number(number) >= version ? changeIn(list, table, current) : undefined;
+        if (later === null) return isRemoved = true;
+        current = later?.as ?? current;
       }
       return this.isCurrent(table, current);
     });
     // With a misspelled name, the real call would count as unchanged.
-    if (tables.length === 0) throw new Error(`${subject} leads to no command or query: correct the name, or remove it`);
-    if (tables.length > 1 && isConvertible(change)) {
+    if (tables.length === 0) {
+      throw new Error(`${subject} leads to no command or query: correct the name, or give a removed one null`);
+    }
+    if (tables.length > 1 && !isRemoved && isConvertible(change)) {
       throw new Error(`${subject} is both a command and a query: write "commands.${name}" or "queries.${name}"`);
     }
     for (const table of tables) if (!this.names[table].includes(name)) this.names[table].push(name);
@@ -88,6 +92,10 @@ export class CallConversions {
 
   isCurrent(table: CallTable, name: string): boolean {
     return Object.hasOwn(this.definition[table] ?? {}, name);
+  }
+
+  isRenamed(command: string): boolean {
+    return Object.values(this.changes).some((list) => changeIn(list, "commands", command)?.as !== undefined);
   }
 
   /** The oldest version whose calls can all be converted. */
@@ -101,8 +109,10 @@ export class CallConversions {
   pathOf(table: CallTable, name: string, from: number, to: number = this.version): ConversionPath {
     const conversions: CallConversion[] = [];
     for (const version of Object.keys(this.changes).map(Number)) {
-      const change = version > from && version <= to ? changeIn(this.changes[version], table, name) : undefined;
-      if (change === undefined) continue;
+      if (version <= from || version > to) continue;
+      const change = changeIn(this.changes[version], table, name);
+      // With a new name and an old version, the argument could have either shape.
+      if (change === undefined && !isNewName(this.changes[version]!, table, name)) continue;
       if (!isConvertible(change)) return { name, version: version - 1, conversions };
       conversions.push(change);
       name = change.as ?? name;

@@ -28,9 +28,8 @@ import { timerCall, timersOf } from "../keyed/timers.ts";
 import type { DeclaredBuild } from "./build.ts";
 import { ConvertingItems, covers } from "./converting_items.ts";
 import { entryOf } from "../keyed/index_entry.ts";
-import { callAfter } from "./call_conversions.ts";
-import { nameAfter, readTimer } from "./timer_versions.ts";
 import { onlyUsed, withDeclaredUses } from "./uses.ts";
+import { TimerCall, withTimerVersions } from "./timer_versions.ts";
 
 /** That of `each` returns the text that it leaves in the store. */
 export type Visitor = (id: string, text: string, isFirst: boolean) => unknown;
@@ -54,7 +53,7 @@ export class Page {
     this.build = catalog.build!;
     this.layout = catalog.layoutIn(keys);
     this.#moment = momentAt(place);
-    this.#timers = timersOf(keys, catalog.definition.commands, place, () => this.#timerVersion);
+    this.#timers = timersOf(keys, catalog.calls.names.commands, place, () => this.#timerVersion);
   }
 
   run(): void {
@@ -62,9 +61,8 @@ export class Page {
     const { version } = this.build;
     const from = versionIn(keys.get(MACHINE_PREFIX));
     if (from !== version) {
-      const listsCalls = from !== null && Object.keys(this.catalog.calls.changes).length > 0;
-      const deploy = listsCalls ? { timerVersion: from, ...this.layout.deploy } : this.layout.deploy;
-      this.layout = { ...this.switchFrom(from), ...(deploy && { deploy }) };
+      const deploy = from === null ? {} : withTimerVersions(this.catalog.calls, from, this.layout.deploy);
+      this.layout = { ...this.switchFrom(from), ...(Object.keys(deploy).length > 0 && { deploy }) };
       keys.set(MACHINE_PREFIX, headerOf({ name, version }));
     }
     this.layout = { ...this.layout, steps: withDeclaredUses(this.layout.steps, this.build) };
@@ -170,13 +168,11 @@ export class Page {
   }
 
   #convertTimer(step: PendingStep, key: string, text: string): void {
-    const { calls } = this.catalog;
     const { call: row, state } = timerOf([key, text], 0);
-    const [[oldName, old], version] = readTimer(calls, row, this.layout.deploy?.timerVersion ?? step.version);
-    const path = calls.pathOf("commands", oldName, version, step.version - 1);
-    if (path.name !== step.target || isRecurrenceKey(key)) return;
-    const [, argument] = callAfter(path, old);
-    const name = nameAfter(calls, step);
+    const timer = new TimerCall(this.catalog.calls, this.layout.deploy ?? {}, row);
+    const name = timer.nameAfter(step);
+    if (name === null || isRecurrenceKey(key)) return;
+    const [, argument] = timer.in(step.version - 1)!;
     const converted = this.#call(step, argument);
     if (converted === undefined && argument !== undefined) {
       throw new Error("the conversion has returned nothing: return the new argument");

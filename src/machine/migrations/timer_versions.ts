@@ -1,57 +1,71 @@
-// A timer is converted when it runs, so `calls` adds no step to a migration. Once a file with `calls` has changed the
-// version, a timer's row states the version of its call: `[NAME, ARGUMENT, { version }]`. A version without a list
+// A timer is converted when it runs, so `calls` adds no step to a migration. Once a version has changed a
+// call, a timer's row states the version of its call: `[NAME, ARGUMENT, { version }]`. A version without a list
 // leaves timers as they are, because a file of 0.7 has none.
 import type { Call } from "../calls.ts";
-import { callAfter, type CallConversions } from "./call_conversions.ts";
-import type { Keys, PlannedStep } from "../../node/machine/replicated/program.ts";
-import { REFUSALS } from "../../node/state/refusals.ts";
+import { callAfter, type CallConversions, type ConversionPath } from "./call_conversions.ts";
+import type { DeployRecord, PlannedStep } from "../../node/machine/replicated/program.ts";
 import { changeIn } from "./call_changes.ts";
-import { tryParse } from "../../node/state/json.ts";
+import { RECORDED_VERSIONS } from "../../node/machine/replicated/deploy_record.ts";
 
-/** Adds a version to the JSON of a call. */
-export function withVersion(call: string, hasArgument: boolean, version: number | undefined): string {
-  if (version === undefined) return call;
-  const rest = hasArgument ? [{ version }] : [null, { version, omitted: true }];
-  return `${call.slice(0, -1)},${JSON.stringify(rest).slice(1)}`;
+/** Returns the record with which a file takes over the timers of a version. */
+export function withTimerVersions({ changes }: CallConversions, from: number, deploy: DeployRecord = {}): DeployRecord {
+  const listed = Object.keys(changes).map(Number);
+  const changed = listed.filter((version) => version > from && Object.keys(changes[version]!).length > 0);
+  if (changed.length === 0) return deploy;
+  return {
+    timerVersion: from,
+    ...deploy,
+    changedCalls: [...deploy.changedCalls ?? [], ...changed].slice(-RECORDED_VERSIONS),
+  };
 }
 
-/** `unstated` is the version of a timer that states none. */
-export function readTimer(calls: CallConversions, row: unknown, unstated: number): readonly [Call, version: number] {
-  const [name, argument, stated] = Array.isArray(row) ? row : [];
-  const call: Call = [name, stated?.omitted ? undefined : argument];
-  const version = Number.isInteger(stated?.version) ? stated.version : unstated;
-  if (calls.isCurrent("commands", name)) return [call, version];
-  // A former name shows that the timer is older than its renaming, even if that was listed only afterwards.
-  const renaming = Object.entries(calls.changes).findLast(([, list]) => changeIn(list, "commands", name)?.as);
-  return [call, Math.min(version, Number(renaming?.[0] ?? Infinity) - 1)];
-}
+/** The call of a timer, on its way to the file's version. */
+export class TimerCall {
+  #name: string;
+  #version: number;
+  readonly #argument: unknown;
 
-/** Returns the call of a due timer in the file's version. One without a conversion waits for another file. */
-export function currentTimerCall(calls: CallConversions, keys: Keys, value: string, unstated: number): string {
-  const [[name, argument], version] = readTimer(calls, tryParse(value), unstated);
-  const path = calls.pathOf("commands", name, version);
-  if (path.version < calls.version) keys.defer(REFUSALS.outdatedCall(version, path.version + 1).text);
-  return JSON.stringify(callAfter(path, argument));
-}
-
-/** Returns the name of a timer after `eachTimer`, which takes the place of that version's conversion. */
-export function nameAfter(calls: CallConversions, { version, target }: PlannedStep): string {
-  return changeIn(calls.changes[version], "commands", target)?.as ?? target;
-}
-
-export function canRunTimer(
-  calls: CallConversions,
-  value: string,
-  unstated: number,
-  steps: readonly PlannedStep[],
-): boolean {
-  let [[name], version] = readTimer(calls, tryParse(value), unstated);
-  for (const step of steps) {
-    if (step.kind !== "eachTimer" || calls.pathOf("commands", name, version, step.version - 1).name !== step.target) {
-      continue;
-    }
-    [name, version] = [nameAfter(calls, step), step.version];
+  constructor(private readonly calls: CallConversions, private readonly deploy: DeployRecord, row: unknown) {
+    const [name, argument, stated] = Array.isArray(row) ? row : [];
+    this.#name = name;
+    this.#argument = stated?.omitted ? undefined : argument;
+    this.#version = Number.isInteger(stated?.version) ? stated.version : deploy.timerVersion ?? calls.version;
+    if (calls.isCurrent("commands", name)) return;
+    // A former name shows that the timer is older than its renaming, even if that was listed only afterwards.
+    const renaming = Object.entries(calls.changes).findLast(([, list]) => changeIn(list, "commands", name)?.as);
+    this.#version = Math.min(this.#version, Number(renaming?.[0] ?? Infinity) - 1);
   }
-  const path = calls.pathOf("commands", name, version);
-  return path.version >= calls.version && calls.isCurrent("commands", path.name);
+
+  /** Returns `null` if it cannot be converted that far. */
+  #pathTo(version: number): ConversionPath | null {
+    const { calls, deploy: { changedCalls = [] } } = this;
+    const isLost = changedCalls.some((other) => other > this.#version && other <= version && !calls.changes[other]);
+    const path = calls.pathOf("commands", this.#name, this.#version, version);
+    return isLost || path.version < version ? null : path;
+  }
+
+  /** Returns `null` if it must wait for another file. */
+  in(version: number): Call | null {
+    const path = this.#pathTo(version);
+    return path && callAfter(path, this.#argument);
+  }
+
+  /** Returns its name after a step of `eachTimer`, which may use the old name or the new; `null` if that skips it. */
+  nameAfter({ kind, target, version }: PlannedStep): string | null {
+    const old = kind === "eachTimer" ? this.#pathTo(version - 1)?.name : undefined;
+    if (old === undefined) return null;
+    const isRenamed = this.#version < version;
+    const name = (isRenamed && changeIn(this.calls.changes[version], "commands", old)?.as) || old;
+    return target === old || target === name ? name : null;
+  }
+
+  /** Runs none of the machine's code. The object is useless afterwards. */
+  canRunAfter(steps: readonly PlannedStep[]): boolean {
+    for (const step of steps) {
+      const name = this.nameAfter(step);
+      if (name !== null) [this.#name, this.#version] = [name, step.version];
+    }
+    const path = this.#pathTo(this.calls.version);
+    return path !== null && this.calls.isCurrent("commands", path.name);
+  }
 }

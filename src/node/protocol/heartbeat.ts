@@ -28,10 +28,19 @@ export interface Hello {
   readonly runtime?: string;
   /**
    * Set if its machine has `migrations`. `indexes` is a hash of their names. `indexState` is `ready`, `building`,
-   * `failed` or `stored`, and absent if the node or its file's library can only store indexes. `id` is its build ID.
+   * `failed` or `stored`, and absent if the node or its file's library can only store indexes. `id` is its build ID,
+   * and `lastStep` the highest version whose migration has a step.
    */
   readonly build?: Readonly<
-    { version: number; indexes: number; hasMistake?: boolean; wantsLease?: boolean; indexState?: string; id?: string }
+    {
+      version: number;
+      indexes: number;
+      hasMistake?: boolean;
+      wantsLease?: boolean;
+      indexState?: string;
+      id?: string;
+      lastStep?: number;
+    }
   >;
   /**
    * Hashes of a keyed machine's file. `shape` covers all that decides which calls it can run, `source` the text of

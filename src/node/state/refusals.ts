@@ -189,7 +189,7 @@ export const REFUSALS = {
     code: "outdated_call",
     text:
       `the call is for version ${version} of the state machine, and version ${changedIn} has no conversion for it: ` +
-      "update the caller, or add one to calls",
+      "update the caller, use the name that the call had then, or add a conversion to calls",
   }),
   noIdempotency: () => ({
     code: "machine_failed",

@@ -161,6 +161,7 @@ const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks:
     wantsLease: flag,
     indexState: text(16),
     id: text(32),
+    lastStep: whole(),
   }),
   file: openRecord({ shape: whole(), source: whole() }, {
     indexSource: whole(),

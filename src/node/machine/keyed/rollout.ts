@@ -135,7 +135,13 @@ export class Rollout {
     return {
       // It can replicate whichever version the chain has chosen.
       machine: { ...this.node.state.runner.identity, newest: ANY_VERSION },
-      build: { version: build.version, indexes: indexesHash(build), ...(id && { id }), ...this.#standing },
+      build: {
+        version: build.version,
+        indexes: indexesHash(build),
+        ...(id && { id }),
+        lastStep: build.steps.at(-1)?.version ?? 0,
+        ...this.#standing,
+      },
     };
   }
 
@@ -178,7 +184,9 @@ export class Rollout {
     return members.names.filter((name) => {
       if (name === self) return false;
       const theirs = this.node.heartbeats.of(name)?.build;
-      if (theirs?.version !== own?.version || theirs?.hasMistake || this.isOtherBuild(theirs?.id)) return true;
+      if (theirs?.version !== own?.version || theirs?.hasMistake || this.isOtherBuild(theirs?.id, theirs?.lastStep)) {
+        return true;
+      }
       // Once no member serves the old version, waiting for an index would close the whole machine.
       return (theirs && storedIndexes.hashOf(theirs)) !== ownHash || (indexRank(theirs) < 0 && this.hasServingPeer);
     });
@@ -191,9 +199,11 @@ export class Rollout {
   }
 
   /** Returns whether a peer with this node's version might convert the data differently. */
-  protected isOtherBuild(id: string | undefined): boolean {
+  protected isOtherBuild(id: string | undefined, lastStep = 0): boolean {
     const { node, node: { state: { runner: { program } } } } = this;
-    return !isSameBuild(id, program.buildId) && this.hasStepsAhead &&
+    const { version, isEmpty } = node.state[DATA_VERSION];
+    const migrates = this.hasStepsAhead || (!isEmpty && lastStep > version);
+    return !isSameBuild(id, program.buildId) && migrates &&
       !new Builds(node, this.#build!.version).arePerHost;
   }
 

@@ -35,7 +35,7 @@ export class TimerAudit {
     if (store === null || data.isRestoring || (env.now() < this.#nextPassAtMs && !isMixed)) return;
     const { build, calls } = program;
     const steps = build === undefined ? [] : stepsAhead(data.layout, data.version, build);
-    const version = data.layout.deploy?.timerVersion ?? data.version;
+    const deploy = { timerVersion: data.version, ...data.layout.deploy };
     let length = 0;
     // An older file will never run a timer again.
     for (const [key, value] of data.hindrance?.kind === "older" ? [] : store.rows.from(this.#cursor)) {
@@ -43,7 +43,7 @@ export class TimerAudit {
       this.#cursor = key;
       if (length >= STEP_LENGTH) return;
       length += key.length + value.length;
-      const canRun = calls?.canRunTimer(value, version, steps) ?? program.hasCommand?.(commandOf({ value }));
+      const canRun = calls?.canRunTimer(value, deploy, steps) ?? program.hasCommand?.(commandOf({ value }));
       if (canRun === false && !isRecurrenceKey(key)) this.#found.add(commandOf({ value }));
     }
     this.#nextPassAtMs = env.now() + (this.#found.size === 0 && !isMixed ? PAUSE_MS : 0);

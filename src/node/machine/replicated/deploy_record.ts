@@ -1,13 +1,13 @@
 // Keeps the `DeployRecord` in the layout. The node does that, so it also works for a file with the library of 0.7.
 import type { Workspace } from "./workspace.ts";
-import { type Build, type Keys, MACHINE_PREFIX, type PlannedStep, type Program } from "./program.ts";
-import { type DeployRecord, type Layout, LAYOUT_KEY, NO_LAYOUT, parseLayout, versionIn } from "./layout.ts";
+import { type Build, type DeployRecord, type Keys, MACHINE_PREFIX, type PlannedStep, type Program } from "./program.ts";
+import { type Layout, LAYOUT_KEY, NO_LAYOUT, parseLayout, versionIn } from "./layout.ts";
 import { fnv1a } from "../../state/hash.ts";
 import { fromJson } from "../../state/json.ts";
 import { isSameBuild } from "./build_id.ts";
 
 /** Every page writes the layout, and a full store has only a small reserve for it. */
-const RECORDED_VERSIONS = 32;
+export const RECORDED_VERSIONS = 32;
 
 function stepsHash({ steps }: Build, version: number): number {
   return fnv1a(steps.filter((step) => step.version === version).map(({ id }) => id).join());
@@ -39,7 +39,13 @@ export function recordingDeploy({ build, buildId, calls }: Program, keys: Worksp
     const hash = number > (from ?? 0) ? stepsHash(build!, number) : deploy.applied?.[number];
     if (hash !== undefined) applied[number] = hash;
   }
-  amend(keys, { ...deploy, buildId, applied, oldestCaller: calls?.oldest ?? version });
+  amend(keys, {
+    ...deploy,
+    ...parseLayout(keys.peek(LAYOUT_KEY)).deploy,
+    buildId,
+    applied,
+    oldestCaller: calls?.oldest ?? version,
+  });
 }
 
 /** Hands the pending steps to another build, or with `null` to any. */

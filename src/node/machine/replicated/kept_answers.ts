@@ -106,7 +106,8 @@ export class KeptAnswers {
   writesFor(update: Update, { result, refusal, code, data }: Output, now: number): Write[] {
     if (this.ttlMs === 0 || (refusal !== undefined && kindOfCode(code) !== "refusal")) return [];
     const id = idOf(update);
-    const version = unbind(update.value ?? "")[1]?.version ?? this.program.build?.version;
+    const { build } = this.program;
+    const version = build && Math.min(unbind(update.value ?? "")[1]?.version ?? Infinity, build.version);
     const answer = JSON.stringify({ call: fingerprintOf(update), result, refusal, data, version });
     const expiresAt = Math.ceil((now + this.ttlMs) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
     const expiryKey = `${EXPIRIES}${String(expiresAt).padStart(TIME_DIGITS, "0")}/${id}`;

@@ -1,7 +1,7 @@
 // The shape of a machine's data is itself data: the header has its version, and one row has the pending
 // steps. Replicas apply writes to these as to any row, so they agree whatever their files declare (C12 in safety.md).
 import { tryParse } from "../../state/json.ts";
-import { type Build, MACHINE_PREFIX, type PlannedStep } from "./program.ts";
+import { type Build, type DeployRecord, MACHINE_PREFIX, type PlannedStep } from "./program.ts";
 
 /** Absent until a machine with `migrations` has started empty or changed the version. */
 export const LAYOUT_KEY = `${MACHINE_PREFIX}.layout`;
@@ -18,18 +18,6 @@ export interface PendingStep extends PlannedStep {
   readonly done?: number;
   /** For `index`: a hash of the functions that have computed the entries so far. */
   readonly source?: number;
-}
-
-/** What the deploys so far have left for later ones. Any part may be absent, as in the data of 0.7. */
-export interface DeployRecord {
-  /** The only build that may run the pending steps, and calls beside them. */
-  readonly buildId?: string | undefined;
-  /** For each version, a hash of the IDs of the steps with which it has taken effect. */
-  readonly applied?: Readonly<Record<number, number>>;
-  /** The oldest version whose calls the switching build could all run. */
-  readonly oldestCaller?: number;
-  /** The version of the timers that do not state one. While it is absent, none does, and all have the data's. */
-  readonly timerVersion?: number;
 }
 
 export interface Layout {
@@ -72,7 +60,7 @@ export function parseLayout(text: string | null | undefined): Layout {
   const isValid = indexes instanceof Object && Array.isArray(unfilled) && Array.isArray(steps) &&
     steps.every((step) =>
       typeof step?.target === "string" && Number.isSafeInteger(step.version) && Array.isArray(step.uses ?? [])
-    ) && typeof (deploy?.buildId ?? "") === "string";
+    ) && Array.isArray(deploy?.changedCalls ?? []) && typeof (deploy?.buildId ?? "") === "string";
   if (!isValid) return NO_LAYOUT;
   return { ...derived === true ? { ...NO_LAYOUT, derived } : { indexes, unfilled }, steps, ...(deploy && { deploy }) };
 }

@@ -87,6 +87,20 @@ export const TIMERS = ".timers";
 
 export type CallTable = "commands" | "queries";
 
+/** What the deploys so far have left for later ones. Any part may be absent, as in the data of 0.7. */
+export interface DeployRecord {
+  /** The only build that may run the pending steps, and calls beside them. */
+  readonly buildId?: string | undefined;
+  /** For each version, a hash of the IDs of the steps with which it has taken effect. */
+  readonly applied?: Readonly<Record<number, number>>;
+  /** The oldest version whose calls the switching build could all run. */
+  readonly oldestCaller?: number;
+  /** The version of the timers that do not state one. While it is absent, none does, and all have the data's. */
+  readonly timerVersion?: number;
+  /** The latest versions that have changed calls. An older timer must not run in a file that has lost their lists. */
+  readonly changedCalls?: readonly number[];
+}
+
 /** What the `calls` of a definition say about earlier versions. */
 export interface CallHistory {
   /** The oldest version whose calls can all run. */
@@ -100,8 +114,8 @@ export interface CallHistory {
     version: number,
     run: (call: string) => string | undefined,
   ): string | undefined;
-  /** Returns whether the file can run a timer once these steps have finished. See `DeployRecord` for `timerVersion`. */
-  canRunTimer(value: string, timerVersion: number, steps: readonly PlannedStep[]): boolean;
+  /** Returns whether the file can run a timer once these steps have finished. */
+  canRunTimer(value: string, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
 }
 
 /** What the file of a machine with `migrations` declares about its data. */

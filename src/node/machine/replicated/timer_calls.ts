@@ -3,7 +3,8 @@ import { invalidArgument } from "../../state/refusals.ts";
 import { tryParse } from "../../state/json.ts";
 import type { Item, Keys, Program } from "./program.ts";
 import { endTimer, recurrenceOf } from "./recurrences.ts";
-import { DROPPED_KEY, FAILED_PREFIX, pageOf, timeOf, TIMER_PREFIX } from "./timer_rows.ts";
+import { DROPPED_KEY, FAILED_PREFIX, pageOf, timeOf, TIMER_PREFIX, withVersion } from "./timer_rows.ts";
+import { LAYOUT_KEY, parseLayout } from "./layout.ts";
 
 const STATES: readonly string[] = ["pending", "waiting", "failed", "all"];
 const SELECTORS: readonly string[] = ["id", "name", "state", "after"];
@@ -59,9 +60,20 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
   const retried = timers.filter((timer) => timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)));
   for (const timer of retried) {
     keys.set(FAILED_PREFIX + timer.id, null);
-    keys.set(TIMER_PREFIX + timer.id, JSON.stringify([as ?? timer.call[0], ...timer.call.slice(1)]));
+    keys.set(
+      TIMER_PREFIX + timer.id,
+      as === undefined ? JSON.stringify([timer.call[0], ...timer.call.slice(1)]) : redirected(keys, timer, as, program),
+    );
   }
   return { retried: retried.length, after };
+}
+
+/** The operator means today's command, so the timer gets today's version. */
+function redirected(keys: Keys, { call: [, ...rest] }: Timer, name: string, { build }: Program): string {
+  const statesVersions = build !== undefined && parseLayout(keys.peek(LAYOUT_KEY)).deploy?.timerVersion !== undefined;
+  if (!statesVersions) return JSON.stringify([name, ...rest]);
+  const hasArgument = rest.length > 0 && !Object(rest[1]).omitted;
+  return withVersion(JSON.stringify(hasArgument ? [name, rest[0]] : [name]), hasArgument, build.version);
 }
 
 function isNextRun(keys: Keys, { id, state }: Timer): boolean {

@@ -57,3 +57,10 @@ export function* timersIn(rows: Rows, after: string = TIMER_PREFIX): Generator<r
     yield [at, timerUpdate(key, value)];
   }
 }
+
+/** Adds a version to the JSON of a timer's call. See `timerVersion` in `DeployRecord`. */
+export function withVersion(call: string, hasArgument: boolean, version: number | undefined): string {
+  if (version === undefined) return call;
+  const rest = hasArgument ? [{ version }] : [null, { version, omitted: true }];
+  return `${call.slice(0, -1)},${JSON.stringify(rest).slice(1)}`;
+}
