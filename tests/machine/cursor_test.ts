@@ -62,6 +62,16 @@ Deno.test("an index refuses a cursor that lacks the index key", () => {
   assertThrows(() => files.ask("index", { prefix: ["ann"], cursor: ["docs"] }), Error, "must start with the prefix");
 });
 
+Deno.test("an index refuses a cursor that lacks the item's key, which would repeat its page", () => {
+  const files = new Files();
+  for (const key of [1, 2]) files.do("add", [key, "ann"]);
+  for (const range of [{}, { prefix: ["ann"] }, { reverse: true }]) {
+    assertThrows(() => files.ask("index", { ...range, cursor: ["ann"] }), Error, "and be complete");
+  }
+  assertEquals(files.ask("index", { prefix: ["ann"], cursor: ["ann", 1] }), [[2, "ann"]]);
+  assertEquals(files.ask("index", { prefix: ["bob"], cursor: ["bob", 1] }), []);
+});
+
 Deno.test("with everyNode, a cursor fails as on a node of 0.7 until protocol version 7", () => {
   const Machine = defineMachine({
     name: "files",

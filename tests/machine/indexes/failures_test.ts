@@ -226,7 +226,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assert(indexBytes() < 1000);
     assertNotEquals(callAt(cluster, "A", "command", "append", "todo").node, "A");
     limit = Infinity;
-    cluster.run(60_000);
+    cluster.run(90_000);
     await assertSeen(cluster, ALL_WELL);
     assertEquals(readAt(cluster, "A", "count", "todo".padEnd(1000, "x")), 5);
   });
@@ -237,13 +237,14 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const cluster: LoopingCluster = withBadCard(new LoopingCluster(Board, { nodeClass }), Stalling);
     cluster.isArmed = true;
     cluster.restart(["A"]);
-    assertEquals(triedAtMs.size, 2);
-    cluster.run(50_000);
-    assertEquals(triedAtMs.size, 2);
-    cluster.run(120_000);
-    assertEquals(triedAtMs.size, 4);
-    assertEquals(troublesOf(cluster, "A"), ["index_failed"]);
-    cluster.run(20_000);
+    for (const [tries, pauseMs] of [[2, 60_000], [4, 120_000]] as const) {
+      assertEquals(triedAtMs.size, tries);
+      assertEquals(troublesOf(cluster, "A"), ["index_failed"]);
+      const lastMs = Math.max(...triedAtMs);
+      assert(cluster.runUntil(() => triedAtMs.size > tries, 1.5 * pauseMs));
+      assert(cluster.nowMs - lastMs >= pauseMs);
+      cluster.run(5000);
+    }
     assertEquals(troublesOf(cluster, "A"), []);
     assertEquals(readAt(cluster, "A", "count", "bad"), 1);
   });

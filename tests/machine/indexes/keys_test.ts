@@ -74,6 +74,14 @@ Deno.test("set refuses an item whose index key has an invalid part or is too lon
   assertThrows(() => indexOf([1]).ask("ids", { from: [null as never] }), Error, "cannot have null");
 });
 
+Deno.test("the error for an invalid index key names the parts that JSON would disguise", () => {
+  const entryFor = (parts: unknown) => () =>
+    entryOf({ name: "by", fullName: "items.by", hash: 0, keyOf: () => parts as never }, encodeKey(1), "0");
+  assertThrows(entryFor(["ann", new Date(0)]), Error, 'not ["ann",a Date]');
+  assertThrows(entryFor([NaN, undefined, null]), Error, "not [NaN,undefined,null]");
+  assertThrows(entryFor(new Date(0)), Error, "not a Date");
+});
+
 Deno.test("each pair of an index key and an item has an entry of its own, which gives back the item's ID", () => {
   const odd = ["", "!", "a!1", "/", "%21", "#a1", " ", "\0", "😀", "2", 0, -12];
   const lists = odd.flatMap((part) => [[part], [part, ""], ["", part, ""]]);

@@ -44,7 +44,7 @@ const proposal = (update: object) =>
   rpc("propose", { update: { value: null, session: [1, "$NEW", 1], ...update }, timeoutMs });
 
 export const CASES: Record<string, Case[]> = {
-  ...get("nothing", "/metrics", "/healthz", "/livez", "/readyz", "/ui", "/ui/"),
+  ...get("nothing", "/metrics", "/healthz", "/livez", "/readyz", "/serving", "/ui", "/ui/"),
   ...get("monitor", "/status", "/events"),
   ...get("token", "/token", "/value/", "/v1/session/", "/v1/catalog/datacenters"),
   ...get("open address", "/v1/status/leader", "/v1/status/peers"),
