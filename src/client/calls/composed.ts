@@ -191,7 +191,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    * Needs only the machine's type: `client.machine<typeof Stock>({ version: 2 })`. Without `version`, the calls are
    * unbound, and run in whichever version the data has.
    */
-  machine<Machine extends MachineType, Client = MachineProxy<Machine>>(options?: MachineOptions): Client;
+  machine<Machine extends MachineType, Client = MachineProxy<Machine>>(options?: MachineOptions | CallOptions): Client;
   /**
    * The signature that wrappers and test doubles must match. They also match the others, because TypeScript ignores
    * the type parameters of overloads when it compares them.

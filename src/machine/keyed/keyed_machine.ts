@@ -65,6 +65,7 @@ function createProgram(definition: KeyedFunctions): Program {
     buildId: buildId && declaredBuildId(buildId),
     calls: catalog.build && {
       oldest: calls.oldest,
+      lastChange: calls.changed.at(-1) ?? 0,
       unchangedSince: (...call) => unchangedSince(calls.changes, ...call),
       convert: calls.convert,
       canRunTimer: (value, deploy, steps) => new TimerCall(calls, deploy, tryParse(value)).canRunAfter(steps),
@@ -72,7 +73,9 @@ function createProgram(definition: KeyedFunctions): Program {
     code: {
       commands: calls.names.commands.toSorted(),
       queries: calls.names.queries.toSorted(),
-      source: sourceOf(definition.commands) + sourceOf(definition.queries),
+      source: sourceOf(definition.commands) + sourceOf(definition.queries) +
+        Object.values(calls.changes).flatMap(Object.entries).map(([name, change]) => name + sourceOf(change ?? {}))
+          .join(),
       indexSource: sourceOf(
         Object.fromEntries(catalog.indexFunctions.keys().map(({ fullName, keyOf }) => [fullName, keyOf])),
       ),
@@ -148,9 +151,10 @@ export class KeyedMachine implements PlacedMachine {
 
   /** A page of a migration, or else the update that schedules the recurrences, comes first, whatever the time. */
   dueTimers(now: number): Update[] {
-    const { build, readAtNode, recurring } = this[PROGRAM];
+    const { build, buildId, readAtNode, recurring } = this[PROGRAM];
     const data = this.#writer.dataVersion();
     if (data.storesIndexes || hasIndexRows(this.#store.rows)) return [upkeepUpdate(".indexes.drop", null)];
+    if (data.hindrance?.kind === "other") return [upkeepUpdate(".migrate.handOver", buildId ?? null)];
     if (build !== undefined && dueWork(data) !== null) return [migrationUpdate(build.version)];
     if (data.hindrance !== null) throw new Error(unavailable(data.hindrance).text);
     this.#writer.indexes.finish();

@@ -48,7 +48,8 @@ export class CallConversions {
     for (const [number, list] of Object.entries(calls)) {
       if (migrations === undefined) throw new Error(`calls needs migrations: add them to ${definition.name}`);
       if (
-        !/^[1-9]\d*$/.test(number) || Number(number) < 2 || Number(number) > version || Object(list) !== list ||
+        !/^[1-9]\d*$/.test(number) || Number(number) < 2 || Number(number) > version || typeof list !== "object" ||
+        !list ||
         Array.isArray(list)
       ) {
         throw new Error(
@@ -96,6 +97,11 @@ export class CallConversions {
 
   isRenamed(command: string): boolean {
     return Object.values(this.changes).some((list) => changeIn(list, "commands", command)?.as !== undefined);
+  }
+
+  /** The versions whose lists have entries, in order. */
+  get changed(): number[] {
+    return Object.keys(this.changes).map(Number).filter((version) => Object.keys(this.changes[version]!).length > 0);
   }
 
   /** The oldest version whose calls can all be converted. */

@@ -8,9 +8,8 @@ import { changeIn } from "./call_changes.ts";
 import { RECORDED_VERSIONS } from "../../node/machine/replicated/deploy_record.ts";
 
 /** Returns the record with which a file takes over the timers of a version. */
-export function withTimerVersions({ changes }: CallConversions, from: number, deploy: DeployRecord = {}): DeployRecord {
-  const listed = Object.keys(changes).map(Number);
-  const changed = listed.filter((version) => version > from && Object.keys(changes[version]!).length > 0);
+export function withTimerVersions(calls: CallConversions, from: number, deploy: DeployRecord = {}): DeployRecord {
+  const changed = calls.changed.filter((version) => version > from);
   if (changed.length === 0) return deploy;
   return {
     timerVersion: from,

@@ -29,7 +29,7 @@ export interface Hello {
   /**
    * Set if its machine has `migrations`. `indexes` is a hash of their names. `indexState` is `ready`, `building`,
    * `failed` or `stored`, and absent if the node or its file's library can only store indexes. `id` is its build ID,
-   * and `lastStep` the highest version whose migration has a step.
+   * and `lastStep` the highest version that has a step or changes a call.
    */
   readonly build?: Readonly<
     {

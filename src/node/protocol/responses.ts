@@ -223,7 +223,7 @@ export interface StatusResult extends Result<"status"> {
       /** Set once the indexes are only computed by each node, and no longer stored. */
       readonly derived?: boolean;
     };
-    /** `false` if some calls that were written for the version of the node's file cannot run. Otherwise absent. */
+    /** `false` if the node's file is newer than the data, or some of its calls have no conversion. Otherwise absent. */
     readonly serving?: boolean;
     /** The current step of an unfinished migration. */
     readonly migration?: {

@@ -30,7 +30,7 @@ export function createApp(node: EmbeddedNode, stopping: AbortSignal, origins: st
   app.get("/", (c) => c.html(PAGE));
   app.get("/origins", (c) => c.json(origins));
   app.get("/health", () => node.health());
-  app.get("/serving", () => node.health("serving"));
+  app.get("/serving", (c) => stopping.aborted ? c.text("stopping", 503) : node.health("serving"));
   app.get("/metrics", () => node.metrics());
 
   // Only these commands are public. Their schemas check the body, so it needs no type here.

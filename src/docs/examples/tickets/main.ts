@@ -32,8 +32,10 @@ server.on("listening", () => console.log(`listening on http://127.0.0.1:${port},
 // A node also ends by itself, as when its disk fails. The exit code tells a supervisor to restart it.
 await Promise.race([signalled, node.finished]);
 stopping.abort();
-server.close();
-await Promise.race([outbox, sleep(5000, null, { ref: false })]);
+// A proxy keeps sending requests until it has seen `/serving` fail.
+await sleep(Number(process.env.DRAIN_MS ?? 0));
+const closed = new Promise((resolve) => server.close(resolve));
+await Promise.race([Promise.all([outbox, closed]), sleep(5000, null, { ref: false })]);
 if (await node.stop()) process.exitCode = 1;
 // The last responses get a second. Open connections would keep the process alive for longer.
 setTimeout(() => process.exit(), 1000).unref();

@@ -3,7 +3,7 @@ import { DATA_VERSION, INDEXES } from "../../state/chain_state.ts";
 import type { Update } from "../../state/entry.ts";
 import { isMigration, migrationUpdate, parseBuiltIn, REPAIR } from "../replicated/built_ins.ts";
 import { dueWork } from "../replicated/data_version.ts";
-import { type Hindrance, stepsAhead } from "../replicated/layout.ts";
+import type { Hindrance } from "../replicated/layout.ts";
 import type { Build, IndexOutage } from "../replicated/program.ts";
 import { causeOfCode } from "../../state/refusals.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
@@ -139,7 +139,7 @@ export class Rollout {
         version: build.version,
         indexes: indexesHash(build),
         ...(id && { id }),
-        lastStep: build.steps.at(-1)?.version ?? 0,
+        lastStep: this.#lastStep,
         ...this.#standing,
       },
     };
@@ -192,10 +192,15 @@ export class Rollout {
     });
   }
 
-  /** Whether this node's file has functions of migrations that have yet to run on the data. */
+  get #lastStep(): number {
+    const { build, calls } = this.node.state.runner.program;
+    return Math.max(build?.steps.at(-1)?.version ?? 0, calls?.lastChange ?? 0);
+  }
+
+  /** Whether this node's file has conversions, of items or calls, that have yet to take effect on the data. */
   get hasStepsAhead(): boolean {
     const { layout, version, isEmpty } = this.node.state[DATA_VERSION];
-    return this.#build !== undefined && !isEmpty && hasUserSteps(stepsAhead(layout, version, this.#build));
+    return this.#build !== undefined && !isEmpty && (this.#lastStep > version || hasUserSteps(layout.steps));
   }
 
   /** Returns whether a peer with this node's version might convert the data differently. */

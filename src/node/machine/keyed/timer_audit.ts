@@ -4,10 +4,11 @@ import { TIMER_PREFIX } from "../replicated/timer_rows.ts";
 import { commandOf } from "./timer_queue.ts";
 import { isRecurrenceKey } from "../replicated/recurrences.ts";
 import { stepsAhead } from "../replicated/layout.ts";
+import type { DataVersion } from "../replicated/data_version.ts";
 
-/** How many characters of timers one step reads. That takes a few milliseconds. */
-const STEP_LENGTH = 500_000;
-/** The pause between passes while all members have the same file. */
+/** How many characters of timers one step reads. That takes about 20 ms. */
+const STEP_LENGTH = 2_000_000;
+/** The pause after a pass that has found nothing. It grows, until a deploy or a restore may have brought new timers. */
 const PAUSE_MS = 30_000;
 
 /**
@@ -19,6 +20,10 @@ const PAUSE_MS = 30_000;
 export class TimerAudit {
   #cursor = TIMER_PREFIX;
   #nextPassAtMs = -Infinity;
+  #pauseMs = PAUSE_MS;
+  #isFirstPass = true;
+  #wasMixed = false;
+  #data: DataVersion | null = null;
   /** The commands that the current pass and the last one have found. */
   #found = new Set<string>();
   #foundLast = new Set<string>();
@@ -32,7 +37,9 @@ export class TimerAudit {
   /** Call this periodically. */
   advance(isMixed: boolean): void {
     const { env, state: { store, runner: { program }, [DATA_VERSION]: data } } = this.node;
-    if (store === null || data.isRestoring || (env.now() < this.#nextPassAtMs && !isMixed)) return;
+    if (isMixed !== this.#wasMixed || data !== this.#data) [this.#nextPassAtMs, this.#pauseMs] = [-Infinity, PAUSE_MS];
+    [this.#wasMixed, this.#data] = [isMixed, data];
+    if (store === null || data.isRestoring || env.now() < this.#nextPassAtMs) return;
     const { build, calls } = program;
     const steps = build === undefined ? [] : stepsAhead(data.layout, data.version, build);
     const deploy = { timerVersion: data.version, ...data.layout.deploy };
@@ -44,9 +51,17 @@ export class TimerAudit {
       if (length >= STEP_LENGTH) return;
       length += key.length + value.length;
       const canRun = calls?.canRunTimer(value, deploy, steps) ?? program.hasCommand?.(commandOf({ value }));
-      if (canRun === false && !isRecurrenceKey(key)) this.#found.add(commandOf({ value }));
+      if (canRun !== false || isRecurrenceKey(key)) continue;
+      const name = commandOf({ value });
+      // Otherwise a peer may have added the command since, and this file is about to be replaced.
+      const isStranded = !isMixed || this.#isFirstPass || this.#foundLast.has(name) || data.hindrance?.kind === "newer";
+      if (isStranded) this.#found.add(name);
     }
-    this.#nextPassAtMs = env.now() + (this.#found.size === 0 && !isMixed ? PAUSE_MS : 0);
+    this.#isFirstPass = false;
+    if (this.#found.size === 0 && data.hindrance?.kind !== "newer") {
+      this.#nextPassAtMs = env.now() + this.#pauseMs;
+      this.#pauseMs *= 10;
+    }
     [this.#foundLast, this.#found, this.#cursor] = [this.#found, new Set(), TIMER_PREFIX];
   }
 }

@@ -3,6 +3,8 @@
 import { fnv1a } from "../../state/hash.ts";
 
 const DECLARED = "id ";
+/** Stands for an absent ID in the layout. */
+export const NO_BUILD_ID = "none";
 
 export function declaredBuildId(text: string): string {
   return DECLARED + fnv1a(text).toString(36);
@@ -17,6 +19,6 @@ export function isDeclared(id: string | undefined): boolean {
 }
 
 /** An embedded node, or one of 0.7, may have no ID. Its file can then be any that declares none. */
-export function isSameBuild(a: string | undefined, b: string | undefined): boolean {
-  return a === b || ((a === undefined || b === undefined) && !isDeclared(a ?? b));
+export function isSameBuild(a: string = NO_BUILD_ID, b: string = NO_BUILD_ID): boolean {
+  return a === b || (a === NO_BUILD_ID && !isDeclared(b)) || (b === NO_BUILD_ID && !isDeclared(a));
 }

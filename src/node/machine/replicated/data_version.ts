@@ -37,10 +37,16 @@ const STARTING: Hindrance = {
   next: "wait until a majority has the same file, and see paxos status",
 };
 
+const OLD_LIBRARY: Hindrance = {
+  kind: "mistake",
+  text: "the data has timers of several versions, which the file cannot tell apart",
+  next: "give it migrations and calls, and bundle it with the library of 0.8",
+};
+
 const OTHER_BUILD: Hindrance = {
   kind: "other",
   text: "another build of the same version is migrating the data",
-  next: "wait for the migration, or deploy one build to a majority",
+  next: "wait for the migration, or give this build to a majority, beginning with any node that has an older version",
 };
 
 export function unavailable({ text, next }: Hindrance): Refusal {
@@ -69,7 +75,10 @@ export function dataVersionReader(
     const layout = parseLayout(row);
     const file = build ?? plainBuild(chosen);
     const stores = storesIndexes(layout, rules);
-    const found = isRestoring ? null : hindranceOf(file, version, layout, indexes !== undefined && !stores);
+    const outdated = layout.deploy?.timerVersion !== undefined && program.calls === undefined && file.version >= version
+      ? OLD_LIBRARY
+      : null;
+    const found = isRestoring ? null : outdated ?? hindranceOf(file, version, layout, indexes !== undefined && !stores);
     const isOther = !isRestoring && (found?.kind ?? "closed") === "closed" && !mayConvert(layout, program.buildId);
     const hindrance = isOther ? OTHER_BUILD : found !== null && isEmpty ? STARTING : found;
     known = { header, row, rules, data: { version, layout, isEmpty, isRestoring, storesIndexes: stores, hindrance } };

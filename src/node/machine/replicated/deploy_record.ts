@@ -4,7 +4,7 @@ import { type Build, type DeployRecord, type Keys, MACHINE_PREFIX, type PlannedS
 import { type Layout, LAYOUT_KEY, NO_LAYOUT, parseLayout, versionIn } from "./layout.ts";
 import { fnv1a } from "../../state/hash.ts";
 import { fromJson } from "../../state/json.ts";
-import { isSameBuild } from "./build_id.ts";
+import { isSameBuild, NO_BUILD_ID } from "./build_id.ts";
 
 /** Every page writes the layout, and a full store has only a small reserve for it. */
 export const RECORDED_VERSIONS = 32;
@@ -27,7 +27,11 @@ export function hasUserSteps(steps: readonly PlannedStep[]): boolean {
 }
 
 /** Calls `runPage`, and records the build if that has switched the version. */
-export function recordingDeploy({ build, buildId, calls }: Program, keys: Workspace, runPage: () => void): void {
+export function recordingDeploy(
+  { build, buildId = NO_BUILD_ID, calls }: Program,
+  keys: Workspace,
+  runPage: () => void,
+): void {
   const from = versionIn(keys.peek(MACHINE_PREFIX));
   const { deploy = {} } = parseLayout(keys.peek(LAYOUT_KEY));
   runPage();
@@ -48,9 +52,9 @@ export function recordingDeploy({ build, buildId, calls }: Program, keys: Worksp
   });
 }
 
-/** Hands the pending steps to another build, or with `null` to any. */
+/** Hands the pending steps to another build, or with `null` to any that declares no ID. */
 export function handOver(keys: Keys, buildId: string | null): void {
-  amend(keys, { buildId: buildId ?? undefined });
+  amend(keys, { buildId: buildId ?? NO_BUILD_ID });
 }
 
 /** Returns whether a build may run the pending steps, and the calls that convert what they read. */

@@ -105,6 +105,8 @@ export interface DeployRecord {
 export interface CallHistory {
   /** The oldest version whose calls can all run. */
   readonly oldest: number;
+  /** The latest version that has changed a call, or 0. */
+  readonly lastChange: number;
   /** Returns the version since which a call of this version has meant the same. */
   unchangedSince(table: CallTable, name: string, version: number): number;
   /** Converts a call of an earlier version, passes it to `run`, and converts its result back. */
