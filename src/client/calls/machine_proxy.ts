@@ -192,14 +192,17 @@ async function* answersOf(
   encode: () => string | Promise<string>,
   options: WatchOptions,
 ): AsyncGenerator<unknown, void, void> {
-  const key = await encode();
-  let isStale = false;
-  for await (const { value } of transport.watch(key, options)) {
-    isStale = await encode() !== key;
-    if (isStale) break;
-    yield fromJson(value ?? "null");
+  let last: string | null | undefined;
+  for (let isStale = true; isStale;) {
+    const key = await encode();
+    isStale = false;
+    for await (const { value } of transport.watch(key, options)) {
+      isStale = await encode() !== key;
+      if (isStale) break;
+      if (value !== last) yield fromJson(value ?? "null");
+      last = value;
+    }
   }
-  if (isStale) yield* answersOf(transport, encode, options);
 }
 
 /** Returns `undefined` for a machine without `migrations`, whose calls stay unbound. */

@@ -91,8 +91,10 @@ function createProgram(definition: KeyedFunctions): Program {
     hasCommand: (name) => calls.isCurrent("commands", name) || calls.isRenamed(name),
     command(keys, command, place) {
       const collections = catalog.open(keys);
-      if (command.timer !== undefined && catalog.build !== undefined && !isRecurrenceKey(command.timer)) {
-        const call = new TimerCall(calls, catalog.deployIn(keys), tryParse(command.value!)).in(calls.version);
+      if (command.timer !== undefined && catalog.build !== undefined) {
+        // The nodes schedule a recurring command themselves, always in today's version.
+        const deploy = isRecurrenceKey(command.timer) ? {} : catalog.deployIn(keys);
+        const call = new TimerCall(calls, deploy, tryParse(command.value!)).in(calls.version);
         if (call === null) keys.defer("the timer is from an earlier version, and has no conversion: add one to calls");
         command = { ...command, value: JSON.stringify(call) };
       }
