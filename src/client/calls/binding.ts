@@ -1,5 +1,6 @@
 // Binds the calls of a proxy to the version of the machine for which they were written. The client loads this module
 // with the first bound call.
+import { startTimeout } from "../../system/platform/steady_timers.ts";
 import type { LocalNode } from "../api/local_node.ts";
 import { type CallChanges, unchangedSince } from "../../machine/migrations/call_changes.ts";
 import type { CallTable } from "../../node/machine/replicated/program.ts";
@@ -7,6 +8,8 @@ import { bind, refusesBindings } from "../../node/state/calls.ts";
 
 /** How long a cluster that may have members of 0.7 is not asked again. */
 const RECHECK_MS = 5000;
+/** A timer with a longer delay fires at once. */
+const MAX_DELAY_MS = 2 ** 31 - 1;
 const UNBOUND = "paxos: calls run unbound until all nodes have release 0.8, so deploy no version that changes one";
 
 /** Tells a client the protocol version of its cluster. */
@@ -56,13 +59,26 @@ class BindingSupport {
 export function bindCall(
   source: ProtocolSource,
   changes: CallChanges,
-  { table, name, text, version, untilMs }: Readonly<
-    { table: CallTable; name: string; text: string; version: number; untilMs: number }
+  { table, name, text, version, untilMs, signal }: Readonly<
+    { table: CallTable; name: string; text: string; version: number; untilMs: number; signal?: AbortSignal | undefined }
   >,
 ): string | Promise<string> {
   if (!SUPPORT.has(source)) SUPPORT.set(source, new BindingSupport(source));
   const isSupported = SUPPORT.get(source)!.isSupported(untilMs);
   const bound = bind(text, { since: unchangedSince(changes, table, name, version), version });
   const choose = (isSupported: boolean): string => isSupported ? bound : text;
-  return typeof isSupported === "boolean" ? choose(isSupported) : isSupported.then(choose);
+  if (typeof isSupported === "boolean") return choose(isSupported);
+  // Other calls share the question, so it may outlast this one.
+  const { promise, resolve } = Promise.withResolvers<boolean>();
+  const giveUp = (): void => resolve(true);
+  const cancel = startTimeout(
+    signal?.aborted ? 0 : Math.min(Math.max(untilMs - performance.now(), 0), MAX_DELAY_MS),
+    giveUp,
+  );
+  signal?.addEventListener("abort", giveUp);
+  isSupported.then(resolve);
+  return promise.then(choose).finally(() => {
+    cancel();
+    signal?.removeEventListener("abort", giveUp);
+  });
 }

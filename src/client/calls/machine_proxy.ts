@@ -8,7 +8,7 @@ import { queryTooLong } from "../../node/state/limits.ts";
 import type { CallTable } from "../../node/machine/replicated/program.ts";
 import type { ProtocolSource } from "./binding.ts";
 
-/** After a shorter wait for the protocol version, a call keeps its timeout, whose default depends on its size. */
+/** After a shorter wait for the protocol version, a call keeps its default timeout, which depends on its size. */
 const UNCOUNTED_WAIT_MS = 500;
 const CALL_OPTIONS = ["node", "timeoutMs", "version"];
 const COMMAND_OPTIONS = ["idempotencyKey", ...CALL_OPTIONS];
@@ -117,7 +117,7 @@ export function createProxy<Machine extends MachineType>(
     name: string,
     text: string,
     version: number | undefined,
-    timeoutMs: number = DEFAULT_TIMEOUT_MS,
+    { timeoutMs = DEFAULT_TIMEOUT_MS, signal }: CallOptions & { readonly signal?: AbortSignal | undefined },
   ): string | Promise<string> {
     // Built-in calls have no versions.
     if (String(name).startsWith(".")) return text;
@@ -125,7 +125,7 @@ export function createProxy<Machine extends MachineType>(
       transport.protocol.local?.noteUnbound?.(table, name);
       return text;
     }
-    const call = { table, name, text, version, untilMs: performance.now() + timeoutMs };
+    const call = { table, name, text, version, signal, untilMs: performance.now() + timeoutMs };
     return binding?.bindCall(transport.protocol, calls, call) ??
       loadBinding().then(({ bindCall }) => bindCall(transport.protocol, calls, call));
   }
@@ -136,7 +136,7 @@ export function createProxy<Machine extends MachineType>(
       if (reason !== null) return { outcome: "not_chosen", reason, cause: "refused", kind: "argument", node: null };
       const once = idempotencyOptions(idempotencyKey ?? undefined);
       const all = { ...options, ...own, ...once };
-      const call = encode("commands", name, encodeCall(name, given), version, all.timeoutMs);
+      const call = encode("commands", name, encodeCall(name, given), version, all);
       const outcome = await whenEncoded(call, all, transport.propose);
       if (outcome.outcome === "not_chosen") return { ...outcome, kind: kindOf(outcome) };
       return outcome.outcome === "chosen" ? { ...outcome, answer: fromJson(outcome.result ?? "null") } : outcome;
@@ -147,7 +147,7 @@ export function createProxy<Machine extends MachineType>(
       const reason = optionsError(given, CALL_OPTIONS) ?? versionError(version);
       if (reason !== null) return { ...refusal, reason };
       const all = { ...options, ...own };
-      const call = encode("queries", name, encodeCall(name, given), version, all.timeoutMs);
+      const call = encode("queries", name, encodeCall(name, given), version, all);
       const outcome = await whenEncoded(
         call,
         all,
@@ -164,7 +164,7 @@ export function createProxy<Machine extends MachineType>(
       const mistake = versionError(version);
       if (mistake !== null) throw new TypeError(mistake);
       const call = JSON.stringify(argument === undefined ? [name] : [name, argument]);
-      return answersOf(transport, () => encode("queries", name, call, version), {
+      return answersOf(transport, () => encode("queries", name, call, version, { signal }), {
         ...options,
         ...(signal && { signal }),
       });
@@ -182,7 +182,7 @@ async function whenEncoded<T>(
   const startMs = performance.now();
   const text = await call;
   const waitedMs = Math.floor(performance.now() - startMs);
-  if (waitedMs < UNCOUNTED_WAIT_MS) return await send(text, options);
+  if (options.timeoutMs === undefined && waitedMs < UNCOUNTED_WAIT_MS) return await send(text, options);
   return await send(text, { ...options, timeoutMs: Math.max((options.timeoutMs ?? DEFAULT_TIMEOUT_MS) - waitedMs, 1) });
 }
 

@@ -2,6 +2,7 @@
 import { type Build, type PlannedStep, TIMERS } from "../../node/machine/replicated/program.ts";
 import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
 import type { DeclaredIndex } from "../keyed/index_entry.ts";
+import { changeIn, isNewName } from "./call_changes.ts";
 
 type Definition = KeyedDefinition<Schema, object, object>;
 

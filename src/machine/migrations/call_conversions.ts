@@ -71,16 +71,9 @@ export class CallConversions {
       );
     }
     const [candidates, name] = parseCallName(key);
-    let isRemoved = false;
-    const tables = candidates.filter((table) => {
-      let current = name;
-      for (const [number, list] of Object.entries(this.changes)) {
-        const later = Number(number) >= version ? changeIn(list, table, current) : undefined;
-        if (later === null) return isRemoved = true;
-        current = later?.as ?? current;
-      }
-      return this.isCurrent(table, current);
-    });
+    const currentIn = (table: CallTable): string | null => this.nameIn(table, name, version - 1, this.version);
+    const isRemoved = candidates.some((table) => currentIn(table) === null);
+    const tables = candidates.filter((table) => currentIn(table) === null || this.isCurrent(table, currentIn(table)!));
     // With a misspelled name, the real call would count as unchanged.
     if (tables.length === 0) {
       throw new Error(`${subject} leads to no command or query: correct the name, or give a removed one null`);
@@ -89,6 +82,16 @@ export class CallConversions {
       throw new Error(`${subject} is both a command and a query: write "commands.${name}" or "queries.${name}"`);
     }
     for (const table of tables) if (!this.names[table].includes(name)) this.names[table].push(name);
+  }
+
+  /** Follows the renamings of a call from one version to another. Returns `null` if it was removed. */
+  nameIn(table: CallTable, name: string, from: number, to: number): string | null {
+    for (const [number, list] of Object.entries(this.changes)) {
+      const change = Number(number) > from && Number(number) <= to ? changeIn(list, table, name) : undefined;
+      if (change === null) return null;
+      name = change?.as ?? name;
+    }
+    return name;
   }
 
   isCurrent(table: CallTable, name: string): boolean {

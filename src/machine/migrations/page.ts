@@ -170,9 +170,10 @@ export class Page {
   #convertTimer(step: PendingStep, key: string, text: string): void {
     const { call: row, state } = timerOf([key, text], 0);
     const timer = new TimerCall(this.catalog.calls, this.layout.deploy ?? {}, row);
-    const name = timer.nameAfter(step);
-    if (name === null || isRecurrenceKey(key)) return;
-    const [, argument] = timer.in(step.version - 1)!;
+    if (!timer.isTargetOf(step) || isRecurrenceKey(key)) return;
+    const old = timer.in(step.version - 1);
+    if (old === null) throw new Error("the timer is from an earlier version, and has no conversion: add one to calls");
+    const [name, argument] = old;
     const converted = this.#call(step, argument);
     if (converted === undefined && argument !== undefined) {
       throw new Error("the conversion has returned nothing: return the new argument");

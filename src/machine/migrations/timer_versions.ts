@@ -49,20 +49,16 @@ export class TimerCall {
     return path && callAfter(path, this.#argument);
   }
 
-  /** Returns its name after a step of `eachTimer`, which may use the old name or the new; `null` if that skips it. */
-  nameAfter({ kind, target, version }: PlannedStep): string | null {
-    const old = kind === "eachTimer" ? this.#pathTo(version - 1)?.name : undefined;
-    if (old === undefined) return null;
-    const isRenamed = this.#version < version;
-    const name = (isRenamed && changeIn(this.calls.changes[version], "commands", old)?.as) || old;
-    return target === old || target === name ? name : null;
+  isTargetOf({ kind, target, version }: PlannedStep): boolean {
+    return kind === "eachTimer" && this.calls.nameIn("commands", this.#name, this.#version, version) === target;
   }
 
   /** Runs none of the machine's code. The object is useless afterwards. */
   canRunAfter(steps: readonly PlannedStep[]): boolean {
     for (const step of steps) {
-      const name = this.nameAfter(step);
-      if (name !== null) [this.#name, this.#version] = [name, step.version];
+      if (!this.isTargetOf(step)) continue;
+      if (this.#pathTo(step.version - 1) === null) return false;
+      [this.#name, this.#version] = [step.target, step.version];
     }
     const path = this.#pathTo(this.calls.version);
     return path !== null && this.calls.isCurrent("commands", path.name);
