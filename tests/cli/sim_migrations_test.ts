@@ -127,12 +127,44 @@ systemTest("the dry run names an index that reads a variable", () => {
   assertMatch(outputOf(indexedBy(() => [count], { commands: { stock } })), expected);
 });
 
+longTest("the dry run only warns of an index whose invalid key makes set refuse an item", () => {
+  assertMatch(
+    outputOf(indexedBy(() => [NaN])),
+    /^warning: stock was refused, because the index prices.other .*NaN.*, for prices\/tea .*found no bugs/,
+  );
+});
+
+systemTest("the dry run blames an index that throws inside set", () => {
+  assertMatch(
+    outputOf(indexedBy(() => Object().a.b)),
+    /: stock the index prices.other has failed .*, for prices\/tea .*_test.ts:\d+: An index function/,
+  );
+});
+
+systemTest("the dry run blames a command that catches the error of an index, and fails by itself", () => {
+  const stock = ({ prices }: { prices: Map<string, object> }): void => {
+    try {
+      prices.set("tea", {});
+    } catch {
+      Object().a.b;
+    }
+  };
+  assertMatch(outputOf(indexedBy(() => [NaN], { commands: { stock } })), /TypeError.*To refuse a command/);
+});
+
+longTest("the dry run blames an index that loops inside set", () => {
+  const looping = indexedBy(() => {
+    for (;;);
+  }, { timeLimitMs: 500 });
+  assertMatch(outputOf(looping), /: stock the index prices.other was stopped .*, for prices\/tea .*An index function/);
+});
+
 const failsOnOldItem = indexedBy(({ amount }) => [amount === 1 ? Object().a.b : amount]);
 
 systemTest("the dry run names an old item on which a new index throws", () => {
   assertMatch(
     outputOf(failsOnOldItem, shop(1)),
-    /: stock upgrade the index prices.other has failed .*, for prices\/tea = {"amount":1} .*_test.ts:\d+: .*undefined/,
+    /: stock upgrade the index prices.other has failed .*, for prices\/tea = {"amount":1} .*_test.ts:\d+: .*add a migration.*undefined/,
   );
 });
 

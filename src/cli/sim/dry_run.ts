@@ -3,7 +3,11 @@ import { formatCommand } from "../../node/state/entry_text.ts";
 import { Random } from "../../machine/random.ts";
 import { excerpt } from "../../node/protocol/describe_messages.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
+import { unbind } from "../../node/state/calls.ts";
+import type { View } from "../../sim/storms/machine_view.ts";
 import type { AlteredResults } from "./altered_results.ts";
+import { sampleInDeploy } from "./bound_samples.ts";
+import type { FailedWrites } from "./failed_writes.ts";
 import { definitionOf } from "./machine_definition.ts";
 import {
   type Diagnosis,
@@ -26,6 +30,7 @@ const ROUNDS = [...Array<number>(10).fill(MIN_ROUND), 1_800];
 const MAX_SHRINK_ATTEMPTS = 400;
 /** Edge-case commands that any state machine should handle. */
 const EDGE_CASES = ["", "abc", "{", "-1", "1e999", "null", "\u{1f600}", "x".repeat(2_000)];
+const OLD_CALL_HINT = "A command with @ comes from the deployed file: if it has changed, convert it in calls.";
 
 export interface DryRunResult {
   readonly mistake: Failure | null;
@@ -39,6 +44,7 @@ export function dryRun(
   createMachine: () => StateMachine,
   createDeployed?: () => StateMachine,
   altered?: AlteredResults,
+  writes?: FailedWrites,
 ): DryRunResult {
   resetTimeLimit();
   const definition = definitionOf(createMachine());
@@ -49,11 +55,15 @@ export function dryRun(
     const why = `upgrade(old) ${UPGRADE_RULE}`;
     return { mistake: { commands: [UPGRADE], what: runner.upgradeFailure, why }, isGuessed: false, tallies };
   }
-  const createPair = (): ReplicaPair => new ReplicaPair(createMachine, createDeployed, altered);
+  const createPair = (): ReplicaPair => new ReplicaPair(createMachine, createDeployed, altered, writes);
   const deployed = createDeployed && definitionOf(createDeployed());
+  const hasOldCallers = deployed && definition?.hasCalls && deployed.version < definition.version;
+  const oldCall = hasOldCallers ? sampleInDeploy(createDeployed(), createMachine()) : null;
   for (const [round, length] of ROUNDS.entries()) {
     const pair = createPair();
     const commands: string[] = [];
+    /** The old file cannot read migrated data, so its callers go on with the last state that they saw. */
+    let oldView: View | undefined;
     while ((pair.count < length && !pair.isLarge) || (deployed && pair.isOld)) {
       const isGuessed = definition === null ? round === ROUNDS.length - 1 : !definition.hasSample;
       if (runner.isKeyed() && random.chance(0.3)) {
@@ -64,7 +74,9 @@ export function dryRun(
       // The first round upgrades the initial state.
       const upgrades = pair.isOld && (round === 0 || (deployed ? pair.hasDataFor(length) : random.chance(0.1)));
       const source = pair.isOld ? deployed ?? definition : definition;
-      const command = upgrades ? UPGRADE : source?.sample(() => random.unit(), ...pair.view) ??
+      if (upgrades && oldCall) oldView = pair.view;
+      const late = oldView && !upgrades && random.chance(0.3) ? oldCall!(() => random.unit(), ...oldView) : null;
+      const command = upgrades ? UPGRADE : late ?? source?.sample(() => random.unit(), ...pair.view) ??
         (isGuessed && random.chance(0.2) ? random.pick(EDGE_CASES) : String(random.below(1_000)));
       commands.push(command);
       const mistake = pair.run(command, tallies);
@@ -108,5 +120,6 @@ function firstFailure(createPair: () => ReplicaPair, commands: readonly string[]
 export function failureLines({ commands, what, why }: Failure): string[] {
   const words = commands.map((command) => excerpt(formatCommand(command), 100));
   const last = words.pop()!;
-  return [...words.map((text) => `  ${text}`), `  ${last}    ${excerpt(what, 300)}`, `${why}.`];
+  const hint = commands.some((command) => unbind(command)[1] !== null) ? [OLD_CALL_HINT] : [];
+  return [...words.map((text) => `  ${text}`), `  ${last}    ${excerpt(what, 300)}`, `${why}.`, ...hint];
 }

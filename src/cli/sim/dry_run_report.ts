@@ -1,4 +1,5 @@
 import type { StateMachine } from "../../node/state/state_machine.ts";
+import { excerpt } from "../../node/protocol/describe_messages.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
 import type { Terminal } from "../shared/terminal.ts";
@@ -6,6 +7,7 @@ import { formatPlace, userFrame, withPlaceFirst } from "../../server/user_code/u
 import { AlteredResults } from "./altered_results.ts";
 import { definitionOf } from "./machine_definition.ts";
 import { dryRun, type Failure, failureLines } from "./dry_run.ts";
+import { FailedWrites } from "./failed_writes.ts";
 import { findingLostChanges, lateWriteWarning, type LostChange, lostChangeWarning } from "./lost_changes.ts";
 import { MigrationWatch } from "./migrations.ts";
 import { tallyLines } from "./tallies.ts";
@@ -31,10 +33,11 @@ export function reportDryRun(
     if (!late.has(command)) terminal.note(escapeForTerminal(lateWriteWarning(command, origin, path)));
     late.add(command);
   };
-  const migrations = new MigrationWatch(findingLostChanges(createMachine, lostChanges, onLateWrite));
+  const writes = new FailedWrites();
+  const migrations = new MigrationWatch(findingLostChanges(createMachine, lostChanges, onLateWrite, writes));
   const altered = new AlteredResults();
   const { mistake, isGuessed, tallies } = withStubbedTimers(() =>
-    dryRun(migrations.createMachine, createDeployed, altered)
+    dryRun(migrations.createMachine, createDeployed, altered, writes)
   );
   // Endless promises are a bug too, so they must show before the verdict.
   finishPromises?.();
@@ -43,6 +46,10 @@ export function reportDryRun(
     terminal.note(`note: migrations not tested: ${migrations.untried.join(", ")}. ${why}`);
   }
   for (const change of lostChanges.values()) terminal.note(escapeForTerminal(lostChangeWarning(change, path)));
+  for (const [name, refusal] of writes.refusals) {
+    const { what, why } = withPlace({ commands: [], ...refusal }, path);
+    terminal.note(escapeForTerminal(`warning: ${name} was refused, because ${excerpt(what, 300)}. ${why}.`));
+  }
   for (const warning of altered.warnings.values()) terminal.note(escapeForTerminal(warning));
   for (const [name, { varies }] of tallies) if (varies) terminal.note(escapeForTerminal(`note: ${name} ${VARIES}`));
   const definition = definitionOf(createMachine());

@@ -10,26 +10,32 @@ import { bulkLimitMs, endsInTime } from "./time_limit.ts";
 const PURITY_RULE =
   "Each node computes its own indexes, so their functions must depend only on the item and its key: " +
   "let a command store any time, random number or variable in the item";
-const TOTALITY_RULE = "An index function must accept every stored item: return undefined to leave one out";
+const TOTALITY_RULE = "An index function must give a valid key for every item, or return undefined to leave it out";
+export const OLD_ITEM_RULE =
+  "An index function must accept the items of the deployed file: if their shape has changed, " +
+  "raise the version and add a migration, or else return undefined to leave an item out";
 
-type IndexMistake = Readonly<{ what: string; why: string; cause?: unknown }>;
+export type IndexMistake = Readonly<{ what: string; why: string; cause?: unknown }>;
 
 /** Returns a function that looks for an index that is impure, throws or loops, in successive states, given as JSON. */
-export function indexFunctionCheck(machine: StateMachine): (state: string) => IndexMistake | null {
+export function indexFunctionCheck(machine: StateMachine): (state: string, rule?: string) => IndexMistake | null {
   const { build, indexes = [] } = programOf(machine) ?? {};
   if (indexes.length === 0) return () => null;
   const checks = indexes.map((index) => checkOf(index, bulkLimitMs(machine)));
-  return (state) => {
+  return (state, rule) => {
     const rows = fromJson<Row[]>(state);
-    return isMigrated(rows, build!) ? checks.values().map((check) => check(rows)).find(Boolean) ?? null : null;
+    return isMigrated(rows, build!) ? checks.values().map((check) => check(rows, rule)).find(Boolean) ?? null : null;
   };
 }
 
-function checkOf(index: IndexFunction, limitMs: number): (rows: readonly Row[]) => IndexMistake | null {
+export function checkOf(
+  index: IndexFunction,
+  limitMs: number,
+): (rows: readonly Row[], rule?: string) => IndexMistake | null {
   const entryOf = index.open({ peek: () => null });
   const entries = new Map<string, string | null>();
   let last: readonly Row[] = [];
-  return (rows) => {
+  return (rows, rule = TOTALITY_RULE) => {
     // A command may both replace an item and change a variable, so the previous items are tried again.
     const items = [...last, ...last = rows.filter(([key]) => key.startsWith(index.prefix))];
     let at = 0;
@@ -53,9 +59,9 @@ function checkOf(index: IndexFunction, limitMs: number): (rows: readonly Row[]) 
     try {
       const onUse = (what: string): void => blame(`calls ${what}`, PURITY_RULE, new Error());
       const hasEnded = withWatchedGlobals(onUse, () => endsInTime(limitMs, compute));
-      if (!hasEnded) blame(`was stopped after ${limitMs} ms`, TOTALITY_RULE);
+      if (!hasEnded) blame(`was stopped after ${limitMs} ms`, rule);
     } catch (error) {
-      blame(`has failed (${describeThrown(error)})`, TOTALITY_RULE, error);
+      blame(`has failed (${describeThrown(error).replace(`the index ${index.name} `, "it ")})`, rule, error);
     }
     return mistake;
   };

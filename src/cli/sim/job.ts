@@ -13,6 +13,7 @@ import type { Search } from "../../sim/storms/search.ts";
 import type { StormResult, Subject } from "../../sim/storms/subject.ts";
 import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
 
+import { sampleInDeploy } from "./bound_samples.ts";
 import { definitionOf } from "./machine_definition.ts";
 import { loadDeployed } from "./migrations.ts";
 import { awaitPromisesOf, endsInTime, withPromiseLimit } from "./time_limit.ts";
@@ -74,7 +75,8 @@ export async function loadSubject({ bug, nodeFile, fromFile, master, nodes, faul
   };
   return {
     ...(definition !== null && { sample: definition.sample, check, endsInTime }),
-    ...(fromFile !== undefined && { earlierBuilds: [await loadDeployed(fromFile, machine)] }),
+    ...(fromFile !== undefined &&
+      { earlierBuilds: [await loadDeployed(fromFile, machine)], sample: sampleInDeploy(machine!, machine!) }),
     ...(master && { stormMs: MASTER_STORM_MS }),
     ...bug === null ? composition : findBug(bug)?.subject,
     ...(nodes !== null && { nodes }),

@@ -4,6 +4,7 @@ import type { KeyedFunctions } from "../../machine/keyed/keyed_machine.ts";
 import { timersArgument } from "../../machine/timers_argument.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { formatPlace, userFrame } from "../../server/user_code/user_sources.ts";
+import { FailedWrites } from "./failed_writes.ts";
 
 type Items = Collection<Key, unknown>;
 
@@ -21,6 +22,7 @@ export function findingLostChanges(
   createMachine: () => StateMachine,
   found: Map<string, LostChange>,
   onLateWrite: (command: string, origin: Error) => void = () => {},
+  writes: FailedWrites = new FailedWrites(),
 ): () => StateMachine {
   const { definition } = createMachine() as { readonly definition?: KeyedFunctions };
   if (!definition?.collections || !definition.commands || "initial" in definition) return createMachine;
@@ -28,7 +30,9 @@ export function findingLostChanges(
     command,
     (collections: Readonly<Record<string, Items>>, argument: unknown, moment: Moment, timers: Timers): unknown => {
       const snapshots = new Map<object, unknown[]>();
-      const watched = Object.entries(collections).map(([name, items]) => [name, watch(items, snapshots)] as const);
+      const watched = Object.entries(collections).map(([name, items]) =>
+        [name, watch(name, items, snapshots, writes)] as const
+      );
       const result = run.call(definition.commands, collections, argument, moment, ...timersArgument(run, timers));
       for (const items of Object.values(collections)) {
         items.set = items.delete = () => (onLateWrite(command, new Error()), false);
@@ -69,7 +73,12 @@ export function lostChangeWarning({ command, collection, key, origin }: LostChan
  * Takes a shallow snapshot of every object and array that enters or leaves the collection. Returns a function that
  * finds one that has changed since. Proxies would reveal the line of the change, but `structuredClone` refuses them.
  */
-function watch(items: Items, snapshots: Map<object, unknown[]>): () => Pick<LostChange, "key" | "origin"> | null {
+function watch(
+  collection: string,
+  items: Items,
+  snapshots: Map<object, unknown[]>,
+  writes: FailedWrites,
+): () => Pick<LostChange, "key" | "origin"> | null {
   /**
    * The objects and arrays within each key's value. Each belongs to the first key that it was seen under, even if
    * stored elsewhere too.
@@ -100,7 +109,9 @@ function watch(items: Items, snapshots: Map<object, unknown[]>): () => Pick<Lost
     return value;
   };
   items.set = function (key, value) {
+    writes.unfinished = { collection, key, value };
     real.set.call(this, key, value);
+    writes.unfinished = null;
     for (const part of partsOf(key).keys()) snapshots.set(part, snapshotOf(part));
     remember(key, value, new Error());
   };

@@ -7,6 +7,8 @@ import type { StateMachine } from "../../node/state/state_machine.ts";
 export interface TestedDefinition {
   readonly commands: object;
   readonly queries: object;
+  readonly version: number;
+  readonly hasCalls: boolean;
   /** Whether the definition has a `sample` function. Without one, command arguments are guessed. */
   readonly hasSample: boolean;
   /** Generates a random command, as JSON. */
@@ -18,6 +20,7 @@ export interface TestedDefinition {
 interface UserDefinition extends Edition {
   readonly commands: object;
   readonly queries?: object;
+  readonly calls?: object;
   sample?(random: () => number, state: unknown): unknown;
   check?(state: unknown): unknown;
 }
@@ -36,6 +39,8 @@ export function definitionOf(machine: StateMachine): TestedDefinition | null {
   return {
     commands,
     queries,
+    version: newest,
+    hasCalls: definition.calls !== undefined,
     hasSample: definition.sample !== undefined,
     sample: (random, state, version = newest) => {
       // Do not guess commands for an older version, because the upgrade need not accept the resulting state. Send "0"

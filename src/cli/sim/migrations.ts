@@ -8,7 +8,7 @@ import { loadComposition } from "../../server/user_code/node_file.ts";
 import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import type { Build } from "../../sim/storms/subject.ts";
 import { UsageError } from "../../system/platform/errors.ts";
-import { definitionOf } from "./machine_definition.ts";
+import { sampleInDeploy } from "./bound_samples.ts";
 import { awaitPromisesOf } from "./time_limit.ts";
 
 /** Loads the build that `machine` is to replace. */
@@ -30,7 +30,7 @@ export async function loadDeployed(path: string, machine: StateMachine | undefin
   // A new file with the library of 0.7 needs the index rows that only the old file's own library writes.
   const keepsLibrary = definition.migrations && programOf(machine!)!.indexes === undefined;
   const createMachine = keepsLibrary ? createOriginal! : () => new Machine();
-  return { createMachine, sample: definitionOf(new Machine())!.sample, mayHaveBugs: true };
+  return { createMachine, sample: sampleInDeploy(new Machine(), machine!), mayHaveBugs: true };
 }
 
 /** Watches the steps of the migrations in a dry run. */

@@ -13,7 +13,9 @@ import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { nameOf } from "../../node/machine/calls/call_names.ts";
 import type { AlteredResults } from "./altered_results.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
-import { indexFunctionCheck } from "./index_functions.ts";
+import { FailedWrites } from "./failed_writes.ts";
+import { unbind } from "../../node/state/calls.ts";
+import { indexFunctionCheck, OLD_ITEM_RULE } from "./index_functions.ts";
 import { Replica } from "./replica.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
 import { bulkLimitMs, endsInTime } from "./time_limit.ts";
@@ -34,6 +36,8 @@ export const UPGRADE = "upgrade";
 const ASYNC_RULE = "Remove async and await: do the waiting in the client, and pass the result as the argument";
 const DEPLOY_RULE = "The new file must take over all data that the deployed one can write";
 const TIMER_RULE = "A timer has no client to refuse, so it stays for an operator: return instead, or cancel the timer";
+const OLD_TIMER_RULE = "The timer would wait for another file: convert it in calls, or with eachTimer";
+const OLD_CALL_RULE = "The new file must run the calls of the deployed one, or refuse them with an Error";
 export const UPGRADE_RULE = "must accept every state of the previous version, including its initial state";
 /** Steps that advance a keyed machine's clock, in ms. They are round, so that some commands hit a deadline exactly. */
 export const PAUSES: ReadonlyMap<string, number> = new Map<string, number>(
@@ -69,7 +73,7 @@ export type Diagnosis = Omit<Failure, "commands">;
 /** Two replicas of a state machine. The second is restored from JSON before each command, as after a restart. */
 export class ReplicaPair {
   readonly #definition: TestedDefinition | null;
-  readonly #checkIndexes: (state: string) => Diagnosis | null;
+  readonly #checkIndexes: (state: string, rule?: string) => Diagnosis | null;
   /** Creates the running build. */
   #create: () => StateMachine;
   #view: MachineView;
@@ -85,6 +89,7 @@ export class ReplicaPair {
     readonly createMachine: () => StateMachine,
     createDeployed: () => StateMachine = createMachine,
     private readonly altered?: AlteredResults,
+    private readonly writes: FailedWrites = new FailedWrites(),
   ) {
     this.#definition = definitionOf(createMachine());
     this.#checkIndexes = indexFunctionCheck(createMachine());
@@ -151,7 +156,7 @@ export class ReplicaPair {
       const limitMs = bulkLimitMs(machine);
       if (!endsInTime(limitMs, () => runUpkeep(machine))) throw new Error(`it was stopped after ${limitMs} ms`);
     } catch (error) {
-      const ofIndex = this.#checkIndexes(JSON.stringify(machine.save()));
+      const ofIndex = this.#checkIndexes(JSON.stringify(machine.save()), OLD_ITEM_RULE);
       return { what: (error as Error).message, why: DEPLOY_RULE, ...ofIndex, failsForAnyArgument: true };
     }
     const state = JSON.stringify(machine.save());
@@ -160,7 +165,7 @@ export class ReplicaPair {
     this.#view = machineView({ createMachine: this.createMachine });
     this.#first = this.#restarted(state, 1);
     this.#second = this.#restarted(state, 1);
-    return this.#checkIndexes(state) ?? this.#checkState(state);
+    return this.#checkIndexes(state, OLD_ITEM_RULE) ?? this.#checkState(state);
   }
 
   #restarted(state: string, version: number): Replica {
@@ -182,8 +187,10 @@ export class ReplicaPair {
     const limitMs = policy?.everyNode === false ? policy.timeLimitMs : null;
     let one = this.#apply(this.#first, call, 1, limitMs);
     const other = one && this.#apply(restarted, call, limitMs === null ? 2 : 1, limitMs);
+    const ofWrite = this.writes.unfinished && limitMs ? this.writes.diagnose(this.createMachine(), limitMs) : null;
     if (one === null || other === null) {
-      return { what: `it was stopped after ${limitMs} ms`, why: `A node would refuse it: ${OVERLONG_ADVICE}` };
+      return ofWrite ??
+        { what: `it was stopped after ${limitMs} ms`, why: `A node would refuse it: ${OVERLONG_ADVICE}` };
     }
     // This comes first, because an impure index can also make the replicas differ.
     const ofIndex = wasOld ? null : this.#checkIndexes(other.state);
@@ -217,15 +224,25 @@ export class ReplicaPair {
     if (this.isOld) return null;
     const subject = this.#definition === null ? "a Refusal" : `a Refusal of ${nameOf(command)}`;
     this.#checkResult(call, subject, markOf(restarted.thrown).original);
-    if (call.timer !== undefined && other.refusal !== null) return { what: other.response, why: TIMER_RULE };
+    if (call.timer !== undefined && other.refusal !== null) {
+      // A timer that fails is set aside, and one that waits changes nothing.
+      return ofWrite ?? { what: other.response, why: other.state === before ? OLD_TIMER_RULE : TIMER_RULE };
+    }
     if (Object(restarted.thrown).code === RETURNED_PROMISE && restarted.isKeyed()) {
       return { what: other.response, why: ASYNC_RULE, failsForAnyArgument: true };
     }
     // A built-in error such as TypeError on a command from `sample` is a bug, not a deliberate refusal.
     const [fault] = this.#definition?.hasSample ? other.mistakes : [];
-    if (fault !== undefined) {
-      return { what: fault, why: "To refuse a command, throw an Error with a message for the client" };
+    // The command may have caught the error of `set`, and thrown another.
+    const ofSet = String(ofWrite?.cause) === String(restarted.thrown) ? ofWrite : null;
+    const { code } = markOf(restarted.thrown);
+    if (unbind(command)[1] !== null && (other.mistakes.length > 0 || code === "machine_failed")) {
+      return ofSet ?? { what: other.mistakes[0] ?? other.response, why: OLD_CALL_RULE };
     }
+    if (fault !== undefined) {
+      return ofSet ?? { what: fault, why: "To refuse a command, throw an Error with a message for the client" };
+    }
+    if (ofSet !== null && this.#definition?.hasSample) this.writes.refusals.getOrInsert(nameOf(command), ofSet);
     return this.#checkState(other.state);
   }
 
@@ -234,6 +251,7 @@ export class ReplicaPair {
     const onResult = (name: string, result: unknown) => this.#checkResult(call, `the result of ${name}`, result);
     const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now, onResult };
     const calls = this.#nondeterministicCalls;
+    this.writes.unfinished = null;
     return withStubbedGlobals(2 * this.#count + node, (what) => calls.has(what) || calls.set(what, new Error()), () => {
       const upgrades = call.value === UPGRADE && runner.version < runner.identity.newest;
       if (upgrades) Object.assign(runner.machine, { [PLACE]: place });

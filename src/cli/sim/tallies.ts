@@ -1,4 +1,5 @@
-import { formatCommand } from "../../node/state/entry_text.ts";
+import { namesIn } from "../../node/machine/calls/call_names.ts";
+import { unbind } from "../../node/state/calls.ts";
 
 export interface Tally {
   chosen: number;
@@ -14,8 +15,11 @@ export function newTally(): Tally {
   return { chosen: 0, refused: 0, changed: 0 };
 }
 
+/** The calls of an earlier version get their own tally, such as `buy@1`. */
 export function tallyOf(tallies: Map<string, Tally>, command: string): Tally | undefined {
-  return tallies.get(formatCommand(command).split(" ")[0]!);
+  const [name = ""] = namesIn(command);
+  const [, binding] = unbind(command);
+  return binding === null ? tallies.get(name) : tallies.getOrInsertComputed(`${name}@${binding.version}`, newTally);
 }
 
 export function count(tallies: Map<string, Tally>, command: string, refusal: string | null, hasChanged: boolean): void {

@@ -1,0 +1,17 @@
+// In a deploy of a file with `calls`, the samples of both files stand for bound clients.
+import { namesIn } from "../../node/machine/calls/call_names.ts";
+import { programOf } from "../../node/machine/replicated/program.ts";
+import { bind } from "../../node/state/calls.ts";
+import type { StateMachine } from "../../node/state/state_machine.ts";
+import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
+
+/** Returns the machine's `sample`, which is bound to its version if the `newest` build has `calls`. */
+export function sampleInDeploy(machine: StateMachine, newest: StateMachine): TestedDefinition["sample"] {
+  const { sample, version } = definitionOf(machine)!;
+  if (!definitionOf(newest)!.hasCalls) return sample;
+  const sinceOf = (name: string) => programOf(machine)!.calls?.unchangedSince("commands", name, version) ?? version;
+  return (...given) => {
+    const call = sample(...given);
+    return bind(call, { since: Math.max(1, ...namesIn(call).map(sinceOf)), version });
+  };
+}

@@ -1,0 +1,25 @@
+// `set` calls the index functions, so an item on which one fails is never stored, and its command seems to be at fault.
+import { encodeKey } from "../../machine/keyed/key_encoding.ts";
+import { toJson } from "../../machine/keyed/plain_json.ts";
+import type { Key } from "../../machine/machine.ts";
+import { MACHINE_PREFIX, programOf } from "../../node/machine/replicated/program.ts";
+import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { Row } from "../../node/state/store/steps.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
+import { checkOf, type IndexMistake } from "./index_functions.ts";
+
+export class FailedWrites {
+  /** The call of `set` that has begun and not returned. */
+  unfinished: Readonly<{ collection: string; key: Key; value: unknown }> | null = null;
+  /** The first mistake that has refused each command. It is only a warning, because it may be deliberate. */
+  readonly refusals = new Map<string, IndexMistake>();
+
+  /** Tries the index functions on the item of that call. */
+  diagnose(machine: StateMachine, limitMs: number): IndexMistake | null {
+    const { collection, key, value } = this.unfinished!;
+    const rows: Row[] = [];
+    // The key or the value itself may be invalid.
+    ignoreErrors(() => rows.push([`${MACHINE_PREFIX}${collection}/${encodeKey(key)}`, toJson(value), 0]));
+    return programOf(machine)!.indexes!.values().map((index) => checkOf(index, limitMs)(rows)).find(Boolean) ?? null;
+  }
+}
