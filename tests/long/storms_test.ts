@@ -1,4 +1,5 @@
 import { longTest } from "../permissions.ts";
+import { CALLER_SUBJECTS } from "../sim/storms/caller_subjects.ts";
 import { DEPLOY_SUBJECTS } from "../sim/storms/deploy_subjects.ts";
 import { KEYED_SUBJECTS } from "../sim/storms/keyed_subjects.ts";
 import { assertStormsPass } from "../sim/storms/storms.ts";
@@ -9,6 +10,6 @@ for (const [name, subject] of Object.entries(SUBJECTS)) {
   longTest(`1,000 storms find no violation: ${name}`, () => void assertStormsPass(subject, 1000, firstSoakSeed(1000)));
 }
 
-for (const [name, subject] of Object.entries({ ...KEYED_SUBJECTS, ...DEPLOY_SUBJECTS })) {
+for (const [name, subject] of Object.entries({ ...KEYED_SUBJECTS, ...DEPLOY_SUBJECTS, ...CALLER_SUBJECTS })) {
   longTest(`250 storms find no violation: ${name}`, () => void assertStormsPass(subject, 250, firstSoakSeed(250)));
 }

@@ -5,21 +5,25 @@ import { Rollout } from "../../node/machine/keyed/rollout.ts";
 import { DerivedIndex } from "../../node/machine/replicated/indexes/derived_index.ts";
 import type { Input } from "../../node/replica/ports.ts";
 import { INDEXES } from "../../node/state/chain_state.ts";
-import type { Keys } from "../../node/machine/replicated/program.ts";
+import type { Program } from "../../node/machine/replicated/program.ts";
 import type { Build, Subject } from "../storms/subject.ts";
+import type { NodeClass } from "../world/host.ts";
 import { type BugDefinition, PLAIN, withBuggyParts, withChange } from "./bug.ts";
 
-function shop(version: number, price: number): Build & Pick<Subject, "check"> {
+function shop(version: number, price: number, factor = 100): Build & Pick<Subject, "check"> {
   const Shop = defineMachine({
     name: "shop",
     version,
-    migrations: version === 1 ? {} : { 2: each("prices", (euros: number) => 100 * euros) },
+    migrations: version === 1 ? {} : { 2: each("prices", (euros: number) => factor * euros) },
+    buildId: `factor ${factor}`,
+    calls: version === 1 ? {} : { 2: { reprice: { argument: (euros: number) => 100 * euros } } },
     collections: { prices: collection<string, number>().index("byPrice", (stored) => [stored]) },
     commands: {
       stock({ prices }) {
         if (!prices.delete("jam")) prices.set("jam", price);
         prices.set("tea", price);
       },
+      reprice: ({ prices }, amount: number) => prices.set("tea", amount),
     },
     check({ prices }) {
       if (prices.scan().some(([, stored]) => stored !== price)) throw new Error("a price is not 100 cents");
@@ -27,32 +31,38 @@ function shop(version: number, price: number): Build & Pick<Subject, "check"> {
   });
   return {
     createMachine: () => new Shop(),
-    sample: () => "stock",
+    sample: (random) => random() < 0.7 ? "stock" : `["reprice",${price}]@${version}`,
     check: (collections) => Shop.definition.check!(collections as never),
   };
 }
 
 const DEPLOYING: Subject = { ...PLAIN, nodeClass: FollowingNode, ...shop(2, 100), earlierBuilds: [shop(1, 1)] };
 
-/** Plants a bug by changing how each page reads or writes the store. */
-function withPages(change: (keys: Keys) => void): Pick<BugDefinition, "subject" | "control" | "kinds"> {
-  class Faulty extends FollowingNode {
+const WITH_CANARY: Subject = { ...DEPLOYING, earlierBuilds: [shop(1, 1), { ...shop(2, 100, 10), isCanary: true }] };
+
+/** Returns a node class that changes the program of its machine. */
+export function nodeWithProgram(change: (program: Program) => void): NodeClass {
+  return class extends FollowingNode {
     constructor(options: NodeOptions) {
       super(options);
-      const program = this.state.runner.program!;
-      const { migrate } = program;
-      program.migrate = (keys, place) => {
-        change(keys);
-        migrate!(keys, place);
-      };
+      change(this.state.runner.program!);
     }
-  }
-  return { ...withChange({ nodeClass: Faulty }, DEPLOYING), kinds: ["error"] };
+  };
+}
+
+function withProgram(change: (program: Program) => void): Pick<BugDefinition, "subject" | "control" | "kinds"> {
+  return { ...withChange({ nodeClass: nodeWithProgram(change) }, DEPLOYING), kinds: ["error"] };
 }
 
 class IgnoresNewerData extends Rollout {
   override get hindrance(): Rollout["hindrance"] {
     return super.hindrance?.kind === "older" ? null : super.hindrance;
+  }
+}
+
+class IgnoresBuildIds extends Rollout {
+  protected override isOtherBuild(): boolean {
+    return false;
   }
 }
 
@@ -79,12 +89,16 @@ export const MIGRATION_BUGS: readonly BugDefinition[] = [
     name: "double-conversion",
     rule: "a migration converts each item exactly once",
     ruleRef: "C13",
-    ...withPages((keys) => {
-      const { scan } = keys;
-      keys.scan = (start, within, limit) => {
-        keys.scan = scan;
-        const cursor = start.replace("\0", "");
-        return keys.scan(cursor, (key) => key === cursor || within(key), limit);
+    ...withProgram((program) => {
+      const { migrate } = program;
+      program.migrate = (keys, place) => {
+        const { scan } = keys;
+        keys.scan = (start, within, limit) => {
+          keys.scan = scan;
+          const cursor = start.replace("\0", "");
+          return keys.scan(cursor, (key) => key === cursor || within(key), limit);
+        };
+        migrate!(keys, place);
       };
     }),
   },
@@ -94,6 +108,21 @@ export const MIGRATION_BUGS: readonly BugDefinition[] = [
     rule: "an index that answers equals a full scan",
     ruleRef: "C14",
     ...withChange({ nodeClass: MissesWritesInBuild }, DEPLOYING),
+    kinds: ["error"],
+  },
+  {
+    // An old caller sends euros, which the new version takes for cents.
+    name: "unconverted-call",
+    rule: "a bound call runs only in a version that reads it as its caller meant it",
+    ruleRef: "C16",
+    ...withProgram(({ calls }) => calls!.convert = (_table, call, _version, run) => run(call)),
+  },
+  {
+    // A forgotten canary counts a peer with the corrected file towards its majority, and converts the prices wrongly.
+    name: "canary-migrates",
+    rule: "only a build that a majority has had converts the data",
+    ruleRef: "C17",
+    ...withBuggyParts({ Rollout: IgnoresBuildIds }, WITH_CANARY),
     kinds: ["error"],
   },
 ];

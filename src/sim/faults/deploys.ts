@@ -4,6 +4,7 @@ import { DATA_VERSION } from "../../node/state/chain_state.ts";
 import { causeOfCode } from "../../node/state/refusals.ts";
 import type { WorldEvent } from "../world/events.ts";
 import { BUILD, type Host } from "../world/host.ts";
+import type { Build } from "../storms/subject.ts";
 import type { World } from "../world/world.ts";
 import { hasHealthyQuorum } from "./losses.ts";
 import type { Plan, Span } from "./fault_profile.ts";
@@ -12,16 +13,25 @@ import { keyedRuntimeOf } from "../../node/machine/keyed/keyed_runtime.ts";
 const CALLS_PER_ROLLOUT = 12;
 
 /** Draws rolling restarts, and commands to meet them. A rollout may skip builds, stop halfway, or be a rollback. */
-export function drawDeploys(random: Random, nodes: readonly string[], { fromMs, stormMs }: Span, newest: number): Plan {
+export function drawDeploys(
+  random: Random,
+  nodes: readonly string[],
+  { fromMs, stormMs }: Span,
+  earlier: readonly Build[],
+): Plan {
+  const newest = earlier.length;
+  const canary = earlier.findIndex(({ isCanary }) => isCanary);
   const rollouts = 2 + random.below(3);
   const periodMs = (stormMs - fromMs) / (rollouts + 1);
   const calls: Plan["calls"][number][] = [];
   const faults: Plan["faults"][number][] = [];
   for (let rollout = 1; rollout <= rollouts; rollout++) {
-    const build = random.chance(0.3) ? random.below(newest + 1) : Math.round(newest * rollout / rollouts);
+    const target = random.chance(0.3) ? random.below(newest + 1) : Math.round(newest * rollout / rollouts);
     const spreadMs = periodMs * random.pick([0.02, 0.1, 0.5]);
     const when = (): number => fromMs + rollout * periodMs + random.wait(spreadMs);
     for (const name of nodes.filter(() => random.chance(0.85))) {
+      if (target === canary && name !== "A") continue;
+      const build = canary >= 0 && name === "A" && random.chance(0.7) ? canary : target;
       faults.push({ atMs: when(), fault: { kind: "deploy", names: [name], build, forMs: random.pick([5, 50, 200]) } });
     }
     for (let count = 0; count < CALLS_PER_ROLLOUT; count++) {

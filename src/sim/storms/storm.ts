@@ -204,7 +204,7 @@ export class Storm implements Scheduler {
     const others = drawIndependentFaults(this.subject, seed, this.nodes, span);
     const refills = this.subject.faults?.includes("log") ? this.#planRefills(seed, span) : [];
     const { earlierBuilds } = this.subject;
-    const deploys = earlierBuilds && drawDeploys(new Random(seed, 122), this.nodes, span, earlierBuilds.length);
+    const deploys = earlierBuilds && drawDeploys(new Random(seed, 122), this.nodes, span, earlierBuilds);
     for (const { atMs, fault } of [faults, others, refills, deploys?.faults ?? []].flat()) {
       this.#addUntilFork(atMs, () => this.#injector.inject(preferMaster(this.#random, fault, this.world.hosts), atMs));
     }

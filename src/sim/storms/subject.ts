@@ -97,6 +97,8 @@ export interface Subject {
 export interface Build extends Required<Pick<Subject, "createMachine" | "sample">> {
   /** Exempts its indexes from the checks, because a later build may be meant to fix them. */
   readonly mayHaveBugs?: boolean;
+  /** Only node A gets it, and often has it while the others get another build. */
+  readonly isCanary?: boolean;
 }
 
 /** The seeds of a storm. They determine every event. */

@@ -40,23 +40,30 @@ const STOCKS = [
 const buildsIndex = (name: string): Step =>
   drives(name, "", ({ hosts }) => hosts.get(name)!.node!.state[INDEXES]!.outage === null);
 
+const deploys = (node: string, build: number): Step[] => [{ kind: "crash", node }, { kind: "deploy", node, build }];
+
+const A_MIGRATES = drives("A", "BC", ({ hosts }) => {
+  const { version, layout } = hosts.get("C")!.node!.state[DATA_VERSION]!;
+  return version === 2 && layout.steps.length === 0;
+});
+
 /** A and B get the new build, and migrate two items in separate pages. */
 const MIGRATION: Scenario = {
   logging: { sizes: { ...DEFAULT_SIZES, pageWrites: 1 }, hasQuota: true },
-  steps: [
-    ...STOCKS,
-    ...["B", "A"].flatMap((node) => [{ kind: "crash", node }, { kind: "deploy", node, build: 1 }] as const),
-    buildsIndex("B"),
-    drives("A", "BC", ({ hosts }) => {
-      const { version, layout } = hosts.get("C")!.node!.state[DATA_VERSION]!;
-      return version === 2 && layout.steps.length === 0;
-    }),
-  ],
+  steps: [...STOCKS, ...deploys("B", 1), ...deploys("A", 1), buildsIndex("B"), A_MIGRATES],
 };
 
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   ...LEASE_SCENARIOS,
   "double-conversion": MIGRATION,
+  "unconverted-call": {
+    ...MIGRATION,
+    steps: [...MIGRATION.steps, writes(1, "A", '["reprice",1]@1'), drives("A", "B", isAnswered(1))],
+  },
+  "canary-migrates": {
+    ...MIGRATION,
+    steps: [...STOCKS, ...deploys("B", 2), ...deploys("A", 1), buildsIndex("B"), A_MIGRATES],
+  },
   "stale-index": {
     ...MIGRATION,
     steps: [

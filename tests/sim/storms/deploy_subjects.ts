@@ -77,7 +77,7 @@ function answersOf(balances: Balances): Record<"all" | "richest" | "odd", [strin
   return { all, richest: all.toSorted((a, b) => a[1] - b[1]).reverse(), odd: all.filter(([, euros]) => euros % 2) };
 }
 
-function compare(what: string, actual: unknown, expected: unknown): Violation | null {
+export function compare(what: string, actual: unknown, expected: unknown): Violation | null {
   const text = JSON.stringify(expected);
   return actual === text
     ? null

@@ -1,8 +1,8 @@
 import { FollowingNode } from "../../../src/mod.ts";
-import type { NodeOptions } from "../../../src/node/replica/ports.ts";
 import { LAYOUT_KEY, parseLayout } from "../../../src/node/machine/replicated/layout.ts";
-import type { Keys, Program } from "../../../src/node/machine/replicated/program.ts";
+import type { Keys } from "../../../src/node/machine/replicated/program.ts";
 import { findBug } from "../../../src/sim/bugs/index.ts";
+import { nodeWithProgram } from "../../../src/sim/bugs/migrations.ts";
 import { runStorm, type Subject } from "../../../src/sim/storms/storm.ts";
 import type { NodeClass } from "../../../src/sim/world/host.ts";
 import { withParts } from "../../../src/sim/world/with_parts.ts";
@@ -37,17 +37,8 @@ for (const [name, subject] of Object.entries(DEPLOY_SUBJECTS)) {
   });
 }
 
-function withProgram(plant: (program: Program) => void): NodeClass {
-  return class extends FollowingNode {
-    constructor(options: NodeOptions) {
-      super(options);
-      plant(this.state.runner.program!);
-    }
-  };
-}
-
 function losingWrites(isLost: (key: string, keys: Keys) => boolean): NodeClass {
-  return withProgram((program) => {
+  return nodeWithProgram((program) => {
     const { command } = program;
     program.command = (keys, ...rest) => {
       const set = keys.set.bind(keys);

@@ -1,0 +1,104 @@
+// Compares the ledger of caller_subjects.ts with a model without versions, in which every payment is one euro.
+import { TIMER_PREFIX } from "../../../src/node/machine/replicated/timer_rows.ts";
+import { isMigration } from "../../../src/node/machine/replicated/built_ins.ts";
+import { isUpkeep } from "../../../src/node/machine/replicated/upkeep_updates.ts";
+import type { Effect } from "../../../src/node/replica/ports.ts";
+import { isCommand, unbind } from "../../../src/node/state/calls.ts";
+import { type ChainState, DATA_VERSION } from "../../../src/node/state/chain_state.ts";
+import type { UpdateResult } from "../../../src/node/state/sessions.ts";
+import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
+import type { Violation } from "../../../src/sim/world/events.ts";
+import { compare } from "./deploy_subjects.ts";
+
+/** One euro in the calls of each version. The factors are primes, so a missed or repeated conversion shows. */
+export const CALL_UNITS = [NaN, 1, 2, 6, 6, 30];
+
+type Counts = Record<string, number>;
+type Model = { readonly euros: Counts; readonly visits: Counts; timers: number };
+type Data = Readonly<{ version: number; isWalking: boolean }>;
+
+/** The reasons for which a node may decline a query. */
+const EXCUSES =
+  /its data has version|needs version|is migrating|is being migrated|has not started|another build|cannot be migrated/;
+
+const listed = (counts: Counts, unit = 1) => Object.entries(counts).sort().map(([name, count]) => [name, count * unit]);
+
+/** Checks each command's result, and after every instance each node's timers and the queries of every version. */
+export class LedgerChecker implements Checker {
+  /** The situations that the storm has reached. */
+  readonly seen = new Set<string>();
+  /** These two are by instance, before it is applied. */
+  readonly #models = new Map<number, Model>([[1, { euros: {}, visits: {}, timers: 0 }]]);
+  readonly #data = new Map<number, Data>();
+  readonly #checkedAt = new WeakMap<object, number>();
+
+  announced(_: Witness, effect: Effect): Violation | null {
+    if (effect.kind !== "chosen" || !this.#models.has(effect.instanceNumber)) return null;
+    const model = structuredClone(this.#models.get(effect.instanceNumber)!);
+    for (const result of effect.results.filter(({ isNew, update }) => isNew && isCommand(update))) {
+      const violation = this.#apply(model, result, this.#data.get(effect.instanceNumber));
+      if (violation !== null) return violation;
+    }
+    this.#models.set(effect.instanceNumber + 1, model);
+    return null;
+  }
+
+  #apply(model: Model, { update, applied, code, result }: UpdateResult, data: Data | undefined): Violation | null {
+    if (isMigration(update) && result?.includes("unexpected name") && data?.version === 2) this.seen.add("a halt");
+    if (applied && update.value?.includes(".migrate.handOver")) this.seen.add("a takeover");
+    const [call, binding] = unbind(update.value ?? "");
+    if (isUpkeep(update) || (binding === null && update.timer === undefined)) return null;
+    if (!applied) {
+      const isMisread = code === "unknown_name" || code === "outdated_call" || code === "machine_failed";
+      return isMisread ? compare(`the result of ${update.value}`, result, "an answer") : null;
+    }
+    const [command, { names, amount }] = JSON.parse(call);
+    if (data !== undefined) {
+      const kind = binding === null ? "timer" : "call";
+      if (amount < CALL_UNITS[data.version]!) this.seen.add(`a converted ${kind}`);
+      if (command === "pay" && data.version >= 3) this.seen.add(`a renamed ${kind}`);
+      if (binding !== null && binding.version > data.version) this.seen.add("an unchanged call of a later version");
+      if (data.isWalking) this.seen.add("a call during a walk");
+    }
+    if (binding === null) model.timers--;
+    if (command === "payLater") model.timers++;
+    else {
+      const counts = command === "visit" ? model.visits : model.euros;
+      for (const name of names) counts[name] = (counts[name] ?? 0) + 1;
+    }
+    if (binding === null || amount === undefined) return null;
+    return compare(`the result of ${update.value}`, result, listed(model.euros, amount));
+  }
+
+  moment(hosts: Iterable<Running>): Violation | null {
+    for (const { name, node } of hosts) {
+      if (node?.state.clusterId !== "first" || this.#checkedAt.get(node) === node.instanceNumber) continue;
+      const model = this.#models.get(node.instanceNumber);
+      if (model === undefined) continue;
+      this.#checkedAt.set(node, node.instanceNumber);
+      const { version, layout: { steps } } = node.state[DATA_VERSION]!;
+      this.#data.set(node.instanceNumber, { version, isWalking: steps[0]?.kind === "walk" });
+      if (steps[0]?.kind === "eachTimer" && model.timers > 0) this.seen.add("timers in eachTimer");
+      const timers = node.state.store!.rows.list.filter(([key]) => key.startsWith(TIMER_PREFIX));
+      const violation = compare(`the number of timers at node ${name}`, `${timers.length}`, model.timers) ??
+        this.#checkQueries(name, node.state, model);
+      if (violation !== null) return violation;
+    }
+    return null;
+  }
+
+  #checkQueries(name: string, state: ChainState, { euros, visits }: Model): Violation | null {
+    const balances = CALL_UNITS.map((unit, version) => [`["balances"]@${version}`, listed(euros, unit)] as const);
+    for (const [query, expected] of [...balances.slice(1), ['["visits"]@1', listed(visits)] as const]) {
+      try {
+        const violation = compare(`${query} at node ${name}`, state.read(query), expected);
+        if (violation !== null) return violation;
+      } catch (error) {
+        const [excuse] = EXCUSES.exec(String(error)) ?? [];
+        if (excuse === undefined) return compare(`${query} at node ${name}`, String(error), expected);
+        this.seen.add(excuse);
+      }
+    }
+    return null;
+  }
+}
