@@ -1,6 +1,6 @@
 // Binds the calls of a proxy to the version of the machine for which they were written. The client loads this module
 // with the first bound call.
-import { startTimeout } from "../../system/platform/steady_timers.ts";
+import { within } from "../../system/platform/within.ts";
 import type { LocalNode } from "../api/local_node.ts";
 import { type CallChanges, unchangedSince } from "../../machine/migrations/call_changes.ts";
 import type { CallTable } from "../../node/machine/replicated/program.ts";
@@ -71,14 +71,10 @@ export function bindCall(
   // Other calls share the question, so it may outlast this one.
   const { promise, resolve } = Promise.withResolvers<boolean>();
   const giveUp = (): void => resolve(true);
-  const cancel = startTimeout(
-    signal?.aborted ? 0 : Math.min(Math.max(untilMs - performance.now(), 0), MAX_DELAY_MS),
-    giveUp,
-  );
+  if (signal?.aborted) giveUp();
   signal?.addEventListener("abort", giveUp);
   isSupported.then(resolve);
-  return promise.then(choose).finally(() => {
-    cancel();
-    signal?.removeEventListener("abort", giveUp);
-  });
+  return within(Math.min(untilMs - performance.now(), MAX_DELAY_MS), promise)
+    .then((answer) => choose(answer ?? true))
+    .finally(() => signal?.removeEventListener("abort", giveUp));
 }

@@ -60,6 +60,11 @@ function stepsOf(definition: Definition, version: number, commands: readonly str
       if (known.includes(needed) || (needed === TIMERS && needed !== target)) continue;
       throw new Error(`${subject} needs the ${what} ${JSON.stringify(needed)}: correct the name, or declare it again`);
     }
+    const changes = definition.calls?.[version] ?? {};
+    // With both names in use during the step, a timer could be converted twice or not at all.
+    if (kind === "eachTimer" && (changeIn(changes, "commands", target)?.as || isNewName(changes, "commands", target))) {
+      throw new Error(`${subject} has eachTimer for ${target}, which its calls rename: use "argument" there instead`);
+    }
     return {
       id: `${version} ${position + 1}/${length} ${kind} ${target}`,
       version,
