@@ -12,8 +12,10 @@ export function runBound(
   run: (call: string) => string | undefined,
 ): string | undefined {
   const [call, binding] = unbind(text);
-  // With `everyNode`, the command must fail as it does on a node of 0.7.
-  if (binding === null || (build === undefined && !keys.checksDeploys)) return run(text);
+  // Without `migrations`, every node may run the command, so it must fail as it does on a node of 0.7.
+  if (binding === null || (build === undefined && !keys.checksDeploys)) {
+    return run(text);
+  }
   const { since, version } = binding;
   const current = keys.dataVersion;
   if (current < since) {
@@ -23,6 +25,8 @@ export function runBound(
     );
   }
   if (current <= version) return run(call);
-  if (calls === undefined) throw new RefusalError(REFUSALS.outdatedCall(version, version + 1));
+  if (calls === undefined) {
+    throw new RefusalError(REFUSALS.outdatedCall(version, version + 1));
+  }
   return calls.convert(table, call, version, run);
 }
