@@ -1,11 +1,11 @@
 // Runs commands, pages of migrations and deploys in random order, beside a model that converts everything at once.
 import { collection, defineMachine, each, type MigrationStep, walk } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
-import { closesMachine } from "../../src/node/machine/replicated/layout.ts";
+import { closesMachine, isClosedBy } from "../../src/node/machine/replicated/layout.ts";
 import { Overlay } from "../../src/node/machine/keyed/overlay.ts";
 import { markOf } from "../../src/node/state/refusals.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
-import { assert, assertEquals } from "../assert.ts";
+import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import { KeyedReplica, RowReadingReplica } from "./keyed_replica.ts";
 
@@ -48,11 +48,16 @@ function play(random: Random, seen: Set<string>, isStored: boolean) {
   const step = (): MigrationStep => {
     const name = random.pick(NAMES);
     const mark = String(random.below(1000));
-    const walks = random.chance(0.15);
+    const walks = random.chance(0.35);
     for (const [id, value] of model[name]) model[name].set(id, value + mark);
     if (!walks) return each(name, (value: string) => value + mark);
     model[name].delete(3);
-    return walk<string>(name, (db, [id, value]) => id === 3 ? db[name]!.delete(id) : db[name]!.set(id, value + mark));
+    const uses = NAMES.filter((other) => other !== name && random.chance(0.3));
+    for (const other of uses) for (const [id, value] of model[name]) model[other].set(id, value);
+    return walk<string>(name, (db, [id, value]) => {
+      if (id === 3) return db[name]!.delete(id);
+      for (const target of [name, ...uses]) db[target]!.set(id, value + mark);
+    }, random.chance(0.7) ? { uses } : undefined);
   };
   const check = (name: Name) => {
     const all = [...model[name]].sort(([a], [b]) => a - b);
@@ -85,7 +90,16 @@ function play(random: Random, seen: Set<string>, isStored: boolean) {
     const name = random.pick(NAMES);
     const id = random.below(20);
     const value = random.chance(0.25) ? null : "x".repeat(random.below(4));
-    replica.do(value === null ? "remove" : "set", [name, id, value]);
+    const write = () => replica.do(value === null ? "remove" : "set", [name, id, value]);
+    const { steps } = layout();
+    if (isClosedBy(steps, name)) {
+      assertThrows(write, Error, `the collection ${name} is being migrated`);
+      continue;
+    }
+    const walkAt = steps.findIndex(({ uses }) => uses);
+    const eachAt = steps.findIndex(({ target }) => target === name);
+    if (walkAt >= 0 && eachAt >= 0) seen.add(`each ${eachAt < walkAt ? "before" : "after"} a walk`);
+    write();
     if (value === null) model[name].delete(id);
     else model[name].set(id, value);
     check(name);
@@ -103,7 +117,9 @@ for (const kind of ["derived", "stored"]) {
     (scale) => {
       const seen = new Set<string>();
       for (let seed = 1; seed <= scale(6, 40); seed++) play(new Random(seed), seen, kind === "stored");
-      assertEquals([...seen].sort(), ["a switch with markers", "an index during a conversion"]);
+      // With stored indexes, every walk closes the whole machine.
+      const beside = kind === "derived" ? ["each after a walk", "each before a walk"] : [];
+      assertEquals([...seen].sort(), ["a switch with markers", "an index during a conversion", ...beside]);
     },
   );
 }

@@ -17,18 +17,23 @@ export async function observe(cluster: MachineCluster) {
   const reports = NAMES.map((name, index) => ({ name, status: asked[index]![0] as StatusResult }));
   let ready = "";
   let healthy = "";
+  let serving = "";
   for (const { name, status } of reports) {
     const health = new Health({ status: () => Promise.resolve(status) } as never, name);
     if ((await health.readyz(false)).status === 200) ready += name;
     if ((await health.healthz()).status === 200) healthy += name;
+    if ((await health.readyz(false, "serving")).status === 200) serving += name;
   }
   const findings = findingsOf(reports, {});
   const all = [...findings, ...noticesOf(reports)];
   const fails = findings.length === 0 ? "nothing" : findings.every(isAboutSpace) ? "doctor" : "status";
   return {
+    ready,
     healthy,
+    serving,
     verdict: `${ready} ready, ${fails} fails: ${[...new Set(all.map(codeOf))]}`,
     text: [...summaryOf(reports), ...all.map(({ text }) => text)].join("\n"),
+    advice: all.map(({ next }) => next).join("\n"),
     shown: JSON.stringify(reports.map(({ status }) => publicStatus(status))),
   };
 }

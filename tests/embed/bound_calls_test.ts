@@ -1,0 +1,57 @@
+// An embedded node whose file has another version than the data.
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
+import { runNode, type RunOptions } from "../../src/embed/run_node.ts";
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
+import { assertEquals, assertStringIncludes } from "../assert.ts";
+import { Wallet1, Wallet2 } from "../machine/deploys/wallets.ts";
+import { longTest, systemTest } from "../permissions.ts";
+import { until } from "../support/until.ts";
+
+longTest(
+  "a new process does not serve before the switch, and warns once of an unbound call that has changed",
+  async () => {
+    using directory = temporaryDirectory("paxos-test-");
+    const nodes = Object.fromEntries(freePorts(2).map((port, index) => ["AB"[index]!, { host: "127.0.0.1", port }]));
+    const warnings: string[] = [];
+    const log: RunOptions["log"] = (event) => {
+      if (event.kind === "trouble" && event.text.includes("misread")) warnings.push(event.text);
+    };
+    const options = { config: { cluster: "two", nodes }, stateDir: directory.path, log };
+    await using oldA = await runNode({ ...options, name: "A", machine: Wallet1 });
+    await using oldB = await runNode({ ...options, name: "B", machine: Wallet1 });
+    for (const { client } of [oldA, oldB]) {
+      assertEquals((await client.machine<typeof Wallet1>().do("pay", 1)).outcome, "chosen");
+    }
+    await oldA.stop();
+    await using node = await runNode({ ...options, name: "A", machine: Wallet2 });
+    await until("A is ready", async () => (await node.health()).ok);
+    const response = await node.health("serving");
+    assertEquals(response.status, 503);
+    assertStringIncludes(await response.text(), "the file has version 2, and the data version 1");
+
+    const bound = node.client.machine(Wallet2);
+    const unbound = node.client.machine<typeof Wallet2>();
+    assertEquals((await unbound.do("visit")).outcome, "chosen");
+    assertEquals((await bound.do("pay", 1, { version: 1 })).outcome, "chosen");
+    assertEquals(warnings, []);
+    assertEquals(Object(await unbound.ask("balance")).answer, 3);
+    await unbound.do("pay", 0);
+    assertEquals(warnings.length, 1);
+    assertStringIncludes(warnings[0]!, "version 1 of the state machine may misread the call balance");
+
+    const waiting = bound.do("pay", 50, { timeoutMs: 30_000 });
+    await oldB.stop();
+    await using _peer = await runNode({ ...options, name: "B", machine: Wallet2 });
+    assertEquals(Object(await waiting).answer, 350);
+    await until("A serves", async () => (await node.health("serving")).ok);
+  },
+);
+
+systemTest("a single node serves at once, and finishes a bound call that precedes stop", async () => {
+  await using node = await runNode({ machine: Wallet2 });
+  assertEquals((await node.health("serving")).status, 200);
+  const call = node.client.machine(Wallet1).do("pay", 1);
+  await node.stop();
+  assertEquals((await call).outcome, "chosen");
+  assertEquals((await node.health("serving")).status, 503);
+});

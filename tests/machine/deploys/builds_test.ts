@@ -1,0 +1,160 @@
+// Which of several files with one version converts the data.
+import { defineMachine, each, setTime } from "../../../src/machine/machine.ts";
+import { sourceBuildId } from "../../../src/node/machine/replicated/build_id.ts";
+import { programOf } from "../../../src/node/machine/replicated/program.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { MODES, NAMES, START_MS } from "../machine_cluster.ts";
+import { assertSeen, observe } from "../operator_view.ts";
+import { ALL_WELL, DeployCluster } from "./deploy_cluster.ts";
+import { Wallet1, Wallet2 } from "./wallets.ts";
+
+const EUROS = Array.from({ length: 20 }, (_, position) => position + 1);
+const right = (euros: number) => euros * 100;
+const wrong = (euros: number) => euros * 10;
+const halting = (euros: number) => euros === 10 ? undefined : right(euros);
+
+/** Text is a `buildId`, and a number is the hash that `serve` computes. An embedded node may have neither. */
+function build(id: string | number | undefined, convert: (euros: number) => unknown = right) {
+  const buildId = typeof id === "string" ? id : undefined;
+  return class extends defineMachine({ ...Wallet2.definition, buildId, migrations: { 2: each("payments", convert) } }) {
+    constructor() {
+      super();
+      if (typeof id === "number") programOf(this)!.buildId = sourceBuildId(id);
+    }
+  };
+}
+
+function assertConverted(cluster: DeployCluster): void {
+  assertEquals(cluster.stored("payments"), EUROS.map(right));
+  for (const name of NAMES) assertEquals(cluster.ask('["balance"]@2', name), 21_000);
+}
+
+Deno.test("a machine without a cluster finishes the migration in a backup of another build", () => {
+  const cluster = new DeployCluster(Wallet1);
+  cluster.command(...EUROS.map((euros) => ["pay", euros]));
+  cluster.deploy(build("broken", halting), "AB");
+  const machine = new (build("fix"))();
+  machine.restore(cluster.node("A").state.store!.rows.list);
+  setTime(machine, START_MS + cluster.nowMs);
+  assertEquals(machine.ask("balance"), 21_000);
+});
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  const filled = () => {
+    const cluster = new DeployCluster(Wallet1, { nodeClass });
+    cluster.command(...EUROS.map((euros) => ["pay", euros]));
+    return cluster;
+  };
+
+  const pairs = [["another buildId", "a", "b"], ["another hash", 1, 2], ["no ID", undefined, "b"], [
+    "the only ID",
+    "a",
+    undefined,
+  ]] as const;
+  for (const [what, canary, release] of pairs) {
+    Deno.test(`an abandoned canary with ${what} neither completes a majority nor converts, ${mode}`, async () => {
+      const cluster = filled();
+      cluster.deploy(build(canary, wrong), "A");
+      cluster.deploy(build(release), "B");
+      assertEquals(cluster.data.version, 1);
+      await assertSeen(cluster, "ABC ready, doctor fails: different_builds,newer_file");
+      assertStringIncludes((await observe(cluster)).advice, "only then replace C");
+      for (const name of NAMES) assertEquals(cluster.ask('["balance"]@1', name), 210);
+      cluster.deploy(build(release), "C");
+      assertConverted(cluster);
+      await assertSeen(cluster, ALL_WELL);
+    });
+  }
+
+  Deno.test(`a canary that lacks the steps of its version does not switch without them, ${mode}`, () => {
+    const cluster = filled();
+    cluster.deploy(defineMachine({ ...Wallet2.definition, migrations: { 2: [] }, calls: {}, buildId: "canary" }), "A");
+    cluster.deploy(build("release"), "BC");
+    assertConverted(cluster);
+  });
+
+  for (const release of ["release", undefined]) {
+    Deno.test(`while a build ${release ? "with" : "without"} an ID migrates, another runs no pages or calls, ${mode}`, async () => {
+      const cluster = filled();
+      let conversions = 0;
+      cluster.deploy(build(release, halting));
+      cluster.deploy(build("canary", (euros) => (conversions++, wrong(euros))), "A");
+      await assertSeen(cluster, "ABC ready, status fails: migration_halted,other_file");
+      assertEquals(cluster.do('["visit"]@2', "A"), 1);
+      assertEquals(cluster.ask('["visitors"]@2', "A"), 1);
+      assertEquals(cluster.ask('["balance"]@2', "A"), "unavailable");
+      assertEquals(cluster.do('["pay",1]@2', "A"), "unavailable");
+      cluster.crash("C");
+      cluster.run(12_000);
+      assertEquals(cluster.do('["visit"]@2', "A"), 2);
+      assertEquals(conversions, 0);
+    });
+  }
+
+  for (const [what, broken, fix] of [...pairs.slice(0, 2), ["no ID", "a", undefined] as const]) {
+    Deno.test(`a fix with ${what} takes over a halted migration once it has a majority, ${mode}`, () => {
+      const cluster = filled();
+      cluster.deploy(build(broken, halting));
+      // The master keeps the old build.
+      const [old = "A"] = cluster.masters;
+      const [first, second] = NAMES.filter((name) => name !== old);
+      cluster.deploy(build(fix), first);
+      assertEquals(cluster.stored("payments")[9], 10);
+      cluster.deploy(build(fix), second);
+      assertConverted(cluster);
+    });
+  }
+
+  Deno.test(`another build takes over a running migration, and each item is converted once, ${mode}`, () => {
+    const cluster = filled();
+    cluster.deploy(build("first"), "A");
+    cluster.reboot(["B"]);
+    assert(cluster.runUntil(() => cluster.node("A").state.read("_machine/payments/#a0") === "100"));
+    let conversions = 0;
+    cluster.Machine = build("second", (euros) => (conversions++, right(euros)));
+    cluster.restart(["B", "C"]);
+    cluster.run(5000);
+    assert(conversions > 0);
+    assertConverted(cluster);
+  });
+
+  Deno.test(`a version without steps takes effect with different builds, unless it changes calls, ${mode}`, () => {
+    const cluster = filled();
+    for (const [list, version] of [[{ pay: {} }, 1], [{}, 2]] as const) {
+      const definition = { ...Wallet2.definition, migrations: { 2: [] }, calls: { 2: list } };
+      for (const name of "AB") cluster.deploy(defineMachine({ ...definition, buildId: name }), name);
+      assertEquals(cluster.data.version, version);
+    }
+  });
+
+  Deno.test(`an embedded node without a buildId counts as having any hash, ${mode}`, async () => {
+    const cluster = filled();
+    cluster.deploy(build(undefined), "A");
+    cluster.deploy(build(1), "B");
+    assertConverted(cluster);
+    await assertSeen(cluster, `${ALL_WELL}older_file`);
+  });
+
+  Deno.test(`if each host has its own hash, any may migrate once all have the version, ${mode}`, async () => {
+    const cluster = filled();
+    for (const [hash, name] of NAMES.entries()) {
+      assertEquals(cluster.data.version, 1);
+      cluster.deploy(build(hash, halting), name);
+    }
+    await assertSeen(cluster, "ABC ready, status fails: migration_halted,different_builds", "any of them may convert");
+    cluster.deploy(build(7), cluster.masters[0] ?? "A");
+    cluster.deploy(build(8), cluster.masters[0] ?? "B");
+    cluster.run(6000);
+    assertConverted(cluster);
+    await assertSeen(cluster, ALL_WELL);
+  });
+
+  Deno.test(`three builds do not migrate if one of them has a buildId, ${mode}`, async () => {
+    const cluster = filled();
+    for (const [name, id] of Object.entries({ A: 1, B: 2, C: "c" })) cluster.deploy(build(id), name);
+    assertEquals(cluster.stored("payments"), EUROS);
+    await assertSeen(cluster, "ABC ready, doctor fails: no_usable_file,different_builds", "cannot take effect");
+    cluster.deploy(build("c"), "A");
+    assertConverted(cluster);
+  });
+}
