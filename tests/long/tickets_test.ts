@@ -169,7 +169,7 @@ chromiumTest("two browsers compete for seats through crashes and a rolling deplo
   assertEquals(Object.keys((await shop.seatMap()).find(({ until }) => until)!), ["seat", "sold", "until"]);
 
   // A reload recovers a hold whose response has not arrived.
-  await ann.page.route("**/hold", (route) => route.fetch(), { times: 1 });
+  await ann.page.route("**/hold?version=1", (route) => route.fetch(), { times: 1 });
   await ann.page.click('[aria-label="E9, free"]');
   await ann.sees("E9, held");
   await ann.page.reload();
@@ -180,7 +180,7 @@ chromiumTest("two browsers compete for seats through crashes and a rolling deplo
 
   // The response to a purchase is lost, so the page repeats it at another process.
   assert(await bob.hold("E5"));
-  await bob.page.route("**/buy", (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await bob.page.route("**/buy?version=1", (route) => route.fetch().then(() => route.abort()), { times: 1 });
   await bob.buy("E5");
   await bob.page.waitForSelector("#orders li");
   assertStringIncludes((await bob.page.textContent("#orders"))!, markup);
@@ -240,6 +240,7 @@ chromiumTest("two browsers compete for seats through crashes and a rolling deplo
   // Each of the two crashes can repeat one mail.
   assert(shop.lines("mail to").length <= sold.length + 2);
   assertStringIncludes(await shop.get("B", "/metrics"), "paxos_");
+  assertStringIncludes(await shop.get("B", "/serving"), "ok");
 
   await bob.screenshot("end");
   await ann.page.emulateMedia({ colorScheme: "dark" });
@@ -253,7 +254,7 @@ chromiumTest("two browsers compete for seats through crashes and a rolling deplo
   await shop.type("kill", "C");
   const held = bob.hold("E1");
   await bob.page.waitForSelector("text=The shop is unavailable");
-  await bob.page.waitForResponse(`${shop.project.origin("B")}/hold`);
+  await bob.page.waitForResponse(`${shop.project.origin("B")}/hold?version=1`);
   assertEquals(await bob.page.textContent("#connection"), "Reconnecting…");
   for (const name of ["A", "C"]) await shop.type("restart", name);
   assert(await held);
