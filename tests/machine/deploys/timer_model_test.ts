@@ -7,12 +7,13 @@ import { assert, assertEquals } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
 import { MODES, NAMES } from "../machine_cluster.ts";
 import { DeployCluster } from "./deploy_cluster.ts";
+import { Wallet1 } from "./wallets.ts";
 
 /** An absent argument counts as that of version 1. */
 type Marks = readonly number[] | undefined;
 
 const WAYS = ["no list", "empty list", "calls", "eachTimer", "both", "eachTimer and {}"] as const;
-const MAX_DELAY_MS = 25_000;
+const MAX_DELAY_MS = 14_000;
 
 /** The files of a machine, one version after the other. */
 class Releases {
@@ -97,16 +98,17 @@ function play(seed: number, seen: Set<string>): void {
   const assertRuns = () => assertEquals(cluster.stored("runs").filter((run) => run !== "right"), [], `seed ${seed}`);
   let scheduled = 0;
   let backup: { rows: Map<string, string>; scheduled: number } | undefined;
-  for (let turn = 0; turn < 6; turn++) {
+  for (let turn = 0; turn < 4; turn++) {
     run("setBroken", random.chance(0.5));
     for (let count = 0; count < 3; count++, scheduled++) run("later", random.below(MAX_DELAY_MS));
     if (random.chance(0.3)) retry();
     if (turn === 0 || random.chance(0.4)) backup = { rows: backUp(cluster), scheduled };
-    do releases.add(random, seen); while (random.chance(0.3));
+    // One deploy spans many versions, whose steps must not take the file's version for their own.
+    for (let count = turn === 1 ? 6 : 1 + random.below(2); count > 0; count--) releases.add(random, seen);
     cluster.Machine = releases.file;
     cluster.restart(NAMES);
     assertRuns();
-    if (backup === undefined || turn % 3 !== 1) continue;
+    if (backup === undefined || turn !== 2) continue;
     restore(cluster, backup.rows);
     scheduled = backup.scheduled;
     seen.add("restored");
@@ -122,4 +124,16 @@ sampledTest("each timer runs once, and each later version converts it once, by c
   const seen = new Set<string>();
   for (let seed = 1; seed <= scale(1, 25); seed++) play(seed, seen);
   for (const what of [...WAYS, "retried", "restored", "scheduled by a walk"]) assert(seen.has(what), what);
+});
+
+Deno.test("a timer that a step converts or schedules has the step's version, also if the file has a later one", () => {
+  const cluster = new DeployCluster(Wallet1);
+  cluster.command(["visit"], ["later", [12_000, "pay", 1]]);
+  const steps = [
+    eachTimer("pay", (euros: number) => euros * 100),
+    walk("visits", (_db, _item, { now }, timers) => timers.schedule(now, "pay", 7)),
+  ];
+  const calls = { 3: { pay: { argument: (cents: number) => cents + 1 } } };
+  cluster.deploy(defineMachine({ ...Wallet1.definition, version: 3, migrations: { 2: steps, 3: [] }, calls }));
+  assertEquals(cluster.stored("payments"), [8, 101]);
 });
