@@ -14,13 +14,12 @@ import { nameOf } from "../../node/machine/calls/call_names.ts";
 import type { AlteredResults } from "./altered_results.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import { FailedWrites } from "./failed_writes.ts";
-import { unbind } from "../../node/state/calls.ts";
 import { indexFunctionCheck, OLD_ITEM_RULE } from "./index_functions.ts";
+import { accidentalRefusal, timerRule } from "./refusals.ts";
 import { Replica } from "./replica.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
 import { bulkLimitMs, endsInTime } from "./time_limit.ts";
 import { fromJson } from "../../node/state/json.ts";
-import { RETURNED_PROMISE } from "../../machine/handlers.ts";
 
 /** The number of commands in a short round. */
 export const MIN_ROUND = 20;
@@ -33,11 +32,7 @@ const UNLIMITED: Rules = { ...NO_RESTORE, maxStateBytes: Infinity };
 const MAX_KEYED_BYTES = 50_000;
 /** Stands for the move to the next version in a list of commands. */
 export const UPGRADE = "upgrade";
-const ASYNC_RULE = "Remove async and await: do the waiting in the client, and pass the result as the argument";
 const DEPLOY_RULE = "The new file must take over all data that the deployed one can write";
-const TIMER_RULE = "A timer has no client to refuse, so it stays for an operator: return instead, or cancel the timer";
-const OLD_TIMER_RULE = "The timer would wait for another file: convert it in calls, or with eachTimer";
-const OLD_CALL_RULE = "The new file must run the calls of the deployed one, or refuse them with an Error";
 export const UPGRADE_RULE = "must accept every state of the previous version, including its initial state";
 /** Steps that advance a keyed machine's clock, in ms. They are round, so that some commands hit a deadline exactly. */
 export const PAUSES: ReadonlyMap<string, number> = new Map<string, number>(
@@ -225,24 +220,14 @@ export class ReplicaPair {
     const subject = this.#definition === null ? "a Refusal" : `a Refusal of ${nameOf(command)}`;
     this.#checkResult(call, subject, markOf(restarted.thrown).original);
     if (call.timer !== undefined && other.refusal !== null) {
-      // A timer that fails is set aside, and one that waits changes nothing.
-      return ofWrite ?? { what: other.response, why: other.state === before ? OLD_TIMER_RULE : TIMER_RULE };
+      return ofWrite ?? { what: other.response, why: timerRule(other.state !== before) };
     }
-    if (Object(restarted.thrown).code === RETURNED_PROMISE && restarted.isKeyed()) {
-      return { what: other.response, why: ASYNC_RULE, failsForAnyArgument: true };
-    }
-    // A built-in error such as TypeError on a command from `sample` is a bug, not a deliberate refusal.
-    const [fault] = this.#definition?.hasSample ? other.mistakes : [];
     // The command may have caught the error of `set`, and thrown another.
     const ofSet = String(ofWrite?.cause) === String(restarted.thrown) ? ofWrite : null;
-    const { code } = markOf(restarted.thrown);
-    if (unbind(command)[1] !== null && (other.mistakes.length > 0 || code === "machine_failed")) {
-      return ofSet ?? { what: other.mistakes[0] ?? other.response, why: OLD_CALL_RULE };
-    }
-    if (fault !== undefined) {
-      return ofSet ?? { what: fault, why: "To refuse a command, throw an Error with a message for the client" };
-    }
-    if (ofSet !== null && this.#definition?.hasSample) this.writes.refusals.getOrInsert(nameOf(command), ofSet);
+    const hasSample = this.#definition?.hasSample ?? false;
+    const accident = accidentalRefusal(command, restarted, other, hasSample);
+    if (accident !== null) return { ...accident, ...ofSet };
+    if (ofSet !== null && hasSample) this.writes.refusals.getOrInsert(nameOf(command), ofSet);
     return this.#checkState(other.state);
   }
 
