@@ -2,12 +2,7 @@
 // tells apart two items whose entries differ only in where the index key ends. `stored_indexes` relies on this format.
 import { fromJson } from "../../node/state/json.ts";
 import type { Key } from "./definition.ts";
-import {
-  decodeKey,
-  encodeIndexPart,
-  encodeKey,
-  type PartEncoder,
-} from "./key_encoding.ts";
+import { decodeKey, encodeIndexPart, encodeKey, type PartEncoder } from "./key_encoding.ts";
 import { machineFailure } from "../../node/state/refusals.ts";
 import { synchronous } from "../handlers.ts";
 import { findNonJson } from "./plain_json.ts";
@@ -25,17 +20,14 @@ export interface DeclaredIndex {
 }
 
 function isIndexPart(part: unknown): boolean {
-  return typeof part === "string" || typeof part === "boolean" ||
-    Number.isFinite(part);
+  return typeof part === "string" || typeof part === "boolean" || Number.isFinite(part);
 }
 
 /** JSON would show a `Date` as text, and `NaN` as `null`. */
 function describeInvalid(parts: unknown): string {
   const describe = (part: unknown): string =>
     Array.isArray(part) ? "a list" : findNonJson(part) ?? JSON.stringify(part);
-  return Array.isArray(parts)
-    ? `[${parts.map(describe).join(",")}]`
-    : describe(parts);
+  return Array.isArray(parts) ? `[${parts.map(describe).join(",")}]` : describe(parts);
 }
 
 /** Returns `null` for an item that the index leaves out. */
@@ -47,9 +39,7 @@ export function entryOf(
 ): string | null {
   const key = decodeKey(id);
   const length = Array.isArray(key) ? key.length : "";
-  const parts =
-    synchronous(`the index ${fullName}`, keyOf(fromJson(text), key), "write") ??
-      null;
+  const parts = synchronous(`the index ${fullName}`, keyOf(fromJson(text), key), "write") ?? null;
   if (parts === null) return null;
   if (!Array.isArray(parts) || !parts.every(isIndexPart)) {
     throw machineFailure(
@@ -58,13 +48,7 @@ export function entryOf(
     );
   }
   // `+` would build a rope, which takes more memory.
-  const entry = [
-    ENTRY_START,
-    encodeKey(parts, true, encodePart),
-    id,
-    "!",
-    length,
-  ].join("");
+  const entry = [ENTRY_START, encodeKey(parts, true, encodePart), id, "!", length].join("");
   if (entry.length <= MAX_ENTRY_LENGTH) return entry;
   throw machineFailure(
     `in the index ${fullName}, the key has ${entry.length} UTF-16 code units together with the item's, ` +
@@ -77,9 +61,7 @@ export function itemIn(entry: string): readonly [id: string, start: number] {
   const end = entry.lastIndexOf("!");
   const length = Number(entry.slice(end + 1));
   let separator = length === 0 ? end : end - 1;
-  for (let parts = Math.max(length, 1); parts > 0; parts--) {
-    separator = entry.lastIndexOf("!", separator - 1);
-  }
+  for (let parts = Math.max(length, 1); parts > 0; parts--) separator = entry.lastIndexOf("!", separator - 1);
   const start = Math.max(separator + 1, ENTRY_START.length);
   return [entry.slice(start, end), start];
 }

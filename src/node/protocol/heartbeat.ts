@@ -23,12 +23,7 @@ export interface Hello {
   /** The sender's state machine. Absent for the default, `Values`. */
   readonly machine?: MachineIdentity;
   /** Hashes of the code of its keyed versions, from the active one on. */
-  readonly code?: readonly (readonly [
-    version: number,
-    names: number,
-    source: number,
-    upgrade: number,
-  ])[];
+  readonly code?: readonly (readonly [version: number, names: number, source: number, upgrade: number])[];
   /** The runtime that has printed that code. Absent for Deno. */
   readonly runtime?: string;
   /**
@@ -53,12 +48,7 @@ export interface Hello {
    * to have the same shape.
    */
   readonly file?: Readonly<
-    {
-      shape: number;
-      source: number;
-      indexSource?: number;
-      calls?: Record<"commands" | "queries", readonly number[]>;
-    }
+    { shape: number; source: number; indexSource?: number; calls?: Record<"commands" | "queries", readonly number[]> }
   >;
   /** A hash of the recurring commands that its active version declares. Absent if there are none. */
   readonly recurring?: number;
@@ -72,9 +62,7 @@ export interface Hello {
    * The weight of the sender's store, the most that its host can hold, and the largest entry it can save. Sent only
    * with `echoMs`. Since 0.5.
    */
-  readonly room?: Readonly<
-    { resource: string; ceiling: number; weight: number; entryBytes?: number }
-  >;
+  readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
   /** @internal */
   readonly predecessors?: readonly Predecessor[];
   /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
@@ -82,8 +70,7 @@ export interface Hello {
   /** The last checksum of its state. */
   readonly checksum?: StateChecksum;
   /** The checksums before that one. */
-  readonly earlierChecksums?:
-    readonly (readonly [instanceNumber: number, sum: number])[];
+  readonly earlierChecksums?: readonly (readonly [instanceNumber: number, sum: number])[];
   /** The instance after which a majority had another state than the sender, which has therefore withdrawn. */
   readonly outvotedAt?: number;
   /** The reading of its monotonic clock, in milliseconds. */
@@ -98,10 +85,7 @@ export interface Hello {
   /** The sender's progress, if it votes. */
   readonly progress?: Progress;
   /** The progress that the sender has recorded for the receiver's storage ID. */
-  readonly recalls?: {
-    readonly memory: string;
-    readonly progress: Progress | null;
-  };
+  readonly recalls?: { readonly memory: string; readonly progress: Progress | null };
   /** Identifies the sender's rollback check while it needs answers: the reading of its monotonic clock at startup. */
   readonly check?: number;
   /** The `check` in the receiver's latest heartbeat. */
@@ -116,11 +100,7 @@ export interface Hello {
    * What the sender has heard from the receiver's listed address: the highest start number, and how much longer it
    * counts as running.
    */
-  readonly sighted?: {
-    readonly memory: string;
-    readonly start: number;
-    readonly runsForMs: number;
-  };
+  readonly sighted?: { readonly memory: string; readonly start: number; readonly runsForMs: number };
 }
 
 /** A checksum of the replicated state. It must be the same on all nodes. */

@@ -1,21 +1,10 @@
 // Schemas of peer messages. Unknown keys are tolerated for forward compatibility.
 import { MAX_SKIP_TO } from "../protocol/instance_numbers.ts";
-import type {
-  CommandRun,
-  Hello,
-  Overlong,
-  PeerMessage,
-  Progress,
-} from "../protocol/messages.ts";
+import type { CommandRun, Hello, Overlong, PeerMessage, Progress } from "../protocol/messages.ts";
 import type { Entry, Holder, Output, Update } from "../state/entry.ts";
 import type { Member } from "../state/members.ts";
 import type { Snapshot } from "../state/snapshot.ts";
-import {
-  idempotencyKeyError,
-  MAX_KEY_UNITS,
-  MAX_NAMED,
-  MAX_STREAM_UNITS,
-} from "../state/limits.ts";
+import { idempotencyKeyError, MAX_KEY_UNITS, MAX_NAMED, MAX_STREAM_UNITS } from "../state/limits.ts";
 import {
   anything,
   flag,
@@ -35,20 +24,10 @@ import {
   variant,
   whole,
 } from "./shapes.ts";
-import {
-  cursor,
-  digest,
-  quota,
-  revision,
-  slice,
-  steps,
-  storedId,
-  storeState,
-} from "./store_shapes.ts";
+import { cursor, digest, quota, revision, slice, steps, storedId, storeState } from "./store_shapes.ts";
 
 /** An object whose unknown keys are preserved, because every node must forward replicated data unchanged. */
-const replicatedRecord = (required: Keys, optional?: Keys): Shape =>
-  record(required, optional, "keep");
+const replicatedRecord = (required: Keys, optional?: Keys): Shape => record(required, optional, "keep");
 
 /** A node name or storage ID. */
 export const name: Shape = text(64, 1);
@@ -56,10 +35,7 @@ export const name: Shape = text(64, 1);
 export const proposalId: Shape = openRecord({ number: whole(), node: name });
 
 export function update(unknownKeys: UnknownKeys): Shape {
-  return recordOf<Update>(unknownKeys, {
-    value: orNull(text()),
-    session: tuple([whole(), text(16), whole()]),
-  }, {
+  return recordOf<Update>(unknownKeys, { value: orNull(text()), session: tuple([whole(), text(16), whole()]) }, {
     key: text(MAX_KEY_UNITS),
     expect: orNull(text()),
     expectInstance: whole(),
@@ -90,22 +66,12 @@ const updates = listOf(update("keep"));
 const outputs = listOf(orNull(output));
 
 const change = variant("kind", {
-  admit: (kind) =>
-    replicatedRecord({
-      ...kind,
-      name,
-      address: text(300),
-      memory: name,
-      instead: text(100),
-    }),
+  admit: (kind) => replicatedRecord({ ...kind, name, address: text(300), memory: name, instead: text(100) }),
   remove: (kind) => replicatedRecord({ ...kind, name, instead: text(100) }),
 });
-const holder = recordOf<Holder>("keep", { node: name, memory: name }, {
-  windowMs: whole(1),
-});
+const holder = recordOf<Holder>("keep", { node: name, memory: name }, { windowMs: whole(1) });
 const leaseKeyword = oneOf("none", "unknown");
-const leaseView: Shape = (json) =>
-  typeof json === "string" ? leaseKeyword(json) : holder(json);
+const leaseView: Shape = (json) => typeof json === "string" ? leaseKeyword(json) : holder(json);
 const entry = recordOf<Entry>("keep", {}, {
   members: listOf(change),
   lease: holder,
@@ -116,11 +82,7 @@ const entry = recordOf<Entry>("keep", {}, {
   outputs,
   reservedBy: name,
   expired: listOf(tuple([storedId, revision])),
-  shortage: replicatedRecord({
-    result: text(300),
-    maxBytes: whole(),
-    maxLeaseBytes: whole(),
-  }),
+  shortage: replicatedRecord({ result: text(300), maxBytes: whole(), maxLeaseBytes: whole() }),
   leaseClockMs: whole(),
   quota,
   version: whole(1),
@@ -131,26 +93,15 @@ const entry = recordOf<Entry>("keep", {}, {
 });
 
 export function member(unknownKeys: UnknownKeys): Shape {
-  return recordOf<Member>(unknownKeys, {
-    name,
-    address: text(300),
-    memory: orNull(name),
-    since: whole(),
-  });
+  return recordOf<Member>(unknownKeys, { name, address: text(300), memory: orNull(name), since: whole() });
 }
 
 const result = text();
 const position = whole();
-const resultOrPosition: Shape = (json) =>
-  typeof json === "number" ? position(json) : result(json);
+const resultOrPosition: Shape = (json) => typeof json === "number" ? position(json) : result(json);
 const snapshot = recordOf<Snapshot>("keep", {
-  members: replicatedRecord({
-    members: listOf(member("keep"), 64),
-    removed: listOf(member("keep"), 64),
-  }),
-  sessions: listOf(
-    tuple([whole(), text(16), whole(), whole(), flag, resultOrPosition], 5),
-  ),
+  members: replicatedRecord({ members: listOf(member("keep"), 64), removed: listOf(member("keep"), 64) }),
+  sessions: listOf(tuple([whole(), text(16), whole(), whole(), flag, resultOrPosition], 5)),
   watermark: whole(-1),
   machine: anything,
 }, {
@@ -164,22 +115,15 @@ const snapshot = recordOf<Snapshot>("keep", {
   store: storeState,
   quota,
   digest,
-  leaseClock: replicatedRecord({
-    nowMs: whole(),
-    marks: listOf(tuple([revision, whole()])),
-  }),
+  leaseClock: replicatedRecord({ nowMs: whole(), marks: listOf(tuple([revision, whole()])) }),
   customValues: flag,
   clusterId: name,
   runs: replicatedRecord({ name: text(100), version: whole(1) }),
 });
 const wholeOrHead: Shape = (json) => {
   const { digest, quota, clusterId } = Object(json);
-  const isValid = digest === undefined ||
-    (quota !== undefined && clusterId !== undefined);
-  return snapshot(json) ??
-    (isValid
-      ? null
-      : ".digest needs the built-in store, a quota and a cluster ID");
+  const isValid = digest === undefined || (quota !== undefined && clusterId !== undefined);
+  return snapshot(json) ?? (isValid ? null : ".digest needs the built-in store, a quota and a cluster ID");
 };
 const progress = recordOf<Progress>("remove", {
   instanceNumber: whole(),
@@ -189,11 +133,7 @@ const progress = recordOf<Progress>("remove", {
 /** A monotonic clock has an arbitrary origin, so readings may be negative. */
 const clockReading = typed("number");
 export const predecessors: Shape = listOf(tuple([name, whole()]), 64);
-const hello = recordOf<Hello>("remove", {
-  version: whole(1),
-  memory: name,
-  asks: flag,
-}, {
+const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks: flag }, {
   program: text(64),
   founders: listOf(name),
   mode: text(16),
@@ -227,30 +167,19 @@ const hello = recordOf<Hello>("remove", {
     indexSource: whole(),
     calls: openRecord({ commands: listOf(whole()), queries: listOf(whole()) }),
   }),
-  room: openRecord({ resource: text(16), ceiling: whole(), weight: whole() }, {
-    entryBytes: whole(),
-  }),
+  room: openRecord({ resource: text(16), ceiling: whole(), weight: whole() }, { entryBytes: whole() }),
   progress,
   recalls: openRecord({ memory: name, progress: orNull(progress) }),
   address: text(300),
   awayIn: whole(),
   start: typed("number"),
-  sighted: openRecord({
-    memory: name,
-    start: typed("number"),
-    runsForMs: whole(),
-  }),
+  sighted: openRecord({ memory: name, start: typed("number"), runsForMs: whole() }),
 });
 const streamId = text(64);
 const offset = whole(0, MAX_STREAM_UNITS);
 const echoed = { id: streamId, offset, sentAtMs: clockReading, tcp: flag };
 const flow = openRecord({}, {
-  chunk: openRecord({
-    ...echoed,
-    kind: oneOf("update", "proposal", "slice", "message"),
-    length: offset,
-    text: text(),
-  }),
+  chunk: openRecord({ ...echoed, kind: oneOf("update", "proposal", "slice", "message"), length: offset, text: text() }),
   ack: openRecord({ ...echoed, upTo: offset }),
   abridged: anything,
   wants: streamId,
@@ -259,92 +188,47 @@ const instance = { instanceNumber: whole() };
 const proposal = { ...instance, proposalId };
 const decided = { decidedId: orNull(proposalId) };
 
-const message = (required: Keys, optional?: Keys): Shape =>
-  openRecord(required, { ...optional, clusterId: name });
+const message = (required: Keys, optional?: Keys): Shape => openRecord(required, { ...optional, clusterId: name });
 
 /**
  * Fields that need no shape in every message type: `Place` declares them for more messages than carry them, and `probe`
  * is dropped.
  */
-type Unchecked =
-  | "clusterId"
-  | "decidedId"
-  | "ticket"
-  | "mayLag"
-  | "learners"
-  | "probe";
+type Unchecked = "clusterId" | "decidedId" | "ticket" | "mayLag" | "learners" | "probe";
 
-export const peerMessage: Shape = unionOf<PeerMessage, "type", Unchecked>(
-  "type",
-  message,
-  {
-    prepare: [proposal, decided],
-    promise: [{
-      ...proposal,
-      acceptedId: orNull(proposalId),
-      acceptedValue: orNull(entry),
-    }],
-    nack: [{ ...proposal, promisedId: orNull(proposalId) }],
-    accept: [{ ...proposal, value: entry }, {
-      ...decided,
-      ticket: whole(),
-      learners: listOf(name, 64),
-    }],
-    accepted: [proposal, { mayLag: flag }],
-    sync: [instance, {
-      ...decided,
-      updates,
-      run: recordOf<CommandRun>("remove", {
-        ...instance,
-        now: whole(),
-        updates,
-        outputs,
-      }),
-      overlong: recordOf<Overlong>("remove", {
-        id: text(),
-        name: text(),
-        text: text(),
-      }),
-      relay: flag,
-      removal: openRecord({ name, instead: text(100), force: flag }),
-      skipTo: whole(0, MAX_SKIP_TO),
-      hello,
-      successor: openRecord({
-        predecessors,
-        address: text(300),
-        members: whole(),
-      }),
-      fetch: openRecord({
-        of: name,
-        since: orNull(whole()),
-        cursor: orNull(cursor),
-        answers: orNull(name),
-      }),
-      piece: openRecord({ slice, size: digest }),
-      has: listOf(streamId, MAX_NAMED),
-      flow,
-    }],
-    snapshot: [{
-      ...instance,
-      snapshot: wholeOrHead,
-      lease: leaseView,
-      answers: orNull(name),
-    }, {
-      memory: name,
-      hasVote: flag,
-      slice,
-    }],
-    join: [
-      { memory: name, address: text(300), instead: orNull(text(100)) },
-      { ...instance, for: openRecord({ name, version: whole(1) }) },
-    ],
-    position_request: [{ poll: whole() }, {
-      wantsTicket: flag,
-      extension: openRecord({ ...instance, number: whole() }),
-    }],
-    position: [
-      { ...instance, poll: whole(), voter: orNull(name), hasAccepted: flag },
-      { hasQuorum: flag, ticket: whole(), extended: whole() },
-    ],
-  },
-);
+export const peerMessage: Shape = unionOf<PeerMessage, "type", Unchecked>("type", message, {
+  prepare: [proposal, decided],
+  promise: [{ ...proposal, acceptedId: orNull(proposalId), acceptedValue: orNull(entry) }],
+  nack: [{ ...proposal, promisedId: orNull(proposalId) }],
+  accept: [{ ...proposal, value: entry }, { ...decided, ticket: whole(), learners: listOf(name, 64) }],
+  accepted: [proposal, { mayLag: flag }],
+  sync: [instance, {
+    ...decided,
+    updates,
+    run: recordOf<CommandRun>("remove", { ...instance, now: whole(), updates, outputs }),
+    overlong: recordOf<Overlong>("remove", { id: text(), name: text(), text: text() }),
+    relay: flag,
+    removal: openRecord({ name, instead: text(100), force: flag }),
+    skipTo: whole(0, MAX_SKIP_TO),
+    hello,
+    successor: openRecord({ predecessors, address: text(300), members: whole() }),
+    fetch: openRecord({ of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) }),
+    piece: openRecord({ slice, size: digest }),
+    has: listOf(streamId, MAX_NAMED),
+    flow,
+  }],
+  snapshot: [{ ...instance, snapshot: wholeOrHead, lease: leaseView, answers: orNull(name) }, {
+    memory: name,
+    hasVote: flag,
+    slice,
+  }],
+  join: [
+    { memory: name, address: text(300), instead: orNull(text(100)) },
+    { ...instance, for: openRecord({ name, version: whole(1) }) },
+  ],
+  position_request: [{ poll: whole() }, { wantsTicket: flag, extension: openRecord({ ...instance, number: whole() }) }],
+  position: [
+    { ...instance, poll: whole(), voter: orNull(name), hasAccepted: flag },
+    { hasQuorum: flag, ticket: whole(), extended: whole() },
+  ],
+});

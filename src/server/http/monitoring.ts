@@ -10,12 +10,7 @@ import { userReports } from "./users.ts";
 import { Health } from "./health.ts";
 import { statusToJson } from "./json.ts";
 import { metricsText, metricsType } from "./metrics.ts";
-import {
-  activityOf,
-  defaultValueOf,
-  type ServerView,
-  stateOf,
-} from "./node_view.ts";
+import { activityOf, defaultValueOf, type ServerView, stateOf } from "./node_view.ts";
 import type { Shares } from "./shares.ts";
 import { RequestCounts, type UserReport } from "./counts.ts";
 import { HttpResponse, json, text, TRY_AGAIN } from "./responses.ts";
@@ -41,38 +36,22 @@ export class Monitoring {
     this.health = new Health(client, options.name);
   }
 
-  async metrics(
-    access: Access,
-    headers: RequestHeaders,
-  ): Promise<HttpResponse> {
-    const { observed: { node, traffic }, name, feed: { counts } } =
-      this.options;
+  async metrics(access: Access, headers: RequestHeaders): Promise<HttpResponse> {
+    const { observed: { node, traffic }, name, feed: { counts } } = this.options;
     const type = metricsType(headers.get("accept"));
     const status = await this.health.status();
     const activity = status && activityOf(node, access.visibleCalls);
     const http = { requests: this.requests, users: this.#users() };
-    const body = metricsText({
-      name,
-      status,
-      counts,
-      traffic,
-      activity,
-      ...http,
-    }, type);
+    const body = metricsText({ name, status, counts, traffic, activity, ...http }, type);
     return text(200, body, { "content-type": type });
   }
 
   async status(access: Access): Promise<HttpResponse> {
     const { observed, name } = this.options;
     const status = await this.health.status();
-    const value = access.may("read", EVERY_KEY)
-      ? defaultValueOf(observed)
-      : null;
+    const value = access.may("read", EVERY_KEY) ? defaultValueOf(observed) : null;
     const shown = status && shownStatus(access, status);
-    const more = {
-      findings: shown ? nodeFindings(name, shown) : [],
-      tokens: this.#users(),
-    };
+    const more = { findings: shown ? nodeFindings(name, shown) : [], tokens: this.#users() };
     const activity = status && activityOf(observed.node, access.visibleCalls);
     return json(status === null ? 503 : 200, {
       ...statusToJson(name, shown, value),
@@ -92,10 +71,7 @@ export class Monitoring {
   events(access: Access, { method, user }: HttpRequest): HttpResponse {
     const { feed, observed } = this.options;
     // `x-accel-buffering` stops nginx from holding events back until its buffer is full.
-    const headers = {
-      "content-type": "text/event-stream",
-      "x-accel-buffering": "no",
-    };
+    const headers = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
     if (method === "HEAD") return new HttpResponse(200, null, headers);
     const hasValues = access.may("read", EVERY_KEY);
     // Record the read, so that the stream ends if the token loses the right to it.
@@ -103,23 +79,13 @@ export class Monitoring {
     // This can throw, so it comes before the reader takes a place.
     const state = stateFields(stateOf(observed));
     const holder = { idleSinceMs: Infinity, evict: () => {} };
-    const release = this
-      .shares[hasValues ? "event_readers" : "redacted_event_readers"].take(
-        user,
-        holder,
-      );
-    if (release === null) {
-      return text(503, "too many clients are reading /events", TRY_AGAIN);
-    }
+    const release = this.shares[hasValues ? "event_readers" : "redacted_event_readers"].take(user, holder);
+    if (release === null) return text(503, "too many clients are reading /events", TRY_AGAIN);
     const register = (end: () => void) => {
       const stopWatching = access.onRevoked(holder.evict = end);
       return () => (stopWatching(), release());
     };
     const stream = feed.open(state, { hasValues, register });
-    return new HttpResponse(
-      200,
-      stream.pipeThrough(new TextEncoderStream()),
-      headers,
-    );
+    return new HttpResponse(200, stream.pipeThrough(new TextEncoderStream()), headers);
   }
 }

@@ -6,13 +6,7 @@ import type { Monitoring } from "./monitoring.ts";
 import { relayRoute } from "./relay_route.ts";
 import type { RequestTarget } from "./request_target.ts";
 import { type HttpResponse, json } from "./responses.ts";
-import {
-  historyRoute,
-  jobsRoute,
-  leaseRoute,
-  prefixRoute,
-  transactionRoute,
-} from "./store_routes.ts";
+import { historyRoute, jobsRoute, leaseRoute, prefixRoute, transactionRoute } from "./store_routes.ts";
 import { type UiFiles, uiResponse } from "./ui_route.ts";
 import type { ValueService } from "./value_service.ts";
 import type { HttpRequest } from "./requests.ts";
@@ -56,17 +50,9 @@ const page: RouteEntry = {
 
 function readOnly(
   audience: NonNullable<RouteEntry["audience"]>,
-  answer: (
-    handlers: Handlers,
-    access: Access,
-    request: HttpRequest,
-  ) => HttpResponse | Promise<HttpResponse>,
+  answer: (handlers: Handlers, access: Access, request: HttpRequest) => HttpResponse | Promise<HttpResponse>,
 ): RouteEntry {
-  return {
-    audience,
-    isReadOnly: true,
-    answer: (access, request, _, handlers) => answer(handlers, access, request),
-  };
+  return { audience, isReadOnly: true, answer: (access, request, _, handlers) => answer(handlers, access, request) };
 }
 
 function ownRights(access: Access): HttpResponse {
@@ -90,62 +76,24 @@ export const ROUTES: ReadonlyMap<string, RouteEntry> = new Map([
   ["/jobs", { isReadOnly: true, answer: jobsRoute }],
   ["/ui", page],
   ["/ui/", page],
-  ["/rpc", {
-    answer: (access, request, url, { monitoring }) =>
-      relayRoute(access, request, url, monitoring.requests),
-  }],
+  ["/rpc", { answer: (access, request, url, { monitoring }) => relayRoute(access, request, url, monitoring.requests) }],
   ["/token", { isReadOnly: true, answer: ownRights }],
-  [
-    "/metrics",
-    readOnly(
-      "probe",
-      ({ monitoring }, access, { headers }) =>
-        monitoring.metrics(access, headers),
-    ),
-  ],
-  [
-    "/healthz",
-    readOnly("probe", ({ monitoring }) => monitoring.health.healthz()),
-  ],
+  ["/metrics", readOnly("probe", ({ monitoring }, access, { headers }) => monitoring.metrics(access, headers))],
+  ["/healthz", readOnly("probe", ({ monitoring }) => monitoring.health.healthz())],
   ["/livez", readOnly("probe", ({ monitoring }) => monitoring.health.livez())],
-  [
-    "/readyz",
-    readOnly(
-      "probe",
-      ({ monitoring, stopping }) => monitoring.readiness(stopping),
-    ),
-  ],
-  [
-    "/serving",
-    readOnly(
-      "probe",
-      ({ monitoring, stopping }) => monitoring.readiness(stopping, "serving"),
-    ),
-  ],
-  [
-    "/status",
-    readOnly("monitor", ({ monitoring }, access) => monitoring.status(access)),
-  ],
-  [
-    "/events",
-    readOnly(
-      "monitor",
-      ({ monitoring }, access, request) => monitoring.events(access, request),
-    ),
-  ],
+  ["/readyz", readOnly("probe", ({ monitoring, stopping }) => monitoring.readiness(stopping))],
+  ["/serving", readOnly("probe", ({ monitoring, stopping }) => monitoring.readiness(stopping, "serving"))],
+  ["/status", readOnly("monitor", ({ monitoring }, access) => monitoring.status(access))],
+  ["/events", readOnly("monitor", ({ monitoring }, access, request) => monitoring.events(access, request))],
 ]);
 
 export function routeOf(pathname: string): RouteEntry | undefined {
-  return ROUTES.get(
-    pathname.slice(0, pathname.indexOf("/", 1) + 1 || undefined),
-  );
+  return ROUTES.get(pathname.slice(0, pathname.indexOf("/", 1) + 1 || undefined));
 }
 
 /** Lists the paths for an error message. */
 export function pathsFor(onlyProbes: boolean): string {
-  return [...ROUTES].filter(([, { audience }]) =>
-    !onlyProbes || audience === "probe"
-  )
+  return [...ROUTES].filter(([, { audience }]) => !onlyProbes || audience === "probe")
     .map(([path]) => path.replace(/^\/(values|commands|queries)\/$/, "$&NAME"))
     .filter((path) => !path.endsWith("/")).join(", ");
 }

@@ -1,12 +1,7 @@
 import type { Hello } from "../../protocol/messages.ts";
 import { DATA_VERSION, INDEXES } from "../../state/chain_state.ts";
 import type { Update } from "../../state/entry.ts";
-import {
-  isMigration,
-  migrationUpdate,
-  parseBuiltIn,
-  REPAIR,
-} from "../replicated/built_ins.ts";
+import { isMigration, migrationUpdate, parseBuiltIn, REPAIR } from "../replicated/built_ins.ts";
 import { dueWork } from "../replicated/data_version.ts";
 import type { Hindrance } from "../replicated/layout.ts";
 import type { Build, IndexOutage } from "../replicated/program.ts";
@@ -39,14 +34,10 @@ const MIGRATING: Hindrance = {
 
 /** With `stored`, an index has halted, and the node reads the rows of 0.7 instead. */
 type IndexState = "ready" | "stored" | IndexOutage;
-type Standing = Readonly<
-  { hasMistake: boolean; wantsLease: boolean; indexState?: IndexState }
->;
+type Standing = Readonly<{ hasMistake: boolean; wantsLease: boolean; indexState?: IndexState }>;
 
 /** Returns 0 for a member that can read all its indexes, and less the fewer it can. */
-export function indexRank(
-  member: { readonly indexState?: string | undefined } | undefined,
-): number {
+export function indexRank(member: { readonly indexState?: string | undefined } | undefined): number {
   const state = member?.indexState;
   return state === "building" ? -2 : state === "failed" ? -1 : 0;
 }
@@ -75,11 +66,7 @@ export class Rollout {
   #failure: MigrationFailure | null = null;
   readonly storedIndexes: StoredIndexUpgrade;
   #startedAtMs: number | undefined;
-  #announced: Standing = {
-    hasMistake: false,
-    wantsLease: false,
-    indexState: "ready",
-  };
+  #announced: Standing = { hasMistake: false, wantsLease: false, indexState: "ready" };
 
   constructor(protected readonly node: KeyedNode) {
     this.storedIndexes = new StoredIndexUpgrade(node);
@@ -90,8 +77,7 @@ export class Rollout {
   }
 
   get hindrance(): Hindrance | null {
-    return this.node.state[DATA_VERSION].hindrance ??
-      this.storedIndexes.mistake;
+    return this.node.state[DATA_VERSION].hindrance ?? this.storedIndexes.mistake;
   }
 
   /** `undefined` if the file has the library of 0.7. */
@@ -99,20 +85,15 @@ export class Rollout {
     const { state } = this.node;
     if (state.runner.program.indexes === undefined) return undefined;
     const { all, outage } = state[INDEXES];
-    const readsRows = outage === "failed" &&
-      state[DATA_VERSION].storesIndexes &&
-      all.some(({ halt }) => halt !== null);
+    const readsRows = outage === "failed" && state[DATA_VERSION].storesIndexes && all.some(({ halt }) => halt !== null);
     return readsRows ? "stored" : outage ?? "ready";
   }
 
   /** Returns whether a member's file can run calls on the data. */
   fitsData({ build }: Pick<Hello, "build">): boolean {
     const { runner, [DATA_VERSION]: data } = this.node.state;
-    if (build === undefined) {
-      return data.version === runner.version && data.layout.steps.length === 0;
-    }
-    return build.version === data.version && !build.hasMistake &&
-      mayConvert(data.layout, build.id) &&
+    if (build === undefined) return data.version === runner.version && data.layout.steps.length === 0;
+    return build.version === data.version && !build.hasMistake && mayConvert(data.layout, build.id) &&
       this.storedIndexes.hashOf(build) === indexesHash(data.layout);
   }
 
@@ -120,39 +101,31 @@ export class Rollout {
   get hasServingPeer(): boolean {
     return this.node.peers.some((peer) => {
       const hello = this.node.heartbeats.of(peer);
-      return hello !== null && this.fitsData(hello) &&
-        indexRank(hello.build) === 0;
+      return hello !== null && this.fitsData(hello) && indexRank(hello.build) === 0;
     });
   }
 
   /** Whether this node has `migrations`, and still expects the first heartbeat of a peer. */
   get isUninformed(): boolean {
     const { env, heartbeats, peers, settings } = this.node;
-    return env.now() - (this.#startedAtMs ?? -Infinity) <
-        FIRST_HEARTBEAT_INTERVALS * settings.syncIntervalMs &&
+    return env.now() - (this.#startedAtMs ?? -Infinity) < FIRST_HEARTBEAT_INTERVALS * settings.syncIntervalMs &&
       peers.some((peer) => heartbeats.last(peer) === null);
   }
 
   /** Whether timers and a switch must wait for this node's indexes, or be left to a peer. */
   get awaitsIndexes(): boolean {
     const { indexState } = this;
-    return indexState === "building" ||
-      (indexState === "failed" && (this.hasServingPeer || this.isUninformed));
+    return indexState === "building" || (indexState === "failed" && (this.hasServingPeer || this.isUninformed));
   }
 
   /** The last failure of a build with this node's version. */
   get failure(): MigrationFailure | null {
-    return this.#failure?.at === this.node.state[DATA_VERSION]
-      ? this.#failure
-      : null;
+    return this.#failure?.at === this.node.state[DATA_VERSION] ? this.#failure : null;
   }
 
   /** Like `failure`, but outlasts a retry whose page happens to end before the item that has failed. */
   get recentFailure(): MigrationFailure | null {
-    return this.node.env.now() <
-        (this.#failure?.retryAtMs ?? -Infinity) + RETRY_MS
-      ? this.#failure
-      : this.failure;
+    return this.node.env.now() < (this.#failure?.retryAtMs ?? -Infinity) + RETRY_MS ? this.#failure : this.failure;
   }
 
   tell(): Pick<Hello, "build" | "machine"> {
@@ -180,16 +153,12 @@ export class Rollout {
 
   get #fitness(): Omit<Standing, "wantsLease"> {
     const { hindrance, indexState } = this;
-    return {
-      hasMistake: hindrance?.kind === "mistake",
-      ...(indexState && { indexState }),
-    };
+    return { hasMistake: hindrance?.kind === "mistake", ...(indexState && { indexState }) };
   }
 
   /** Whether the stored indexes are about to go out of use. */
   get endsStoredIndexes(): boolean {
-    return this.#build !== undefined &&
-      this.node.state[DATA_VERSION].storesIndexes &&
+    return this.#build !== undefined && this.node.state[DATA_VERSION].storesIndexes &&
       this.storedIndexes.isDue(this.#fitness);
   }
 
@@ -198,18 +167,11 @@ export class Rollout {
     if (this.#build === undefined) return;
     this.#startedAtMs ??= this.node.env.now();
     const known = this.#announced;
-    const { hasMistake, wantsLease, indexState } = this.#announced =
-      this.#standing;
+    const { hasMistake, wantsLease, indexState } = this.#announced = this.#standing;
     const { heartbeats, peers } = this.node;
     this.sharesIndexFailure = indexState === "failed" &&
-      (this.sharesIndexFailure ||
-        peers.every((peer) =>
-          heartbeats.last(peer)?.build?.indexState === "failed"
-        ));
-    if (
-      hasMistake !== known.hasMistake || wantsLease !== known.wantsLease ||
-      indexState !== known.indexState
-    ) {
+      (this.sharesIndexFailure || peers.every((peer) => heartbeats.last(peer)?.build?.indexState === "failed"));
+    if (hasMistake !== known.hasMistake || wantsLease !== known.wantsLease || indexState !== known.indexState) {
       heartbeats.renew();
     }
   }
@@ -218,20 +180,17 @@ export class Rollout {
   get lacking(): readonly string[] {
     const { storedIndexes, node: { name: self, state: { members } } } = this;
     const own = this.#build;
-    const ownHash = own &&
-      storedIndexes.hashOf({ ...this.#fitness, indexes: indexesHash(own) });
+    const ownHash = own && storedIndexes.hashOf({ ...this.#fitness, indexes: indexesHash(own) });
     return members.names.filter((name) => {
       if (name === self) return false;
       const theirs = this.node.heartbeats.of(name)?.build;
       if (
-        theirs?.version !== own?.version || theirs?.hasMistake ||
-        this.isOtherBuild(theirs?.id, theirs?.lastConversion)
+        theirs?.version !== own?.version || theirs?.hasMistake || this.isOtherBuild(theirs?.id, theirs?.lastConversion)
       ) {
         return true;
       }
       // Once no member serves the old version, waiting for an index would close the whole machine.
-      return (theirs && storedIndexes.hashOf(theirs)) !== ownHash ||
-        (indexRank(theirs) < 0 && this.hasServingPeer);
+      return (theirs && storedIndexes.hashOf(theirs)) !== ownHash || (indexRank(theirs) < 0 && this.hasServingPeer);
     });
   }
 
@@ -243,16 +202,14 @@ export class Rollout {
   /** Whether this node's file has conversions, of items or calls, that have yet to take effect on the data. */
   get hasStepsAhead(): boolean {
     const { layout, version, isEmpty } = this.node.state[DATA_VERSION];
-    return this.#build !== undefined && !isEmpty &&
-      (this.#lastConversion > version || hasUserSteps(layout.steps));
+    return this.#build !== undefined && !isEmpty && (this.#lastConversion > version || hasUserSteps(layout.steps));
   }
 
   /** Returns whether a peer with this node's version might convert the data differently. */
   protected isOtherBuild(id: string | undefined, lastConversion = 0): boolean {
     const { node, node: { state: { runner: { program } } } } = this;
     const { version, isEmpty } = node.state[DATA_VERSION];
-    const migrates = this.hasStepsAhead ||
-      (!isEmpty && lastConversion > version);
+    const migrates = this.hasStepsAhead || (!isEmpty && lastConversion > version);
     return !isSameBuild(id, program.buildId) && migrates &&
       !new Builds(node, this.#build!.version).arePerHost;
   }
@@ -261,37 +218,27 @@ export class Rollout {
   get work(): "switch" | "page" | null {
     const { state, state: { members, rules } } = this.node;
     if (
-      this.#build === undefined || !rules.hasBuiltIns ||
-      this.storedIndexes.mistake !== null || this.endsStoredIndexes
+      this.#build === undefined || !rules.hasBuiltIns || this.storedIndexes.mistake !== null || this.endsStoredIndexes
     ) return null;
     const work = dueWork(state[DATA_VERSION]);
     if (work !== "switch") return work;
     const { indexState, lacking } = this;
     if (this.awaitsIndexes) return null;
     // The library of 0.7 would trust what is left of the rows.
-    if (indexState === undefined && this.storedIndexes.hasUnusedRows) {
-      return null;
-    }
+    if (indexState === undefined && this.storedIndexes.hasUnusedRows) return null;
     return members.hasQuorum((name) => !lacking.includes(name)) ? work : null;
   }
 
   /** Returns the update for that work, unless it has just failed. */
   next(): UpkeepUpdate | null {
-    if (
-      this.work === null ||
-      this.node.env.now() < (this.failure?.retryAtMs ?? -Infinity)
-    ) return null;
+    if (this.work === null || this.node.env.now() < (this.failure?.retryAtMs ?? -Infinity)) return null;
     return migrationUpdate(this.#build!.version);
   }
 
   /** Returns why this node must not run a command or timer now. */
   hindranceTo(update: Update): Hindrance | null {
     const { hindrance } = this;
-    if (isMigration(update)) {
-      return this.next()?.value === update.value
-        ? null
-        : hindrance ?? MIGRATING;
-    }
+    if (isMigration(update)) return this.next()?.value === update.value ? null : hindrance ?? MIGRATING;
     // A migration may be waiting for the room of expired answers.
     if (isUpkeep(update)) return null;
     const [name] = parseBuiltIn(update.value);
@@ -299,9 +246,7 @@ export class Rollout {
     if (name === ".timers.cancel") return null;
     if (name !== REPAIR) return hindrance;
     if (this.failure !== null) return null;
-    const isConverting = hasUserSteps(
-      this.node.state[DATA_VERSION].layout.steps,
-    );
+    const isConverting = hasUserSteps(this.node.state[DATA_VERSION].layout.steps);
     return hindrance ?? (isConverting ? MIGRATING : null);
   }
 
@@ -312,39 +257,18 @@ export class Rollout {
     if (build === undefined) return;
     for (const { update, applied, code, result: text = "" } of results) {
       if (applied) {
-        if (
-          this.#failure !== null && parseBuiltIn(update.value)[0] === REPAIR
-        ) this.#failure = null;
-      } else if (
-        isMigration(update) &&
-        update.value === migrationUpdate(build.version).value
-      ) {
+        if (this.#failure !== null && parseBuiltIn(update.value)[0] === REPAIR) this.#failure = null;
+      } else if (isMigration(update) && update.value === migrationUpdate(build.version).value) {
         const known = this.recentFailure;
         // The text of a lack of room has sizes, which differ between attempts.
-        if (
-          causeOfCode(code) === "no_room"
-            ? code !== known?.code
-            : text !== known?.text
-        ) {
-          out.put({
-            kind: "trouble",
-            text: `version ${build.version} has halted: ${text}`,
-          });
+        if (causeOfCode(code) === "no_room" ? code !== known?.code : text !== known?.text) {
+          out.put({ kind: "trouble", text: `version ${build.version} has halted: ${text}` });
         }
-        const retryAtMs = env.now() +
-          (code === "overlong" ? OVERLONG_RETRY_MS : RETRY_MS);
+        const retryAtMs = env.now() + (code === "overlong" ? OVERLONG_RETRY_MS : RETRY_MS);
         const sinceMs = this.failure?.sinceMs ?? env.now();
         // Adding the time since the first failure doubles the pause with each attempt.
-        const leaseAtMs = retryAtMs +
-          Math.min(LEASE_RETRY_MS + env.now() - sinceMs, MAX_LEASE_RETRY_MS);
-        this.#failure = {
-          text,
-          code,
-          retryAtMs,
-          sinceMs,
-          leaseAtMs,
-          at: state[DATA_VERSION],
-        };
+        const leaseAtMs = retryAtMs + Math.min(LEASE_RETRY_MS + env.now() - sinceMs, MAX_LEASE_RETRY_MS);
+        this.#failure = { text, code, retryAtMs, sinceMs, leaseAtMs, at: state[DATA_VERSION] };
       }
     }
   }

@@ -13,9 +13,7 @@ export function runBound(
 ): string | undefined {
   const [call, binding] = unbind(text);
   // Without `migrations`, every node may run the command, so it must fail as it does on a node of 0.7.
-  if (binding === null || (build === undefined && !keys.checksDeploys)) {
-    return run(text);
-  }
+  if (binding === null || (build === undefined && !keys.checksDeploys)) return run(text);
   const { since, version } = binding;
   const current = keys.dataVersion;
   if (current < since) {
@@ -25,8 +23,6 @@ export function runBound(
     );
   }
   if (current <= version) return run(call);
-  if (calls === undefined) {
-    throw new RefusalError(REFUSALS.outdatedCall(version, version + 1));
-  }
+  if (calls === undefined) throw new RefusalError(REFUSALS.outdatedCall(version, version + 1));
   return calls.convert(table, call, version, run);
 }
