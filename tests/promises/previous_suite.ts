@@ -26,6 +26,8 @@ export const SUITE: readonly (readonly [path: string, filter?: string])[] = [
 export const OMITTED: Readonly<Record<string, string>> = {
   "tests/cli/late_interruption_test.ts": "its only test expects a node to exit, which now survives that interruption",
   "tests/server/http/lost_step_test.ts": "it sets the deleted internal hasLostStep; today's suite has the same tests",
+  "tests/server/http/paused_calls_test.ts":
+    "a changed index function no longer pauses its calls; today's suite has both tests with a failed index",
   "src/docs/internals/contributing.md": "its commands run the project's tests",
   "src/docs/internals/testing.md": "its commands run the fault tests",
   "tests/http/access_test.ts": "its only test expects 401 under /v1/; today's suite has it with Consul's 403",
@@ -280,6 +282,21 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       file: "tests/server/http/machine_test.ts",
       test: "each route charges a call to the caller's token, whichever one the request names",
       reason: "it patches an internal part that is now in the runtime; today's suite has the same test",
+    },
+    {
+      file: "tests/cli/migrated_backup_test.ts",
+      test: "a machine with migrations is restored and repaired in place",
+      reason: "a backup that lacks an index of the file is no longer refused; today's suite has the other cases",
+    },
+    {
+      file: "tests/cli/sim_migrations_test.ts",
+      test: "the dry run finds each kind of mistake in a deploy",
+      reason: "adding or changing an index without a version is no mistake now; today's suite has the other cases",
+    },
+    {
+      file: "tests/server/http/routes_test.ts",
+      test: "every route has requests that state its rights",
+      reason: "the internal table of routes also has /serving; today's suite has the same test",
     },
   ],
 };
