@@ -177,6 +177,7 @@ longTest("the dry run names an old item on which a new index loops", () => {
 });
 
 Deno.test("a storm reports a failing migration", () => {
+  assertEquals(firstViolation(inCents(() => Object().a.b), shop(1))?.rule, "every migration succeeds");
   const unindexed = { collections: { prices: collection() } };
   assertEquals(firstViolation(inCents(() => Object().a.b, unindexed), shop(1))?.rule, "every migration succeeds");
 });

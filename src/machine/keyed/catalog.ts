@@ -7,6 +7,7 @@ import {
   versionIn,
 } from "../../node/machine/replicated/layout.ts";
 import {
+  CONVERSION_FAILED,
   type DeployRecord,
   type IndexFunction,
   type IndexOutage,
@@ -24,6 +25,7 @@ import { type DeclaredIndex, entryOf } from "./index_entry.ts";
 import { indexView } from "./indexes.ts";
 import { storedIndexesOf } from "../stored_indexes/rows.ts";
 import { CallConversions } from "../migrations/call_conversions.ts";
+import { describeThrown } from "../../node/state/machine_errors.ts";
 
 /** The collections, indexes and migrations of a definition. */
 export class Catalog {
@@ -70,7 +72,7 @@ export class Catalog {
       const items = steps.length === 0 ? null : new ConvertingItems(keys as Keys, collection, build, steps);
       return (key, text) => {
         const id = key.slice(prefix.length);
-        return entryOf(index, id, items?.converted(id, text) ?? text);
+        return entryOf(index, id, items === null ? text : convertForIndex(items, id, text));
       };
     };
     return { name: index.fullName, prefix, open };
@@ -110,6 +112,15 @@ export class Catalog {
       Reflect.set(collection, index.name, indexView(items, index.fullName, open));
     }
     return collection;
+  }
+}
+
+function convertForIndex(items: ConvertingItems, id: string, text: string): string {
+  try {
+    return items.converted(id, text);
+  } catch (cause) {
+    const error = new Error(`${describeThrown(cause)}, in its migration`, { cause });
+    throw Object.assign(error, { code: CONVERSION_FAILED });
   }
 }
 

@@ -7,11 +7,14 @@ import { ENTRY_START } from "../../machine/keyed/index_entry.ts";
 import type { Subject } from "../storms/subject.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running } from "./checker.ts";
+import { CONVERSION_FAILED } from "../../node/machine/replicated/program.ts";
 
 /** Opening an index caches the entries of marked items, which could hide a fault. This node's are left to itself. */
 const UNDISTURBED = "B";
 const END = endOfPrefix(ENTRY_START);
 const RULE = "an index equals a full scan, so its function must accept every item and depend on nothing else";
+
+type Fault = Readonly<{ text: string; rule?: string }>;
 
 /** Compares the indexes that the nodes hold with their items, after each change of either (C14). */
 export class IndexChecker implements Checker {
@@ -30,20 +33,22 @@ export class IndexChecker implements Checker {
         if (awaitsMigration || (name === UNDISTURBED && backlog > 0) || this.#checked.get(index) === stage) continue;
         this.#checked.set(index, stage);
         const limitMs = Math.max(node.state.runner.policyOf()!.timeLimitMs, DEFAULT_TIME_LIMIT_MS);
-        let fault: string | null = `the index ${definition.name} was stopped after ${limitMs} ms`;
+        let fault: Fault | null = { text: `the index ${definition.name} was stopped after ${limitMs} ms` };
         endsInTime(limitMs, () => fault = faultOf(index, node.state));
-        if (fault !== null) return { kind: "error", message: `at node ${name}, ${fault}`, rule: RULE };
+        if (fault !== null) {
+          return { kind: "error", message: `at node ${name}, ${fault.text}`, rule: fault.rule ?? RULE };
+        }
       }
     }
     return null;
   }
 }
 
-function faultOf({ definition, failure }: DerivedIndex, state: ChainState): string | null {
+function faultOf({ definition, failure }: DerivedIndex, state: ChainState): Fault | null {
   const { name, prefix } = definition;
-  if (failure !== null) return describeIndexFailure(name, failure);
   const live = state[INDEXES]!.open(definition);
-  if (typeof live === "string") return null;
+  const reported = failure && { text: describeIndexFailure(name, failure) };
+  if (typeof live === "string") return live === "failed" ? reported : null;
   const { rows } = state.store!;
   const entryOf = definition.open({ peek: (key) => rows.get(key)?.[1] ?? null });
   const entries: string[] = [];
@@ -52,16 +57,19 @@ function faultOf({ definition, failure }: DerivedIndex, state: ChainState): stri
       const entry = key.startsWith(prefix) ? entryOf(key, text) : null;
       if (entry !== null) entries.push(entry);
     } catch (error) {
-      return describeIndexFailure(name, { key, error: describeThrown(error) });
+      const rule = Object(error).code === CONVERSION_FAILED ? "every migration succeeds" : RULE;
+      return { text: describeIndexFailure(name, { key, error: describeThrown(error) }), rule };
     }
   }
   const bounds = [...entries.sort(compareKeys), END];
-  const compare = (what: string, ...both: unknown[]): string | null => {
+  const compare = (what: string, ...both: unknown[]): Fault | null => {
     const [found, expected] = both.map((value) => JSON.stringify(value));
-    return found === expected ? null : `the index ${name} has ${what} ${found}, but a full scan gives ${expected}`;
+    return found === expected
+      ? null
+      : { text: `the index ${name} has ${what} ${found}, but a full scan gives ${expected}` };
   };
   return compare("the entries", [...live.scan("from", ENTRY_START)], entries) ??
     compare("the reversed entries", [...live.scan("before", END)], entries.toReversed()) ??
     compare("the ranks", bounds.map((bound) => live.countBefore(bound)), [...bounds.keys()]) ??
-    compare("the failure count", live.failures, 0);
+    compare("the failure count", live.failures, 0) ?? reported;
 }

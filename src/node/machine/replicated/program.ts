@@ -56,6 +56,9 @@ export interface IndexReader {
 
 export type IndexOutage = "building" | "failed";
 
+/** The `code` of an error from an `IndexFunction` for which a conversion is to blame, and not the index. */
+export const CONVERSION_FAILED = "conversion_failed";
+
 /** What a node needs to compute an index. It only sorts the entries, so their format belongs to the library. */
 export interface IndexFunction {
   /** `COLLECTION.INDEX`. */
