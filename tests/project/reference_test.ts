@@ -68,12 +68,14 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
     version: 2,
     next: null,
     lacking: [],
-    file: { version: 2, oldest: 1, indexes: {}, steps: [{ id: "" }] },
-    migration: { step: "each", target: "orders", done: 0, total: 1, later: 0, closed: false },
+    file: { version: 2, oldest: 1, indexes: {}, steps: [{ id: "" }], derived: true },
+    serving: false,
+    migration: { step: "each", target: "orders", done: 0, total: 1, later: 0, closed: false, uses: [] },
   };
+  const status = (await (await servers.client()).status("A"))!;
   const withSecrets = statusToJson(
     "A",
-    { ...(await (await servers.client()).status("A"))!, secrets, credentials, machine },
+    { ...status, usage: { ...status.usage!, indexBytes: 1 }, secrets, credentials, machine },
     null,
   );
   const steps = join(servers.directory, "steps.json");

@@ -110,7 +110,9 @@ export function createProxy<Machine extends MachineType>(
   defaults: MachineOptions,
   transport: Transport,
 ): MachineProxy<Machine> {
-  const { version: usual = versionOf(definition), ...options } = { ...defaults };
+  const { version: stated = versionOf(definition), ...options } = { ...defaults };
+  // A program for 0.7 may pass its own settings, with a version such as "1.4.0".
+  const usual = definition === undefined && typeof stated !== "number" ? undefined : stated;
   const { calls = {} } = Object(definition);
   function encode(
     table: CallTable,

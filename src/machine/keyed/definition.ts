@@ -76,6 +76,8 @@ export interface Collection<K extends Key, Value> {
   set(key: K, value: Stored<Value>): void;
   /** Deletes an item, and returns whether it existed. */
   delete(key: K): boolean;
+  /** See {@link Countable}. It is left open here, because programs implement this type, and cast to it. */
+  readonly count?: unknown;
 }
 
 /** What the collections and indexes of a machine have besides their other methods. */

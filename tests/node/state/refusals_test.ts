@@ -24,6 +24,18 @@ const examples = (
   sessionsFull: [[], "busy", "too many clients"],
   resultsFull: [[], "busy", "too many long results are kept for retries: try again in a minute, and reuse clients"],
   answersFull: [[1, "t"], "no_room", "the idempotency keys of token t fill their share of the store with 1 bytes"],
+  keyAnswered: [
+    [1],
+    "refused",
+    "the idempotency key has been answered for version 1, in which the command differs: " +
+    "repeat the call with that version, or read its effect",
+  ],
+  outdatedCall: [
+    [1, 2],
+    "refused",
+    "the call is for version 1 of the state machine, and version 2 has no conversion for it: " +
+    "update the caller, use the name that the call had then, or add a conversion to calls",
+  ],
   keyReused: [
     [],
     "refused",
