@@ -18,6 +18,8 @@ export type {
   UrlOptions,
   WatchOptions,
 } from "./api/options.ts";
+export type * from "./actions/types.ts";
+export type { ActionArgument, ActionDeclaration, ActionResult, Attempt } from "../machine/actions/definition.ts";
 export type * from "./kv/types.ts";
 export type {
   CheckStep,

@@ -88,6 +88,9 @@ import { fromJson } from "../node/state/json.ts";
 
 export type * from "./definition.ts";
 export type * from "./keyed/definition.ts";
+export type * from "./actions/definition.ts";
+export { action } from "./actions/declaration.ts";
+export { claimActions } from "./actions/testing.ts";
 export { migrate, type OldData } from "./migrations/migrate.ts";
 export { each, eachTimer, walk } from "./migrations/steps.ts";
 export { Refusal } from "./refusal.ts";
@@ -148,11 +151,12 @@ export function defineMachine<
  */
 export function defineMachine<
   S extends keyed.Schema,
-  Calls extends Commands<keyed.Collections<S>, [timers: keyed.Timers]>,
+  Calls extends Commands<keyed.Collections<S>, [timers: keyed.TimersWith<Actions>]>,
   Asks extends Queries<keyed.ReadonlyCollections<S>>,
+  Actions = unknown,
 >(
-  definition: keyed.KeyedDefinition<S, Calls, Asks, NoInfer<Calls>, NoInfer<keyof S>>,
-): keyed.KeyedMachineClass<S, Calls, Asks>;
+  definition: keyed.KeyedDefinition<S, Calls, Asks, NoInfer<Calls>, NoInfer<keyof S>, Actions>,
+): keyed.KeyedMachineClass<S, Calls, Asks, Actions>;
 /** Wraps a custom `StateMachine` class with a name and versions. */
 export function defineMachine(definition: ClassDefinition): new () => StateMachine;
 export function defineMachine(

@@ -139,7 +139,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Fix the call that the finding names, and deploy.",
   },
   failed_timers: {
-    meaning: "The commands of some timers have thrown an error, or were refused.",
+    meaning: "The commands of some timers have thrown an error or were refused, or actions have failed for good.",
     fails: ["PaxosFailedTimers"],
     next: "[List them](machines.md#list-cancel-and-retry), then retry or cancel them.",
   },
@@ -473,6 +473,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     meaning: "The node is starting, has no vote yet, or is receiving the store.",
     fails: NOT_READY,
     next: "Start the other members, and wait.",
+  },
+  waiting_actions: {
+    meaning: "An [action](actions.md) has been due for over a minute, and no worker has taken it.",
+    fails: WARNING,
+    next: "Start a worker with the data's version, or raise its `concurrency`.",
   },
   waiting_timers: {
     meaning: "Due timers cannot run, because the store is full, a migration is in progress, their command is " +

@@ -112,6 +112,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   majority_unknown: about(null),
   migration_halted: about(null),
   migration_mistake: about("A"),
+  waiting_actions: having({ timers: { ...TIMERS, waiting: [{ name: "a", reason: "no_worker" }] } }),
   missing_command: having({ timers: { ...TIMERS, waiting: [{ name: "a", reason: "missing" }] } }),
   newer_copy: about("C"),
   newer_file: refused,

@@ -13,6 +13,7 @@ import {
 import type { GetOutcome, UpdateOutcome, WatchEvent } from "../api/outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
 import { ALL_VALUES, keyError } from "../../node/state/limits.ts";
+import type { ActionsOf } from "../actions/types.ts";
 import {
   createProxy,
   type MachineClient,
@@ -183,7 +184,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    *
    * @throws {TypeError} If the machine's `calls` do not list what its version has changed.
    */
-  machine<Machine extends MachineType, Client = MachineProxy<Machine>>(
+  machine<Machine extends MachineType, Client = MachineProxy<Machine> & ActionsOf<Machine>>(
     machine: Machine,
     options?: MachineOptions,
   ): Client;
@@ -191,7 +192,9 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    * Needs only the machine's type: `client.machine<typeof Stock>({ version: 2 })`. Without `version`, the calls are
    * unbound, and run in whichever version the data has.
    */
-  machine<Machine extends MachineType, Client = MachineProxy<Machine>>(options?: MachineOptions | CallOptions): Client;
+  machine<Machine extends MachineType, Client = MachineProxy<Machine> & ActionsOf<Machine>>(
+    options?: MachineOptions | CallOptions,
+  ): Client;
   /**
    * The signature that wrappers and test doubles must match. They also match the others, because TypeScript ignores
    * the type parameters of overloads when it compares them.

@@ -131,7 +131,7 @@ export function createProxy<Machine extends MachineType>(
     return binding?.bindCall(transport.protocol, calls, call) ??
       loadBinding().then(({ bindCall }) => bindCall(transport.protocol, calls, call));
   }
-  return {
+  const proxy = {
     do: async (name: string, ...given: readonly unknown[]) => {
       const { idempotencyKey, version = usual, ...own } = Object(given[1]);
       const reason = optionsError(given, COMMAND_OPTIONS) ?? versionError(version);
@@ -171,7 +171,12 @@ export function createProxy<Machine extends MachineType>(
         ...(signal && { signal }),
       });
     },
-  } as MachineProxy<Machine>;
+    work: async (name: string, handler: never, options?: object): Promise<void> => {
+      const { work } = await import("../actions/work.ts");
+      await work({ proxy, definition, version: usual }, name, handler, options);
+    },
+  };
+  return proxy as MachineProxy<Machine>;
 }
 
 /** It waits only if need be, which keeps a call ahead of a `stop` that follows it. */

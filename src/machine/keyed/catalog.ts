@@ -39,7 +39,10 @@ export class Catalog {
     if (!definition.collections) throw new Error(`${definition.name} has no state: give it collections or initial`);
     this.collections = indexesOf(definition.collections);
     this.calls = new CallConversions(definition);
-    this.build = buildOf(definition, [...this.collections.values()].flat(), this.calls.names.commands);
+    this.build = buildOf(definition, [...this.collections.values()].flat(), [
+      ...this.calls.names.commands,
+      ...this.calls.actions.keys(),
+    ]);
     for (const [name, declared] of this.collections) {
       for (const index of declared) this.indexFunctions.set(index, this.#functionOf(name, index));
     }

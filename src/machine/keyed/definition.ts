@@ -1,4 +1,5 @@
-import type { Arguments, Commands, Edition, Machine, Moment, Queries, RunPolicy } from "../definition.ts";
+import type { Arguments, Commands, Edition, Machine, Moment, Names, Queries, RunPolicy } from "../definition.ts";
+import type { ActionArgument } from "../actions/definition.ts";
 
 /** Text, a whole number, or a list of them. Numbers sort by value, text by code point, and lists part by part. */
 export type Key = string | number | readonly (string | number)[];
@@ -167,14 +168,25 @@ export interface CollectionDeclaration<K extends Key, Value, Indexes = unknown> 
  */
 export interface Timers {
   /**
-   * Runs a command once, when `now` has reached `at`, in Unix milliseconds. Returns the ID of the timer.
+   * Runs a command once, or offers an action to its workers, when `now` has reached `at`, in Unix milliseconds. Returns
+   * the ID of the timer or action.
    *
    * @throws {Error} If `at` looks like a delay, the command is unknown, or the argument is too large or not JSON.
    */
   schedule(at: number, name: string, argument?: unknown): string;
-  /** Removes a timer, and returns whether it was still waiting. */
+  /** Removes a waiting timer or an unfinished action, and returns whether there was one. */
   cancel(id: string | undefined): boolean;
 }
+
+/** The {@link Timers} of a machine with these `actions`. They check the argument of an action. */
+export type TimersWith<Actions> = [Names<Actions>] extends [never] ? Timers : Pick<Timers, "cancel"> & {
+  schedule<Name extends string>(
+    at: number,
+    name: Name,
+    ...argument: Name extends keyof Actions ? Arguments<(_: unknown, argument: ActionArgument<Actions[Name]>) => void>
+      : [argument?: unknown]
+  ): string;
+};
 
 /** The declarations of a machine's collections, by name. `type` exists only for the compiler. */
 export type Schema = Readonly<Record<string, { readonly type?: object }>>;
@@ -229,6 +241,7 @@ export interface KeyedDefinition<
   Asks,
   Recurring = Record<string, () => void>,
   Migrated extends PropertyKey = never,
+  Actions = unknown,
 > extends Omit<Edition, "upgrade">, RunPolicy {
   /** The collections, each declared with `collection`. They start empty. */
   readonly collections: S;
@@ -259,6 +272,8 @@ export interface KeyedDefinition<
    * loads, but logs and events then lack the rest. It cannot be combined with `everyNode`.
    */
   readonly cutsLongArguments?: boolean;
+  /** The side effects that commands can schedule, each declared with `action`. They need `migrations`. */
+  readonly actions?: Actions;
   /** The functions that change the collections. One that throws changes nothing. */
   readonly commands: Calls;
   /** The functions that read the collections. */
@@ -285,14 +300,23 @@ export interface KeyedDefinition<
   ): readonly [name: string, argument?: unknown];
 }
 
+/** A machine with collections, without a cluster. Functions such as `claimActions` take their types from it. */
+export interface KeyedInstance<
+  _S extends Schema,
+  Calls extends Commands<never, [timers: never]>,
+  Asks extends Queries<never>,
+  _Actions = unknown,
+> extends Machine<never, Calls, Asks> {}
+
 /** The class that `defineMachine` returns for collections. */
 export interface KeyedMachineClass<
   S extends Schema,
   Calls extends Commands<never, [timers: never]>,
   Asks extends Queries<never>,
+  Actions = unknown,
 > {
   /** Creates a machine with an empty store of its own. */
-  new (): Machine<never, Calls, Asks>;
+  new (): KeyedInstance<S, Calls, Asks, Actions>;
   /** The definition passed to `defineMachine`. */
-  readonly definition: KeyedDefinition<S, Calls, Asks>;
+  readonly definition: KeyedDefinition<S, Calls, Asks, Record<string, () => void>, never, Actions>;
 }

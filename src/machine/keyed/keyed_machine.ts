@@ -40,6 +40,7 @@ import { declaredBuildId } from "../../node/machine/replicated/build_id.ts";
 import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
 import { unchangedSince } from "../migrations/call_changes.ts";
 import { tryParse } from "../../node/state/json.ts";
+import { declaredActions } from "../actions/conversions.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
 
@@ -68,8 +69,12 @@ function createProgram(definition: KeyedFunctions): Program {
       lastChange: calls.changed.at(-1) ?? 0,
       unchangedSince: (...call) => unchangedSince(calls.changes, ...call),
       convert: calls.convert,
-      canRunTimer: (value, deploy, steps) => new TimerCall(calls, deploy, tryParse(value)).canRunAfter(steps),
+      canRunTimer: (value, deploy, steps) => {
+        const name = new TimerCall(calls, deploy, tryParse(value)).nameAfter(steps);
+        return name !== null && calls.isCurrent("commands", name);
+      },
     },
+    actions: catalog.build && declaredActions(catalog, catalog.build),
     code: {
       commands: calls.names.commands.toSorted(),
       queries: calls.names.queries.toSorted(),
@@ -94,16 +99,16 @@ function createProgram(definition: KeyedFunctions): Program {
       if (command.timer !== undefined && catalog.build !== undefined) {
         // The nodes schedule a recurring command themselves, always in today's version.
         const deploy = isRecurrenceKey(command.timer) ? {} : catalog.deployIn(keys);
-        const call = new TimerCall(calls, deploy, tryParse(command.value!)).in(calls.version);
+        const call = new TimerCall(calls, deploy, tryParse(command.value!)).in(calls.version, catalog.build.steps);
         if (call === null) keys.defer("the timer is from an earlier version, and has no conversion: add one to calls");
         command = { ...command, value: JSON.stringify(call) };
       }
-      const timers = timersOf(keys, commands, place, () => catalog.deployIn(keys).timerVersion && calls.version);
+      const timers = timersOf(keys, catalog, commands, place);
       return handlers.command(collections, command, place, timers);
     },
     query: (keys, key, place) => handlers.query(catalog.open(keys), key, place),
     upgrade(keys, old, place) {
-      const timers = timersArgument(definition.upgrade, timersOf(keys, commands, place)) as [Timers];
+      const timers = timersArgument(definition.upgrade, timersOf(keys, catalog, commands, place)) as [Timers];
       synchronous("upgrade", definition.upgrade?.(catalog.open(keys), old as never, momentAt(place), ...timers));
     },
     inspect(saved) {

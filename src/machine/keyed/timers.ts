@@ -1,4 +1,4 @@
-import { atomically, type Keys } from "../../node/machine/replicated/program.ts";
+import { atomically, type DeployRecord, type Keys } from "../../node/machine/replicated/program.ts";
 import { TIME_DIGITS, TIMER_PREFIX, withVersion } from "../../node/machine/replicated/timer_rows.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../node/state/limits.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
@@ -7,19 +7,27 @@ import { toJson } from "./plain_json.ts";
 import type { Timers } from "./definition.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
 import { parseCommands } from "../calls.ts";
+import { ACTION_PREFIX, deleteAction } from "../../node/machine/replicated/actions/rows.ts";
+import type { Catalog } from "./catalog.ts";
+import { actionId, scheduleAction } from "../actions/schedule.ts";
 
 const padded = (number: number, digits: number): string => String(number).padStart(digits, "0");
 
 /**
  * Returns the timers as one call sees them. Their IDs sort by time, and then in the order in which they were scheduled.
- * `versionOf` returns the version that a new timer must state, if any.
+ * `versionOf` returns the version of a new timer's call, and the record that says whether it must be stated.
  */
 export function timersOf(
   keys: Keys,
+  catalog: Catalog,
   commands: readonly string[],
-  { instanceNumber, position, now }: CommandPlace,
-  versionOf: () => number | undefined = () => undefined,
+  place: CommandPlace,
+  versionOf: () => Readonly<{ version: number; deploy: DeployRecord | undefined }> = () => ({
+    version: catalog.calls.version,
+    deploy: catalog.deployIn(keys),
+  }),
 ): Timers {
+  const { instanceNumber, position, now } = place;
   let count = 0;
   return {
     schedule(at, name, argument) {
@@ -29,7 +37,16 @@ export function timersOf(
       if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
         throw machineFailure(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
       }
-      const value = timerCall(name, argument, commands, versionOf());
+      const { version, deploy } = versionOf();
+      const policy = catalog.calls.actions.get(name);
+      if (policy !== undefined) {
+        const call = timerCall(name, argument, [name], version);
+        let id: string;
+        do id = actionId(place, count++, call); while (keys.get(ACTION_PREFIX + id) !== null);
+        scheduleAction(keys, id, Math.max(Math.ceil(at), Math.floor(now)), call, policy);
+        return id;
+      }
+      const value = timerCall(name, argument, commands, deploy?.timerVersion && version);
       const time = padded(Math.max(Math.ceil(at), now + 1), TIME_DIGITS);
       for (;;) {
         const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}`;
@@ -41,6 +58,10 @@ export function timersOf(
     },
     cancel(id) {
       if (keys.lacksTimers) throw new RefusalError(REFUSALS.noTimers());
+      if (keys.hasActions && typeof id === "string" && keys.peek(ACTION_PREFIX + id) !== null) {
+        atomically(keys, () => deleteAction(keys, id));
+        return true;
+      }
       const isPending = typeof id === "string" && keys.get(TIMER_PREFIX + id) !== null;
       if (isPending) atomically(keys, () => keys.set(TIMER_PREFIX + id, null));
       return isPending;

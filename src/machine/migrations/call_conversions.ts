@@ -6,6 +6,7 @@ import { MAX_KEYED_RESULT_BYTES } from "../../node/state/limits.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { synchronous, withinResultLimit } from "../handlers.ts";
+import { policiesOf, type RetryPolicy } from "../actions/declaration.ts";
 
 type Definition = KeyedDefinition<Schema, object, object>;
 
@@ -39,11 +40,14 @@ export class CallConversions {
   readonly changes: CallChanges;
   /** The current names and the former ones. */
   readonly names: Readonly<Record<CallTable, string[]>>;
+  /** In `calls`, they count as commands. */
+  readonly actions: ReadonlyMap<string, RetryPolicy>;
 
   constructor(private readonly definition: Definition) {
     const { version = 1, calls = {}, commands, queries = {}, migrations } = definition;
     this.version = version;
     this.changes = calls;
+    this.actions = policiesOf(definition);
     this.names = { commands: Object.keys(commands), queries: Object.keys(queries) };
     for (const [number, list] of Object.entries(calls)) {
       if (migrations === undefined) throw new Error(`calls needs migrations: add them to ${definition.name}`);
@@ -73,7 +77,13 @@ export class CallConversions {
     const [candidates, name] = parseCallName(key);
     const currentIn = (table: CallTable): string | null => this.nameIn(table, name, version - 1, this.version);
     const isRemoved = candidates.some((table) => currentIn(table) === null);
-    const tables = candidates.filter((table) => currentIn(table) === null || this.isCurrent(table, currentIn(table)!));
+    const isAction = candidates.includes("commands") && this.actions.has(currentIn("commands") ?? "");
+    if (isAction && change?.as !== undefined) {
+      throw new Error(`${subject} renames an action: declare both names, until the waiting actions have finished`);
+    }
+    const tables = candidates.filter((table) =>
+      currentIn(table) === null || this.isCurrent(table, currentIn(table)!) || (isAction && table === "commands")
+    );
     // With a misspelled name, the real call would count as unchanged.
     if (tables.length === 0) {
       throw new Error(`${subject} leads to no command or query: correct the name, or give a removed one null`);

@@ -5,6 +5,7 @@ import type { Key } from "../keyed/definition.ts";
 import { encodeKey } from "../keyed/key_encoding.ts";
 import { toJson } from "../keyed/plain_json.ts";
 import { DUE, type Versions } from "../versions.ts";
+import type { Update } from "../../node/state/entry.ts";
 
 /** The data of an earlier version, for {@link migrate}. */
 export interface OldData {
@@ -44,9 +45,14 @@ export function migrate<M extends StateMachine>(machine: M, { version, items = {
 /** Runs what nodes propose by themselves: the pages of migrations, and the start of recurrences. */
 export function runUpkeep(machine: Versions): void {
   for (let [update] = machine[DUE](-Infinity); update !== undefined; [update] = machine[DUE](-Infinity)) {
-    const { instanceNumber } = machine[PLACE];
-    machine[PLACE] = { ...machine[PLACE], instanceNumber: instanceNumber + 1 };
-    const { applied, result } = machine.apply(update, instanceNumber);
-    if (!applied) throw new Error(result);
+    applyOrThrow(machine, update);
   }
+}
+
+/** Applies an update in an instance of its own. */
+export function applyOrThrow(machine: Versions, update: Update): void {
+  const { instanceNumber } = machine[PLACE];
+  machine[PLACE] = { ...machine[PLACE], instanceNumber: instanceNumber + 1 };
+  const { applied, result } = machine.apply(update, instanceNumber);
+  if (!applied) throw new Error(result);
 }

@@ -13,7 +13,7 @@ import {
 import { headerOf, type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
 import { timerOf } from "../../node/machine/replicated/timer_calls.ts";
-import { ALL_TIMERS } from "../../node/machine/replicated/timer_rows.ts";
+import { ALL_TIMERS, TIMER_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
 import type { Moment } from "../definition.ts";
@@ -25,11 +25,11 @@ import { Items } from "../keyed/items.ts";
 import { decodeKey } from "../keyed/key_encoding.ts";
 import { scanRange } from "../keyed/range.ts";
 import { timerCall, timersOf } from "../keyed/timers.ts";
-import type { DeclaredBuild } from "./build.ts";
+import type { DeclaredBuild, DeclaredStep } from "./build.ts";
 import { ConvertingItems, covers } from "./converting_items.ts";
 import { entryOf } from "../keyed/index_entry.ts";
 import { onlyUsed, withDeclaredUses } from "./uses.ts";
-import { TimerCall, withTimerVersions } from "./timer_versions.ts";
+import { convertedBy, TimerCall, withTimerVersions } from "./timer_versions.ts";
 
 /** That of `each` returns the text that it leaves in the store. */
 export type Visitor = (id: string, text: string, isFirst: boolean) => unknown;
@@ -53,7 +53,13 @@ export class Page {
     this.build = catalog.build!;
     this.layout = catalog.layoutIn(keys);
     this.#moment = momentAt(place);
-    this.#timers = timersOf(keys, catalog.calls.names.commands, place, () => this.#timerVersion);
+    this.#timers = timersOf(
+      keys,
+      catalog,
+      catalog.calls.names.commands,
+      place,
+      () => ({ version: this.layout.steps[0]!.version, deploy: this.layout.deploy }),
+    );
   }
 
   run(): void {
@@ -84,11 +90,6 @@ export class Page {
     const { steps } = this.layout;
     const bounded = steps.map((step) => isClosedBy(steps, step.target) ? step : this.#withLastKey(step));
     keys.set(LAYOUT_KEY, this.format(bounded));
-  }
-
-  /** The version that the timers of the current step must state, if any. */
-  get #timerVersion(): number | undefined {
-    return this.layout.deploy?.timerVersion && this.layout.steps[0]!.version;
   }
 
   /** Without a last key, commands could add items faster than the step reaches them. */
@@ -168,22 +169,31 @@ export class Page {
   }
 
   #convertTimer(step: PendingStep, key: string, text: string): void {
-    const { call: row, state } = timerOf([key, text], 0);
+    const { call: row } = timerOf([key, text], 0);
     const timer = new TimerCall(this.catalog.calls, this.layout.deploy ?? {}, row);
     if (!timer.isTargetOf(step) || isRecurrenceKey(key)) return;
-    const old = timer.in(step.version - 1);
+    const old = timer.in(step.version - 1, this.build.steps);
     if (old === null) throw new Error("the timer is from an earlier version, and has no conversion: add one to calls");
     const [name, argument] = old;
-    const converted = this.#call(step, argument);
-    if (converted === undefined && argument !== undefined) {
-      throw new Error("the conversion has returned nothing: return the new argument");
-    }
-    const call = timerCall(name, converted, [name], this.#timerVersion);
-    this.keys.set(key, state === "failed" ? JSON.stringify({ ...fromJson<object>(text), call: fromJson(call) }) : call);
+    const statesVersion = row.length > 2 || this.layout.deploy?.timerVersion !== undefined;
+    const call = timerCall(
+      name,
+      convertedBy(this.#declared(step), argument),
+      [name],
+      statesVersion ? step.version : undefined,
+    );
+    this.keys.set(
+      key,
+      key.startsWith(TIMER_PREFIX) ? call : JSON.stringify({ ...fromJson<object>(text), call: fromJson(call) }),
+    );
   }
 
-  #call({ id }: PendingStep, ...given: unknown[]): unknown {
-    return synchronous("its function", this.build.steps.find((step) => step.id === id)!.run(...given), "migration");
+  #declared({ id }: PendingStep): DeclaredStep {
+    return this.build.steps.find((step) => step.id === id)!;
+  }
+
+  #call(step: PendingStep, ...given: unknown[]): unknown {
+    return synchronous("its function", this.#declared(step).run(...given), "migration");
   }
 
   /** Each call gets an ID of its own, because it may use that as a key. */

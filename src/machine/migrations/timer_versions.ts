@@ -6,6 +6,8 @@ import { callAfter, type CallConversions, type ConversionPath } from "./call_con
 import type { DeployRecord, PlannedStep } from "../../node/machine/replicated/program.ts";
 import { changeIn } from "./call_changes.ts";
 import { RECORDED_VERSIONS } from "../../node/machine/replicated/deploy_record.ts";
+import type { DeclaredStep } from "./build.ts";
+import { synchronous } from "../handlers.ts";
 
 /** Returns the record with which a file takes over the timers of a version. */
 export function withTimerVersions(calls: CallConversions, from: number, deploy: DeployRecord = {}): DeployRecord {
@@ -18,18 +20,28 @@ export function withTimerVersions(calls: CallConversions, from: number, deploy: 
   };
 }
 
-/** The call of a timer, on its way to the file's version. */
+/** Runs the function of an `eachTimer`. */
+export function convertedBy({ run }: DeclaredStep, argument: unknown): unknown {
+  const converted = synchronous("its function", run(argument), "migration");
+  if (converted !== undefined || argument === undefined) return converted;
+  throw new Error("the conversion has returned nothing: return the new argument");
+}
+
+/** The call of a timer or action, on its way to the file's version. */
 export class TimerCall {
   #name: string;
   #version: number;
-  readonly #argument: unknown;
+  #argument: unknown;
+  /** Whether it records the result of an action. An older worker can add one after `eachTimer` has passed. */
+  readonly #isResult: boolean;
 
   constructor(private readonly calls: CallConversions, private readonly deploy: DeployRecord, row: unknown) {
     const [name, argument, stated] = Array.isArray(row) ? row : [];
     this.#name = name;
+    this.#isResult = stated?.result === true;
     this.#argument = stated?.omitted ? undefined : argument;
     this.#version = Number.isInteger(stated?.version) ? stated.version : deploy.timerVersion ?? calls.version;
-    if (calls.isCurrent("commands", name)) return;
+    if (calls.isCurrent("commands", name) || calls.actions.has(name)) return;
     // A former name shows that the timer is older than its renaming, even if that was listed only afterwards.
     const renaming = Object.entries(calls.changes).findLast(([, list]) => changeIn(list, "commands", name)?.as);
     this.#version = Math.min(this.#version, Number(renaming?.[0] ?? Infinity) - 1);
@@ -43,8 +55,15 @@ export class TimerCall {
     return isLost || path.version < version ? null : path;
   }
 
-  /** Returns `null` if it must wait for another file. */
-  in(version: number): Call | null {
+  /** Returns `null` if it must wait for another file. A result catches up on those of the `steps` that it has missed. */
+  in(version: number, steps: readonly DeclaredStep[] = []): Call | null {
+    const from = this.#version;
+    for (const step of this.#isResult ? steps : []) {
+      if (step.version <= from || step.version > version || !this.isTargetOf(step)) continue;
+      const old = this.in(step.version - 1);
+      if (old === null) return null;
+      [this.#name, this.#argument, this.#version] = [step.target, convertedBy(step, old[1]), step.version];
+    }
     const path = this.#pathTo(version);
     return path && callAfter(path, this.#argument);
   }
@@ -53,14 +72,13 @@ export class TimerCall {
     return kind === "eachTimer" && this.calls.nameIn("commands", this.#name, this.#version, version) === target;
   }
 
-  /** Runs none of the machine's code. The object is useless afterwards. */
-  canRunAfter(steps: readonly PlannedStep[]): boolean {
+  /** Returns `null` if it cannot be converted. Runs none of the machine's code. The object is useless afterwards. */
+  nameAfter(steps: readonly PlannedStep[]): string | null {
     for (const step of steps) {
       if (!this.isTargetOf(step)) continue;
-      if (this.#pathTo(step.version - 1) === null) return false;
+      if (this.#pathTo(step.version - 1) === null) return null;
       [this.#name, this.#version] = [step.target, step.version];
     }
-    const path = this.#pathTo(this.calls.version);
-    return path !== null && this.calls.isCurrent("commands", path.name);
+    return this.#pathTo(this.calls.version)?.name ?? null;
   }
 }

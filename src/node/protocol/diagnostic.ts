@@ -97,6 +97,7 @@ export type ShortageCode =
   | "edited_migration"
   | "fatal_call"
   | "missing_command"
+  | "waiting_actions"
   | `${"failed" | "waiting"}_timers`
   | `${"newer" | "older" | "other" | "no_usable"}_file`
   | "no_room"

@@ -26,6 +26,11 @@ interface TimerFinding {
 /** Failures are only a notice, because a machine may let its timers fail on purpose. */
 export function timerFindings({ failed, dropped, names, waiting }: TimerReport): TimerFinding[] {
   const findings = waiting.map(({ name, reason }): TimerFinding => {
+    if (reason === "no_worker") {
+      const text = `the action ${name} has waited for a worker for over a minute`;
+      const next = "start a worker with the data's version, or raise its concurrency";
+      return { code: "waiting_actions", level: "warning", text, next };
+    }
     const [why, next] = WAITS[reason] ?? ["they cannot run", "see the log"];
     const text = `timers of the command ${name} wait, because ${why}`;
     return reason === "missing"

@@ -116,6 +116,12 @@ export interface Rules {
    * @internal
    */
   readonly checksDeploys?: boolean;
+  /**
+   * Whether commands may schedule actions, whose failed results are never dropped.
+   *
+   * @internal
+   */
+  readonly hasActions?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
@@ -197,6 +203,7 @@ const VERSION_7: Rules = {
   hasCursors: true,
   derivesIndexes: true,
   checksDeploys: true,
+  hasActions: true,
 };
 
 /** The rules in version order. Never change a released version; append a new one. */

@@ -13,14 +13,15 @@ import { fromJson } from "../../node/state/json.ts";
 import { idempotencyOf } from "./idempotency_header.ts";
 import { takesCalls } from "../../node/machine/replicated/active_version.ts";
 import { bind, refusesBindings } from "../../node/state/calls.ts";
-import { parseBuiltIn } from "../../node/machine/replicated/built_ins.ts";
+import { isWorkerCall, parseBuiltIn } from "../../node/machine/replicated/built_ins.ts";
 
 export const commandRoute: Route = async (access, request, { pathname, searchParams: query }) => {
   if (request.method !== "POST") return notAllowed("POST");
   allowOnly(query);
   refuseConditions(request.headers, "check the condition in the command");
   const name = nameOf(access, pathname);
-  access.expectWrite({ key: keyOfCall("commands", name) });
+  // The rights that a worker needs depend on the body.
+  access.expectWrite(...isWorkerCall(name) ? [] : [{ key: keyOfCall("commands", name) }]);
   const options = access.cluster();
   const value = bound(access, request, encodeCall(name, await bodyOf(request), "the body"));
   const idempotency = idempotencyOf(access, request);

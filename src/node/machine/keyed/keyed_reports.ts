@@ -37,7 +37,7 @@ export function keyedReports(
   return {
     ...common,
     status(awaited) {
-      const timers = timerReport(node.state, background.waiting);
+      const timers = timerReport(node, background.waiting);
       const troubles = [...rolloutTroubles(node, rollout, awaited), ...indexTroubles(node, rollout, awaited)];
       return { ...machineReport(node, rollout), ...(timers && { timers }), troubles };
     },

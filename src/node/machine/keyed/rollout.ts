@@ -242,6 +242,8 @@ export class Rollout {
     // A migration may be waiting for the room of expired answers.
     if (isUpkeep(update)) return null;
     const [name] = parseBuiltIn(update.value);
+    // They run none of the machine's code, and refusing them would repeat the side effects that are under way.
+    if (name === ".actions.renew" || name === ".actions.finish") return null;
     // These two are the means to get a failed migration going again.
     if (name === ".timers.cancel") return null;
     if (name !== REPAIR) return hindrance;

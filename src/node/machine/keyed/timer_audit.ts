@@ -5,6 +5,7 @@ import { commandOf } from "./timer_queue.ts";
 import { isRecurrenceKey } from "../replicated/recurrences.ts";
 import { stepsAhead } from "../replicated/layout.ts";
 import type { DataVersion } from "../replicated/data_version.ts";
+import { ACTION_PREFIX, parseAction } from "../replicated/actions/rows.ts";
 
 /** How many characters of timers one step reads. That takes about 20 ms. */
 const STEP_LENGTH = 2_000_000;
@@ -40,19 +41,24 @@ export class TimerAudit {
     if (isMixed !== this.#wasMixed || data !== this.#data) [this.#nextPassAtMs, this.#pauseMs] = [-Infinity, PAUSE_MS];
     [this.#wasMixed, this.#data] = [isMixed, data];
     if (store === null || data.isRestoring || env.now() < this.#nextPassAtMs) return;
-    const { build, calls } = program;
+    const { actions, build, calls } = program;
     const steps = build === undefined ? [] : stepsAhead(data.layout, data.version, build);
     const deploy = { timerVersion: data.version, ...data.layout.deploy };
     let length = 0;
     // An older file will never run a timer again.
     for (const [key, value] of data.hindrance?.kind === "older" ? [] : store.rows.from(this.#cursor)) {
-      if (!key.startsWith(TIMER_PREFIX)) break;
+      // The actions directly follow the timers.
+      const isAction = key.startsWith(ACTION_PREFIX);
+      if (!isAction && !key.startsWith(TIMER_PREFIX)) break;
       this.#cursor = key;
       if (length >= STEP_LENGTH) return;
       length += key.length + value.length;
-      const canRun = calls?.canRunTimer(value, deploy, steps) ?? program.hasCommand?.(commandOf({ value }));
+      const call = isAction ? parseAction("", value)?.call : undefined;
+      const canRun = isAction
+        ? call && actions?.canRun(call, deploy, steps)
+        : calls?.canRunTimer(value, deploy, steps) ?? program.hasCommand?.(commandOf({ value }));
       if (canRun !== false || isRecurrenceKey(key)) continue;
-      const name = commandOf({ value });
+      const name = call?.[0] ?? commandOf({ value });
       // Otherwise a peer may have added the command since, and this file is about to be replaced.
       const isStranded = !isMixed || this.#isFirstPass || this.#foundLast.has(name) || data.hindrance?.kind === "newer";
       if (isStranded) this.#found.add(name);

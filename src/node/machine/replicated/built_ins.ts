@@ -12,6 +12,8 @@ import { expireAnswers, expiredAnswers } from "./kept_answers.ts";
 import { isUpkeep, type UpkeepCall, type UpkeepUpdate, upkeepUpdate } from "./upkeep_updates.ts";
 import { dropIndexRows } from "./index_rows.ts";
 import { handOver } from "./deploy_record.ts";
+import { actionsDue, renewClaims, takeActions } from "./actions/claims.ts";
+import { finishActions } from "./actions/finish.ts";
 
 type BuiltIn = (keys: Keys, argument: never, now: number, program: Program) => unknown;
 
@@ -19,10 +21,13 @@ export const REPAIR = ".repair";
 
 /** Clients call `queries` and `commands`. Only nodes can propose `upkeep`. `.migrate` is in the `Program`. */
 export const BUILT_INS: Readonly<Record<"queries" | "commands" | "upkeep", ReadonlyMap<unknown, BuiltIn>>> = {
-  queries: new Map([[".timers", listTimers]]),
+  queries: new Map<string, BuiltIn>([[".timers", listTimers], [".actions.due", actionsDue]]),
   commands: new Map<string, BuiltIn>([
     [".timers.cancel", cancelTimers],
     [".timers.retry", retryTimers],
+    [".actions.claim", takeActions],
+    [".actions.renew", renewClaims],
+    [".actions.finish", finishActions],
     [REPAIR, repair],
   ]),
   upkeep: new Map<UpkeepCall[0], BuiltIn>([
@@ -33,6 +38,10 @@ export const BUILT_INS: Readonly<Record<"queries" | "commands" | "upkeep", Reado
     [".idempotency.expire", expireAnswers],
   ]),
 };
+
+export function isWorkerCall(name: unknown): boolean {
+  return (BUILT_INS.commands.has(name) || BUILT_INS.queries.has(name)) && String(name).startsWith(".actions.");
+}
 
 /** `expect` is the text that the item must have, or `null` if it must not exist. */
 function repair(keys: Keys, argument: unknown, _now: number, program: Program): { existed: boolean } {

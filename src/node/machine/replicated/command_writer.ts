@@ -27,7 +27,7 @@ import { builtInOf, isMigration } from "./built_ins.ts";
 import { type DataVersion, dataVersionReader, unavailable } from "./data_version.ts";
 import { LAYOUT_KEY, parseClosedHeader, versionIn } from "./layout.ts";
 import { countDropped, failedRow, reclaimableIn } from "./failed_timers.ts";
-import { hasEnded } from "./timer_rows.ts";
+import { hasEnded, KEPT_PREFIX } from "./timer_rows.ts";
 import { IDEMPOTENCY_PREFIX } from "./kept_answers.ts";
 import { isUpkeep, timerKeyOf } from "./upkeep_updates.ts";
 import { DerivedIndexes } from "./indexes/derived_indexes.ts";
@@ -131,7 +131,9 @@ export class CommandWriter extends DirectWriter {
     const endWith = (...record: Write[]): boolean =>
       this.#commit([...ending, ...record], this.store.contents.machine.header, place, revision).applied;
     if (rules.hasBuiltIns) {
-      if (endWith(failedRow(rows.get(timer)!, place.now, error))) return;
+      const failed = failedRow(rows.get(timer)!, place.now, error, rules);
+      // The result of an action rather waits for room.
+      if (endWith(failed) || failed[0].startsWith(KEPT_PREFIX)) return;
       this.#origin = "upkeep";
       if (endWith(countDropped(this.#workspace(), 1))) return;
     }

@@ -6,15 +6,17 @@ import type { Contents } from "../../state/store/contents.ts";
 import { rowBytes } from "../../state/store/row.ts";
 import type { Reclaimable, StoreLimits } from "../../state/store/writer.ts";
 import type { Item, Keys } from "./program.ts";
-import { DROPPED_KEY, FAILED_PREFIX, pageOf, TIMER_PREFIX } from "./timer_rows.ts";
+import { DROPPED_KEY, FAILED_PREFIX, failedKeyOf, pageOf, TIMER_PREFIX } from "./timer_rows.ts";
+import type { Rules } from "../../state/rules.ts";
 
 /** This much is never dropped for a full store, so that the latest errors can be read. */
 const MIN_KEPT_BYTES = 2_000;
 
 /** Returns the row that replaces the row of a timer. */
-export function failedRow([key, call]: Item, now: number, error: string): Write {
+export function failedRow([key, call]: Item, now: number, error: string, { hasActions }: Rules): Write {
   const value = JSON.stringify({ call: tryParse(call), failed_at: now, error });
-  return [FAILED_PREFIX + key.slice(TIMER_PREFIX.length), value];
+  const id = key.slice(TIMER_PREFIX.length);
+  return [hasActions ? failedKeyOf(id) : FAILED_PREFIX + id, value];
 }
 
 /** Reads the value of `DROPPED_KEY`. A restore can write any text there. */

@@ -8,7 +8,7 @@ import { kindOfCode, REFUSALS, refusedOutput } from "../../state/refusals.ts";
 import { valueBytes } from "../../state/sizes.ts";
 import { addText } from "../../state/store/digest.ts";
 import { type Item, type Keys, MACHINE_PREFIX, type Program } from "./program.ts";
-import { TIME_DIGITS, timeOf } from "./timer_rows.ts";
+import { paddedTime, TIME_DIGITS, timeOf } from "./timer_rows.ts";
 import { type Rows, Workspace } from "./workspace.ts";
 import { unbind } from "../../state/calls.ts";
 
@@ -110,7 +110,7 @@ export class KeptAnswers {
     const version = build && Math.min(unbind(update.value ?? "")[1]?.version ?? Infinity, build.version);
     const answer = JSON.stringify({ call: fingerprintOf(update), result, refusal, data, version });
     const expiresAt = Math.ceil((now + this.ttlMs) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
-    const expiryKey = `${EXPIRIES}${String(expiresAt).padStart(TIME_DIGITS, "0")}/${id}`;
+    const expiryKey = `${EXPIRIES}${paddedTime(expiresAt)}/${id}`;
     // The minimum makes the share of the quota a share of the number of keys too.
     const minBytes = Math.ceil(2 * this.quota / MAX_KEYS);
     const bytes = Math.max(valueBytes([ANSWERS + id, answer, expiryKey]) + OVERHEAD_BYTES, minBytes);

@@ -7,7 +7,7 @@ import { outputBytes, valueBytes } from "../../state/sizes.ts";
 import type { CommandPlace } from "../../state/state_machine.ts";
 import { POSITIONS } from "../../state/store/steps.ts";
 import { type Rows, Workspace } from "./workspace.ts";
-import { builtInOf, isMigration } from "./built_ins.ts";
+import { builtInOf, isMigration, isWorkerCall, parseBuiltIn } from "./built_ins.ts";
 import { endTimer } from "./recurrences.ts";
 import type { Rules } from "../../state/rules.ts";
 import { isUpkeep } from "./upkeep_updates.ts";
@@ -29,7 +29,8 @@ export function runCommand(program: Program, keys: Workspace, update: Update, pl
     else keys.set(timer, null);
   }
   // The program refuses a command with a condition, which a built-in one would ignore.
-  const mayBeBuiltIn = keys.hasBuiltIns && update.expect === undefined && update.expectInstance === undefined;
+  const mayBeBuiltIn = keys.hasBuiltIns && update.expect === undefined && update.expectInstance === undefined &&
+    (keys.hasActions || !isWorkerCall(parseBuiltIn(value)[0]));
   const builtIn = mayBeBuiltIn ? builtInOf(isUpkeep(update) ? "upkeep" : "commands", value) : null;
   const run = (call: string) =>
     program.command(keys, call === (value ?? "") ? update : { ...update, value: call }, place);

@@ -44,6 +44,7 @@ export interface Keys {
   openIndex?(index: IndexFunction): IndexReader | IndexOutage;
   /** See `Rules`. */
   readonly derivesIndexes?: boolean;
+  readonly hasActions?: boolean;
 }
 
 /** Selects the keys or entries from `start` up to just before `end`. */
@@ -123,6 +124,15 @@ export interface CallHistory {
   canRunTimer(value: string, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
 }
 
+/** What a file declares about its actions. */
+export interface DeclaredActions {
+  readonly names: readonly string[];
+  /** Throws unless a worker of this version may claim now. Returns a function from a stored call to its argument. */
+  open(keys: Keys, name: string, version: number): (call: unknown) => unknown;
+  /** Like `canRunTimer`. */
+  canRun(call: unknown, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
+}
+
 /** What the file of a machine with `migrations` declares about its data. */
 export interface Build {
   readonly version: number;
@@ -157,6 +167,7 @@ export interface Program {
   readonly build?: Build | undefined;
   /** Present in the same case, since 0.8. */
   readonly calls?: CallHistory | undefined;
+  readonly actions?: DeclaredActions | undefined;
   /** Tells apart the files of one version (see `build_id.ts`). Without a declared one, the host may set it. */
   buildId?: string | undefined;
   /** Switches the data to the build's version if need be, and runs one page of the pending steps. */

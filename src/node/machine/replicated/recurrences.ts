@@ -1,7 +1,7 @@
 // A recurring command has one ordinary timer, and a row that holds the ID of that timer. The ID includes the period, so
 // a replica schedules the next run from the store alone, whatever its own file declares.
 import type { Keys, Periods } from "./program.ts";
-import { RECURRING_PREFIX, TIME_DIGITS, timeOf, TIMER_PREFIX } from "./timer_rows.ts";
+import { paddedTime, RECURRING_PREFIX, timeOf, TIMER_PREFIX } from "./timer_rows.ts";
 
 const RECURRING_ID = /^\d+-every-([1-9]\d*)-(.+)$/;
 
@@ -51,7 +51,7 @@ function nextMultiple(everyMs: number, after: number): number {
 }
 
 function schedule(keys: Keys, name: string, everyMs: number, at: number): void {
-  const id = `${String(at).padStart(TIME_DIGITS, "0")}-every-${everyMs}-${name}`;
+  const id = `${paddedTime(at)}-every-${everyMs}-${name}`;
   keys.set(TIMER_PREFIX + id, JSON.stringify([name]));
   keys.set(RECURRING_PREFIX + name, id);
 }

@@ -1,12 +1,23 @@
-// The built-in calls with which an operator lists, cancels and retries timers, one page at a time.
+// The built-in calls with which an operator lists, cancels and retries timers and actions, one page at a time.
 import { invalidArgument } from "../../state/refusals.ts";
 import { tryParse } from "../../state/json.ts";
 import type { Item, Keys, Program } from "./program.ts";
 import { endTimer, recurrenceOf } from "./recurrences.ts";
-import { DROPPED_KEY, FAILED_PREFIX, pageOf, timeOf, TIMER_PREFIX, withVersion } from "./timer_rows.ts";
+import {
+  ALL_TIMERS,
+  DROPPED_KEY,
+  FAILED_PREFIX,
+  KEPT_PREFIX,
+  pageOf,
+  timeOf,
+  TIMER_PREFIX,
+  withVersion,
+} from "./timer_rows.ts";
 import { LAYOUT_KEY, parseLayout } from "./layout.ts";
+import { ACTION_PREFIX, deleteAction, isRunning, parseAction, readAction, updateAction } from "./actions/rows.ts";
 
-const STATES: readonly string[] = ["pending", "waiting", "failed", "all"];
+const STATES: readonly string[] = ["pending", "waiting", "running", "failed", "all"];
+const NO_REASON = "its worker has died, or could not store the error";
 const SELECTORS: readonly string[] = ["id", "name", "state", "after"];
 
 type Options = Readonly<Partial<Record<"id" | "name" | "state" | "after" | "as", string>>>;
@@ -16,27 +27,29 @@ interface Timer {
   readonly state: string;
   readonly at: number;
   readonly call: readonly unknown[];
+  readonly action?: true;
 }
 
 /** `after` is set if rows are left. The same call continues if it is given that option. */
 type Paged<Result> = Result & { readonly after: string | undefined };
 
 export function listTimers(keys: Keys, argument: unknown, now: number): Paged<{ timers: Timer[] }> {
-  return select(keys, optionsOf(argument, SELECTORS), now);
+  return select(keys, optionsOf(keys, argument, SELECTORS), now);
 }
 
 export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<{ cancelled: number }> {
-  const options = optionsOf(argument, SELECTORS);
+  const options = optionsOf(keys, argument, SELECTORS);
   const { id, name, state } = options;
   // With a name alone, an attempt to clear a command's failures would cancel its pending timers too.
   if ((id ?? state) === undefined) {
-    throw invalidArgument(`give the "id" of a timer, or a "state": ${STATES.join(", ")}`);
+    throw invalidArgument(`give the "id" of a timer, or a "state": ${statesIn(keys).join(", ")}`);
   }
   const { timers, after } = select(keys, options, now);
   // The timer of a recurrence is replaced by a later one, which a later page would cancel again.
   const cancelled = timers.filter((timer) => id !== undefined || !isNextRun(keys, timer));
   for (const timer of cancelled) {
-    if (timer.state === "failed") keys.set(FAILED_PREFIX + timer.id, null);
+    if (timer.action) deleteAction(keys, timer.id);
+    else if (timer.state === "failed") deleteFailure(keys, timer);
     else endTimer(keys, TIMER_PREFIX + timer.id, now);
   }
   if ((id ?? name) === undefined && (state === "failed" || state === "all")) keys.set(DROPPED_KEY, null);
@@ -45,7 +58,7 @@ export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<
 
 /** A timer keeps its ID, so the machine can still cancel it, and none runs before its time. */
 export function retryTimers(keys: Keys, argument: unknown, now: number, program: Program): Paged<{ retried: number }> {
-  const options = optionsOf(argument, [...SELECTORS, "as"]);
+  const options = optionsOf(keys, argument, [...SELECTORS, "as"]);
   const { id, name, state, as } = options;
   if ((id ?? name ?? state) === undefined) {
     throw invalidArgument('give the "id", "name" or "state" of the timers to retry');
@@ -57,15 +70,33 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
     throw invalidArgument(`${as} is no command of this machine`);
   }
   const { timers, after } = select(keys, options, now);
-  const retried = timers.filter((timer) => timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)));
+  const actions = timers.filter((timer) => timer.action && as === undefined && retryAction(keys, timer.id, now));
+  const retried = timers.filter((timer) =>
+    !timer.action && (timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)))
+  );
   for (const timer of retried) {
-    keys.set(FAILED_PREFIX + timer.id, null);
+    deleteFailure(keys, timer);
     keys.set(
       TIMER_PREFIX + timer.id,
       as === undefined ? JSON.stringify([timer.call[0], ...timer.call.slice(1)]) : redirected(keys, timer, as, program),
     );
   }
-  return { retried: retried.length, after };
+  return { retried: retried.length + actions.length, after };
+}
+
+/** Gives a failed action all its attempts again, or ends the pause after a failed attempt. Returns whether it has. */
+function retryAction(keys: Keys, id: string, now: number): boolean {
+  const action = readAction(keys, id);
+  if (action === null) return false;
+  const { state, at, left, attempts } = action;
+  if (state !== "failed" && !(state === "pending" && left < attempts && at > now)) return false;
+  updateAction(keys, action, { state: "pending", at: now, left: state === "failed" ? attempts : left });
+  return true;
+}
+
+function deleteFailure(keys: Keys, { id }: Timer): void {
+  // Before protocol version 7, a restored result fails as any timer does.
+  keys.set(keys.peek(KEPT_PREFIX + id) === null ? FAILED_PREFIX + id : KEPT_PREFIX + id, null);
 }
 
 /** The operator means today's command, so the timer gets today's version. */
@@ -80,16 +111,21 @@ function isNextRun(keys: Keys, { id, state }: Timer): boolean {
   return state !== "failed" && recurrenceOf(keys, id) !== null;
 }
 
+/** With `everyNode`, a node of 0.7 may run the same call, and must give the same refusal. */
+function statesIn({ hasActions }: Keys): readonly string[] {
+  return STATES.filter((state) => hasActions || state !== "running");
+}
+
 /** Refuses unknown options, because a misspelled one would select more timers than were meant. */
-function optionsOf(argument: unknown, names: readonly string[]): Options {
+function optionsOf(keys: Keys, argument: unknown, names: readonly string[]): Options {
   const options: Options = argument ?? {};
   const isValid = typeof options === "object" &&
     Object.entries(options).every(([name, value]) => names.includes(name) && typeof value === "string");
   if (!isValid) {
     throw invalidArgument(`the argument must be an object with text for some of these: ${names.join(", ")}`);
   }
-  if (!STATES.includes(options.state ?? "all")) {
-    throw invalidArgument(`"state" must be one of these: ${STATES.join(", ")}`);
+  if (!statesIn(keys).includes(options.state ?? "all")) {
+    throw invalidArgument(`"state" must be one of these: ${statesIn(keys).join(", ")}`);
   }
   return options;
 }
@@ -106,8 +142,12 @@ function select(keys: Keys, options: Options, now: number): Paged<{ timers: Time
 
 /** Failed timers come last, so that the pages miss none that fails meanwhile, and retry none twice. */
 function* candidates(keys: Keys, { id, state = "all", after = "" }: Options): Generator<Item, void> {
-  for (const prefix of [TIMER_PREFIX, FAILED_PREFIX]) {
-    if (state !== "all" && (state === "failed") !== (prefix === FAILED_PREFIX)) continue;
+  for (
+    const prefix of keys.hasActions
+      ? [TIMER_PREFIX, ACTION_PREFIX, FAILED_PREFIX, KEPT_PREFIX]
+      : [TIMER_PREFIX, FAILED_PREFIX]
+  ) {
+    if (state !== "all" && prefix !== ACTION_PREFIX && (state === "failed") === (prefix === TIMER_PREFIX)) continue;
     const first = prefix + (id ?? "");
     const within = (key: string): boolean => id === undefined ? key.startsWith(prefix) : key === first;
     let [row] = keys.scan(after < first ? first : `${after}\0`, within, 1);
@@ -117,10 +157,26 @@ function* candidates(keys: Keys, { id, state = "all", after = "" }: Options): Ge
 
 /** Accepts any value, because a restore can write one, and the row must still be removable. */
 export function timerOf([key, value]: Item, now: number): Timer {
-  const hasFailed = key.startsWith(FAILED_PREFIX);
-  const id = key.slice((hasFailed ? FAILED_PREFIX : TIMER_PREFIX).length);
+  const id = key.slice(key.indexOf("/", ALL_TIMERS.length) + 1);
+  if (key.startsWith(ACTION_PREFIX)) return listedAction(id, value, now);
+  const hasFailed = !key.startsWith(TIMER_PREFIX);
   const at = timeOf(id);
   const { call, failed_at, error } = hasFailed ? Object(tryParse(value)) : { call: tryParse(value) };
   const state = hasFailed ? "failed" : at <= now ? "waiting" : "pending";
   return { id, state, at, call: Array.isArray(call) ? call : [], ...(hasFailed && { failed_at, error }) };
+}
+
+function listedAction(id: string, value: string, now: number): Timer {
+  const action = parseAction(id, value);
+  if (action === null) return { id, state: "failed", at: 0, call: [], action: true };
+  const { call, at, attempts, left, error } = action;
+  const hasFailed = action.state === "failed";
+  const state = hasFailed ? "failed" : at <= now ? "waiting" : isRunning(action) ? "running" : "pending";
+  const progress = {
+    attempt: attempts - left,
+    attempts,
+    error,
+    ...(hasFailed && { failed_at: at, error: error ?? NO_REASON }),
+  };
+  return { id, state, at, call, action: true, ...progress };
 }

@@ -9,6 +9,8 @@ import { timerKeyOf } from "./upkeep_updates.ts";
 export const TIMER_PREFIX = `${MACHINE_PREFIX}.timers/`;
 
 export const FAILED_PREFIX = `${MACHINE_PREFIX}.timers_failed/`;
+/** The failed timers that were to record the results of actions. They are never dropped. */
+export const KEPT_PREFIX = `${MACHINE_PREFIX}.timers_kept/`;
 /** Holds the number of failed timers that were dropped for lack of room. */
 export const DROPPED_KEY = `${MACHINE_PREFIX}.dropped_timers`;
 export const RECURRING_PREFIX = `${MACHINE_PREFIX}.recurring/`;
@@ -26,6 +28,20 @@ const PAGE_LENGTH = 200_000;
 
 export function timeOf(id: string): number {
   return Number(id.slice(0, TIME_DIGITS)) || 0;
+}
+
+export function paddedTime(at: number): string {
+  return String(at).padStart(TIME_DIGITS, "0");
+}
+
+/** Returns the key of the timer that records the result of an action. */
+export function resultKey(now: number, actionId: string): string {
+  return `${TIMER_PREFIX}${paddedTime(now)}-result-${actionId}`;
+}
+
+/** Returns the key that a timer has once it has failed. */
+export function failedKeyOf(id: string): string {
+  return (id.startsWith("-result-", TIME_DIGITS) ? KEPT_PREFIX : FAILED_PREFIX) + id;
 }
 
 /** Returns whether the update is a timer that has run, or was cancelled. */

@@ -47,6 +47,7 @@ export class Workspace implements Keys {
   hasBuiltIns = false;
   derivesIndexes = true;
   checksDeploys = false;
+  hasActions = false;
   dataVersion = 1;
   /** The indexes of `rows`. A workspace for the machine's code needs them, also to count its items. */
   indexes: IndexSource | undefined;
@@ -83,6 +84,7 @@ export class Workspace implements Keys {
     this.hasBuiltIns = rules.hasBuiltIns ?? false;
     this.derivesIndexes = rules.derivesIndexes ?? false;
     this.checksDeploys = rules.checksDeploys ?? false;
+    this.hasActions = rules.hasActions ?? false;
     this.indexes = indexes;
     this.dataVersion = dataVersion;
     return this;

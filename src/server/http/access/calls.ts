@@ -3,9 +3,10 @@
 import { MACHINE_PREFIX } from "../../../node/machine/replicated/program.ts";
 import { MAX_KEY_UNITS } from "../../../node/state/limits.ts";
 import { tryParse } from "../../../node/state/json.ts";
-import { BUILT_INS } from "../../../node/machine/replicated/built_ins.ts";
+import { BUILT_INS, isWorkerCall } from "../../../node/machine/replicated/built_ins.ts";
 import { ALL_TIMERS } from "../../../node/machine/replicated/timer_rows.ts";
 import { unbind } from "../../../node/state/calls.ts";
+import { isActionName, QUEUE_PREFIX } from "../../../node/machine/replicated/actions/rows.ts";
 
 type Kind = "commands" | "queries";
 
@@ -27,10 +28,21 @@ export function keyOfCall(kind: Kind, name: unknown): string {
 export function keysOfCalls(kind: Kind, text: string): string[] {
   const json: unknown = /^[\p{ID_Continue}$.-]+$/u.test(text) ? [text] : tryParse(unbind(text)[0]);
   const calls: unknown[] = Array.isArray(json) && Array.isArray(json[0]) ? json : [json];
-  const names = calls.flatMap((call): unknown[] => {
+  const keys = calls.flatMap((call): string[] => {
     const [name, argument] = Array.isArray(call) ? call : [];
+    if (isWorkerCall(name)) return keysOfWorkerCall(Object(argument));
     // A retry under another name calls that command.
-    return name === ".timers.retry" && argument?.as !== undefined ? [name, argument.as] : [name];
+    const names = name === ".timers.retry" && argument?.as !== undefined ? [name, argument.as] : [name];
+    return names.map((name) => keyOfCall(kind, name));
   });
-  return [...new Set(names.map((name) => keyOfCall(kind, name)))];
+  return [...new Set(keys)];
+}
+
+/** A worker needs the right to its action, and to the commands that it returns. */
+function keysOfWorkerCall({ name, results }: Readonly<Record<string, unknown>>): string[] {
+  const commands = (Array.isArray(results) ? results : []).map((result) => result?.command).filter(Array.isArray);
+  return [
+    QUEUE_PREFIX + (isActionName(name) ? `${name}/` : ""),
+    ...commands.map(([name]) => keyOfCall("commands", name)),
+  ];
 }

@@ -1,0 +1,95 @@
+import { type AttemptEnd, MAX_ACTION_BATCH } from "../../node/state/actions.ts";
+import type { FailureKind } from "../api/outcomes.ts";
+import { type HeldClaim, RENEW_MS } from "./held_claim.ts";
+import type { Wakeup } from "./wakeup.ts";
+
+/** The pause after a call that has failed. */
+export const RETRY_MS = 500;
+
+export type Reply<Answer> =
+  | Readonly<{ outcome: "chosen"; answer: Answer }>
+  | Readonly<{ outcome: "not_chosen" | "unknown"; reason: string; kind?: FailureKind; cause?: string }>;
+
+/** Sends a built-in command for the worker's action. */
+export type Send = <Answer>(command: string, fields: object) => Promise<Reply<Answer>>;
+
+/** Ends an action whose side effect has happened, so that it is not repeated. */
+export function unrecordable(reason: string): AttemptEnd {
+  return { error: `it has run, but its result cannot be recorded: ${reason}`, retry: false };
+}
+
+/** Renews a worker's claims, and reports their ends, in batches. Both are safe to repeat. */
+export class ClaimKeeper {
+  readonly held = new Set<HeldClaim>();
+  #isClosed = false;
+
+  constructor(private readonly send: Send, private readonly wakeup: Wakeup) {}
+
+  /** Resolves after `close`. */
+  async run(): Promise<void> {
+    await Promise.all([this.#keepRenewing(), this.#keepReporting()]);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const claim of this.held) this.#drop(claim);
+    this.wakeup.notify();
+  }
+
+  #drop(claim: HeldClaim): void {
+    claim.dispose();
+    this.held.delete(claim);
+  }
+
+  async #keepRenewing(): Promise<void> {
+    while (!this.#isClosed) {
+      const due = [...this.held].filter(({ needsRenewal }) => needsRenewal);
+      const batches = Map.groupBy(due, (_, index) => Math.floor(index / MAX_ACTION_BATCH));
+      await Promise.all(batches.values().map((batch) => this.#renew(batch)));
+      await this.wakeup.until(() => this.#isClosed || this.held.size > 0);
+      await this.wakeup.until(() => this.#isClosed, RENEW_MS / 4);
+    }
+  }
+
+  async #renew(batch: readonly HeldClaim[]): Promise<void> {
+    const sentAtMs = performance.now();
+    const reply = await this.send<{ lost: string[] }>(".actions.renew", {
+      claims: batch.map(({ given }) => given.claim),
+    });
+    if (reply.outcome !== "chosen") return;
+    for (const claim of batch.filter((claim) => this.held.has(claim))) {
+      claim.renewed(sentAtMs);
+      // It stays held, because it takes a slot, and a late result still counts after the last attempt.
+      if (reply.answer.lost.includes(claim.given.claim)) claim.abort("the action was cancelled, or its claim is lost");
+    }
+  }
+
+  async #keepReporting(): Promise<void> {
+    while (!this.#isClosed) {
+      const ended = [...this.held].filter(({ end }) => end !== null);
+      const batches = Map.groupBy(
+        ended,
+        (claim, index) => claim.isSentAlone ? claim : Math.floor(index / MAX_ACTION_BATCH),
+      );
+      await Promise.all(batches.values().map((batch) => this.#report(batch)));
+      await this.wakeup.until(() => this.#isClosed || this.held.values().some(({ end }) => end !== null));
+    }
+  }
+
+  async #report(batch: readonly HeldClaim[]): Promise<void> {
+    const results = batch.map(({ given: { claim }, end }) => ({ claim, ...end }));
+    const reply = await this.send(".actions.finish", { results });
+    if (reply.outcome === "chosen") {
+      for (const claim of batch) this.#drop(claim);
+      return this.wakeup.notify();
+    }
+    const claim = batch[0]!;
+    const lacksRoom = reply.cause === "no_room";
+    const isInvalid = reply.outcome === "not_chosen" && reply.kind !== "unavailable";
+    if (batch.length > 1 && (lacksRoom || isInvalid)) return batch.forEach((claim) => claim.isSentAlone = true);
+    // A failure can do without its text. A result that is larger than its action waits for room, and keeps its claim.
+    if (lacksRoom && claim.end!.error) claim.end = { ...claim.end, error: "" };
+    else if (isInvalid && claim.end!.command !== undefined) claim.end = unrecordable(reply.reason);
+    else await this.wakeup.until(() => this.#isClosed, RETRY_MS);
+  }
+}

@@ -1,0 +1,44 @@
+import type { ActionArgument, ActionResult, Attempt } from "../../machine/actions/definition.ts";
+import type { Names } from "../../machine/definition.ts";
+
+/** The options of `work`. */
+export interface WorkOptions {
+  /** How many actions this worker runs at once. The default is 10. */
+  readonly concurrency?: number | undefined;
+  /** Stops the worker. It takes no further actions, and waits for those that are running. */
+  readonly signal?: AbortSignal | undefined;
+  /** How long after that the signals of their handlers abort. The default is 3,000. */
+  readonly graceMs?: number | undefined;
+  /** Gets the error of each failed attempt, and whatever holds up the worker. The default prints a warning. */
+  readonly onError?: ((error: unknown, attempt?: Attempt) => void) | undefined;
+}
+
+/** What the handler of an action gets besides its argument. */
+export interface RunningAttempt extends Attempt {
+  /** Aborts if the action is cancelled, the worker stops, or another worker may soon take the action. */
+  readonly signal: AbortSignal;
+}
+
+/** What the proxy of a machine with `actions` has besides its calls. */
+export interface ActionClient<Actions, Calls> {
+  /**
+   * Runs the due actions of one name, until `signal` aborts or the client closes. It waits out outages and deploys.
+   *
+   * The handler may return a command, such as `["confirm", id]`, which then takes effect once. If it throws, the action
+   * is tried again later, unless the error is a `Refusal`.
+   */
+  work<Name extends Names<Actions>>(
+    name: Name,
+    handler: (
+      argument: ActionArgument<Actions[Name]>,
+      attempt: RunningAttempt,
+    ) => ActionResult<Calls> | void | Promise<ActionResult<Calls> | void>,
+    options?: WorkOptions,
+  ): Promise<void>;
+}
+
+/** The {@link ActionClient} of a machine. Without actions, its proxy has the members that test doubles implement. */
+export type ActionsOf<Machine> = Machine extends
+  { readonly definition: { readonly actions?: infer Actions; readonly commands: infer Calls } }
+  ? [Names<Actions>] extends [never] ? unknown : ActionClient<Actions, Calls>
+  : unknown;

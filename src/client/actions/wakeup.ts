@@ -1,0 +1,26 @@
+import { startSteadyTimer } from "../../system/platform/steady_timers.ts";
+
+/** A condition variable for the loops of a worker. */
+export class Wakeup {
+  readonly #waiting = new Set<() => void>();
+
+  /** Call this whenever a condition may have changed. */
+  notify(): void {
+    for (const check of this.#waiting) check();
+  }
+
+  /** Resolves once the condition holds, or the time has passed. */
+  until(condition: () => boolean, timeoutMs?: number): Promise<void> {
+    return new Promise((resolve) => {
+      if (condition()) return resolve();
+      const wake = (): void => {
+        stopTimer?.();
+        this.#waiting.delete(check);
+        resolve();
+      };
+      const check = (): void => void (condition() && wake());
+      const stopTimer = timeoutMs === undefined ? null : startSteadyTimer(timeoutMs, wake);
+      this.#waiting.add(check);
+    });
+  }
+}

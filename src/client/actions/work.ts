@@ -1,0 +1,41 @@
+// Checks the arguments of `work`. The client loads this module with its first worker.
+import type { WorkOptions } from "./types.ts";
+import { ActionWorker, type Calls, type Handler } from "./worker.ts";
+import { isActionName } from "../../node/machine/replicated/actions/rows.ts";
+
+const OPTIONS: Readonly<Record<string, readonly [expected: string, isValid: (value: never) => boolean]>> = {
+  concurrency: [
+    "a whole number from 1 to 1000",
+    (count: number) => Number.isInteger(count) && count >= 1 && count <= 1000,
+  ],
+  graceMs: ["a number from 0 to 86400000", (ms: number) => typeof ms === "number" && ms >= 0 && ms <= 86_400_000],
+  signal: ["an AbortSignal", (signal: AbortSignal) => typeof signal?.addEventListener === "function"],
+  onError: ["a function", (callback: unknown) => typeof callback === "function"],
+};
+
+/** `definition` is absent if the proxy has only the machine's type. */
+export function work(
+  { proxy, definition, version }: Readonly<
+    { proxy: object; definition: object | undefined; version: number | undefined }
+  >,
+  name: string,
+  handler: Handler,
+  options: WorkOptions = {},
+): Promise<void> {
+  if (!isActionName(name) || (definition !== undefined && !Object.hasOwn(Object(definition).actions ?? {}, name))) {
+    throw new TypeError(`${JSON.stringify(name)} is no action of this machine: add it to actions`);
+  }
+  // A deploy would give an unbound worker arguments of another shape, and it cannot undo what it does with them.
+  if (version === undefined) {
+    throw new TypeError("a worker needs its version: pass the machine or { version } to machine()");
+  }
+  if (typeof handler !== "function") throw new TypeError("work needs a function after the name of the action");
+  for (const [option, value] of Object.entries(options)) {
+    if (!Object.hasOwn(OPTIONS, option)) {
+      throw new TypeError(`work has no option ${JSON.stringify(option)}: use ${Object.keys(OPTIONS).join(", ")}`);
+    }
+    const [expected, isValid] = OPTIONS[option]!;
+    if (value !== undefined && !isValid(value as never)) throw new TypeError(`${option} of work must be ${expected}`);
+  }
+  return new ActionWorker(proxy as Calls, { name, version }, handler, options).run();
+}

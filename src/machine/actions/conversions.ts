@@ -1,0 +1,40 @@
+// Gives a worker only the arguments that its version understands.
+import type { Catalog } from "../keyed/catalog.ts";
+import { type DeclaredActions, TIMERS } from "../../node/machine/replicated/program.ts";
+import type { DeclaredBuild } from "../migrations/build.ts";
+import { RefusalError } from "../../node/state/refusals.ts";
+import { TimerCall } from "../migrations/timer_versions.ts";
+import { isClosedBy } from "../../node/machine/replicated/layout.ts";
+import { timerCall } from "../keyed/timers.ts";
+import { unchangedSince } from "../migrations/call_changes.ts";
+
+export function declaredActions(catalog: Catalog, build: DeclaredBuild): DeclaredActions {
+  const { calls } = catalog;
+  return {
+    names: [...calls.actions.keys()],
+    open(keys, name, version) {
+      // Its results could not run, and a rollback would strand them.
+      if (version > build.version) {
+        const text = `the worker has version ${version}, and the data has version ${build.version}: finish the deploy`;
+        throw new RefusalError({ code: "awaits_upgrade", text });
+      }
+      const step = build.steps.findLast(({ kind, target }) => kind === "eachTimer" && target === name);
+      const since = Math.max(unchangedSince(calls.changes, "commands", name, build.version), step?.version ?? 1);
+      if (version < since) {
+        const text = `the worker has version ${version}, and ${name} needs version ${since}: deploy the newer worker`;
+        throw new RefusalError({ code: "outdated_call", text });
+      }
+      if (isClosedBy(catalog.layoutIn(keys).steps, TIMERS)) {
+        keys.defer("the timers and actions are being migrated: try again later, and see paxos status");
+      }
+      return (stored) => {
+        const call = new TimerCall(calls, catalog.deployIn(keys), stored).in(build.version);
+        if (call === null) throw new Error("add a conversion to calls, and retry it");
+        // The converted argument has the same limits.
+        timerCall(name, call[1], [name]);
+        return call[1];
+      };
+    },
+    canRun: (call, deploy, steps) => calls.actions.has(new TimerCall(calls, deploy, call).nameAfter(steps) ?? ""),
+  };
+}

@@ -1,0 +1,41 @@
+import { isActionName } from "../../node/machine/replicated/actions/rows.ts";
+import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
+import type { ActionDeclaration, ActionOptions } from "./definition.ts";
+
+export type RetryPolicy = Readonly<{ attempts: number; retryMs: number }>;
+
+const POLICY: unique symbol = Symbol.for("paxos.action") as never;
+const MAXIMUM: RetryPolicy = { attempts: 1_000_000, retryMs: 86_400_000 };
+
+/**
+ * Declares a side effect with this type of argument. A command schedules it as it does a timer, and `work` of a client
+ * runs it, at least once. {@link claimActions} has an example.
+ */
+export function action<Argument = void>(options: ActionOptions = {}): ActionDeclaration<Argument> {
+  if (typeof options !== "object") throw new Error("action takes only options: pass the function to work, in a client");
+  for (const [name, value] of Object.entries(options)) {
+    if (!Object.hasOwn(MAXIMUM, name)) throw new Error(`an action has no option ${name}: use attempts or retryMs`);
+    const max = MAXIMUM[name as keyof RetryPolicy];
+    if (value === undefined || (Number.isInteger(value) && value >= 1 && value <= max)) continue;
+    throw new Error(`${name} of an action is ${String(value)}: use a whole number from 1 to ${max}`);
+  }
+  const { attempts = 20, retryMs = 1000 } = options;
+  return { [POLICY]: { attempts, retryMs } } as ActionDeclaration<Argument>;
+}
+
+/** Validates the `actions` of a definition. One for 0.7 may have a property of that name for its own purposes. */
+export function policiesOf(definition: KeyedDefinition<Schema, object, object>): ReadonlyMap<string, RetryPolicy> {
+  const declared = Object.entries(Object(definition.actions)).filter(([, value]) => POLICY in Object(value));
+  return new Map(declared.map(([name, declaration]) => {
+    if (definition.migrations === undefined) {
+      throw new Error(`the action ${name} needs collections and migrations: add migrations: {} to ${definition.name}`);
+    }
+    if (!isActionName(name) || Object.hasOwn(definition.commands, name)) {
+      throw new Error(
+        `an action cannot be called ${JSON.stringify(name)}: ` +
+          "use a letter followed by up to 99 letters, digits, - or _, but not the name of a command",
+      );
+    }
+    return [name, Object(declaration)[POLICY]];
+  }));
+}

@@ -1,0 +1,29 @@
+import { nextToken } from "../../node/machine/replicated/actions/claims.ts";
+import type { RetryPolicy } from "./declaration.ts";
+import { Random } from "../random.ts";
+import type { CommandPlace } from "../../node/state/state_machine.ts";
+import { atomically, type Keys } from "../../node/machine/replicated/program.ts";
+import { addAction } from "../../node/machine/replicated/actions/rows.ts";
+import { fnv1a } from "../../node/state/hash.ts";
+import { fromJson } from "../../node/state/json.ts";
+
+const hex = (number: number, digits: number): string => (number % 16 ** digits).toString(16).padStart(digits, "0");
+
+/**
+ * Returns a UUID of version 7. After the time, it has the place of the call, so that actions queue up as they were
+ * scheduled. The rest tells clusters apart, which may use one account of the other service.
+ */
+export function actionId({ instanceNumber, position, now }: CommandPlace, count: number, call: string): string {
+  const time = hex(Math.max(Math.floor(now), 0), 12);
+  const rest = hex(count, 4) + hex(new Random(instanceNumber, fnv1a(call)).below(2 ** 32), 8);
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${hex(instanceNumber, 3)}-8${hex(position, 3)}-${rest}`;
+}
+
+export function scheduleAction(keys: Keys, id: string, at: number, call: string, policy: RetryPolicy): void {
+  if (!keys.hasActions) keys.defer("actions need protocol version 7: upgrade all nodes, and see paxos status");
+  const token = nextToken({ id, token: "" }, at);
+  atomically(
+    keys,
+    () => addAction(keys, { id, call: fromJson(call), state: "pending", at, left: policy.attempts, ...policy, token }),
+  );
+}

@@ -1,0 +1,48 @@
+// Validates the arguments of the workers' built-in calls.
+import { MAX_ACTION_BATCH } from "../../../state/actions.ts";
+import { invalidArgument } from "../../../state/refusals.ts";
+import { isActionName } from "./rows.ts";
+
+type Check = readonly [expected: string, isValid: (value: unknown) => boolean];
+
+const TEXT: Check = ["text", (value) => typeof value === "string"];
+const BOOLEAN: Check = ["true or false", (value) => typeof value === "boolean"];
+const COUNT: Check = ["a whole number from 1", (value) => Number.isSafeInteger(value) && Number(value) >= 1];
+const BATCH: Check = [
+  `a list of at most ${MAX_ACTION_BATCH}`,
+  (value) => Array.isArray(value) && value.length <= MAX_ACTION_BATCH,
+];
+
+const FIELDS = {
+  name: ["the name of an action", isActionName],
+  limit: COUNT,
+  version: COUNT,
+  suspects: BOOLEAN,
+  claims: BATCH,
+  results: BATCH,
+  claim: ["the text that .actions.claim has returned", (value) => typeof value === "string" && value.length <= 100],
+  error: TEXT,
+  retry: BOOLEAN,
+  release: BOOLEAN,
+  // A built-in command would run with more rights than the worker has.
+  command: [
+    '["NAME", ARGUMENT], with a command of the machine',
+    (call) => Array.isArray(call) && call.length <= 2 && typeof call[0] === "string" && /^[^.]/.test(call[0]),
+  ],
+} satisfies Record<string, Check>;
+
+type Fields = readonly (keyof typeof FIELDS)[];
+
+/** Refuses unknown fields too, because a misspelled `error` would count as a success. */
+export function checkFields(given: unknown, required: Fields, optional: Fields = []): void {
+  const known = [...required, ...optional];
+  const fields = Object(given);
+  if (fields !== given || Object.keys(fields).some((key) => !known.includes(key as never))) {
+    throw invalidArgument(`give an object with only these fields: ${known.join(", ")}`);
+  }
+  for (const name of known) {
+    const [expected, isValid] = FIELDS[name];
+    if (fields[name] === undefined && optional.includes(name)) continue;
+    if (!isValid(fields[name])) throw invalidArgument(`"${name}" must be ${expected}`);
+  }
+}

@@ -1,0 +1,123 @@
+// The built-in calls with which a worker waits for actions, takes them, and keeps them.
+import { type Claim, CLAIM_MS, MAX_ACTION_BATCH } from "../../../state/actions.ts";
+import { fnv1a } from "../../../state/hash.ts";
+import { MAX_KEYED_RESULT_BYTES, utf8Bytes } from "../../../state/limits.ts";
+import { refusalOf } from "../../../state/machine_errors.ts";
+import { RefusalError } from "../../../state/refusals.ts";
+import type { Keys, Program } from "../program.ts";
+import { paddedTime } from "../timer_rows.ts";
+import { checkFields } from "./arguments.ts";
+import {
+  type Action,
+  type ActionState,
+  CLAIMABLE_STATES,
+  isRunning,
+  queueKeyOf,
+  queueOf,
+  readAction,
+  updateAction,
+} from "./rows.ts";
+
+/** A batch ends after this size, which leaves room for one more action. */
+const BATCH_BYTES = MAX_KEYED_RESULT_BYTES / 2;
+
+type Request = Readonly<{ name: string; limit?: number; version?: number; suspects?: boolean }>;
+
+/** The time keeps a restored cluster from repeating the tokens of its predecessor. */
+export function nextToken({ id, token }: Pick<Action, "id" | "token">, now: number): string {
+  return (fnv1a(`${token} ${now} ${id}`) >>> 0).toString(16).padStart(8, "0");
+}
+
+/** C18 in safety.md. Returns the action and the worker's version; `null` unless this is its current claim. */
+export function findClaimed(keys: Keys, name: string, claim: string): readonly [Action, version: number] | null {
+  const [, id, token, version] = /^([\w-]{36})\.(\w+)\.([1-9]\d{0,14})$/.exec(claim) ?? [];
+  const action = id === undefined ? null : readAction(keys, id);
+  return action?.call[0] === name && action.token === token ? [action, Number(version)] : null;
+}
+
+function dueKeys(keys: Keys, name: string, state: ActionState, now: number, limit: number): string[] {
+  const start = queueOf(name, state);
+  const end = start + paddedTime(Math.floor(now) + 1);
+  // A live query must also depend on the later rows, because those of the next command have a later time.
+  return keys.scan(start, (key) => key < end, limit, `${start}:`).map(([key]) => key);
+}
+
+/** Returns `null` if no action is due, and otherwise a number that changes with the first of each queue. */
+export function actionsDue(keys: Keys, request: Request, now: number): number | null {
+  checkFields(request, ["name"]);
+  const first = CLAIMABLE_STATES.flatMap((state) => dueKeys(keys, request.name, state, now, 1));
+  return first.length === 0 ? null : fnv1a(first.join());
+}
+
+export function takeActions(keys: Keys, request: Request, now: number, { actions, build }: Program): object {
+  checkFields(request, ["name"], ["limit", "version", "suspects"]);
+  const { name, limit = 1, version = build?.version ?? 1, suspects = true } = request;
+  const maxCount = Math.min(limit, MAX_ACTION_BATCH);
+  const due = CLAIMABLE_STATES.flatMap((state) =>
+    dueKeys(keys, name, state, now, state === "suspect" ? +suspects : maxCount)
+  );
+  // A file that lacks the action, as during a deploy or after a rollback, can still hand it out.
+  if (actions === undefined || (due.length === 0 && !actions.names.includes(name))) {
+    throw new RefusalError({ code: "unknown_name", text: `${name} is no action of this machine: add it to actions` });
+  }
+  const argumentOf = actions.open(keys, name, version);
+  const claims: Claim[] = [];
+  let bytes = 0;
+  for (const key of due.slice(0, maxCount)) {
+    const action = readAction(keys, key.slice(key.lastIndexOf("/") + 1));
+    // Only an edited backup has such a row, and it would block the queue.
+    if (action === null || queueKeyOf(action) !== key) {
+      keys.set(key, null);
+      continue;
+    }
+    const claim = begin(keys, action, now, version, argumentOf);
+    if (claim === null) continue;
+    claims.push(claim);
+    bytes += utf8Bytes(JSON.stringify(claim));
+    if (bytes >= BATCH_BYTES) break;
+  }
+  return { actions: claims, lease_ms: CLAIM_MS };
+}
+
+/** Returns `null` if the action has failed instead. Its token then stays, for a worker that is late. */
+function begin(
+  keys: Keys,
+  action: Action,
+  now: number,
+  version: number,
+  argumentOf: (call: unknown) => unknown,
+): Claim | null {
+  const { id, attempts } = action;
+  const left = action.left - 1;
+  if (left < 0) {
+    // Without an error, this needs no room, so a full store cannot leave it at the head of its queue.
+    updateAction(keys, action, { state: "failed", at: now, error: undefined });
+    return null;
+  }
+  let argument: unknown;
+  try {
+    argument = argumentOf(action.call);
+  } catch (error) {
+    updateAction(keys, action, { state: "failed", at: now, error: `it cannot be converted: ${refusalOf(error).text}` });
+    return null;
+  }
+  const token = nextToken(action, now);
+  // Most workers die for other reasons, so a batch is split up only after its second lapse, or for its last attempt.
+  const state = isRunning(action) || left === 1 ? "suspect" : "running";
+  updateAction(keys, action, { state, at: now + CLAIM_MS, left, token });
+  const claim = { claim: `${id}.${token}.${version}`, id, argument, attempt: attempts - left, attempts };
+  return action.state === "suspect" ? { ...claim, suspect: true } : claim;
+}
+
+/** A claim that has lapsed can be renewed until another worker takes the action. */
+export function renewClaims(keys: Keys, request: { name: string; claims: string[] }, now: number): object {
+  checkFields(request, ["name", "claims"]);
+  const lost: string[] = [];
+  for (const claim of request.claims) {
+    checkFields({ claim }, ["claim"]);
+    const [action] = findClaimed(keys, request.name, claim) ?? [];
+    if (action !== undefined && isRunning(action)) updateAction(keys, action, { at: now + CLAIM_MS });
+    else lost.push(claim);
+  }
+  return { lost };
+}

@@ -1,0 +1,33 @@
+// What the workers of actions exchange with the nodes, through built-in calls.
+
+/** How long a claim lasts unless it is renewed. It outlasts an election, and a command with the default time limit. */
+export const CLAIM_MS = 10_000;
+
+/** Maximum number of actions in one call. So many of the largest records still fit in a transaction. */
+export const MAX_ACTION_BATCH = 64;
+
+/** The longest error that is stored, in UTF-16 units. */
+export const MAX_ACTION_ERROR = 300;
+
+/** An element of the answer of `.actions.claim`. */
+export interface Claim {
+  /** Identifies this attempt in later calls. */
+  readonly claim: string;
+  readonly id: string;
+  readonly argument?: unknown;
+  readonly attempt: number;
+  readonly attempts: number;
+  /** Set if it may have killed its last worker. */
+  readonly suspect?: true;
+}
+
+/** How an attempt has ended. With none of these, it has succeeded, and has no result. */
+export interface AttemptEnd {
+  /** The call that records its result. */
+  readonly command?: unknown;
+  readonly error?: string;
+  /** Set to `false` if the error would recur. */
+  readonly retry?: boolean;
+  /** Returns the action without counting the attempt. */
+  readonly release?: boolean;
+}
