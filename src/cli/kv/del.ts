@@ -37,7 +37,7 @@ export const del: Command = command({
   const key = given.KEY === undefined ? "" : checkKey(given.KEY);
   if (given.repair) {
     const { repairOf } = await import("./repair.ts");
-    return await write(given, terminal, repairOf(key, given)(null));
+    return await write(given, terminal, repairOf(key, given, terminal)(null));
   }
   const conditions = conditionsOf(given);
   const isPrefix = given.prefix || given.all;

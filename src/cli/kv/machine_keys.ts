@@ -1,7 +1,14 @@
 // Says how to change a key that belongs to a state machine.
+import { ACTION_PREFIX, QUEUE_PREFIX } from "../../node/machine/replicated/actions/rows.ts";
 import { MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
-import { ALL_TIMERS, DROPPED_KEY, FAILED_PREFIX, TIMER_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
+import {
+  ALL_TIMERS,
+  DROPPED_KEY,
+  FAILED_PREFIX,
+  KEPT_PREFIX,
+  TIMER_PREFIX,
+} from "../../node/machine/replicated/timer_rows.ts";
 import { quoted } from "../../system/platform/shell.ts";
 
 const cancel = (selection: object): string => `paxos propose ${quoted(JSON.stringify([".timers.cancel", selection]))}`;
@@ -10,7 +17,15 @@ const cancel = (selection: object): string => `paxos propose ${quoted(JSON.strin
 export function adviceForInternalKey(key: string, isPrefix: boolean): string | null {
   if (isRecurrenceKey(key)) return "to end a recurring command, remove it from `recurring`, and deploy that file";
   if (key === FAILED_PREFIX || key === DROPPED_KEY) {
-    return `to cancel all failed timers: ${cancel({ state: "failed" })}`;
+    return `to cancel all failed timers, and also all failed actions and their results: ${cancel({ state: "failed" })}`;
+  }
+  if (key.startsWith(QUEUE_PREFIX.slice(0, -1)) || key.startsWith(ACTION_PREFIX.slice(0, -1))) {
+    return adviceForActions(key, isPrefix);
+  }
+  if (key.startsWith(KEPT_PREFIX) && key !== KEPT_PREFIX && !isPrefix) {
+    return `to discard this result of an action, which will not run again: ${
+      cancel({ id: key.slice(KEPT_PREFIX.length) })
+    }`;
   }
   const folder = [TIMER_PREFIX, FAILED_PREFIX].find((prefix) => key.startsWith(prefix) && key !== prefix);
   if (folder !== undefined && !isPrefix) return `to cancel this timer: ${cancel({ id: key.slice(folder.length) })}`;
@@ -18,4 +33,16 @@ export function adviceForInternalKey(key: string, isPrefix: boolean): string | n
   if (key.startsWith(ALL_TIMERS)) return `to cancel a command's ${state} timers: ${cancel({ name: "COMMAND", state })}`;
   const isInternal = key.startsWith(`${MACHINE_PREFIX}.`) || (key === MACHINE_PREFIX && !isPrefix);
   return isInternal ? "the nodes maintain this key themselves, and only a restore replaces it" : null;
+}
+
+function adviceForActions(key: string, isPrefix: boolean): string {
+  const [name, queue, , id] = key.startsWith(QUEUE_PREFIX)
+    ? key.slice(QUEUE_PREFIX.length).split("/")
+    : ["", "", "", key.slice(ACTION_PREFIX.length)];
+  if (id && !isPrefix) return `to cancel this action: ${cancel({ id })}`;
+  // The other queues do not correspond to the states that `.timers.cancel` selects by.
+  const [state, which] = queue === "failed"
+    ? ["failed", "the failed actions of a name"]
+    : ["all", "all actions of a name, in any state"];
+  return `to cancel ${which}: ${cancel({ name: name || "ACTION", state })}`;
 }

@@ -48,7 +48,7 @@ export const put: Command = command({
   const key = checkKey(given.KEY);
   refuseGarbled({ value: given.VALUE, key });
   refuseSeveral({ "--keep-lease": given["keep-lease"], "--expect-none": given["expect-none"] });
-  const repair = given.repair ? (await import("./repair.ts")).repairOf(key, given) : null;
+  const repair = given.repair ? (await import("./repair.ts")).repairOf(key, given, terminal) : null;
   const options = { ...conditionsOf(given), ...expiryOf(given), ...nodeOf(given) };
   const isInput = given.VALUE === "-" && !given.literal;
   const input = isInput ? await readInput(terminal, "a value", MAX_UPDATE_BYTES) : given.VALUE;

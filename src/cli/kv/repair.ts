@@ -1,10 +1,15 @@
 // `kv put --repair` and `kv del --repair`, which send a keyed machine's built-in command.
+import type { CallOptions, PaxosClient } from "../../client/client.ts";
 import { tryParse } from "../../node/state/json.ts";
 import { REPAIR } from "../../node/machine/replicated/built_ins.ts";
 import { MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
 import { UsageError } from "../../system/platform/errors.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { refuseSeveral } from "../shared/arguments.ts";
+import { asTyped, quoted } from "../shared/self.ts";
+import type { Terminal } from "../shared/terminal.ts";
+import { likelyKeyHint } from "./likely_key.ts";
 import type { Send } from "./writes.ts";
 
 const UNSUPPORTED = [
@@ -23,7 +28,7 @@ const NEEDS_MACHINE = "--repair needs a state machine with collections, and prot
 type Options = Partial<Record<typeof UNSUPPORTED[number] | "expect" | "expect-none", string | boolean | undefined>>;
 
 /** Checks the options, so that a mistake is reported before standard input is read. A value of `null` deletes. */
-export function repairOf(key: string, given: Options): (value: string | Uint8Array | null) => Send {
+export function repairOf(key: string, given: Options, terminal: Terminal): (value: string | Uint8Array | null) => Send {
   for (const name of UNSUPPORTED) refuseSeveral({ "--repair": true, [`--${name}`]: given[name] });
   refuseSeveral({ "--expect": given.expect, "--expect-none": given["expect-none"] });
   if (!key.startsWith(MACHINE_PREFIX)) throw new UsageError(`--repair is only for keys under ${MACHINE_PREFIX}`);
@@ -43,9 +48,25 @@ export function repairOf(key: string, given: Options): (value: string | Uint8Arr
       return { outcome: "not_chosen", reason: NEEDS_MACHINE, node };
     }
     const outcome = await client.propose(JSON.stringify([REPAIR, { key, value, expect }]), call);
+    const wasMissing = outcome.outcome === "chosen" && Object(tryParse(outcome.result ?? "")).existed === false;
+    if (wasMissing && value !== null && expect !== null) {
+      const undo = asTyped(`paxos kv del --repair ${quoted(key)}`);
+      terminal.note(
+        escapeForTerminal(`warning: there was no such item, so this has created one. To undo that: ${undo}`),
+      );
+    }
+    const mayBeMistyped = wasMissing || (outcome.outcome === "not_chosen" && await isAbsent(client, key, call));
+    const hint = mayBeMistyped ? await likelyKeyHint(client, key, call) : null;
+    if (hint !== null) terminal.note(escapeForTerminal(hint));
     if (outcome.outcome !== "chosen") return outcome;
-    const wasMissing = value === null && Object(tryParse(outcome.result ?? "")).existed === false;
-    if (wasMissing) return { outcome: "not_chosen", reason: `there is no key ${key}`, node: outcome.node };
+    if (wasMissing && value === null) {
+      return { outcome: "not_chosen", reason: `there is no key ${key}`, node: outcome.node };
+    }
     return { ...outcome, revision: outcome.revision! };
   };
+}
+
+async function isAbsent(client: PaxosClient, key: string, call: CallOptions): Promise<boolean> {
+  const found = await client.kv.get(key, call);
+  return found.outcome === "value" && !found.entry;
 }

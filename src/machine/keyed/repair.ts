@@ -15,7 +15,7 @@ import { entryOf } from "./index_entry.ts";
 /** Replaces or deletes an item. The value has the shape of the stored one, so a halted migration still converts it. */
 export function repair(catalog: Catalog, keys: Keys, key: string, value: string | null): void {
   const { build, collections } = catalog;
-  const [, name = "", id = ""] = /^([a-zA-Z][\w-]*)\/(.*)$/s.exec(key.slice(MACHINE_PREFIX.length)) ?? [];
+  const [name, id] = itemAt(key);
   // The items of a collection that the file no longer declares can still be deleted.
   if (!key.startsWith(MACHINE_PREFIX) || name === "" || (value !== null && !(collections.has(name) && isEncoded(id)))) {
     throw invalidArgument(
@@ -53,7 +53,13 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
   }
 }
 
-function isEncoded(id: string): boolean {
+/** Splits a key under the machine's prefix. The collection is empty unless the key is in one. */
+export function itemAt(key: string): readonly [collection: string, id: string] {
+  const [, name = "", id = ""] = /^([a-zA-Z][\w-]*)\/(.*)$/s.exec(key.slice(MACHINE_PREFIX.length)) ?? [];
+  return [name, id];
+}
+
+export function isEncoded(id: string): boolean {
   const key = decodeKey(id);
   return [key].flat().every((part) => typeof part === "string" || Number.isSafeInteger(part)) && encodeKey(key) === id;
 }
