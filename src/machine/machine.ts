@@ -84,6 +84,7 @@ import { runUpkeep } from "./migrations/migrate.ts";
 import { type KeyedFunctions, KeyedMachine } from "./keyed/keyed_machine.ts";
 import { tieUpgradeToVersion, withOwnUpgrade } from "./own_upgrade.ts";
 import { DUE, Versions } from "./versions.ts";
+import { applyWithinLimits, readWithinLimits } from "./node_limits.ts";
 import { fromJson } from "../node/state/json.ts";
 
 export type * from "./definition.ts";
@@ -91,6 +92,8 @@ export type * from "./keyed/definition.ts";
 export type * from "./actions/definition.ts";
 export { action } from "./actions/declaration.ts";
 export { claimActions } from "./actions/testing.ts";
+export { collectionsOf } from "./keyed/standalone.ts";
+export { enforceLimits } from "./node_limits.ts";
 export { migrate, type OldData } from "./migrations/migrate.ts";
 export { each, eachTimer, walk } from "./migrations/steps.ts";
 export { Refusal } from "./refusal.ts";
@@ -196,7 +199,7 @@ export function defineMachine(
       const { instanceNumber } = this[PLACE];
       this[PLACE] = { ...this[PLACE], instanceNumber: instanceNumber + 1 };
       try {
-        const { applied, result = "null" } = this.apply({ value: JSON.stringify(call) }, instanceNumber);
+        const { applied, result = "null" } = applyWithinLimits(this, JSON.stringify(call), instanceNumber);
         if (!applied) throw new Error(result);
         return fromJson(result);
       } catch (error) {
@@ -206,7 +209,7 @@ export function defineMachine(
     }
 
     ask(...call: unknown[]): unknown {
-      return fromJson(this.read(JSON.stringify(call)) ?? "null");
+      return fromJson(readWithinLimits(this, JSON.stringify(call)) ?? "null");
     }
   };
 }

@@ -6,7 +6,7 @@ import { timersIn } from "../../node/machine/replicated/timer_rows.ts";
 import { Workspace } from "../../node/machine/replicated/workspace.ts";
 import { DEFAULT_QUOTA_BYTES, MAX_KEYED_RESULT_BYTES } from "../../node/state/limits.ts";
 import { describeThrown, refusalOf } from "../../node/state/machine_errors.ts";
-import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
+import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/state/rules.ts";
 import {
   type Applied,
   type Command,
@@ -50,8 +50,8 @@ function sourceOf(functions: object = {}): string {
   return Object.entries(functions).sort(([a], [b]) => a < b ? -1 : 1).join("\n").replace(COMMENTS_AND_LAYOUT, "");
 }
 
-function createProgram(definition: KeyedFunctions): Program {
-  const catalog = new Catalog(definition);
+function createProgram(catalog: Catalog): Program {
+  const { definition } = catalog;
   const handlers = new Handlers(definition, MAX_KEYED_RESULT_BYTES, false);
   const { calls } = catalog;
   const commands = Object.keys(definition.commands);
@@ -129,14 +129,16 @@ export class KeyedMachine implements PlacedMachine {
   [PLACE]: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
   readonly [PROGRAM]: Program;
   readonly code: Readonly<Record<"names" | "source" | "upgrade", string>>;
+  readonly catalog: Catalog;
+  readonly limits: { rules: Rules; quota: number } = { rules: rulesOf(NEWEST_VERSION), quota: DEFAULT_QUOTA_BYTES };
   readonly #store = new Store();
   readonly #writer: CommandWriter;
 
   constructor(definition: KeyedFunctions) {
     const { name, version = 1 } = definition;
-    const limits = { rules: rulesOf(NEWEST_VERSION), quota: DEFAULT_QUOTA_BYTES };
+    this.catalog = new Catalog(definition);
     this.#store.sort();
-    this[PROGRAM] = createProgram(definition);
+    this[PROGRAM] = createProgram(this.catalog);
     this.code = {
       names: JSON.stringify([Object.keys(definition.collections).sort(), Object.keys(definition.commands).sort()]),
       source: sourceOf(definition.commands),
@@ -144,7 +146,7 @@ export class KeyedMachine implements PlacedMachine {
     };
     this.#writer = new CommandWriter(
       this.#store,
-      limits,
+      this.limits,
       this[PROGRAM],
       headerOf({ name, version }),
       (error, { timer }) => {
@@ -190,6 +192,16 @@ export class KeyedMachine implements PlacedMachine {
     if (this[PROGRAM].readAtNode) return this[PROGRAM].readAtNode(key);
     this.#writer.indexes.finish();
     return isQuery(key) ? this.#writer.query(key, this[PLACE]) : this.#writer.row(key)?.[1] ?? null;
+  }
+
+  /** Returns the collections as a query gets them, but without a limit on what it reads. */
+  openCollections(): Record<string, object> {
+    const { indexes } = this.#writer;
+    const { version, hindrance } = this.#writer.dataVersion();
+    if (hindrance !== null) throw new Error(unavailable(hindrance).text);
+    indexes.finish();
+    const keys = new Workspace(this.#store.rows, false, Infinity);
+    return this.catalog.open(keys.prepare(this.limits.rules, indexes, version));
   }
 
   save(): readonly Row[] {
