@@ -25,7 +25,7 @@ type Key = Exclude<keyof ClusterConfiguration, "source" | "http" | "settings">;
 const KEYS: Readonly<Record<Key, string>> = {
   cluster: "the name of the cluster; nodes ignore messages from clusters with other names (default: unnamed)",
   nodes:
-    'the initial members, 2 to 31, each as "NAME": { "host": HOST, "port": PORT }; also used to find a running cluster',
+    'the initial members, 1 to 31, each as "NAME": { "host": HOST, "port": PORT }; also used to find a running cluster',
   join: "true: nodes only join a running cluster, and never bootstrap one (default: false)",
   waitForAll: "true: a new cluster starts only when every initial member has answered (default: false)",
   stateDir: "the state directory (default: a per-user directory, see `paxos help`)",

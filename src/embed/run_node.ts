@@ -37,6 +37,7 @@ import { Counts } from "../server/http/counts.ts";
 import { monitoringOf } from "./monitoring.ts";
 import { catchingErrors, openLocalClient, untilIndexed, untilReady } from "./own_node.ts";
 
+export { load } from "./load.ts";
 export type * from "../mod.ts";
 export type { Message, NodeEvent, NodeLog } from "../server/host/log.ts";
 export type { NodeAddress } from "../system/net/addresses.ts";
@@ -153,8 +154,8 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   const { config = isDefault ? SINGLE_NODE : undefined, master = false } = options;
   const log = catchingErrors(options.log);
   const configuration = typeof config === "object"
-    ? parseConfiguration(JSON.stringify(config), "the given configuration", { allowsOneNode: true })
-    : loadConfiguration({ configFile: config, env: forNode(platform.env), allowsOneNode: true });
+    ? parseConfiguration(JSON.stringify(config), "the given configuration", { allowsAnyPort: true })
+    : loadConfiguration({ configFile: config, env: forNode(platform.env), allowsAnyPort: true });
   const names = [...configuration.nodes.keys()];
   const name = options.name ?? (names.length === 1 ? names[0] : undefined);
   if (name === undefined) throw new ConfigurationError(`The option name is missing: use one of ${names.join(", ")}.`);

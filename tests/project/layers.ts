@@ -73,7 +73,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "server/logs": [STATE, PROTOCOL, REPLICA, "node/service", PLATFORM, HOST, HTTP],
   "server/ui": [STATE, JOBS],
   // Of HTTP, it uses only health and metrics. The server itself would fail the check for Node.js.
-  "embed": [STATE, REPLICA, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "client"],
+  "embed": [STATE, REPLICA, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "machine", "client", "client/backup"],
   "sim": [...CONSENSUS, MACHINE, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
   "sim/model_checker": [...CONSENSUS, "machine", "sim"],

@@ -83,7 +83,7 @@ export const serve: Command = command(DESCRIPTION, async (typed, terminal) => {
         given.log === "json" ? logLine(name ?? "", "trouble", { text }) : escapeForTerminal(`warning: ${text}`),
       );
     }
-    if (name === undefined && !given.dev) {
+    if (name === undefined && !given.dev && configuration.nodes.size > 1) {
       if (configuration.nodes.has(given.node ?? "")) {
         throw new UsageError(`NODE is missing: here --node names a source file, so write: paxos serve ${given.node}`);
       }

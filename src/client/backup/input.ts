@@ -4,6 +4,7 @@ import { binaryProblem, SIGNATURE_BYTES } from "./import/binary_formats.ts";
 import { UndecodableText } from "./json_scanner.ts";
 import { encodingOf, explained, lineOf } from "../../system/config/text_file.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
+import { platform } from "../../system/platform/platform.ts";
 import type { OnProgress } from "./item.ts";
 
 const CHUNK_BYTES = 65_536;
@@ -14,15 +15,21 @@ export interface Input {
   /** The size in bytes; `null` for a pipe. */
   readonly size: number | null;
   readonly chunks: Iterable<Uint8Array>;
+  /** Replaces the advice that suits the command line. */
+  readonly ifCompressed?: string;
 }
 
 export function fileInput(path: string, what: string, advice: string): Input {
   const attempt = <T>(run: () => T) => explained(`${what} ${path}`, advice, run);
   function* chunks(): Generator<Uint8Array, void> {
-    using file = attempt(() => Deno.openSync(path));
-    yield* chunksOf((buffer) => attempt(() => file.readSync(buffer)));
+    const file = attempt(() => platform.openSync(path));
+    try {
+      yield* chunksOf((buffer) => attempt(() => file.readSync(buffer)));
+    } finally {
+      file.close();
+    }
   }
-  const { isFile, size } = attempt(() => Deno.statSync(path));
+  const { isFile, size } = attempt(() => platform.statSync(path));
   return { source: path, size: isFile ? size : null, chunks: chunks() };
 }
 
@@ -33,7 +40,7 @@ export function* chunksOf(read: (buffer: Uint8Array) => number | null): Generato
 
 /** Decodes UTF-8 or UTF-16, with or without a byte-order mark. Throws `UndecodableText` at anything else. */
 export function* decodeChunks(
-  { source, chunks, size }: Input,
+  { source, chunks, size, ifCompressed }: Input,
   onEncoding: (name: string) => void,
   onProgress?: OnProgress,
 ): Generator<string, void> {
@@ -42,7 +49,7 @@ export function* decodeChunks(
   let start: Uint8Array = new Uint8Array();
   const decode = (bytes: Uint8Array, stream: boolean): string => {
     if (decoder === undefined) {
-      const problem = binaryProblem(bytes);
+      const problem = binaryProblem(bytes, ifCompressed);
       if (problem !== null) throw new ConfigurationError(`${source} ${problem}`);
       decoder = new TextDecoder(encodingOf(bytes), { fatal: true });
       onEncoding(decoder.encoding);

@@ -1,6 +1,12 @@
 // The header of a keyed machine's items names the machine, unless a restore has closed it.
 import { headerOf, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
-import { LAYOUT_KEY, parseClosedHeader } from "../../node/machine/replicated/layout.ts";
+import {
+  hindranceOf,
+  LAYOUT_KEY,
+  NO_LAYOUT,
+  parseClosedHeader,
+  parseLayout,
+} from "../../node/machine/replicated/layout.ts";
 import type { RunningMachine } from "../../node/state/state_machine.ts";
 import { tryParse } from "../../node/state/json.ts";
 import type { Backup, Item, Items } from "./item.ts";
@@ -43,4 +49,17 @@ export function headerProblem({ backup_machine: name }: Backup["origin"], first:
   return name === undefined || machineOf(first)?.name === name
     ? null
     : `the key ${MACHINE_PREFIX} does not name ${name}`;
+}
+
+/** Returns why `user`, with this build, cannot take over data of the same or an earlier version, if so. */
+export function layoutProblem(
+  user: string,
+  build: Parameters<typeof hindranceOf>[0] & { readonly derived?: boolean | undefined },
+  version: number,
+  layoutText: string | undefined,
+): string | null {
+  const layout = parseLayout(layoutText);
+  if (layoutText !== undefined && layout === NO_LAYOUT) return `its key ${LAYOUT_KEY} is damaged: use another backup`;
+  const found = hindranceOf(build, version, layout, build.derived);
+  return found?.kind === "mistake" ? `${user} could not use it, because ${found.text}: ${found.next}` : null;
 }

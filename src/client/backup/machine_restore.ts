@@ -10,10 +10,7 @@ import { headerOf, MACHINE_PREFIX as key, TIMERS } from "../../node/machine/repl
 import { valueBytes } from "../../node/state/sizes.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import {
-  hindranceOf,
   isClosedBy,
-  LAYOUT_KEY,
-  NO_LAYOUT,
   parseClosedHeader,
   parseLayout,
   plainBuild,
@@ -22,7 +19,7 @@ import {
 import { timerOf } from "../../node/machine/replicated/timer_calls.ts";
 import { FAILED_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
 import type { Item, Items } from "./item.ts";
-import { headerProblem, isBookkeeping, isTiedToState, machineOf } from "./machine_header.ts";
+import { headerProblem, isBookkeeping, isTiedToState, layoutProblem, machineOf } from "./machine_header.ts";
 import { orThrow, pairedWith, ReadError, type StoredItem } from "./store_contents.ts";
 import { isIndexRow } from "../../node/machine/replicated/index_rows.ts";
 
@@ -177,12 +174,7 @@ function mismatch(
       `load all of ${key} from a backup of that machine, or leave those keys out`;
   }
   if (saved.name === name && saved.version <= version && (saved.version === version || file !== undefined)) {
-    const layout = parseLayout(layoutText);
-    if (layoutText !== undefined && layout === NO_LAYOUT) return `its key ${LAYOUT_KEY} is damaged: use another backup`;
-    const hindrance = hindranceOf(build, saved.version, layout, file?.derived);
-    return hindrance?.kind === "mistake"
-      ? `the nodes could not use it, because ${hindrance.text}: ${hindrance.next}`
-      : null;
+    return layoutProblem("the nodes", build, saved.version, layoutText);
   }
   const advice = saved.name === name && saved.version > version
     ? "upgrade the machine first"

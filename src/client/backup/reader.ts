@@ -40,10 +40,24 @@ const USE_IMPORT = "values are strings, so put it in double quotes, or use paxos
  * Reads and checks the whole input. Also accepts a flat JSON object, such as the output of `paxos get --all --json`.
  * Notes and repeated keys only cause a warning, because releases before 0.4 restored such files.
  */
-export function readBackup(scanner: JsonScanner, { warn, onProgress }: ReadOptions, isGarbled?: () => boolean): Backup {
-  using owned = new DisposableStack();
+export function readBackup(scanner: JsonScanner, options: ReadOptions, isGarbled?: () => boolean): Backup {
+  const members = new Spool<Member>();
+  try {
+    return readInto(members, scanner, options, isGarbled);
+  } catch (error) {
+    members[Symbol.dispose]();
+    throw error;
+  }
+}
+
+function readInto(
+  members: Spool<Member>,
+  scanner: JsonScanner,
+  { warn, onProgress }: ReadOptions,
+  isGarbled?: () => boolean,
+): Backup {
   const { source } = scanner;
-  const document = new BackupDocument(source, owned.use(new Spool()));
+  const document = new BackupDocument(source, members);
   document.scan(scanner);
   const origin = document.checkFields(warn);
   let count = 0;
@@ -58,8 +72,8 @@ export function readBackup(scanner: JsonScanner, { warn, onProgress }: ReadOptio
   if (isIntact === false) {
     warn(`warning: ${source} does not match its checksum: ${isGarbled?.() ? GARBLED : IF_DAMAGED}`);
   }
-  const kept = owned.move();
-  return { source, origin, isIntact, count, items: () => document.items(), [Symbol.dispose]: () => kept.dispose() };
+  const dispose = (): void => members[Symbol.dispose]();
+  return { source, origin, isIntact, count, items: () => document.items(), [Symbol.dispose]: dispose };
 }
 
 /** The members of a document. What they mean is known only at its end, because any of them may come last. */

@@ -1,6 +1,8 @@
 // An external merge sort, so that a store of any size takes little memory.
 import { Buffer } from "node:buffer";
 import { isNamed, osReason, ReportedError } from "../../system/platform/errors.ts";
+import type { OpenedFile } from "../../system/platform/file_system.ts";
+import { serverPlatform } from "../../system/platform/server_platform.ts";
 import { compareKeys } from "../../node/state/store/key_order.ts";
 import { cleanUp, readAt, writeAt } from "../../system/storage/atomic_file.ts";
 
@@ -19,7 +21,7 @@ const RECORD_WEIGHT = 50;
 export class Spool<Record extends Keyed> implements Iterable<Record>, Disposable {
   #buffer: Record[] = [];
   #weight = 0;
-  #file: Deno.FsFile | null = null;
+  #file: OpenedFile | null = null;
   #fileBytes = 0;
   /** The sorted sequences in the file, oldest first. */
   readonly #runs: Block[][] = [];
@@ -101,12 +103,12 @@ function weightOf(record: Keyed): number {
 }
 
 /** The file has no name, so no values remain on the disk however the process ends. */
-function openUnnamedFile(): Deno.FsFile {
-  const path = Deno.makeTempFileSync({ prefix: "paxos-" });
+function openUnnamedFile(): OpenedFile {
+  const path = serverPlatform.makeTempFileSync("paxos-");
   try {
-    return Deno.openSync(path, { read: true, write: true });
+    return serverPlatform.files.openSync(path, { read: true, write: true });
   } finally {
-    Deno.removeSync(path);
+    serverPlatform.files.removeSync(path);
   }
 }
 

@@ -37,7 +37,7 @@ export interface ClusterConfiguration {
   readonly join: boolean;
   /** Whether a new cluster needs an answer from every initial member. */
   readonly waitForAll?: boolean;
-  /** The addresses of the 2 to 31 initial members. After bootstrap, the chain holds the member list. */
+  /** The addresses of the 1 to 31 initial members. After bootstrap, the chain holds the member list. */
   readonly nodes: ReadonlyMap<string, NodeAddress>;
   /** The directory of the state files. The default depends on the platform (see `defaultStateDir`). */
   readonly stateDir?: string;
@@ -57,8 +57,8 @@ export interface LoadOptions {
   readonly env?: Environment;
   /** Whether to accept an application's configuration, which has `urls` instead of `nodes`. */
   readonly allowsUrls?: boolean;
-  /** Whether to accept a cluster of one node, which may have port 0. */
-  readonly allowsOneNode?: boolean;
+  /** Whether a single node may have port 0. Only its own process then knows its address. */
+  readonly allowsAnyPort?: boolean;
   readonly readFile?: (path: string) => Uint8Array;
 }
 
@@ -139,7 +139,7 @@ function validate(document: JsonDocument, options: LoadOptions): ClusterConfigur
     cluster: parseCluster(document, cluster),
     join: parseFlag(document, "join", joins),
     ...(waitForAll === undefined ? {} : { waitForAll: parseFlag(document, "waitForAll", waitForAll) }),
-    nodes: parseNodes(document, nodes, options.allowsOneNode ? 1 : 2),
+    nodes: parseNodes(document, nodes, options.allowsAnyPort ?? false),
     ...(stateDir === undefined ? {} : { stateDir: parsePath(document, "stateDir", stateDir) }),
     ...(secretFile === undefined ? {} : { secretFile: parsePath(document, "secretFile", secretFile) }),
     ...(node === undefined ? {} : { node: parsePath(document, "node", node) }),
@@ -204,15 +204,14 @@ function parseCluster(document: JsonDocument, value: unknown): string {
 const NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,63}$/;
 const NAME_RULE = 'use 1 to 64 letters, digits, "_", "." or "-", not starting with "." or "-"';
 
-function parseNodes(document: JsonDocument, value: unknown, min: number): Map<string, NodeAddress> {
+function parseNodes(document: JsonDocument, value: unknown, allowsAnyPort: boolean): Map<string, NodeAddress> {
   const entries = Object.entries(fieldsOf(document, "nodes", value));
   for (const [name] of entries) {
     const key = `nodes.${name}`;
     if (document.repeated.has(key)) refuse(document, key, name, "the file names this node twice, keep one of them");
   }
-  if (entries.length < min || entries.length > 31) {
-    const count = entries.length === 1 ? "1 node" : `${entries.length} nodes`;
-    refuse(document, "nodes", value, `it names ${count}, a cluster has ${min} to 31`);
+  if (entries.length === 0 || entries.length > 31) {
+    refuse(document, "nodes", value, `it names ${entries.length} nodes, a cluster has 1 to 31`);
   }
   const nodes = new Map<string, NodeAddress>();
   for (const [name, node] of entries) {
@@ -225,8 +224,11 @@ function parseNodes(document: JsonDocument, value: unknown, min: number): Map<st
     }
     const fields = fieldsOf(document, key, node, ["host", "port"]);
     const host = parseHost(document, `${key}.host`, fields.host);
-    if (min === 1 && entries.length > 1 && fields.port === 0) {
+    if (allowsAnyPort && entries.length > 1 && fields.port === 0) {
       refuse(document, `${key}.port`, 0, "the other nodes could not find this one, give each node a fixed port");
+    }
+    if (!allowsAnyPort && entries.length === 1 && fields.port === 0) {
+      refuse(document, `${key}.port`, 0, "clients could not find this node, give it a fixed port");
     }
     const port = parseInteger(document, `${key}.port`, fields.port, entries.length === 1 ? 0 : 1, 65_535);
     for (const [other, address] of nodes) {

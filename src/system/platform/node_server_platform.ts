@@ -22,6 +22,11 @@ export const serverPlatform: ServerPlatform = {
   refusal: refusalOf(process.versions),
   files,
   makeTempDirSync: (prefix) => mkdtempSync(join(tmpdir(), prefix)),
+  makeTempFileSync(prefix) {
+    const path = join(tmpdir(), prefix + crypto.randomUUID());
+    closeSync(openSync(path, "wx", 0o600));
+    return path;
+  },
   listenTcp,
   mayAsk: () => true,
   mayRead: () => true,

@@ -52,6 +52,7 @@ export interface ServerPlatform {
   readonly refusal: string | null;
   readonly files: FileSystem;
   makeTempDirSync(prefix: string): string;
+  makeTempFileSync(prefix: string): string;
   listenTcp(address: Pick<Deno.NetAddr, "hostname" | "port">, backlog: number): TcpListener;
   /** Returns whether the process may ask the operating system for this without a prompt. */
   mayAsk(kind: "statfs" | "systemMemoryInfo"): boolean;

@@ -9,6 +9,7 @@ export const serverPlatform: ServerPlatform = "Deno" in globalThis
     refusal: null,
     files: Deno,
     makeTempDirSync: (prefix) => Deno.makeTempDirSync({ prefix }),
+    makeTempFileSync: (prefix) => Deno.makeTempFileSync({ prefix }),
     listenTcp({ hostname, port }, tcpBacklog) {
       const listener = Deno.listen({ hostname, port, tcpBacklog });
       return { accept: () => listener.accept().then(streamOf), close: () => listener.close() };

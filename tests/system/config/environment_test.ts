@@ -55,7 +55,7 @@ Deno.test("variables give the same configuration as a file", () => {
 
 Deno.test("an invalid variable is named in the error", () => {
   const invalid = {
-    PAXOS_NODES: ["A=a", "A=a,A=b", "A=a:1,b:1", "A=a:0,B=b", "A=0.0.0.0,B=b", "A=tcp://a:1,B=b", "A.1=a:1,B.1=a:1"],
+    PAXOS_NODES: ["A=a:0", "A=a,A=b", "A=a:1,b:1", "A=a:0,B=b", "A=0.0.0.0,B=b", "A=tcp://a:1,B=b", "A.1=a:1,B.1=a:1"],
     PAXOS_CLUSTER: ["a b"],
     PAXOS_JOIN: ["maybe"],
     PAXOS_NODE: ["A"],
@@ -77,7 +77,7 @@ sampledTest("every node list made of a few odd pieces is accepted, or refused by
   for (let number = 0; number < 10 ** scale(3, 4); number++) {
     const text = [...String(number)].map((digit) => pieces[Number(digit)]).join("");
     try {
-      assert(load({ PAXOS_NODES: `A=a,${text}` }).nodes.size >= 2);
+      assert(load({ PAXOS_NODES: `A=a,${text}` }).nodes.size >= (/^,+$/.test(text) ? 1 : 2));
     } catch (error) {
       assert(error instanceof ConfigurationError && error.message.startsWith("PAXOS_NODES"), `${text}: ${error}`);
     }

@@ -7,7 +7,10 @@ import { ignoreErrors } from "../../../system/platform/errors.ts";
 export const SIGNATURE_BYTES = 1024;
 
 /** Returns the rest of a sentence about the input that begins with these bytes, or `null` if it may be text. */
-export function binaryProblem(start: Uint8Array): string | null {
+export function binaryProblem(
+  start: Uint8Array,
+  ifCompressed = "Pipe it through gunzip, and name the file -",
+): string | null {
   const isCompressed = start[0] === 0x1f && start[1] === 0x8b;
   const content = (isCompressed ? decompressed(start) : Buffer.from(start)).toString("latin1", 0, 20);
   // A tar archive begins with the name of its first file.
@@ -15,7 +18,7 @@ export function binaryProblem(start: Uint8Array): string | null {
   // The magic number of a bbolt database follows the page header. The advice uses double quotes, because Windows' cmd
   // keeps single ones.
   if (content.startsWith("\xed\xda\x0c\xed", 16)) return snapshotOf("etcd", 'etcdctl get --prefix "" -w json');
-  return isCompressed ? "is compressed. Pipe it through gunzip, and name the file -." : null;
+  return isCompressed ? `is compressed. ${ifCompressed}.` : null;
 }
 
 function snapshotOf(store: string, command: string): string {

@@ -1,0 +1,55 @@
+// Reads a whole backup into memory, for a machine without a cluster.
+import { statSync } from "node:fs";
+import { LAYOUT_KEY, plainBuild } from "../../node/machine/replicated/layout.ts";
+import { type Build, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
+import type { RunningMachine } from "../../node/state/state_machine.ts";
+import { createRow, pickContent } from "../../node/state/store/row.ts";
+import { revisionAt, type Row } from "../../node/state/store/steps.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import { decodeChunks, fileInput } from "./input.ts";
+import type { Backup, Origin } from "./item.ts";
+import { JsonScanner } from "./json_scanner.ts";
+import { firstOfMachine, headerProblem, layoutProblem, machineOf } from "./machine_header.ts";
+import { readBackup } from "./reader.ts";
+
+export interface SavedStore extends Origin {
+  readonly rows: readonly Row[];
+  /** The time of the file. A backup has no field for its own, which `verify` of earlier releases would call damage. */
+  readonly savedAt: number;
+}
+
+/** Throws a `ConfigurationError` if the file is invalid, or if the machine cannot use it. */
+export function readSavedStore(path: string, machine: RunningMachine, build: Build | undefined): SavedStore {
+  const input = fileInput(path, "the backup", "Name a file that `paxos backup` wrote");
+  const text = decodeChunks({ ...input, ifCompressed: "Unpack it with gunzip first" }, () => {});
+  let backup: Backup | undefined;
+  try {
+    backup = readBackup(new JsonScanner(text, path), { warn: console.warn });
+    const problem = mismatch(backup, machine, build);
+    if (problem !== null) throw new ConfigurationError(`Cannot load ${path}: ${problem}.`);
+    const revision = revisionAt(0);
+    const rows = Array.from(
+      backup.items(),
+      (item) => createRow(item.key, item.value, revision, revision, pickContent(item)),
+    );
+    return { ...backup.origin, rows, savedAt: Math.floor(statSync(path).mtimeMs) };
+  } finally {
+    text.return();
+    backup?.[Symbol.dispose]();
+  }
+}
+
+function mismatch(backup: Backup, { name, version }: RunningMachine, build: Build | undefined): string | null {
+  const first = firstOfMachine(backup);
+  const saved = machineOf(first);
+  const problem = headerProblem(backup.origin, first);
+  if (problem !== null) return problem;
+  if (saved === null) return `it has no state machine: use a backup, or an export of all of ${MACHINE_PREFIX}`;
+  if (saved.name !== name || saved.version > version || (saved.version < version && build === undefined)) {
+    return `it holds version ${saved.version} of ${saved.name}, and the machine is version ${version} of ${name}: ` +
+      "pass the machine that has written it, or a later version with migrations";
+  }
+  const next = Iterator.from(backup.items()).find(({ key }) => key >= LAYOUT_KEY);
+  const layout = next?.key === LAYOUT_KEY ? next.value : undefined;
+  return layoutProblem("the machine", { ...build ?? plainBuild(version), derived: true }, saved.version, layout);
+}

@@ -1,0 +1,39 @@
+import { readSavedStore } from "../client/backup/saved_store.ts";
+import { standaloneOf } from "../machine/keyed/standalone.ts";
+import { runUpkeep } from "../machine/migrations/migrate.ts";
+import { isLimited } from "../machine/node_limits.ts";
+import type { Versions } from "../machine/versions.ts";
+import { DEFAULT_QUOTA_BYTES } from "../node/state/limits.ts";
+import { PLACE, type StateMachine } from "../node/state/state_machine.ts";
+
+/**
+ * Replaces the data of a machine without a cluster with a backup, runs its migrations, and returns it. Its clock is
+ * `now`, or else the modification time of the file. No timer runs before `setTime`.
+ *
+ * ```ts
+ * import { collection, collectionsOf, defineMachine } from "@paxos/paxos/machine";
+ * import { load } from "@paxos/paxos/server";
+ *
+ * const Stock = defineMachine({ name: "stock", collections: { stock: collection<string, number>() }, commands: {} });
+ *
+ * function soldOut(backup: string) {
+ *   return collectionsOf(load(new Stock(), backup)).stock.scan().filter(([, left]) => left === 0);
+ * }
+ * ```
+ *
+ * @throws {Error} If the file is invalid or does not fit the machine, or if a migration or an index fails.
+ */
+export function load<M extends StateMachine>(machine: M, path: string, options: { readonly now?: number } = {}): M {
+  const { catalog: { definition: { name, version = 1 }, build }, limits } = standaloneOf(machine);
+  const { now } = options;
+  if (typeof path !== "string") throw new TypeError("load needs the path of a backup, as a string");
+  if (!Number.isSafeInteger(now ?? 0)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);
+  const { rows, savedAt, instance = 0, quota = DEFAULT_QUOTA_BYTES } = readSavedStore(path, { name, version }, build);
+  const versions = machine as StateMachine as Versions;
+  limits.quota = isLimited(machine) ? quota : Infinity;
+  // A command's `id` comes from the instance number, and must not repeat one that is in the data.
+  versions[PLACE] = { instanceNumber: instance, position: 0, now: now ?? savedAt };
+  versions.restore(rows);
+  runUpkeep(versions);
+  return machine;
+}
