@@ -4,7 +4,9 @@ import { Random } from "../../machine/random.ts";
 import { excerpt } from "../../node/protocol/describe_messages.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { unbind } from "../../node/state/calls.ts";
+import { actionSamples } from "../../sim/storms/action_samples.ts";
 import type { View } from "../../sim/storms/machine_view.ts";
+import { WORKERS } from "./action_steps.ts";
 import type { AlteredResults } from "./altered_results.ts";
 import { sampleInDeploy } from "./bound_samples.ts";
 import type { FailedWrites } from "./failed_writes.ts";
@@ -59,6 +61,8 @@ export function dryRun(
   const deployed = createDeployed && definitionOf(createDeployed());
   const hasOldCallers = deployed && definition?.hasCalls && deployed.version < definition.version;
   const oldCall = hasOldCallers ? sampleInDeploy(createDeployed(), createMachine()) : null;
+  const hasActions = actionSamples({ createMachine }).length > 0;
+  const interludes = [...PAUSES.keys(), ...hasActions ? WORKERS : []];
   for (const [round, length] of ROUNDS.entries()) {
     const pair = createPair();
     const commands: string[] = [];
@@ -67,7 +71,7 @@ export function dryRun(
     while ((pair.count < length && !pair.isLarge) || (deployed && pair.isOld)) {
       const isGuessed = definition === null ? round === ROUNDS.length - 1 : !definition.hasSample;
       if (runner.isKeyed() && random.chance(0.3)) {
-        commands.push(random.pick([...PAUSES.keys()]));
+        commands.push(random.pick(interludes));
         const mistake = pair.run(commands.at(-1)!, tallies);
         if (mistake !== null) return { mistake: shrink(createPair, commands, mistake), isGuessed, tallies };
       }

@@ -9,6 +9,7 @@ import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
 import { describeUserError } from "../../server/user_code/user_file.ts";
 import { findBug } from "../../sim/bugs/index.ts";
 import type { ExtraFault } from "../../sim/faults/extra_faults.ts";
+import { actionSamples } from "../../sim/storms/action_samples.ts";
 import type { Search } from "../../sim/storms/search.ts";
 import type { StormResult, Subject } from "../../sim/storms/subject.ts";
 import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
@@ -77,7 +78,8 @@ export async function loadSubject({ bug, nodeFile, fromFile, master, nodes, faul
     ...(definition !== null && { sample: definition.sample, check, endsInTime }),
     ...(fromFile !== undefined &&
       { earlierBuilds: [await loadDeployed(fromFile, machine)], sample: sampleInDeploy(machine!, machine!) }),
-    ...(master && { stormMs: MASTER_STORM_MS }),
+    // No claim of an action would lapse in a short storm.
+    ...(master && actionSamples(composition).length === 0 && { stormMs: MASTER_STORM_MS }),
     ...bug === null ? composition : findBug(bug)?.subject,
     ...(nodes !== null && { nodes }),
     // Heal every link after the faults, because a user's strategy may need all of them.

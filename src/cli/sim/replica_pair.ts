@@ -3,6 +3,7 @@ import { DUE, type Versions } from "../../machine/versions.ts";
 import { runUpkeep } from "../../machine/migrations/migrate.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { describeItems, type MachineView, machineView, type View } from "../../sim/storms/machine_view.ts";
+import { type Outcome, runWorker, WORKERS } from "./action_steps.ts";
 import type { Update } from "../../node/state/entry.ts";
 import type { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
 import { markOf, OVERLONG_ADVICE } from "../../node/state/refusals.ts";
@@ -75,6 +76,7 @@ export class ReplicaPair {
   #first: MachineRunner;
   #second: MachineRunner;
   #count = 0;
+  #lastOutcome: Outcome = { response: "", refusal: null };
   #now = 1_700_000_000_000;
   /** The global clocks and random sources that the last command called, each with the stack of its first call. */
   #nondeterministicCalls = new Map<string, Error>();
@@ -114,8 +116,20 @@ export class ReplicaPair {
   /** Applies a command to both replicas, or a pause with the timers that are then due. Returns the failure, if any. */
   run(command: string, tallies = new Map<string, Tally>()): Diagnosis | null {
     if (command === UPGRADE && this.#create !== this.createMachine) return this.#deploy();
+    if (WORKERS.includes(command)) return this.#work(command, tallies);
     if (!PAUSES.has(command)) return this.#step({ value: command }, tallies);
     this.#now += PAUSES.get(command)!;
+    return this.#runTimers(tallies);
+  }
+
+  #work(worker: string, tallies: Map<string, Tally>): Diagnosis | null {
+    return runWorker(worker, this.#create, {
+      do: (value) => this.#step({ value }, tallies) ?? this.#lastOutcome,
+      ask: (query) => this.#first.machine.read(query),
+    }) ?? this.#runTimers(tallies);
+  }
+
+  #runTimers(tallies: Map<string, Tally>): Diagnosis | null {
     for (;;) {
       const [timer] = (this.#first.machine as Partial<Versions>)[DUE]?.(this.#now) ?? [];
       if (timer === undefined) return null;
@@ -201,6 +215,7 @@ export class ReplicaPair {
       Object.assign(tallyOf(tallies, command) ?? {}, { varies: true });
     }
     this.#count++;
+    this.#lastOutcome = other;
     if (!restarted.isKeyed()) this.#now += 1_000;
     if (restarted.upgradeFailure !== null) return { what: restarted.upgradeFailure, why: `upgrade ${UPGRADE_RULE}` };
     if (!wasOld) count(tallies, command, other.refusal, before !== other.state);

@@ -11,16 +11,20 @@ const MAXIMUM: RetryPolicy = { attempts: 1_000_000, retryMs: 86_400_000 };
  * Declares a side effect with this type of argument. A command schedules it as it does a timer, and `work` of a client
  * runs it, at least once. {@link claimActions} has an example.
  */
-export function action<Argument = void>(options: ActionOptions = {}): ActionDeclaration<Argument> {
+export function action<Argument = void>(options: ActionOptions<Argument> = {}): ActionDeclaration<Argument> {
   if (typeof options !== "object") throw new Error("action takes only options: pass the function to work, in a client");
-  for (const [name, value] of Object.entries(options)) {
-    if (!Object.hasOwn(MAXIMUM, name)) throw new Error(`an action has no option ${name}: use attempts or retryMs`);
+  const { sample, ...policy } = options;
+  if (sample !== undefined && typeof sample !== "function") throw new Error("sample of an action must be a function");
+  for (const [name, value] of Object.entries(policy)) {
+    if (!Object.hasOwn(MAXIMUM, name)) {
+      throw new Error(`an action has no option ${name}: use attempts, retryMs or sample`);
+    }
     const max = MAXIMUM[name as keyof RetryPolicy];
     if (value === undefined || (Number.isInteger(value) && value >= 1 && value <= max)) continue;
     throw new Error(`${name} of an action is ${String(value)}: use a whole number from 1 to ${max}`);
   }
   const { attempts = 20, retryMs = 1000 } = options;
-  return { [POLICY]: { attempts, retryMs } } as ActionDeclaration<Argument>;
+  return { [POLICY]: { attempts, retryMs }, sample } as ActionDeclaration<Argument>;
 }
 
 /** Validates the `actions` of a definition. One for 0.7 may have a property of that name for its own purposes. */

@@ -2,11 +2,13 @@
 import type { Arguments, Names } from "../definition.ts";
 
 /** How an action is retried. Each action keeps the options with which it was scheduled. */
-export interface ActionOptions {
+export interface ActionOptions<Argument = unknown> {
   /** The maximum number of attempts. The default is 20, which last for about six hours. */
   readonly attempts?: number | undefined;
   /** The longest pause after the first failed attempt. It doubles each time, up to an hour. The default is 1,000. */
   readonly retryMs?: number | undefined;
+  /** Stands in for the handler in `paxos sim`, and returns its command. By default, simulated workers return none. */
+  sample?(random: () => number, argument: Argument): readonly [name: string, argument?: unknown] | void;
 }
 
 /** What `action` returns. */

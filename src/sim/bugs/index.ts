@@ -1,3 +1,4 @@
+import { ACTION_BUGS } from "./actions.ts";
 import { type Bug, SOURCES } from "./bug.ts";
 import { CHAIN_BUGS } from "./chain.ts";
 import { CHANGE_LOG_BUGS } from "./change_log.ts";
@@ -31,6 +32,7 @@ export const BUGS: readonly Bug[] = [
   ...TRANSFER_BUGS,
   ...CHAIN_BUGS,
   ...COMMAND_BUGS,
+  ...ACTION_BUGS,
   ...CONNECTION_BUGS,
   ...FLOW_CONTROL_BUGS,
   ...SESSION_BUGS,

@@ -7,6 +7,8 @@ import type { Planned, Scheduler, WorldEvent } from "../world/events.ts";
 import { type Cluster, worldOf } from "../world/cluster.ts";
 import { drawLogging, SERVER_LOGGING } from "../world/logging.ts";
 import { drawConfigurations, drawReleases } from "../faults/extra_faults.ts";
+import { actionsOfAllBuilds } from "./action_samples.ts";
+import { ActionWorkers } from "./action_workers.ts";
 import { CustomCommands } from "./custom_commands.ts";
 import { hasBulkWork, isKeyed } from "./machine_view.ts";
 import { drawIndependentFaults } from "./independent_faults.ts";
@@ -75,6 +77,7 @@ export class Storm implements Scheduler {
   #targeting: LeaseTargeting | null;
   readonly #commands: CustomCommands;
   readonly #workload: StoreWorkload;
+  readonly #workers: ActionWorkers | null;
   readonly #links: SlowLinks | null;
   readonly #hasLoad: boolean;
 
@@ -137,6 +140,8 @@ export class Storm implements Scheduler {
     this.#commands = new CustomCommands(this.world, subject, genes.seed);
     const schedule = (atMs: number, item: Planned) => this.#queue.add(atMs, item);
     this.#workload = new StoreWorkload(this.world, schedule);
+    const actions = actionsOfAllBuilds(subject);
+    this.#workers = actions.length > 0 ? new ActionWorkers(this.world, actions, schedule) : null;
     this.#links = subject.faults?.includes("links")
       ? new SlowLinks(this.world, genes.seed, this.stormMs, schedule)
       : null;
@@ -164,6 +169,7 @@ export class Storm implements Scheduler {
   /** Decides whether a datagram is lost, late or duplicated. */
   datagram(datagram: Datagram): void {
     if (this.#liveness !== null) return this.#liveness.datagram(datagram);
+    this.#workers?.observe(datagram);
     const { id, from, to } = datagram;
     const { lossRate, duplicateRate, lateRate, lateFactor, delayMs, keepsOrder } = this.#profile;
     const random = this.#random;
@@ -209,6 +215,7 @@ export class Storm implements Scheduler {
       this.#addUntilFork(atMs, () => this.#injector.inject(preferMaster(this.#random, fault, this.world.hosts), atMs));
     }
     if (this.subject.faults?.includes("store")) this.#workload.plan(seed, span);
+    this.#workers?.plan(seed, span);
     if (this.subject.createMachine === undefined) this.#links?.plan(span);
     for (const [atMs, request] of this.#hasLoad ? drawStreams(seed, this.nodes, fromMs, faults) : []) {
       this.#queue.add(atMs, () => this.#step(eventOf(request, this.world), atMs));

@@ -7,6 +7,8 @@ import { Members } from "../../node/state/members.ts";
 import { NEWEST_VERSION } from "../../node/state/rules.ts";
 import { ApartChecker } from "../checkers/apart.ts";
 import { stepCheckers } from "../checkers/all.ts";
+import { ActionChecker } from "../checkers/actions.ts";
+import { actionsOfAllBuilds } from "../storms/action_samples.ts";
 import { IndexChecker } from "../checkers/indexes.ts";
 import { InvariantChecker } from "../checkers/invariant.ts";
 import { RebootstrapChecker, RollbackChecker } from "../checkers/promises.ts";
@@ -136,6 +138,7 @@ export function worldOf(
         : []),
       ...(founded && logging?.hasQuota && !isMixed ? [new RebootstrapChecker()] : []),
       ...(hasBulkWork(subject) ? [new IndexChecker(subject)] : []),
+      ...(apart === null && actionsOfAllBuilds(subject).length > 0 ? [new ActionChecker(chain)] : []),
       ...(subject.createChecker ? [subject.createChecker()] : []),
       ...(subject.check ? [new InvariantChecker(subject.check, machineView(subject), isKeyed(subject))] : []),
     ],

@@ -22,9 +22,10 @@ export interface Phase {
 
 /**
  * A pattern delivers the matching datagrams that have not arrived yet, oldest first, and holds back the replies. Only a
- * pattern delivers what was held back. A number lets that many milliseconds pass, during which no timer fires.
+ * pattern delivers what was held back. A number lets that many milliseconds pass, during which no timer fires. A
+ * function returns a step that depends on an earlier answer.
  */
-export type Step = Phase | Pattern | number | Exclude<Act, { kind: "deliver" }>;
+export type Step = Phase | Pattern | number | Exclude<Act, { kind: "deliver" }> | ((world: World) => Step);
 
 /** Runs on A, B and C, and on D if the subject has a joining node. Saves and client traffic take no time. */
 export interface Scenario {
@@ -89,6 +90,7 @@ class Player {
 
   /** Returns whether the step did what it says. */
   take(step: Step): boolean {
+    if (typeof step === "function") return this.take(step(this.replay.world));
     if (typeof step === "number") {
       this.#nextMs += step;
       return true;

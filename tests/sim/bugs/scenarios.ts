@@ -2,6 +2,7 @@
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
 import { DATA_VERSION, INDEXES } from "../../../src/node/state/chain_state.ts";
 import type { Bug } from "../../../src/sim/bugs/bug.ts";
+import { ACTION_SCENARIOS } from "./action_scenarios.ts";
 import { LEASE_SCENARIOS } from "./lease_scenarios.ts";
 import { play, type Scenario, type Step } from "./scenario.ts";
 import {
@@ -54,6 +55,7 @@ const MIGRATION: Scenario = {
 };
 
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
+  ...ACTION_SCENARIOS,
   ...LEASE_SCENARIOS,
   "double-conversion": MIGRATION,
   "unconverted-call": {

@@ -1,0 +1,29 @@
+import type { ActionOptions } from "../../machine/actions/definition.ts";
+import { programOf } from "../../node/machine/replicated/program.ts";
+import type { Subject } from "./subject.ts";
+
+/** What a simulated worker knows of its action. */
+export interface ActionSample {
+  readonly name: string;
+  readonly version: number;
+  /** Returns the command that records a success, if there is one. */
+  resultOf(random: () => number, argument: unknown): unknown;
+}
+
+export function actionSamples({ createMachine }: Subject): ActionSample[] {
+  const machine = createMachine?.() ?? null;
+  const { actions, build } = programOf(machine) ?? {};
+  return (actions?.names ?? []).map((name) => {
+    const { sample }: ActionOptions = Object(machine).definition.actions[name];
+    return {
+      name,
+      version: build!.version,
+      resultOf: (random, argument) => sample?.(random, argument) ?? undefined,
+    };
+  });
+}
+
+/** Returns the actions of all builds, because a worker may be deployed long before or after the nodes. */
+export function actionsOfAllBuilds(subject: Subject): ActionSample[] {
+  return [...subject.earlierBuilds ?? [], subject].flatMap(actionSamples);
+}

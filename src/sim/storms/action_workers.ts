@@ -1,0 +1,80 @@
+import { Random } from "../../machine/random.ts";
+import { type Claim, CLAIM_MS } from "../../node/state/actions.ts";
+import { fromJson } from "../../node/state/json.ts";
+import type { Span } from "../faults/fault_profile.ts";
+import { NODE_TIMEOUT_MS } from "../world/client.ts";
+import type { Datagram } from "../world/datagram.ts";
+import type { Planned } from "../world/events.ts";
+import type { World } from "../world/world.ts";
+import type { ActionSample } from "./action_samples.ts";
+
+const CLAIM_INTERVAL_MS = 700;
+/** How long a worker stays silent. After the last, another may have its action. */
+const SILENCES_MS = [5, 100, 2000, 1.2 * CLAIM_MS];
+const STEPS = ["finish", "finish", "finish", "renew", "renew", "fail", "fail", "release", "crash"] as const;
+const SEND_DELAYS_MS = [0, 400, 1200];
+
+type Schedule = (atMs: number, item: Planned) => void;
+
+/** Plays unreliable workers, with a random stream of their own. */
+export class ActionWorkers {
+  #random = new Random(0);
+  #requests = 0;
+  /** The requests without an outcome, by ID. */
+  readonly #waiting = new Map<string, ActionSample>();
+
+  constructor(readonly world: World, readonly actions: readonly ActionSample[], readonly schedule: Schedule) {}
+
+  plan(seed: number, { fromMs, stormMs }: Span): void {
+    const random = this.#random = new Random(seed, 141);
+    for (let atMs = fromMs; atMs < stormMs; atMs += random.wait(CLAIM_INTERVAL_MS)) {
+      const action = random.pick(this.actions);
+      const fields = { version: action.version, limit: 1 + random.below(3) };
+      // A fork plans its own claims.
+      this.schedule(atMs, () => random === this.#random && this.#send(atMs, action, "claim", fields));
+    }
+  }
+
+  /** Ignores the datagram's fate, because a worker that misses its claims is like one that crashes. */
+  observe({ content }: Datagram): void {
+    for (const response of content.kind === "responses" ? content.responses : []) {
+      const action = this.#waiting.get(response.requestId);
+      if (action === undefined || response.result !== "proposed" || response.outcome !== "chosen") continue;
+      this.#waiting.delete(response.requestId);
+      const { actions = [] } = fromJson<{ actions?: Claim[] }>(response.text ?? "{}");
+      for (const claim of actions) this.#work(this.world.nowMs, action, claim);
+    }
+  }
+
+  #work(sinceMs: number, action: ActionSample, given: Claim): void {
+    const atMs = sinceMs + this.#random.pick(SILENCES_MS);
+    this.schedule(atMs, () => {
+      const random = this.#random;
+      const { claim, argument } = given;
+      const end = (how: object): void => this.#send(atMs, action, "finish", { results: [{ claim, ...how }] });
+      const step = random.pick(STEPS);
+      if (step === "crash") return;
+      if (step === "renew") this.#send(atMs, action, "renew", { claims: [claim] });
+      if (step === "finish") end({ command: action.resultOf(() => random.unit(), argument) });
+      if (step === "fail") end({ error: "simulated", retry: random.chance(0.9) });
+      if (step === "release") end({ release: true });
+      // A worker that is unsure of the outcome reports again, in a new session.
+      if (step === "renew" || random.chance(0.3)) this.#work(atMs, action, given);
+    });
+  }
+
+  #send(atMs: number, action: ActionSample, command: string, fields: object): void {
+    const hosts = [...this.world.hosts.values()];
+    const requestId = `worker${++this.#requests}`;
+    const session = [Math.max(...hosts.map(({ node }) => node?.instanceNumber ?? 0)), requestId, 1] as const;
+    const update = { value: JSON.stringify([`.actions.${command}`, { name: action.name, ...fields }]), session };
+    const request = { operation: "propose", requestId, update, timeoutMs: NODE_TIMEOUT_MS } as const;
+    this.#waiting.set(requestId, action);
+    for (const delayMs of SEND_DELAYS_MS) {
+      this.schedule(atMs + delayMs, () => {
+        const { name } = hosts.find(({ node }) => node?.isMaster) ?? this.#random.pick(hosts);
+        if (this.#waiting.has(requestId)) this.schedule(atMs + delayMs, { kind: "request", node: name, request });
+      });
+    }
+  }
+}

@@ -1,0 +1,30 @@
+// A claim depends on its time and instance, so a storm with one cannot be shrunk to a story.
+import { CLAIM_MS } from "../../../src/node/state/actions.ts";
+import { DATA_VERSION } from "../../../src/node/state/chain_state.ts";
+import type { World } from "../../../src/sim/world/world.ts";
+import type { Scenario, Step } from "./scenario.ts";
+import { drives, isAnswered, writes } from "./steps.ts";
+
+const IS_CHOSEN = drives("A", "BC", isAnswered(0));
+const CLAIMS = [writes(0, "A", '[".actions.claim",{"name":"mail"}]'), IS_CHOSEN];
+
+function finishesFirstClaim({ options: { chain } }: World): Step {
+  const outputs = chain!.decisions.values().flatMap(({ entry }) => entry.outputs ?? []);
+  const [{ claim }] = JSON.parse(outputs.find((output) => output?.result?.includes("claim"))!.result!).actions;
+  return writes(0, "A", JSON.stringify([".actions.finish", { name: "mail", results: [{ claim }] }]));
+}
+
+export const ACTION_SCENARIOS: Readonly<Record<string, Scenario>> = {
+  "late-finish": {
+    steps: [
+      drives("A", "BC", ({ hosts }) => !hosts.get("A")!.node!.state[DATA_VERSION]!.isEmpty),
+      writes(0, "A", "order"),
+      IS_CHOSEN,
+      ...CLAIMS,
+      CLAIM_MS,
+      ...CLAIMS,
+      finishesFirstClaim,
+      IS_CHOSEN,
+    ],
+  },
+};

@@ -1,0 +1,122 @@
+import { fromFileUrl } from "@std/path";
+import { dryRun } from "../../../../src/cli/sim/dry_run.ts";
+import { loadSubject } from "../../../../src/cli/sim/job.ts";
+import { action, defineMachine } from "../../../../src/machine/machine.ts";
+import { finishActions } from "../../../../src/node/machine/replicated/actions/finish.ts";
+import type { Write } from "../../../../src/node/state/entry.ts";
+import { nodeFinishingWith } from "../../../../src/sim/bugs/actions.ts";
+import { findBug } from "../../../../src/sim/bugs/index.ts";
+import type { Checker } from "../../../../src/sim/checkers/checker.ts";
+import { runStorm, type Subject } from "../../../../src/sim/storms/storm.ts";
+import type { NodeClass } from "../../../../src/sim/world/host.ts";
+import { assertEquals, assertMatch } from "../../../assert.ts";
+import { longTest, repeatedTest } from "../../../permissions.ts";
+import NewPayouts from "./v2.ts";
+import Payouts from "./v1.ts";
+
+const MAX_SEEDS = 100;
+
+function deploying(master: boolean): Promise<Subject> {
+  const fromFile = fromFileUrl(import.meta.resolve("./v1.ts"));
+  const nodeFile = fromFileUrl(import.meta.resolve("./v2.ts"));
+  return loadSubject({ bug: null, nodeFile, fromFile, master, nodes: 3, faults: [] });
+}
+
+/** These match the data's version, a call and its answer. */
+const SITUATIONS = [
+  /claim.*"attempt":2/,
+  /claim.*deploy the newer worker/,
+  /claim.*finish the deploy/,
+  /renew.*"lost":\[\]/,
+  /renew.*"lost":\["/,
+  /finish.*"error".*"lost":\[\]/,
+  /finish.*"release".*"lost":\[\]/,
+  /finish.*"command".*"lost":\["/,
+  /^2 \["record".*"version":1/,
+];
+
+for (const master of [false, true]) {
+  const test = master ? repeatedTest : longTest;
+  test(`storms with workers and a deploy find no violation, with${master ? "" : "out"} a master (C18)`, async () => {
+    let missing = SITUATIONS;
+    const checker: Checker = {
+      announced({ snapshot }, effect) {
+        for (const { update, result } of effect.kind === "chosen" ? effect.results : []) {
+          const { version } = JSON.parse(new Map(snapshot.machine as [string, string][]).get("_machine/") ?? "{}");
+          missing = missing.filter((pattern) => !pattern.test(`${version} ${update.value} ${result}`));
+        }
+        return null;
+      },
+    };
+    const subject = { ...await deploying(master), createChecker: () => checker };
+    for (let seed = 0; missing.length > 0 && seed < MAX_SEEDS; seed++) {
+      assertEquals(runStorm({ seed, forks: [] }, subject).violation, null, `seed ${seed}`);
+    }
+    assertEquals(missing, []);
+  });
+}
+
+function rewriting(change: (key: string, value: string | null) => Write[]): NodeClass {
+  return nodeFinishingWith((keys, ...rest) => {
+    const set = keys.set.bind(keys);
+    keys.set = (key, value) => change(key, value).forEach(([key, value]) => set(key, value));
+    return finishActions(keys, ...rest);
+  });
+}
+
+const dropping = (part: string): NodeClass => rewriting((key, value) => [[key, key.includes(part) ? null : value]]);
+
+const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
+  "late-finish": [findBug("late-finish")!.subject.nodeClass!, /finishes the action .* a claim that it has lost/],
+  "a result is not stored": [dropping("-result-"), /the result of the action .* has vanished/],
+  "a failure deletes the action": [dropping("actions/"), /, the action .* has vanished/],
+  "a failure is not queued again": [dropping("/pending/"), /is in no queue/],
+  "a result is stored twice": [
+    rewriting((key, value) => [[key, value], [key.replace(/\d{3}-result/, "000-result"), value]]),
+    /has a second result/,
+  ],
+  "a success deletes nothing": [
+    rewriting((key, value) => value === null ? [] : [[key, value]]),
+    /claimed after it has finished|a claim that it has lost/,
+  ],
+};
+
+for (const [name, [nodeClass, expected]] of Object.entries(PLANTED)) {
+  const test = name === "late-finish" ? longTest : repeatedTest;
+  test(`storms with workers find a planted bug without the machine's check: ${name}`, async () => {
+    const { check: _, ...subject } = await deploying(false);
+    for (let seed = 0; seed < MAX_SEEDS; seed++) {
+      const { genes, violation } = runStorm({ seed, forks: [] }, { ...subject, nodeClass });
+      if (violation === null) continue;
+      assertMatch(violation.message, expected);
+      return assertEquals(runStorm(genes, subject).violation, null);
+    }
+    throw new Error(`${MAX_SEEDS} storms have missed it`);
+  });
+}
+
+const WRONG_RESULTS = {
+  "breaks check": [["record", ["nobody", 1]], /check\(\) failed: a result has the amount 1/],
+  "throws": [["record", 7], /the timer .*record.*TypeError/],
+  "is unknown": [["recrod"], /recrod/],
+  "is no command": ["done", /the action notify: "command" must be/],
+} as const;
+
+for (const [name, [result, expected]] of Object.entries(WRONG_RESULTS)) {
+  Deno.test(`the dry run reports a worker's result that ${name}`, () => {
+    const actions = { ...Payouts.definition.actions!, notify: action<string>({ sample: () => result as never }) };
+    const Wrong = defineMachine({ ...Payouts.definition, actions, sample: () => ["pay", ["notify", 0]] });
+    const { commands, what, why } = dryRun(() => new Wrong()).mistake!;
+    assertMatch(commands.join(" "), /^\["pay",\["notify",0\]\] \(worker \d+ runs\)$/);
+    assertMatch(`${what} ${why}`, expected);
+  });
+}
+
+Deno.test("the dry run reports an action whose conversion throws", () => {
+  const calls = { 2: { transfer: { argument: () => JSON.parse("") } } };
+  const Wrong = defineMachine({ ...NewPayouts.definition, calls });
+  assertMatch(
+    dryRun(() => new Wrong(), () => new Payouts()).mistake!.what,
+    /the action transfer: it cannot be converted/,
+  );
+});

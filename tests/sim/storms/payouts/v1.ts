@@ -1,0 +1,3 @@
+import { payouts } from "./definition.ts";
+
+export default payouts(1);
