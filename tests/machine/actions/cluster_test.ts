@@ -1,0 +1,84 @@
+import { assert, assertEquals, assertThrows } from "../../assert.ts";
+import { DeployCluster } from "../deploys/deploy_cluster.ts";
+import { MODES, NAMES } from "../machine_cluster.ts";
+import { ClusterPost } from "./cluster_post.ts";
+import { FINAL, Post, postWith, recording } from "./post.ts";
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`a claim outlasts a restart of all nodes, and its result takes effect once, ${mode}`, () => {
+    const post = new ClusterPost(new DeployCluster(Post, { nodeClass }));
+    const mail = post.begin();
+    post.cluster.restart(NAMES);
+    assert(post.finish(mail, recording("sent")));
+    post.cluster.restart(NAMES);
+    assert(!post.finish(mail, recording("sent")));
+    assertEquals(post.cluster.everywhere("log"), ["sent"]);
+  });
+}
+
+Deno.test("in a full store, workers claim, renew, release, fail and finish", () => {
+  const post = new ClusterPost();
+  post.order({ count: 3 });
+  post.fill();
+  assertThrows(() => post.order(), Error, "full");
+  const [released, failed, finished] = post.claim({ limit: 3 });
+  assert(post.renew(finished!));
+  assert(post.finish(released!, { release: true }));
+  assert(post.finish(failed!, { error: "", retry: false }));
+  assert(post.finish(finished!, recording("sent")));
+  assertEquals(post.log(), ["sent"]);
+  assertEquals(post.states(), ["waiting", "failed"]);
+});
+
+Deno.test("a result that finds no room leaves its claim valid", () => {
+  const post = new ClusterPost();
+  const mail = post.begin();
+  const text = "x".repeat(9000);
+  post.fill();
+  assertThrows(() => post.finish(mail, recording(text)), Error, "full");
+  assert(post.renew(mail));
+  post.setQuota(1e6);
+  assert(post.finish(mail, recording(text)));
+  assertEquals(post.log(), [text]);
+});
+
+Deno.test("in a full store, an action whose last worker has died does not block its queue", () => {
+  const post = new ClusterPost(new DeployCluster(postWith({ attempts: 1 })));
+  post.begin({ count: 2 });
+  post.fill();
+  post.wait(10_000);
+  assertEquals(post.claim({ limit: 2 }).length, 1);
+  assertEquals(post.states(), ["failed", "running"]);
+});
+
+Deno.test("a full store drops failed timers, but no failed action or result", () => {
+  const post = new ClusterPost();
+  const text = "x".repeat(3000);
+  post.do("setBroken", true);
+  post.order({ name: "record", text });
+  post.finish(post.begin({ text }), FINAL);
+  post.finish(post.begin(), recording(text));
+  const last = post.begin();
+  post.wait(0);
+  post.fill();
+  post.finish(last, recording("fails without room"));
+  post.wait(3000);
+  const { failed, dropped } = post.cluster.node("B").health.status(null).timers!;
+  assertEquals({ failed, dropped }, { failed: 2, dropped: 1 });
+  post.setQuota(1e6);
+  post.do("setBroken", false);
+  post.do(".timers.retry", { state: "failed" });
+  post.wait(5000);
+  assertEquals(post.log().sort(), ["fails without room", text]);
+  assertEquals(post.claim().length, 1);
+});
+
+Deno.test("under protocol version 6, only the calls that need actions are refused, until the upgrade", () => {
+  const post = new ClusterPost(new DeployCluster(Post, { newestVersion: 6 }));
+  assertThrows(() => post.order(), Error, "unavailable: actions need protocol version 7");
+  assertThrows(() => post.claim(), Error, ".actions.claim");
+  post.order({ name: "record" });
+  assertEquals(post.log(), ["hi"]);
+  post.cluster.restart(NAMES, { newestVersion: 7 });
+  assert(post.finish(post.begin()));
+});

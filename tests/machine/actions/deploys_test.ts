@@ -1,0 +1,123 @@
+import { action, defineMachine, eachTimer, type StateMachine, walk } from "../../../src/machine/machine.ts";
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
+import { ClusterPost } from "./cluster_post.ts";
+import { FINAL, Post, recording, standalone } from "./post.ts";
+
+const changed = (changes: object): new () => StateMachine => defineMachine({ ...Post.definition, ...changes });
+const second = (changes: object): new () => StateMachine => changed({ version: 2, migrations: { 2: [] }, ...changes });
+/** A repeated conversion shows as a second mark. */
+const mark = (text: string): string => `${text}!`;
+const broken = (): never => JSON.parse("") as never;
+
+const CONVERSIONS: Readonly<Record<string, (name: string) => object>> = {
+  calls: (name) => ({ calls: { 2: { [name]: { argument: mark } } } }),
+  eachTimer: (name) => ({ migrations: { 2: eachTimer(name, mark) }, calls: { 2: {} } }),
+  "calls with eachTimer": (name) => ({ ...CONVERSIONS.eachTimer!(name), ...CONVERSIONS.calls!(name) }),
+};
+
+for (const [means, converting] of Object.entries(CONVERSIONS)) {
+  Deno.test(`${means} converts the argument of each action once, and older workers get no more`, () => {
+    const post = new ClusterPost();
+    post.finish(post.begin({ text: "failed" }), FINAL);
+    const running = post.begin({ text: "running" });
+    post.order({ text: "waiting" });
+    post.cluster.deploy(second(converting("mail")));
+    post.order({ text: "new" });
+    assertThrows(() => post.claim({ version: 1 }), Error, "deploy the newer worker");
+    assert(post.finish(running, { release: true }));
+    post.do(".timers.retry", { state: "failed" });
+    const texts = post.claim({ limit: 9 }).map(({ argument }) => argument);
+    assertEquals(texts.sort(), ["failed!", "new", "running!", "waiting!"]);
+  });
+
+  Deno.test(`${means} converts the results of older workers once, also after the migration`, () => {
+    const post = new ClusterPost();
+    post.do("setBroken", true);
+    post.finish(post.begin(), recording("failed"));
+    const running = post.begin({ count: 3 });
+    post.cluster.deploy(second(converting("record")));
+    post.do("setBroken", false);
+    post.do(".timers.retry", { state: "failed" });
+    post.finish(running, recording("late"));
+    post.finish(post.claim({ version: 1 })[0]!, recording("old"));
+    post.finish(post.claim({ version: 2 })[0]!, recording("new"));
+    assertEquals(post.log().sort(), ["failed!", "late!", "new", "old!"]);
+  });
+}
+
+Deno.test("a late result passes the conversions of all versions in order, also if it is stored between them", () => {
+  const post = standalone();
+  const early = post.begin();
+  const late = post.begin();
+  const migrations = { 2: eachTimer("record", (text: string) => `${text} 2`) };
+  post.deploy(second({ migrations }));
+  post.finish(early, recording("early"));
+  post.deploy(changed({
+    version: 4,
+    migrations: { ...migrations, 3: [], 4: eachTimer("record", (text: string) => `${text} 4`) },
+    calls: { 2: {}, 3: { record: { argument: (text: string) => `${text} 3` } }, 4: {} },
+  }));
+  post.finish(late, recording("late"));
+  assertEquals(post.log(), ["early 2 3 4", "late 2 3 4"]);
+});
+
+Deno.test("a late result follows the renaming of its command", () => {
+  const post = new ClusterPost();
+  const mail = post.begin();
+  const { record: note, ...others } = Post.definition.commands;
+  post.cluster.deploy(second({ commands: { ...others, note }, calls: { 2: { record: { as: "note" } } } }));
+  post.finish(mail, recording("sent"));
+  assertEquals(post.log(), ["sent"]);
+});
+
+Deno.test("an action whose conversion throws has failed, and does not block the others", () => {
+  const post = standalone();
+  post.order();
+  post.deploy(second({ calls: { 2: { mail: { argument: broken } } } }));
+  const ids = post.order();
+  assertEquals(post.claim({ limit: 2 }).map(({ id }) => id), ids);
+  assertStringIncludes(post.listed({ state: "failed" })[0]!.error!, "cannot be converted");
+});
+
+Deno.test("a worker that is ahead of the data gets no actions", () => {
+  const post = standalone();
+  post.order();
+  assertThrows(() => post.claim({ version: 2 }), Error, "finish the deploy");
+  post.deploy(second({}));
+  assertEquals(post.claim({ version: 2 })[0]!.attempt, 1);
+});
+
+Deno.test("a version without calls gives older workers no actions, but takes their results", () => {
+  const post = standalone();
+  const running = post.begin({ count: 2 });
+  post.deploy(second({ migrations: { 2: eachTimer("record", mark) } }));
+  assertThrows(() => post.claim({ version: 1 }), Error, "deploy the newer worker");
+  post.finish(running, recording("late"));
+  assertEquals(post.log(), ["late!"]);
+});
+
+Deno.test("adding an action needs no new version, and a rollback strands none", () => {
+  const post = new ClusterPost();
+  post.cluster.deploy(changed({ actions: { ...Post.definition.actions, fax: action<string>() } }));
+  const ids = post.order({ name: "fax" });
+  post.cluster.deploy(Post);
+  assertEquals(post.claim({ name: "fax" }).map(({ id }) => id), ids);
+});
+
+Deno.test("calls cannot rename an action", () => {
+  assertThrows(() => new (second({ calls: { 2: { letter: { as: "mail" } } } }))(), Error, "declare both names");
+});
+
+Deno.test("while a migration closes the machine, running actions go on, and their results wait", () => {
+  const post = new ClusterPost();
+  post.do("record", "first");
+  const mail = post.begin();
+  post.cluster.deploy(second({ migrations: { 2: walk("log", broken) } }));
+  assertThrows(() => post.do("record", "closed"), Error, "unavailable");
+  assert(post.renew(mail));
+  assert(post.finish(mail, recording("sent")));
+  post.wait(1000);
+  assertEquals(post.states(), ["waiting"]);
+  post.cluster.deploy(second({ migrations: { 2: walk("log", () => {}) } }));
+  assertEquals(post.log(), ["first", "sent"]);
+});

@@ -1,0 +1,110 @@
+import { nextPageCall } from "../../../src/cli/shared/pages.ts";
+import { timerActivity } from "../../../src/node/machine/keyed/timer_report.ts";
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
+import { start } from "../../cli/backup_cluster.ts";
+import { systemTest } from "../../permissions.ts";
+import { ALL_WELL } from "../deploys/deploy_cluster.ts";
+import { assertSeen, observe } from "../operator_view.ts";
+import { ClusterPost } from "./cluster_post.ts";
+import { FINAL, Post, type PostCalls, recording, standalone } from "./post.ts";
+
+/** Returns the ID of a new action in each state. */
+function oneOfEach(post: PostCalls): Record<"failed" | "running" | "waiting" | "pending", string> {
+  const failed = post.begin({ text: "private" });
+  post.finish(failed, FINAL);
+  return {
+    failed: failed.id,
+    running: post.begin().id,
+    waiting: post.order()[0]!,
+    pending: post.order({ inMs: 1e6 })[0]!,
+  };
+}
+
+Deno.test(".timers lists and cancels actions by their state", () => {
+  const post = standalone();
+  const ids = oneOfEach(post);
+  const { action, attempt, attempts, error } = post.listed({ id: ids.failed })[0]!;
+  assertEquals({ action, attempt, attempts, error }, { action: true, attempt: 1, attempts: 20, error: FINAL.error });
+  assertEquals(post.listed({ name: "mailAll" }), []);
+  for (const [state, id] of Object.entries(ids)) {
+    assertEquals(post.listed({ state }).map(({ id }) => id), [id]);
+    assertEquals(post.do(".timers.cancel", { name: "mail", state }), { cancelled: 1 });
+  }
+  assertEquals(post.listed(), []);
+});
+
+Deno.test(".timers.retry gives a failed action all its attempts, ends a pause, and leaves the others alone", () => {
+  const post = standalone();
+  const paused = post.begin();
+  post.finish(paused, { error: "timeout" });
+  const { failed, waiting } = oneOfEach(post);
+  assertEquals(post.do(".timers.retry", { name: "mail", as: "record" }), { retried: 0 });
+  assertEquals(post.do(".timers.retry", { name: "mail" }), { retried: 2 });
+  const attempts = Object.fromEntries(post.claim({ limit: 9 }).map(({ id, attempt }) => [id, attempt]));
+  assertEquals(attempts, { [paused.id]: 2, [failed]: 1, [waiting]: 1 });
+});
+
+Deno.test("the pages of an operator's call reach each action, failed timer and failed result once", () => {
+  const post = standalone();
+  const text = "x".repeat(9000);
+  const total = (...call: unknown[]): number => {
+    const counts: number[] = [];
+    for (let value: string | null = JSON.stringify(call); value !== null;) {
+      const answer: { retried?: number; cancelled?: number } = post.do(...JSON.parse(value));
+      counts.push(answer.retried ?? answer.cancelled!);
+      value = nextPageCall("commands", value, JSON.stringify(answer));
+    }
+    assert(counts.length > 2, `${counts.length} pages`);
+    return counts.reduce((a, b) => a + b);
+  };
+  post.do("setBroken", true);
+  for (let count = 0; count < 25; count++) {
+    post.finish(post.begin({ text }), FINAL);
+    post.finish(post.begin(), recording(text));
+    post.order({ name: "record", text });
+  }
+  assertThrows(() => post.wait(1), Error, "broken");
+  assertEquals(total(".timers.retry", { state: "failed" }), 75);
+  assertThrows(() => post.wait(1), Error, "broken");
+  assertEquals(total(".timers.cancel", { state: "all" }), 75);
+  assertEquals(post.listed(), []);
+});
+
+Deno.test("the metrics of timers and failed_timers include actions, without arguments or errors", async () => {
+  const post = new ClusterPost();
+  const { waiting } = oneOfEach(post);
+  await assertSeen(post.cluster, `${ALL_WELL}failed_timers`, "including calls of mail");
+  const { shown } = await observe(post.cluster);
+  for (const secret of ["private", FINAL.error!]) assert(!shown.includes(secret), shown);
+  const activity = timerActivity(post.cluster.node("B").state.store!, post.listed({ id: waiting })[0]!.at + 700);
+  assertEquals(activity, { pending: 2, overdue: 1, overdue_ms: 700, failed: 1 });
+});
+
+Deno.test("waiting_actions names an action that has had no worker for a minute", async () => {
+  const post = new ClusterPost();
+  post.order();
+  post.wait(58_000);
+  await assertSeen(post.cluster, ALL_WELL);
+  post.wait(3000);
+  const { verdict, text, ready } = await observe(post.cluster);
+  assertStringIncludes(verdict, "waiting_actions");
+  assertStringIncludes(text, "the action mail");
+  assertEquals(ready, "ABC");
+  post.claim();
+  post.wait(2000);
+  await assertSeen(post.cluster, ALL_WELL);
+});
+
+systemTest("the actions of a restored backup run again with their IDs, and later claims are lost", async () => {
+  await using cluster = await start(Post, undefined, 2);
+  const post = cluster.client.machine(Post);
+  const send = async (name: string, fields: object) =>
+    Object(await post.do(name as "order", { name: "mail", ...fields })).answer;
+  const [id] = await send("order", {});
+  const backup = await cluster.backup();
+  const [{ claim }] = (await send(".actions.claim", {})).actions;
+  assertEquals(await send(".actions.finish", { results: [{ claim }] }), { lost: [] });
+  await cluster.restore(0, backup, "--overwrite", "--delete");
+  assertEquals(await send(".actions.finish", { results: [{ claim }] }), { lost: [claim] });
+  assertEquals((await send(".actions.claim", {})).actions[0].id, id);
+});
