@@ -84,8 +84,12 @@ export const init: Command = command({
   if (given.join && (!isBare || given.secret)) throw new UsageError(`--join changes an existing ${FILE}: use it alone`);
   if (given.join) return usesBuiltInCluster(terminal) ? writeBuiltInWithJoin(terminal) : setJoin(terminal);
   const nodes = named.length === 0 ? builtInConfiguration.nodes : parseNodeList(named, (why) => new UsageError(why));
-  const secret = given.secret ||
-    [...nodes.values()].some(({ host }) => host !== "localhost" && !literal(host)?.every(isLoopback));
+  const isReachable = nodes.values().some(({ host }) => host !== "localhost" && !literal(host)?.every(isLoopback));
+  // Running this once on each host would create a cluster on each.
+  if (isReachable && nodes.size === 1) {
+    throw new UsageError("name all nodes of the cluster; for a single node on this host, use A=127.0.0.1");
+  }
+  const secret = given.secret || isReachable;
   const configuration = {
     cluster: `cluster-${crypto.randomUUID().slice(0, 8)}`,
     nodes: Object.fromEntries(nodes),
