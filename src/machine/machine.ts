@@ -83,7 +83,8 @@ import { Declaration } from "./keyed/declaration.ts";
 import { runUpkeep } from "./migrations/migrate.ts";
 import { type KeyedFunctions, KeyedMachine } from "./keyed/keyed_machine.ts";
 import { tieUpgradeToVersion, withOwnUpgrade } from "./own_upgrade.ts";
-import { DUE, Versions } from "./versions.ts";
+import { DUE } from "./due.ts";
+import { Versions } from "./versions.ts";
 import { applyWithinLimits, readWithinLimits } from "./node_limits.ts";
 import { fromJson } from "../node/state/json.ts";
 

@@ -17,9 +17,9 @@ import type { Edition, RunPolicy } from "./definition.ts";
 import { FunctionMachine } from "./functions.ts";
 import { KeyedMachine } from "./keyed/keyed_machine.ts";
 import { fromJson } from "../node/state/json.ts";
+import { DUE } from "./due.ts";
 
-/** The method that returns the due timers of a machine without a cluster. */
-export const DUE: unique symbol = Symbol.for("paxos.due") as never;
+export { DUE };
 
 /** The highest allowed `timeLimitMs`, one day. The runtime's timeout must fit in 32 bits. */
 const MAX_TIME_LIMIT_MS = 86_400_000;

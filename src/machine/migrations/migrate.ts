@@ -4,7 +4,8 @@ import { PLACE, type StateMachine, VERSIONS } from "../../node/state/state_machi
 import type { Key } from "../keyed/definition.ts";
 import { encodeKey } from "../keyed/key_encoding.ts";
 import { toJson } from "../keyed/plain_json.ts";
-import { DUE, type Versions } from "../versions.ts";
+import { DUE } from "../due.ts";
+import type { Versions } from "../versions.ts";
 import type { Update } from "../../node/state/entry.ts";
 
 /** The data of an earlier version, for {@link migrate}. */
