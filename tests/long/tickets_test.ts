@@ -28,17 +28,16 @@ class Shop implements AsyncDisposable {
   async start(): Promise<void> {
     // The task keeps existing files, and these have the ports.
     for (const name of ["paxos.json", "start.ts", "main.ts"]) this.project.copy(name);
-    // The first mail to this address ends its process before the outbox learns that it was sent.
+    // The first mail to this address ends its process before the cluster learns that it was sent.
     this.project.edit(
       "main.ts",
-      "client, sendMail,",
-      `client, async (order) => {
-        sendMail(order);
-        const fs = await import("node:fs");
-        if (order.email !== "crash@example.com" || fs.existsSync("crashed")) return;
+      'return ["confirmMail"',
+      `const fs = process.getBuiltinModule("fs");
+      if (order.email === "crash@example.com" && !fs.existsSync("crashed")) {
         fs.writeFileSync("crashed", "");
         process.kill(process.pid, "SIGKILL");
-      },`,
+      }
+      return ["confirmMail"`,
     );
     const task = [
       Deno.execPath(),
@@ -213,6 +212,8 @@ chromiumTest("two browsers compete for seats through crashes and a rolling deplo
   await ann.buy("F1");
   const crash = await until("the sender dies", () => shop.lines("ended with SIGKILL")[1]);
   await until("another process repeats the mail", () => shop.lines("mail to crash@").length >= 2);
+  const [firstKey, secondKey] = shop.lines("mail to crash@").map((line) => /key (\S{36})/.exec(line)![1]);
+  assertEquals(secondKey, firstKey);
   await shop.type("restart", crash[0]!);
 
   await ann.sees("E2, free");

@@ -2,15 +2,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { serve } from "@hono/node-server";
 import { runNode } from "@paxos/client/server";
 import { createApp } from "./app.ts";
-import { runOutbox } from "./outbox.ts";
-import Shop, { type Order } from "./shop.ts";
+import Shop from "./shop.ts";
 
 // Without this, an unhandled rejection in a command would end the process.
 process.on("unhandledRejection", (error) => console.error("unhandled rejection:", error));
 const signalled = new Promise((resolve) => process.on("SIGINT", resolve).on("SIGTERM", resolve));
-
-// Call your mail provider here, with a timeout, and with `order.id` as its idempotency key.
-const sendMail = (order: Order) => console.log(`mail to ${order.email}: order ${order.id}, seats ${order.seats}`);
 
 const [name, port, ...origins] = process.argv.slice(2);
 if (!/^\d+$/.test(port) || +port > 65_535) {
@@ -25,7 +21,11 @@ const node = await runNode({
   log: (event) => "text" in event && console.log(event.text),
 });
 const stopping = new AbortController();
-const outbox = runOutbox(node.client, sendMail, stopping.signal);
+const worker = node.client.machine(Shop).work("sendMail", (order, { id }) => {
+  // Await your mail provider here, with a timeout, and with `id` as its idempotency key.
+  console.log(`mail to ${order.email}: order ${order.id}, seats ${order.seats}, key ${id}`);
+  return ["confirmMail", order.id];
+}, { signal: stopping.signal });
 const server = serve({ fetch: createApp(node, stopping.signal, origins).fetch, hostname: "127.0.0.1", port: +port });
 server.on("listening", () => console.log(`listening on http://127.0.0.1:${port}, PID ${process.pid}`));
 
@@ -35,7 +35,7 @@ stopping.abort();
 // A proxy keeps sending requests until it has seen `/serving` fail.
 await sleep(Number(process.env.DRAIN_MS ?? 0));
 const closed = new Promise((resolve) => server.close(resolve));
-await Promise.race([Promise.all([outbox, closed]), sleep(5000, null, { ref: false })]);
+await Promise.race([Promise.all([worker, closed]), sleep(5000, null, { ref: false })]);
 if (await node.stop()) process.exitCode = 1;
 // The last responses get a second. Open connections would keep the process alive for longer.
 setTimeout(() => process.exit(), 1000).unref();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setTime } from "@paxos/client/machine";
+import { claimActions, setTime } from "@paxos/client/machine";
 import { runNode } from "@paxos/client/server";
 import { createApp } from "./app.ts";
 import Shop from "./shop.ts";
@@ -17,22 +17,14 @@ test("a hold expires after a minute", () => {
   assert.throws(() => shop.do("buy", { seats: ["A1"], ...ann }), { data: { code: "not_held", seat: "A1" } });
 });
 
-test("a mail returns to the outbox until a worker confirms it", () => {
+test("an order is confirmed once its mail is sent", () => {
   const shop = new Shop();
   shop.do("hold", { seat: "A1", ...ann });
-  const { id } = shop.do("buy", { seats: ["A1"], ...ann });
-  for (const now of [0, 15_000]) {
-    setTime(shop, now);
-    const key = shop.ask("nextMail")!;
-    assert.equal(shop.do("claimMail", key)?.id, id);
-    assert.equal(shop.do("claimMail", key), null);
-  }
-  // This confirmation is late: the mail is back in the outbox.
-  setTime(shop, 30_000);
-  shop.do("confirmMail", id);
-  assert.equal(shop.do("claimMail", shop.ask("nextMail")!), null);
-  setTime(shop, 45_000);
-  assert.equal(shop.ask("nextMail"), null);
+  shop.do("buy", { seats: ["A1"], ...ann });
+  const [mail] = claimActions(shop, "sendMail");
+  assert.equal(shop.ask("orders", ann.email)[0].confirmed, false);
+  mail.finish(["confirmMail", mail.argument.id]);
+  assert.equal(shop.ask("orders", ann.email)[0].confirmed, true);
 });
 
 test("only the holder can buy a seat, and a repeated purchase gets the same order", async (t) => {

@@ -1,9 +1,8 @@
 import process from "node:process";
-import { collection, defineMachine, Refusal, withSchema } from "@paxos/client/machine";
+import { action, collection, defineMachine, Refusal, withSchema } from "@paxos/client/machine";
 import { z } from "zod";
 
 const HOLD_MS = 60_000;
-const RESEND_MS = 15_000;
 const SEATS = [..."ABCDE"].flatMap((row) => Array.from({ length: 10 }, (_, index) => `${row}${index + 1}`));
 
 const Seat = z.enum(SEATS, "no such seat");
@@ -15,7 +14,6 @@ const Seats = z.array(Seat).min(1).refine((seats) => new Set(seats).size === sea
 const Purchase = z.object({ seats: Seats, token: Token, name: z.string().min(1).max(80), email: Email });
 
 export type Order = { id: string; seats: string[]; name: string; email: string; at: number; confirmed: boolean };
-type MailKey = [queuedAt: number, orderId: string];
 
 export default defineMachine({
   name: "tickets",
@@ -29,8 +27,8 @@ export default defineMachine({
     holds: collection<string, { token: string; until: number; timer: string }>(),
     sold: collection<string, { orderId: string }>(),
     orders: collection<string, Order>().index("byEmail", (order) => [order.email, order.at]),
-    outbox: collection<MailKey, true>(),
   },
+  actions: { sendMail: action<Order>() },
   commands: {
     hold: withSchema(Hold, ({ holds, sold }, { seat, token }, { now }, timers) => {
       if (holds.get(seat) || sold.get(seat)) throw new Refusal({ code: "taken", seat });
@@ -44,7 +42,7 @@ export default defineMachine({
       timers.cancel(holds.get(seat)?.timer);
       holds.delete(seat);
     }),
-    buy: withSchema(Purchase, ({ holds, sold, orders, outbox }, { seats, token, name, email }, { now }, timers) => {
+    buy: withSchema(Purchase, ({ holds, sold, orders }, { seats, token, name, email }, { now }, timers) => {
       const id = crypto.randomUUID();
       for (const seat of seats) {
         // A refusal also undoes the writes for the earlier seats.
@@ -53,19 +51,11 @@ export default defineMachine({
         holds.delete(seat);
         sold.set(seat, { orderId: id });
       }
-      orders.set(id, { id, seats, name, email, at: now, confirmed: false });
-      outbox.set([now, id], true);
+      const order = { id, seats, name, email, at: now, confirmed: false };
+      orders.set(id, order);
+      timers.schedule(now, "sendMail", order);
       return { id };
     }),
-    /** Gives a mail to the first worker that asks. It returns to the outbox unless that worker confirms it in time. */
-    claimMail({ orders, outbox }, [queuedAt, id]: MailKey, { now }, timers) {
-      if (!outbox.delete([queuedAt, id]) || orders.get(id)?.confirmed) return null;
-      timers.schedule(now + RESEND_MS, "requeueMail", id);
-      return orders.get(id);
-    },
-    requeueMail({ orders, outbox }, id: string, { now }) {
-      if (!orders.get(id)?.confirmed) outbox.set([now, id], true);
-    },
     confirmMail: ({ orders }, id: string) => orders.set(id, { ...orders.get(id)!, confirmed: true }),
   },
   queries: {
@@ -74,6 +64,5 @@ export default defineMachine({
     orders: withSchema(Email, ({ orders }, email) => {
       return orders.byEmail.scan({ prefix: [email], reverse: true, limit: 50 }).map(([, order]) => order);
     }),
-    nextMail: ({ outbox }) => outbox.scan({ limit: 1 }).at(0)?.[0],
   },
 });
