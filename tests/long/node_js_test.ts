@@ -39,6 +39,15 @@ systemTest("the Node.js guide works as it is written, and its package installs n
   assertEquals([await project.kill("A", "SIGTERM"), await project.kill("B", "SIGINT")], [0, 0]);
 }, { needs });
 
+systemTest("the guide's machine in several files has its types with the package, tsc and Zod", async () => {
+  await using project = await Project.create();
+  for (const name of ["schema.ts", "members.ts", "club.ts", "mistakes.ts"]) {
+    project.write(name, read(`tests/machine/examples/club/${name}`).text.replaceAll("@paxos/paxos", "@paxos/client"));
+  }
+  project.write("email.ts", 'import { z } from "zod"; export const Email = z.email();');
+  await project.run("node_modules/.bin/tsc");
+}, { needs });
+
 systemTest("the guide's service survives a command that forgets a promise, but only with its handler", async () => {
   await using project = await Project.create();
   project.edit("shop.ts", "holds.set(", 'Promise.reject(new Error("forgotten")); holds.set(');
@@ -136,10 +145,10 @@ systemTest("a cluster of both runtimes upgrades a machine that they print differ
       name: "rooms",
       collections: { rooms: collection() },
       commands: { book: ({ rooms }, room) => rooms.set((room as string).trim(), true) },
-      queries: { nextMail: () => null },
     });`,
   );
   project.edit("main.ts", "./shop.ts", "./rooms.ts");
+  project.edit("main.ts", /^const worker = .*?^}.*?;/ms, "const worker = null;");
   const startAll = async () => {
     for (const name of [...project.running.keys()]) await project.kill(name);
     await Promise.all([project.start("A"), project.start("B"), project.start("C", "paxos serve C --node rooms.ts")]);
