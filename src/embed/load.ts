@@ -10,17 +10,6 @@ import { PLACE, type StateMachine } from "../node/state/state_machine.ts";
  * Replaces the data of a machine without a cluster with a backup, runs its migrations, and returns it. Its clock is
  * `now`, or else the modification time of the file. No timer runs before `setTime`.
  *
- * ```ts
- * import { collection, collectionsOf, defineMachine } from "@paxos/paxos/machine";
- * import { load } from "@paxos/paxos/server";
- *
- * const Stock = defineMachine({ name: "stock", collections: { stock: collection<string, number>() }, commands: {} });
- *
- * function soldOut(backup: string) {
- *   return collectionsOf(load(new Stock(), backup)).stock.scan().filter(([, left]) => left === 0);
- * }
- * ```
- *
  * @throws {Error} If the file is invalid or does not fit the machine, or if a migration or an index fails.
  */
 export function load<M extends StateMachine>(machine: M, path: string, options: { readonly now?: number } = {}): M {

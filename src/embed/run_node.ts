@@ -12,6 +12,19 @@
  * console.log((await node.client.propose("hello")).outcome); // chosen
  * ```
  *
+ * `load` reads a backup into a machine, and needs no node:
+ *
+ * ```ts
+ * import { collection, collectionsOf, defineMachine } from "@paxos/paxos/machine";
+ * import { load } from "@paxos/paxos/server";
+ *
+ * const Stock = defineMachine({ name: "stock", collections: { stock: collection<string, number>() }, commands: {} });
+ *
+ * function soldOut(backup: string) {
+ *   return collectionsOf(load(new Stock(), backup)).stock.scan().filter(([, left]) => left === 0);
+ * }
+ * ```
+ *
  * @module
  */
 import { FollowingNode, MasterNode } from "../mod.ts";
