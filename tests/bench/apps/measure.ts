@@ -31,7 +31,12 @@ async function repeat(call: () => Promise<void>, callers: number, isOver: () => 
   return latenciesMs;
 }
 
-async function measure(database: Database, work: () => Promise<number[]>, items?: number): Promise<Round> {
+/** `work` returns the latencies of its calls. */
+export async function measure(
+  database: Pick<Database, "pids" | "settle" | "pool">,
+  work: () => Promise<number[]>,
+  items?: number,
+): Promise<Round> {
   const serversBefore = cpuUsWithChildren(database.pids());
   const callersBefore = cpuUsage();
   const { ms, result: latenciesMs } = await timed(work);

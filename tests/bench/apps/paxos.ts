@@ -6,7 +6,7 @@ import { until } from "../../support/until.ts";
 import type { App, Database, System } from "./database.ts";
 import type Shop from "./machines/shop.ts";
 
-const PATIENT = { timeoutMs: 120_000 };
+export const PATIENT = { timeoutMs: 120_000 };
 /** A query may read only so much, so the audit adds up pages. */
 const SALES_PER_QUERY = 5000;
 const POLLING = { intervalMs: 50, timeoutMs: 600_000 };
@@ -20,13 +20,25 @@ export function paxosSystem(heading: string, program: readonly string[]): System
   };
 }
 
-function expectChosen(result: { outcome: string; reason?: string }): void {
+export function expectChosen(result: { outcome: string; reason?: string }): void {
   if (result.outcome !== "chosen") throw new Error(`a command has failed: ${result.reason}`);
 }
 
-function answerOf<Answer>(result: { outcome: "value"; answer: Answer } | { reason: string }): Answer {
+export function answerOf<Answer>(result: { outcome: "value"; answer: Answer } | { reason: string }): Answer {
   if ("reason" in result) throw new Error(`a query has failed: ${result.reason}`);
   return result.answer;
+}
+
+export function serversOf(cluster: Cluster): Pick<Database, "pids" | "settle"> {
+  return {
+    pids: () => [...cluster.running.values()].map(({ pid }) => pid),
+    async settle() {
+      for (const node of cluster.names) {
+        const read = () => cluster.client.kv.get("absent", { node });
+        await until(`node ${node} serves a read`, read, { holds: ({ outcome }) => outcome === "value" });
+      }
+    },
+  };
 }
 
 async function start(
@@ -44,13 +56,7 @@ async function start(
   const client = stack.adopt(await PaxosClient.fromConfig(cluster.configFile), (opened) => opened.close());
   const machine = client.machine<typeof Shop>(PATIENT);
   return {
-    pids: () => [...cluster.running.values()].map(({ pid }) => pid),
-    async settle() {
-      for (const node of cluster.names) {
-        const read = () => cluster.client.kv.get("absent", { node });
-        await until(`node ${node} serves a read`, read, { holds: ({ outcome }) => outcome === "value" });
-      }
-    },
+    ...serversOf(cluster),
     open: (names, balance) => machine.do("open", { names, balance }).then(expectChosen),
     transfer: (from, to, amount) => machine.do("transfer", { from, to, amount }).then(expectChosen),
     balance: async (name) => answerOf(await machine.ask("balance", name)),

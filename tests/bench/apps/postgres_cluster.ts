@@ -25,6 +25,8 @@ jit = off
 
 export interface PostgresCluster {
   readonly pids: number[];
+  /** How another client reaches the primary. */
+  readonly login: Readonly<{ host: string; port: number; user: string; database: string }>;
   /** Returns a pool of connections to the primary, which opens them on demand. */
   connect(size: number): Sql;
   settle(): Promise<unknown>;
@@ -47,11 +49,8 @@ export async function startPostgresCluster(bin: string, stack: AsyncDisposableSt
   // Each data directory is named after its server's port.
   const serve = (port: number) =>
     startServer(`${bin}/postgres`, optionsWith(`-D ${port} -p ${port}`), "SIGQUIT", stack);
-  const connect = (max: number) =>
-    stack.adopt(
-      postgres({ host: HOST, port, user: "bench", database: "postgres", max }),
-      (sql) => sql.end({ timeout: 0 }),
-    );
+  const login = { host: HOST, port, user: "bench", database: "postgres" };
+  const connect = (max: number) => stack.adopt(postgres({ ...login, max }), (sql) => sql.end({ timeout: 0 }));
 
   outputOf(`${bin}/initdb`, optionsWith(`-D ${port} -U bench -A trust -E UTF8 --no-locale --no-sync`));
   Deno.writeTextFileSync(`${cwd}/${port}/postgresql.conf`, SETTINGS, { append: true });
@@ -68,5 +67,5 @@ export async function startPostgresCluster(bin: string, stack: AsyncDisposableSt
     sql`select pid from pg_stat_replication where sync_state = 'quorum' and replay_lsn >= sent_lsn`;
   const settle = () => until("both standbys are up to date", upToDate, { holds: ({ length }) => length === 2 });
   await settle();
-  return { pids, connect, settle };
+  return { pids, login, connect, settle };
 }

@@ -1,7 +1,12 @@
 // The tables of the benchmark.
 import { formatTable, median, rounded, withBestInBold } from "../table.ts";
 import type { Round } from "./measure.ts";
-import type { Result } from "./schedule.ts";
+
+export interface TitledRounds {
+  readonly row: { readonly title: string };
+  /** The rounds of each system. */
+  readonly rounds: readonly (readonly Round[])[];
+}
 
 /** A column that divides one system's figures by another's. Both are indexes of systems. */
 export interface Ratio {
@@ -20,10 +25,10 @@ const DETAILS = [
 export function formatResults(
   headings: readonly string[],
   ratios: readonly Ratio[],
-  results: readonly Result[],
+  results: readonly TitledRounds[],
   hasDetails: boolean,
 ): string[] {
-  const table = (name: keyof Round, title: string, shown: readonly Result[]) => {
+  const table = (name: keyof Round, title: string, shown: readonly TitledRounds[]) => {
     const lines = shown.flatMap(({ row, rounds }) => {
       const figures = rounds.map((own) => own.map((round) => round[name]));
       if (figures.flat().every(Number.isNaN)) return [];

@@ -1,0 +1,37 @@
+// Actions on three `paxos serve` nodes with default settings.
+import { PaxosClient } from "../../../src/client/client.ts";
+import { fromFileUrl } from "../../../src/system/platform/paths.ts";
+import { Cluster } from "../../support/cluster.ts";
+import { range } from "../apps/data.ts";
+import { answerOf, expectChosen, PATIENT, serversOf } from "../apps/paxos.ts";
+import Mail from "./machine.ts";
+import { type Queue, WORKERS } from "./queue.ts";
+
+export async function startPaxos(stack: AsyncDisposableStack): Promise<Queue> {
+  const serveArgs = ["--quiet", "--node", fromFileUrl(new URL("machine.ts", import.meta.url))];
+  const cluster = stack.use(await Cluster.create({ serveArgs }));
+  await cluster.start();
+  await cluster.until("A", "the store has a quota", ({ usage }) => Boolean(usage?.quota));
+  const connect = async () => stack.use(await PaxosClient.fromConfig(cluster.configFile)).machine(Mail);
+  const workers = await Promise.all(range(0, WORKERS).map(connect));
+  const mail = cluster.client.machine(Mail, PATIENT);
+  return {
+    heading: "`paxos`",
+    ...serversOf(cluster),
+    add: (jobs) => mail.do("add", jobs).then(expectChosen),
+    work(handle, { concurrency }, round) {
+      const stopping = new AbortController();
+      const options = { concurrency, signal: stopping.signal };
+      for (const worker of workers) {
+        const ended = worker.work("send", (job) => ["record", { order: job.order, receipt: handle(job) }], options);
+        round.defer(() => ended);
+      }
+      round.defer(() => stopping.abort());
+    },
+    countResults: async (from) => answerOf(await mail.ask("count", from)),
+    async isEmpty() {
+      const read = await cluster.client.get({ key: '[".timers",{"state":"all"}]', ...PATIENT });
+      return read.outcome === "value" && JSON.parse(read.value!).timers.length === 0;
+    },
+  };
+}
