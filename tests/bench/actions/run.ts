@@ -1,5 +1,5 @@
-// Three workers empty a backlog of jobs, as actions and with pg-boss. Each system has three durable copies on the disk of
-// TMPDIR. It runs in a network namespace, which needs root on Linux, and takes postgres from the PATH.
+// Three workers empty a backlog of jobs, as actions and with pg-boss. Each system has three durable copies on the disk
+// of TMPDIR. It runs in a network namespace, which needs root on Linux, and takes postgres from the PATH.
 //
 //   deno task bench actions [--jobs 10000] [--rounds 3]
 //
