@@ -4,7 +4,7 @@ import type { Claim } from "../../node/state/actions.ts";
 import { fromJson } from "../../node/state/json.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { actionSamples } from "../../sim/storms/action_samples.ts";
-import type { Diagnosis } from "./replica_pair.ts";
+import type { Diagnosis } from "./diagnosis.ts";
 
 /** Each has its own random numbers, which shrinking therefore leaves alone. */
 export const WORKERS: readonly string[] = Array.from({ length: 15 }, (_, index) => `(worker ${index + 1} runs)`);

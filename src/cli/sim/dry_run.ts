@@ -9,18 +9,10 @@ import type { View } from "../../sim/storms/machine_view.ts";
 import { WORKERS } from "./action_steps.ts";
 import type { AlteredResults } from "./altered_results.ts";
 import { sampleInDeploy } from "./bound_samples.ts";
+import type { Diagnosis, Failure } from "./diagnosis.ts";
 import type { FailedWrites } from "./failed_writes.ts";
 import { definitionOf } from "./machine_definition.ts";
-import {
-  type Diagnosis,
-  type Failure,
-  MIN_ROUND,
-  PAUSES,
-  ReplicaPair,
-  UPGRADE,
-  UPGRADE_RULE,
-  upgraded,
-} from "./replica_pair.ts";
+import { MIN_ROUND, PAUSES, ReplicaPair, UPGRADE, UPGRADE_RULE, upgraded } from "./replica_pair.ts";
 import { newTally, type Tally } from "./tallies.ts";
 import { resetTimeLimit } from "./time_limit.ts";
 

@@ -14,6 +14,7 @@ import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { nameOf } from "../../node/machine/calls/call_names.ts";
 import type { AlteredResults } from "./altered_results.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
+import { type Diagnosis, divergenceAdvice } from "./diagnosis.ts";
 import { FailedWrites } from "./failed_writes.ts";
 import { indexFunctionCheck, OLD_ITEM_RULE } from "./index_functions.ts";
 import { accidentalRefusal, timerRule } from "./refusals.ts";
@@ -41,20 +42,6 @@ export const PAUSES: ReadonlyMap<string, number> = new Map<string, number>(
     .flatMap(([unit, ms]) => [1, 5, 50].map((count) => [`(${count} ${unit} later)`, count * ms] as const)),
 );
 
-/** A bug in a state machine, with the commands that reproduce it. */
-export interface Failure {
-  /** The last command triggers the bug. */
-  readonly commands: readonly string[];
-  /** The symptom. */
-  readonly what: string;
-  /** The likely cause or fix. */
-  readonly why: string;
-  /** An error whose stack leads to the mistake. */
-  readonly cause?: unknown;
-  /** Set if real clients would meet the bug too, even though the commands were guessed. */
-  readonly failsForAnyArgument?: true;
-}
-
 /** Applies every upgrade in order, as a new cluster does. Those of a keyed machine are steps of each round instead. */
 export function upgraded(machine: StateMachine): MachineRunner {
   const runner = new Replica(machine);
@@ -64,7 +51,6 @@ export function upgraded(machine: StateMachine): MachineRunner {
 }
 
 type Call = Pick<Update, "value" | "timer">;
-export type Diagnosis = Omit<Failure, "commands">;
 
 /** Two replicas of a state machine. The second is restored from JSON before each command, as after a restart. */
 export class ReplicaPair {
@@ -305,14 +291,6 @@ export class ReplicaPair {
   }
 
   get #divergenceAdvice(): string {
-    if (this.#nondeterministicCalls.size === 0) {
-      if (this.#first.isKeyed()) return "All state must be in the collections: a variable outside is not replicated";
-      return "The state must be plain data, and save() must return all of it";
-    }
-    const instead = this.#definition === null
-      ? "a state machine must be deterministic"
-      : "use now, id and random() from the third argument";
-    const calls = [...this.#nondeterministicCalls.keys()].join(" and ");
-    return `The command called ${calls}, which differs between nodes: ${instead}`;
+    return divergenceAdvice([...this.#nondeterministicCalls.keys()], this.#first.isKeyed(), this.#definition === null);
   }
 }

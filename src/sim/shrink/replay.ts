@@ -5,6 +5,7 @@ import type { Scheduler, Violation } from "../world/events.ts";
 import { type Act, type Letter, letterOf, type Schedule, type ScheduledEvent } from "./schedule.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Subject } from "../storms/subject.ts";
+import { WorkerRequests } from "./worker_requests.ts";
 import { World } from "../world/world.ts";
 
 interface Sent {
@@ -19,13 +20,16 @@ export class Replay implements Scheduler {
   /** The datagrams that the last event has sent. */
   sent: Letter[] = [];
   #channels = new Map<string, Sent[]>();
+  readonly #workers = new WorkerRequests();
   #currentEventId = 0;
   #liveness: LivenessPhase | null = null;
 
   /** Starts the hosts. */
   constructor(readonly schedule: Schedule, readonly subject: Subject) {
+    const options = worldOf(schedule, subject);
     this.world = new World({
-      ...worldOf(schedule, subject),
+      ...options,
+      checkers: [...options.checkers, this.#workers],
       clients: schedule.clients + LIVENESS_CLIENTS,
       scheduler: this,
       shortcuts: new Set(schedule.shortcuts),
@@ -101,6 +105,7 @@ export class Replay implements Scheduler {
   }
 
   #apply(act: Exclude<Act, { kind: "deliver" }>, atMs: number): Act | null {
+    if (act.kind === "request") act = { ...act, request: this.#workers.adapt(act.request) };
     // No timer fires early.
     const dueMs = act.kind === "timer" ? this.world.timers(act.node).get(act.name)?.dueMs ?? 0 : 0;
     return this.world.step(act, Math.max(atMs, dueMs)) ? act : null;

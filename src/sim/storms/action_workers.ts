@@ -1,12 +1,15 @@
 import { Random } from "../../machine/random.ts";
 import { type Claim, CLAIM_MS } from "../../node/state/actions.ts";
+import type { ClientResponse } from "../../node/protocol/requests.ts";
+import { fnv1a } from "../../node/state/hash.ts";
 import { fromJson } from "../../node/state/json.ts";
 import type { Span } from "../faults/fault_profile.ts";
 import { NODE_TIMEOUT_MS } from "../world/client.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Planned } from "../world/events.ts";
 import type { World } from "../world/world.ts";
-import type { ActionSample } from "./action_samples.ts";
+import { type ActionSample, actionsOfAllBuilds } from "./action_samples.ts";
+import type { Subject } from "./subject.ts";
 
 const CLAIM_INTERVAL_MS = 700;
 /** How long a worker stays silent. After the last, another may have its action. */
@@ -16,6 +19,22 @@ const SEND_DELAYS_MS = [0, 400, 1200];
 
 type Schedule = (atMs: number, item: Planned) => void;
 
+/** A replay finds its own claim by the label. That covers the argument, because a result fits no other. */
+type LabelledClaim = Claim & { readonly label: string };
+
+export function isOfWorker({ requestId }: { readonly requestId: string }): boolean {
+  return requestId.startsWith("worker");
+}
+
+/** Returns `null` unless this is the answer to a worker's command. */
+export function claimsIn(response: ClientResponse): LabelledClaim[] | null {
+  if (!isOfWorker(response) || response.result !== "proposed" || response.outcome !== "chosen") return null;
+  const { actions = [] } = fromJson<{ actions?: Claim[] }>(response.text ?? "{}");
+  return actions.map((claim, index) => (
+    { ...claim, label: String(fnv1a(JSON.stringify([response.requestId, index, claim.argument]))) }
+  ));
+}
+
 /** Plays unreliable workers, with a random stream of their own. */
 export class ActionWorkers {
   #random = new Random(0);
@@ -24,6 +43,11 @@ export class ActionWorkers {
   readonly #waiting = new Map<string, ActionSample>();
 
   constructor(readonly world: World, readonly actions: readonly ActionSample[], readonly schedule: Schedule) {}
+
+  static of(world: World, subject: Subject, schedule: Schedule): ActionWorkers | null {
+    const actions = actionsOfAllBuilds(subject);
+    return actions.length > 0 ? new ActionWorkers(world, actions, schedule) : null;
+  }
 
   plan(seed: number, { fromMs, stormMs }: Span): void {
     const random = this.#random = new Random(seed, 141);
@@ -39,22 +63,22 @@ export class ActionWorkers {
   observe({ content }: Datagram): void {
     for (const response of content.kind === "responses" ? content.responses : []) {
       const action = this.#waiting.get(response.requestId);
-      if (action === undefined || response.result !== "proposed" || response.outcome !== "chosen") continue;
+      const claims = claimsIn(response);
+      if (action === undefined || claims === null) continue;
       this.#waiting.delete(response.requestId);
-      const { actions = [] } = fromJson<{ actions?: Claim[] }>(response.text ?? "{}");
-      for (const claim of actions) this.#work(this.world.nowMs, action, claim);
+      for (const claim of claims) this.#work(this.world.nowMs, action, claim);
     }
   }
 
-  #work(sinceMs: number, action: ActionSample, given: Claim): void {
+  #work(sinceMs: number, action: ActionSample, given: LabelledClaim): void {
     const atMs = sinceMs + this.#random.pick(SILENCES_MS);
     this.schedule(atMs, () => {
       const random = this.#random;
-      const { claim, argument } = given;
-      const end = (how: object): void => this.#send(atMs, action, "finish", { results: [{ claim, ...how }] });
+      const { claim, argument, label } = given;
+      const end = (how: object): void => this.#send(atMs, action, "finish", { results: [{ claim, ...how }] }, label);
       const step = random.pick(STEPS);
       if (step === "crash") return;
-      if (step === "renew") this.#send(atMs, action, "renew", { claims: [claim] });
+      if (step === "renew") this.#send(atMs, action, "renew", { claims: [claim] }, label);
       if (step === "finish") end({ command: action.resultOf(() => random.unit(), argument) });
       if (step === "fail") end({ error: "simulated", retry: random.chance(0.9) });
       if (step === "release") end({ release: true });
@@ -63,10 +87,14 @@ export class ActionWorkers {
     });
   }
 
-  #send(atMs: number, action: ActionSample, command: string, fields: object): void {
+  #send(atMs: number, action: ActionSample, command: string, fields: object, label: string = ""): void {
     const hosts = [...this.world.hosts.values()];
-    const requestId = `worker${++this.#requests}`;
-    const session = [Math.max(...hosts.map(({ node }) => node?.instanceNumber ?? 0)), requestId, 1] as const;
+    const requestId = `worker${++this.#requests}/${label}`;
+    const session = [
+      Math.max(...hosts.map(({ node }) => node?.instanceNumber ?? 0)),
+      `worker${this.#requests}`,
+      1,
+    ] as const;
     const update = { value: JSON.stringify([`.actions.${command}`, { name: action.name, ...fields }]), session };
     const request = { operation: "propose", requestId, update, timeoutMs: NODE_TIMEOUT_MS } as const;
     this.#waiting.set(requestId, action);

@@ -7,7 +7,6 @@ import type { Planned, Scheduler, WorldEvent } from "../world/events.ts";
 import { type Cluster, worldOf } from "../world/cluster.ts";
 import { drawLogging, SERVER_LOGGING } from "../world/logging.ts";
 import { drawConfigurations, drawReleases } from "../faults/extra_faults.ts";
-import { actionsOfAllBuilds } from "./action_samples.ts";
 import { ActionWorkers } from "./action_workers.ts";
 import { CustomCommands } from "./custom_commands.ts";
 import { hasBulkWork, isKeyed } from "./machine_view.ts";
@@ -140,8 +139,7 @@ export class Storm implements Scheduler {
     this.#commands = new CustomCommands(this.world, subject, genes.seed);
     const schedule = (atMs: number, item: Planned) => this.#queue.add(atMs, item);
     this.#workload = new StoreWorkload(this.world, schedule);
-    const actions = actionsOfAllBuilds(subject);
-    this.#workers = actions.length > 0 ? new ActionWorkers(this.world, actions, schedule) : null;
+    this.#workers = ActionWorkers.of(this.world, subject, schedule);
     this.#links = subject.faults?.includes("links")
       ? new SlowLinks(this.world, genes.seed, this.stormMs, schedule)
       : null;
@@ -203,8 +201,7 @@ export class Storm implements Scheduler {
 
   #plan(seed: number, fromMs: number): void {
     const generation = ++this.#generation;
-    const { stormMs } = this;
-    const span = { fromMs, stormMs };
+    const span = { fromMs, stormMs: this.stormMs };
     const plan = drawPlan(this.#random, this.nodes, span, 1000 * generation, new Random(this.genes.seed, 76));
     const { calls, faults } = this.#targeting?.thinned(this.#random, plan) ?? plan;
     const others = drawIndependentFaults(this.subject, seed, this.nodes, span);

@@ -1,4 +1,4 @@
-// A claim depends on its time and instance, so a storm with one cannot be shrunk to a story.
+// A lapsed claim takes more events than a story may have.
 import { CLAIM_MS } from "../../../src/node/state/actions.ts";
 import { DATA_VERSION } from "../../../src/node/state/chain_state.ts";
 import type { World } from "../../../src/sim/world/world.ts";

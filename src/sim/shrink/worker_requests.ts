@@ -1,0 +1,32 @@
+import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import type { Checker, Running } from "../checkers/checker.ts";
+import { claimsIn, isOfWorker } from "../storms/action_workers.ts";
+import { getOrInsert } from "../world/get_or_insert.ts";
+
+/** Gives the recorded requests of workers the claims and sessions of a replay, which any removed event may change. */
+export class WorkerRequests implements Checker {
+  #newestInstance = 0;
+  readonly #claims = new Map<string, string>();
+  readonly #adapted = new Map<string, ClientRequest>();
+
+  moment(hosts: Iterable<Running>): null {
+    for (const { node } of hosts) this.#newestInstance = Math.max(this.#newestInstance, node?.instanceNumber ?? 0);
+    return null;
+  }
+
+  answered(response: ClientResponse): null {
+    for (const { label, claim } of claimsIn(response) ?? []) this.#claims.set(label, claim);
+    return null;
+  }
+
+  adapt(request: ClientRequest): ClientRequest {
+    if (request.operation !== "propose" || !isOfWorker(request)) return request;
+    const { requestId, update: { value, session: [openedAt, ...rest] } } = request;
+    const claim = this.#claims.get(requestId.split("/")[1] ?? "") ?? "none";
+    const update = {
+      value: value!.replace(/(?<="claims?":\[?")[^"]*/, claim),
+      session: [Math.min(openedAt, this.#newestInstance || openedAt), ...rest] as const,
+    };
+    return getOrInsert(this.#adapted, requestId, () => ({ ...request, update }));
+  }
+}
