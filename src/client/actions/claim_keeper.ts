@@ -1,4 +1,4 @@
-import { type AttemptEnd, MAX_ACTION_BATCH } from "../../node/state/actions.ts";
+import { MAX_ACTION_BATCH } from "../../node/state/actions.ts";
 import type { FailureKind } from "../api/outcomes.ts";
 import { type HeldClaim, RENEW_MS } from "./held_claim.ts";
 import type { Wakeup } from "./wakeup.ts";
@@ -11,12 +11,7 @@ export type Reply<Answer> =
   | Readonly<{ outcome: "not_chosen" | "unknown"; reason: string; kind?: FailureKind; cause?: string }>;
 
 /** Sends a built-in command for the worker's action. */
-export type Send = <Answer>(command: string, fields: object) => Promise<Reply<Answer>>;
-
-/** Ends an action whose side effect has happened, so that it is not repeated. */
-export function unrecordable(reason: string): AttemptEnd {
-  return { error: `it has run, but its result cannot be recorded: ${reason}`, retry: false };
-}
+export type Send = <Answer>(command: string, fields: object, timeoutMs?: number) => Promise<Reply<Answer>>;
 
 /** Renews a worker's claims, and reports their ends, in batches. Both are safe to repeat. */
 export class ClaimKeeper {
@@ -85,11 +80,10 @@ export class ClaimKeeper {
     }
     const claim = batch[0]!;
     const lacksRoom = reply.cause === "no_room";
-    const isInvalid = reply.outcome === "not_chosen" && reply.kind !== "unavailable";
-    if (batch.length > 1 && (lacksRoom || isInvalid)) return batch.forEach((claim) => claim.isSentAlone = true);
-    // A failure can do without its text. A result that is larger than its action waits for room, and keeps its claim.
+    const mayBeOneResult = lacksRoom || (reply.outcome === "not_chosen" && reply.kind !== "unavailable");
+    if (batch.length > 1 && mayBeOneResult) return batch.forEach((claim) => claim.isSentAlone = true);
+    // A failure can do without its text. A result keeps its claim until there is room, or the token has the right.
     if (lacksRoom && claim.end!.error) claim.end = { ...claim.end, error: "" };
-    else if (isInvalid && claim.end!.command !== undefined) claim.end = unrecordable(reply.reason);
     else await this.wakeup.until(() => this.#isClosed, RETRY_MS);
   }
 }

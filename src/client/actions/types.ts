@@ -5,6 +5,8 @@ import type { Names } from "../../machine/definition.ts";
 export interface WorkOptions {
   /** How many actions this worker runs at once. The default is 10. */
   readonly concurrency?: number | undefined;
+  /** How long a handler may take before its attempt fails. The default is 15 minutes. */
+  readonly timeoutMs?: number | undefined;
   /** Stops the worker. It takes no further actions, and waits for those that are running. */
   readonly signal?: AbortSignal | undefined;
   /** How long after that the signals of their handlers abort. The default is 3,000. */
@@ -15,7 +17,7 @@ export interface WorkOptions {
 
 /** What the handler of an action gets besides its argument. */
 export interface RunningAttempt extends Attempt {
-  /** Aborts if the action is cancelled, the worker stops, or another worker may soon take the action. */
+  /** Aborts if the action is cancelled or times out, the worker stops, or another worker may soon take the action. */
   readonly signal: AbortSignal;
 }
 

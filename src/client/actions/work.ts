@@ -1,6 +1,7 @@
 // Checks the arguments of `work`. The client loads this module with its first worker.
 import type { WorkOptions } from "./types.ts";
-import { ActionWorker, type Calls, type Handler } from "./worker.ts";
+import { ActionWorker, type Calls } from "./worker.ts";
+import type { Handler } from "./attempt.ts";
 import { isActionName } from "../../node/machine/replicated/actions/rows.ts";
 
 const OPTIONS: Readonly<Record<string, readonly [expected: string, isValid: (value: never) => boolean]>> = {
@@ -9,6 +10,7 @@ const OPTIONS: Readonly<Record<string, readonly [expected: string, isValid: (val
     (count: number) => Number.isInteger(count) && count >= 1 && count <= 1000,
   ],
   graceMs: ["a number from 0 to 86400000", (ms: number) => typeof ms === "number" && ms >= 0 && ms <= 86_400_000],
+  timeoutMs: ["a number from 1 to 2000000000", (ms: number) => typeof ms === "number" && ms >= 1 && ms <= 2e9],
   signal: ["an AbortSignal", (signal: AbortSignal) => typeof signal?.addEventListener === "function"],
   onError: ["a function", (callback: unknown) => typeof callback === "function"],
 };
@@ -37,5 +39,11 @@ export function work(
     const [expected, isValid] = OPTIONS[option]!;
     if (value !== undefined && !isValid(value as never)) throw new TypeError(`${option} of work must be ${expected}`);
   }
-  return new ActionWorker(proxy as Calls, { name, version }, handler, options).run();
+  const { commands, version: declared = 1 } = Object(definition);
+  return new ActionWorker(
+    proxy as Calls,
+    { name, version, commands: version === declared ? commands : undefined },
+    handler,
+    options,
+  ).run();
 }

@@ -1,38 +1,42 @@
 // Runs the actions of one name.
 import { endAfterError } from "../../machine/actions/attempt_end.ts";
 import type { Attempt } from "../../machine/actions/definition.ts";
-import { type AttemptEnd, type Claim, CLAIM_MS, MAX_ACTION_BATCH } from "../../node/state/actions.ts";
-import { ClaimKeeper, type Reply, RETRY_MS, type Send, unrecordable } from "./claim_keeper.ts";
+import { type AttemptEnd, CLAIM_MS, type ClaimAnswer, MAX_ACTION_BATCH } from "../../node/state/actions.ts";
+import { callHandler, endWithResult, type Handler } from "./attempt.ts";
+import { ClaimKeeper, type Reply, RETRY_MS, type Send } from "./claim_keeper.ts";
+import { within } from "../../system/platform/within.ts";
 import { HeldClaim } from "./held_claim.ts";
-import type { RunningAttempt, WorkOptions } from "./types.ts";
+import type { WorkOptions } from "./types.ts";
 import { Wakeup } from "./wakeup.ts";
-import { fromJson } from "../../node/state/json.ts";
 
 /** How often a lasting problem is reported. */
 const REPORT_INTERVAL_MS = 60_000;
 /** The pause after a refused claim, which takes an instance. */
 const REFUSED_MS = 2000;
-
-export type Handler = (argument: unknown, attempt: RunningAttempt) => unknown;
+/** A claim with an unknown outcome would use up attempts, so it waits as long as nodes keep a long result. */
+const CLAIM_TIMEOUT_MS = 60_000;
+const HANDLER_TIMEOUT_MS = 15 * 60_000;
 
 /** The untyped calls of a proxy. */
 export interface Calls {
-  do(name: string, argument: object): Promise<Reply<never>>;
+  do(name: string, argument: object, options: { timeoutMs: number }): Promise<Reply<never>>;
   watch(name: string, argument: object, options: { signal: AbortSignal }): AsyncIterable<unknown>;
 }
 
 export class ActionWorker {
   readonly #wakeup = new Wakeup();
-  readonly #stopping = new AbortController();
+  /** The watch outlasts `#stop`, because its end shows that the client has closed. */
+  readonly #watching = new AbortController();
   readonly #keeper: ClaimKeeper;
   readonly #reportedAtMs = new Map<string, number>();
   /** The latest answer of `.actions.due`. */
   #due: unknown = null;
   #isClientClosed = false;
+  #wasStopped = false;
 
   constructor(
     private readonly calls: Calls,
-    private readonly action: Readonly<{ name: string; version: number | undefined }>,
+    private readonly action: Readonly<{ name: string; version: number; commands?: object | undefined }>,
     private readonly handler: Handler,
     private readonly options: WorkOptions,
   ) {
@@ -42,27 +46,28 @@ export class ActionWorker {
   async run(): Promise<void> {
     const { signal } = this.options;
     if (signal?.aborted) return;
-    signal?.addEventListener("abort", this.#stop, { signal: this.#stopping.signal });
+    signal?.addEventListener("abort", this.#stop);
     await Promise.all([this.#keeper.run(), this.#watch(), this.#drainAfter(this.#keepClaiming())]);
+    signal?.removeEventListener("abort", this.#stop);
   }
 
-  readonly #isStopping = (): boolean => this.#stopping.signal.aborted;
+  readonly #isStopping = (): boolean => this.#wasStopped;
 
   readonly #stop = (): void => {
-    this.#stopping.abort();
+    this.#wasStopped = true;
     this.#wakeup.notify();
   };
 
-  readonly #send: Send = async (command, fields) => {
-    const reply = await this.calls.do(command, { name: this.action.name, ...fields })
+  readonly #send: Send = async (command, fields, timeoutMs = CLAIM_MS / 2) => {
+    const reply = await this.calls.do(command, { name: this.action.name, ...fields }, { timeoutMs })
       .catch((error): Reply<never> => ({ outcome: "unknown", reason: String(error) }));
     if (reply.outcome !== "chosen") this.#reportProblem(`${command} ${reply.kind}`, new Error(reply.reason));
     return reply;
   };
 
   async #watch(): Promise<void> {
-    const { signal } = this.#stopping;
-    while (!signal.aborted) {
+    const { signal } = this.#watching;
+    while (!this.#wasStopped) {
       try {
         for await (this.#due of this.calls.watch(".actions.due", { name: this.action.name }, { signal })) {
           this.#wakeup.notify();
@@ -85,20 +90,10 @@ export class ActionWorker {
       await this.#wakeup.until(() => this.#isStopping() || (this.#due !== null && held.size < concurrency));
       if (this.#isStopping()) return;
       const due = this.#due;
-      const sentAtMs = performance.now();
       const limit = Math.min(concurrency - held.size, MAX_ACTION_BATCH);
-      const reply = await this.#send<{ actions: Claim[] }>(".actions.claim", {
-        ...this.action,
-        limit,
-        suspects: !holdsSuspect(),
-      });
-      if (reply.outcome !== "chosen") {
-        await this.#wakeup.until(this.#isStopping, REFUSED_MS);
-        continue;
-      }
-      for (const given of reply.answer.actions) this.#attempt(new HeldClaim(given, sentAtMs));
-      this.#wakeup.notify();
-      if (reply.answer.actions.length === limit) continue;
+      const count = await this.#claim(limit, !holdsSuspect());
+      if (count === null) await this.#wakeup.until(this.#isStopping, REFUSED_MS);
+      if (count === null || count === limit) continue;
       // The answer stays the same if the proposer's clock is behind, or only suspects are due.
       const wasLimited = holdsSuspect();
       await this.#wakeup.until(
@@ -108,28 +103,45 @@ export class ActionWorker {
     }
   }
 
-  async #attempt(claim: HeldClaim): Promise<void> {
+  /** Returns how many actions it has started; `null` if the call has failed. */
+  async #claim(limit: number, suspects: boolean): Promise<number | null> {
+    const earlier = new Map(this.#keeper.held.values().map((claim) => [claim.given.id, claim]));
+    const sentAtMs = performance.now();
+    const request = { version: this.action.version, limit, suspects };
+    const reply = await this.#send<ClaimAnswer>(".actions.claim", request, CLAIM_TIMEOUT_MS);
+    if (reply.outcome !== "chosen") return null;
+    const { actions, failed = [] } = reply.answer;
+    for (const { id, error } of failed) this.#report(new Error(`the action ${id} has failed: ${error}`));
+    if (!this.#wasStopped) {
+      for (const given of actions) this.#attempt(new HeldClaim(given, sentAtMs), earlier.get(given.id));
+      this.#wakeup.notify();
+    } else if (actions.length > 0) {
+      await this.#send(".actions.finish", { results: actions.map(({ claim }) => ({ claim, release: true })) });
+    }
+    return actions.length;
+  }
+
+  /** After an outage, a worker may claim an action of its own again. An `earlier` success then still counts. */
+  async #attempt(claim: HeldClaim, earlier: HeldClaim | undefined): Promise<void> {
     this.#keeper.held.add(claim);
-    claim.end = this.#isStopping() || claim.signal.aborted ? { release: true } : await this.#runHandler(claim);
+    if (earlier !== undefined) await this.#wakeup.until(() => earlier.end !== null);
+    const success = earlier?.end?.error === undefined && !earlier?.end?.release ? earlier?.end : undefined;
+    claim.end = success ?? (claim.signal.aborted ? { release: true } : await this.#runHandler(claim));
     this.#wakeup.notify();
   }
 
-  async #runHandler({ given: { id, argument, attempt, attempts }, signal }: HeldClaim): Promise<AttemptEnd> {
-    let command: unknown;
+  async #runHandler(claim: HeldClaim): Promise<AttemptEnd> {
+    const { given: { id, attempt, attempts }, signal } = claim;
     try {
-      command = await this.handler.call(undefined, argument, { id, attempt, attempts, signal });
+      const result = await callHandler(this.handler, claim, this.options.timeoutMs ?? HANDLER_TIMEOUT_MS);
+      const end = endWithResult(result, this.action.commands);
+      if (end.error !== undefined) this.#report(new Error(end.error), { id, attempt, attempts });
+      return end;
     } catch (error) {
       const end = endAfterError(error);
-      if (end.retry && signal.aborted && this.#isStopping()) return { release: true };
+      if (end.retry && signal.aborted && this.#wasStopped) return { release: true };
       this.#report(error, { id, attempt, attempts });
       return end;
-    }
-    try {
-      // The copy is safe from later changes, and cannot keep its batch from being sent.
-      return command === undefined || command === null ? {} : { command: fromJson(JSON.stringify(command)) };
-    } catch (error) {
-      this.#report(error, { id, attempt, attempts });
-      return unrecordable("it is not JSON");
     }
   }
 
@@ -139,11 +151,14 @@ export class ActionWorker {
     const { held } = this.#keeper;
     const haveEnded = (): boolean => held.values().every(({ end }) => end !== null);
     await this.#wakeup.until(this.#isStopping);
-    if (!this.#isClientClosed) await this.#wakeup.until(haveEnded, graceMs);
+    await this.#wakeup.until(() => this.#isClientClosed || haveEnded(), graceMs);
     for (const claim of held) claim.abort("the worker is stopping");
-    await claiming;
     await this.#wakeup.until(haveEnded);
-    if (!this.#isClientClosed) await this.#wakeup.until(() => held.size === 0, CLAIM_MS);
+    await Promise.all([
+      within(CLAIM_MS, claiming),
+      this.#wakeup.until(() => this.#isClientClosed || held.size === 0, CLAIM_MS),
+    ]);
+    this.#watching.abort();
     this.#keeper.close();
   }
 
@@ -153,13 +168,16 @@ export class ActionWorker {
     this.#report(error);
   }
 
-  #report(error: unknown, attempt?: Attempt): void {
+  async #report(error: unknown, attempt?: Attempt): Promise<void> {
     const { action: { name }, options: { onError } } = this;
-    // An error of the callback must not end a loop.
-    if (onError !== undefined) return queueMicrotask(() => onError(error, attempt));
+    try {
+      if (onError !== undefined) return await onError(error, attempt);
+    } catch (thrown) {
+      console.warn("paxos: onError of a worker has thrown:", thrown);
+    }
     const what = attempt === undefined
-      ? `a call of the worker for ${name}`
-      : `attempt ${attempt.attempt} of ${attempt.attempts} of ${name} ${attempt.id}`;
-    console.warn(`paxos: ${what} has failed: ${JSON.stringify(endAfterError(error).error)}`);
+      ? `the worker for ${name} has a problem`
+      : `attempt ${attempt.attempt} of ${attempt.attempts} of ${name} ${attempt.id} has failed`;
+    console.warn(`paxos: ${what}: ${JSON.stringify(endAfterError(error).error)}`);
   }
 }

@@ -189,10 +189,13 @@ export abstract class ComposedCalls extends DeprecatedCalls {
     options?: MachineOptions,
   ): Client;
   /**
-   * Needs only the machine's type: `client.machine<typeof Stock>({ version: 2 })`. Without `version`, the calls are
-   * unbound, and run in whichever version the data has.
+   * Needs only the machine's type: `client.machine<typeof Stock>({ version: 2 })`.
    */
   machine<Machine extends MachineType, Client = MachineProxy<Machine> & ActionsOf<Machine>>(
+    options: MachineOptions & { readonly version: number },
+  ): Client;
+  /** Without `version`, the calls are unbound, and run in whichever version the data has. */
+  machine<Machine extends MachineType, Client = MachineProxy<Machine>>(
     options?: MachineOptions | CallOptions,
   ): Client;
   /**

@@ -18,8 +18,12 @@ export function declaredActions(catalog: Catalog, build: DeclaredBuild): Declare
         const text = `the worker has version ${version}, and the data has version ${build.version}: finish the deploy`;
         throw new RefusalError({ code: "awaits_upgrade", text });
       }
+      // A migration that the file no longer has may have had such a step too.
       const step = build.steps.findLast(({ kind, target }) => kind === "eachTimer" && target === name);
-      const since = Math.max(unchangedSince(calls.changes, "commands", name, build.version), step?.version ?? 1);
+      const since = Math.max(
+        unchangedSince(calls.changes, "commands", name, build.version),
+        step?.version ?? build.oldest,
+      );
       if (version < since) {
         const text = `the worker has version ${version}, and ${name} needs version ${since}: deploy the newer worker`;
         throw new RefusalError({ code: "outdated_call", text });

@@ -18,7 +18,7 @@ export interface ActionDeclaration<Argument> {
 }
 
 /** The type of an action's argument. */
-export type ActionArgument<Declaration> = Declaration extends ActionDeclaration<infer Argument> ? Argument : never;
+export type ActionArgument<Declaration> = Declaration extends ActionDeclaration<infer Argument> ? Argument : unknown;
 
 /** A call of one of these commands, which records the result of an action. */
 export type ActionResult<Calls> = { [Name in Names<Calls>]: readonly [Name, ...Arguments<Calls[Name]>] }[Names<Calls>];

@@ -2,10 +2,9 @@ import { nextToken } from "../../node/machine/replicated/actions/claims.ts";
 import type { RetryPolicy } from "./declaration.ts";
 import { Random } from "../random.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
-import { atomically, type Keys } from "../../node/machine/replicated/program.ts";
-import { addAction } from "../../node/machine/replicated/actions/rows.ts";
 import { fnv1a } from "../../node/state/hash.ts";
 import { fromJson } from "../../node/state/json.ts";
+import type { Action } from "../../node/machine/replicated/actions/rows.ts";
 
 const hex = (number: number, digits: number): string => (number % 16 ** digits).toString(16).padStart(digits, "0");
 
@@ -19,11 +18,7 @@ export function actionId({ instanceNumber, position, now }: CommandPlace, count:
   return `${time.slice(0, 8)}-${time.slice(8)}-7${hex(instanceNumber, 3)}-8${hex(position, 3)}-${rest}`;
 }
 
-export function scheduleAction(keys: Keys, id: string, at: number, call: string, policy: RetryPolicy): void {
-  if (!keys.hasActions) keys.defer("actions need protocol version 7: upgrade all nodes, and see paxos status");
+export function newAction(id: string, at: number, call: string, { attempts, retryMs }: RetryPolicy): Action {
   const token = nextToken({ id, token: "" }, at);
-  atomically(
-    keys,
-    () => addAction(keys, { id, call: fromJson(call), state: "pending", at, left: policy.attempts, ...policy, token }),
-  );
+  return { id, call: fromJson(call), state: "pending", at, left: attempts, attempts, retryMs, token };
 }

@@ -7,9 +7,9 @@ import { toJson } from "./plain_json.ts";
 import type { Timers } from "./definition.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
 import { parseCommands } from "../calls.ts";
-import { ACTION_PREFIX, deleteAction } from "../../node/machine/replicated/actions/rows.ts";
+import { ACTION_PREFIX, addAction, deleteAction } from "../../node/machine/replicated/actions/rows.ts";
 import type { Catalog } from "./catalog.ts";
-import { actionId, scheduleAction } from "../actions/schedule.ts";
+import { actionId, newAction } from "../actions/schedule.ts";
 
 const padded = (number: number, digits: number): string => String(number).padStart(digits, "0");
 
@@ -40,10 +40,11 @@ export function timersOf(
       const { version, deploy } = versionOf();
       const policy = catalog.calls.actions.get(name);
       if (policy !== undefined) {
+        if (!keys.hasActions) keys.defer("actions need protocol version 7: upgrade all nodes, and see paxos status");
         const call = timerCall(name, argument, [name], version);
         let id: string;
         do id = actionId(place, count++, call); while (keys.get(ACTION_PREFIX + id) !== null);
-        scheduleAction(keys, id, Math.max(Math.ceil(at), Math.floor(now)), call, policy);
+        atomically(keys, () => addAction(keys, newAction(id, Math.max(Math.ceil(at), Math.floor(now)), call, policy)));
         return id;
       }
       const value = timerCall(name, argument, commands, deploy?.timerVersion && version);

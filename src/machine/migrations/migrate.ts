@@ -1,12 +1,15 @@
 import { headerOf, MACHINE_PREFIX, programOf } from "../../node/machine/replicated/program.ts";
-import { TIME_DIGITS, TIMER_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
+import { TIME_DIGITS, TIMER_PREFIX, withVersion } from "../../node/machine/replicated/timer_rows.ts";
 import { PLACE, type StateMachine, VERSIONS } from "../../node/state/state_machine.ts";
-import type { Key } from "../keyed/definition.ts";
+import type { Key, KeyedDefinition, Schema } from "../keyed/definition.ts";
 import { encodeKey } from "../keyed/key_encoding.ts";
 import { toJson } from "../keyed/plain_json.ts";
 import { DUE } from "../due.ts";
 import type { Versions } from "../versions.ts";
 import type { Update } from "../../node/state/entry.ts";
+import { actionId, newAction } from "../actions/schedule.ts";
+import { addAction } from "../../node/machine/replicated/actions/rows.ts";
+import { policiesOf } from "../actions/declaration.ts";
 
 /** The data of an earlier version, for {@link migrate}. */
 export interface OldData {
@@ -14,7 +17,7 @@ export interface OldData {
   readonly version: number;
   /** The items of each collection, as `scan` returns them. */
   readonly items?: Readonly<Record<string, Iterable<readonly [key: Key, value: unknown]>>>;
-  /** The waiting timers, each with the arguments of `schedule`. */
+  /** The waiting timers and actions, each with the arguments of `schedule`. */
   readonly timers?: readonly (readonly [at: number, name: string, argument?: unknown])[];
 }
 
@@ -26,13 +29,23 @@ export interface OldData {
 export function migrate<M extends StateMachine>(machine: M, { version, items = {}, timers = [] }: OldData): M {
   if (programOf(machine)?.build === undefined) throw new Error("pass an instance of a machine with migrations");
   if (!Number.isSafeInteger(version) || version < 1) throw new Error(`the old version is ${version}: use 1 or higher`);
-  const versions = machine as StateMachine as Versions & { readonly definition: { readonly collections: object } };
+  const versions = machine as StateMachine as Versions & {
+    readonly definition: KeyedDefinition<Schema, object, object>;
+  };
   const rows = new Map([[MACHINE_PREFIX, headerOf({ name: versions[VERSIONS].name, version })]]);
   for (const [name, pairs] of Object.entries(items)) {
     if (!Object.hasOwn(versions.definition.collections, name)) throw new Error(`the machine has no collection ${name}`);
     for (const [key, value] of pairs) rows.set(`${MACHINE_PREFIX}${name}/${encodeKey(key)}`, toJson(value));
   }
+  const actions = policiesOf(versions.definition);
   for (const [at, ...call] of timers) {
+    const policy = actions.get(call[0]);
+    if (policy !== undefined) {
+      const text = withVersion(toJson(call), call.length > 1, version);
+      const id = actionId({ instanceNumber: 0, position: 0, now: at }, rows.size, text);
+      addAction(rows, newAction(id, at, text, policy));
+      continue;
+    }
     rows.set(
       TIMER_PREFIX + [at, rows.size].map((part) => String(part).padStart(TIME_DIGITS, "0")).join("-"),
       toJson(call),

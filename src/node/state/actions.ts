@@ -9,7 +9,7 @@ export const MAX_ACTION_BATCH = 64;
 /** The longest error that is stored, in UTF-16 units. */
 export const MAX_ACTION_ERROR = 300;
 
-/** An element of the answer of `.actions.claim`. */
+/** An action that `.actions.claim` has handed out. */
 export interface Claim {
   /** Identifies this attempt in later calls. */
   readonly claim: string;
@@ -21,6 +21,13 @@ export interface Claim {
   readonly suspect?: true;
 }
 
+export interface ClaimAnswer {
+  readonly actions: readonly Claim[];
+  readonly lease_ms: number;
+  /** The actions that have no attempt left, or cannot be converted. */
+  readonly failed?: readonly Readonly<{ id: string; error: string }>[];
+}
+
 /** How an attempt has ended. With none of these, it has succeeded, and has no result. */
 export interface AttemptEnd {
   /** The call that records its result. */
@@ -30,4 +37,9 @@ export interface AttemptEnd {
   readonly retry?: boolean;
   /** Returns the action without counting the attempt. */
   readonly release?: boolean;
+}
+
+/** Refuses a built-in command, which would run with more rights than the worker has. */
+export function isResultCall(call: unknown): call is readonly [name: string, argument?: unknown] {
+  return Array.isArray(call) && call.length <= 2 && typeof call[0] === "string" && /^[^.]/.test(call[0]);
 }

@@ -17,7 +17,7 @@ import { LAYOUT_KEY, parseLayout } from "./layout.ts";
 import { ACTION_PREFIX, deleteAction, isRunning, parseAction, readAction, updateAction } from "./actions/rows.ts";
 
 const STATES: readonly string[] = ["pending", "waiting", "running", "failed", "all"];
-const NO_REASON = "its worker has died, or could not store the error";
+const NO_REASON = "its worker has died, its conversion has failed, or the store was full: see the workers' logs";
 const SELECTORS: readonly string[] = ["id", "name", "state", "after"];
 
 type Options = Readonly<Partial<Record<"id" | "name" | "state" | "after" | "as", string>>>;

@@ -1,5 +1,5 @@
 // Validates the arguments of the workers' built-in calls.
-import { MAX_ACTION_BATCH } from "../../../state/actions.ts";
+import { isResultCall, MAX_ACTION_BATCH } from "../../../state/actions.ts";
 import { invalidArgument } from "../../../state/refusals.ts";
 import { isActionName } from "./rows.ts";
 
@@ -24,11 +24,7 @@ const FIELDS = {
   error: TEXT,
   retry: BOOLEAN,
   release: BOOLEAN,
-  // A built-in command would run with more rights than the worker has.
-  command: [
-    '["NAME", ARGUMENT], with a command of the machine',
-    (call) => Array.isArray(call) && call.length <= 2 && typeof call[0] === "string" && /^[^.]/.test(call[0]),
-  ],
+  command: ['["NAME", ARGUMENT], with a command of the machine', isResultCall],
 } satisfies Record<string, Check>;
 
 type Fields = readonly (keyof typeof FIELDS)[];

@@ -1,5 +1,5 @@
 // The built-in calls with which a worker waits for actions, takes them, and keeps them.
-import { type Claim, CLAIM_MS, MAX_ACTION_BATCH } from "../../../state/actions.ts";
+import { type Claim, CLAIM_MS, type ClaimAnswer, MAX_ACTION_BATCH } from "../../../state/actions.ts";
 import { fnv1a } from "../../../state/hash.ts";
 import { MAX_KEYED_RESULT_BYTES, utf8Bytes } from "../../../state/limits.ts";
 import { refusalOf } from "../../../state/machine_errors.ts";
@@ -21,6 +21,7 @@ import {
 /** A batch ends after this size, which leaves room for one more action. */
 const BATCH_BYTES = MAX_KEYED_RESULT_BYTES / 2;
 
+type Failure = Readonly<{ id: string; error: string }>;
 type Request = Readonly<{ name: string; limit?: number; version?: number; suspects?: boolean }>;
 
 /** The time keeps a restored cluster from repeating the tokens of its predecessor. */
@@ -49,7 +50,7 @@ export function actionsDue(keys: Keys, request: Request, now: number): number | 
   return first.length === 0 ? null : fnv1a(first.join());
 }
 
-export function takeActions(keys: Keys, request: Request, now: number, { actions, build }: Program): object {
+export function takeActions(keys: Keys, request: Request, now: number, { actions, build }: Program): ClaimAnswer {
   checkFields(request, ["name"], ["limit", "version", "suspects"]);
   const { name, limit = 1, version = build?.version ?? 1, suspects = true } = request;
   const maxCount = Math.min(limit, MAX_ACTION_BATCH);
@@ -62,6 +63,7 @@ export function takeActions(keys: Keys, request: Request, now: number, { actions
   }
   const argumentOf = actions.open(keys, name, version);
   const claims: Claim[] = [];
+  const failed: Failure[] = [];
   let bytes = 0;
   for (const key of due.slice(0, maxCount)) {
     const action = readAction(keys, key.slice(key.lastIndexOf("/") + 1));
@@ -71,35 +73,34 @@ export function takeActions(keys: Keys, request: Request, now: number, { actions
       continue;
     }
     const claim = begin(keys, action, now, version, argumentOf);
-    if (claim === null) continue;
-    claims.push(claim);
+    if ("claim" in claim) claims.push(claim);
+    else {
+      // The token stays, for a worker that is only late. Storing the error could block the queue in a full store.
+      updateAction(keys, action, { state: "failed", at: now, error: undefined });
+      failed.push(claim);
+    }
     bytes += utf8Bytes(JSON.stringify(claim));
     if (bytes >= BATCH_BYTES) break;
   }
-  return { actions: claims, lease_ms: CLAIM_MS };
+  return { actions: claims, lease_ms: CLAIM_MS, ...(failed.length > 0 && { failed }) };
 }
 
-/** Returns `null` if the action has failed instead. Its token then stays, for a worker that is late. */
+/** Begins an attempt, or returns why none can begin. */
 function begin(
   keys: Keys,
   action: Action,
   now: number,
   version: number,
   argumentOf: (call: unknown) => unknown,
-): Claim | null {
+): Claim | Failure {
   const { id, attempts } = action;
   const left = action.left - 1;
-  if (left < 0) {
-    // Without an error, this needs no room, so a full store cannot leave it at the head of its queue.
-    updateAction(keys, action, { state: "failed", at: now, error: undefined });
-    return null;
-  }
+  if (left < 0) return { id, error: "the claim of its last attempt has lapsed" };
   let argument: unknown;
   try {
     argument = argumentOf(action.call);
   } catch (error) {
-    updateAction(keys, action, { state: "failed", at: now, error: `it cannot be converted: ${refusalOf(error).text}` });
-    return null;
+    return { id, error: `it cannot be converted: ${refusalOf(error).text}` };
   }
   const token = nextToken(action, now);
   // Most workers die for other reasons, so a batch is split up only after its second lapse, or for its last attempt.

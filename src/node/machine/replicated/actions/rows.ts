@@ -69,7 +69,7 @@ export function readAction(keys: Keys, id: string): Action | null {
   return parseAction(id, keys.get(ACTION_PREFIX + id));
 }
 
-export function addAction(keys: Keys, action: Action): void {
+export function addAction(keys: { set(key: string, value: string): unknown }, action: Action): void {
   const { id, ...record } = action;
   keys.set(ACTION_PREFIX + id, JSON.stringify(record));
   keys.set(queueKeyOf(action), "");
