@@ -1,6 +1,6 @@
 // The steps of a dry run that finish some due actions.
 import { Random } from "../../machine/random.ts";
-import type { Claim } from "../../node/state/actions.ts";
+import type { ClaimAnswer } from "../../node/state/actions.ts";
 import { fromJson } from "../../node/state/json.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { actionSamples } from "../../sim/storms/action_samples.ts";
@@ -12,21 +12,20 @@ const RESULT_RULE = "The sample of an action must return a command of the machin
 const ARGUMENT_RULE = "The new file must accept the actions that the deployed one has scheduled";
 
 export type Outcome = Readonly<{ response: string; refusal: string | null }>;
-type Replicas = Readonly<{ do(command: string): Diagnosis | Outcome; ask(query: string): string | null }>;
+type Run = (command: string) => Diagnosis | Outcome;
 
-export function runWorker(worker: string, createMachine: () => StateMachine, replicas: Replicas): Diagnosis | null {
+export function runWorker(worker: string, createMachine: () => StateMachine, run: Run): Diagnosis | null {
   const random = new Random(WORKERS.indexOf(worker), 141);
   for (const { name, resultOf } of actionSamples({ createMachine })) {
     const call = (builtIn: string, fields: object): string => JSON.stringify([builtIn, { name, ...fields }]);
-    const claimed = replicas.do(call(".actions.claim", { limit: 1 + random.below(10) }));
+    const claimed = run(call(".actions.claim", { limit: 1 + random.below(10) }));
     if ("why" in claimed) return claimed;
-    // These workers never fail, so only a conversion can have.
-    const { timers } = fromJson<{ timers: { error: string }[] }>(replicas.ask(call(".timers", { state: "failed" }))!);
-    const error = claimed.refusal ?? timers[0]?.error;
-    if (error !== undefined) return { what: `the action ${name}: ${error}`, why: ARGUMENT_RULE };
-    const results = fromJson<{ actions: Claim[] }>(claimed.response).actions
+    if (claimed.refusal !== null) return { what: `the action ${name}: ${claimed.refusal}`, why: ARGUMENT_RULE };
+    const { actions, failed } = fromJson<ClaimAnswer>(claimed.response);
+    if (failed?.[0]) return { what: `the action ${name}: ${failed[0].error}`, why: ARGUMENT_RULE };
+    const results = actions
       .map(({ claim, argument }) => ({ claim, command: resultOf(() => random.unit(), argument) }));
-    const finished = replicas.do(call(".actions.finish", { results }));
+    const finished = run(call(".actions.finish", { results }));
     if ("why" in finished) return finished;
     if (finished.refusal !== null) return { what: `the action ${name}: ${finished.refusal}`, why: RESULT_RULE };
   }

@@ -109,10 +109,8 @@ export class ReplicaPair {
   }
 
   #work(worker: string, tallies: Map<string, Tally>): Diagnosis | null {
-    return runWorker(worker, this.#create, {
-      do: (value) => this.#step({ value }, tallies) ?? this.#lastOutcome,
-      ask: (query) => this.#first.machine.read(query),
-    }) ?? this.#runTimers(tallies);
+    return runWorker(worker, this.#create, (value) => this.#step({ value }, tallies) ?? this.#lastOutcome) ??
+      this.#runTimers(tallies);
   }
 
   #runTimers(tallies: Map<string, Tally>): Diagnosis | null {

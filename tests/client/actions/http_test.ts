@@ -58,17 +58,17 @@ systemTest("workers over HTTP", async (test) => {
     await until("the result is recorded", () => isLogged("allowed"));
   });
 
-  await test.step("work needs no further right, and a forbidden result does not hold up its batch", async () => {
+  await test.step("work needs no further right, and a forbidden result waits without its batch", async () => {
     using client = await PaxosClient.open({ urls: [http.url("")], token: "worker" });
     for (const text of ["forbidden", "by the client"]) await send("caller", "order", { text });
-    const stopping = new AbortController();
     const working = client.machine(Post).work(
       "mail",
       (text) => text === "forbidden" ? ["recordType"] : ["record", text],
-      { signal: stopping.signal, onError() {} },
+      { onError() {} },
     );
-    await until("the result is recorded", () => isLogged("by the client")).finally(() => stopping.abort());
+    await until("the result is recorded", () => isLogged("by the client")).finally(() => client.close());
     await working;
-    assertStringIncludes((await get("root", "/queries/.timers"))[2], "its result cannot be recorded");
+    assertStringIncludes((await get("root", "/metrics"))[2], "paxos_timers_failed 0");
+    assertStringIncludes((await get("root", "/queries/.timers"))[2], '"call":["mail","forbidden"');
   });
 });

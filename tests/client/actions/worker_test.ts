@@ -190,3 +190,30 @@ workerTest("a worker runs one suspect at a time, beside other actions", async (p
   await sleep(300);
   assertEquals(proxy.attempts[2]!.id, suspects[1]);
 });
+
+workerTest("a forbidden result is reported, and keeps its claim until the token has the right", async (proxy) => {
+  const { intercept, post } = proxy;
+  proxy.intercept = (call, run) => call.includes("record") ? { outcome: "not_chosen", reason: "denied" } : run();
+  post.order();
+  proxy.work(record);
+  await sleep(25_000);
+  assertEquals(post.states(), ["running"]);
+  assertStringIncludes(String(proxy.errors[0]!.error), "denied");
+  proxy.intercept = intercept;
+  await sleep(3000);
+  assertEquals(post.log(), ["hi"]);
+  assertEquals(proxy.attempts.length, 1);
+});
+
+workerTest("after timeoutMs, the attempt fails even if its handler ignores the signal", async (proxy) => {
+  proxy.post.order();
+  proxy.work((_, { attempt }) => attempt === 1 ? sleep(9000).then(() => record("slow")) : record("quick"), {
+    timeoutMs: 5000,
+  });
+  await sleep(4900);
+  assert(!proxy.attempts[0]!.signal.aborted);
+  await sleep(200);
+  assert(proxy.attempts[0]!.signal.aborted);
+  await sleep(6000);
+  assertEquals(proxy.post.log(), ["quick"]);
+});

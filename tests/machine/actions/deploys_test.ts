@@ -1,4 +1,5 @@
 import { action, defineMachine, eachTimer, type StateMachine, walk } from "../../../src/machine/machine.ts";
+import type { ClaimAnswer } from "../../../src/node/state/actions.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { ClusterPost } from "./cluster_post.ts";
 import { FINAL, Post, recording, standalone } from "./post.ts";
@@ -75,8 +76,10 @@ Deno.test("an action whose conversion throws has failed, and does not block the 
   post.order();
   post.deploy(second({ calls: { 2: { mail: { argument: broken } } } }));
   const ids = post.order();
-  assertEquals(post.claim({ limit: 2 }).map(({ id }) => id), ids);
-  assertStringIncludes(post.listed({ state: "failed" })[0]!.error!, "cannot be converted");
+  const { actions, failed } = post.do<ClaimAnswer>(".actions.claim", { name: "mail", limit: 2 });
+  assertEquals(post.states(), ["failed", "running"]);
+  assertEquals(actions.map(({ id }) => id), ids);
+  assertStringIncludes(failed![0]!.error, "cannot be converted");
 });
 
 Deno.test("a worker that is ahead of the data gets no actions", () => {
