@@ -2,7 +2,8 @@
 import type { Reply } from "../../../src/client/actions/claim_keeper.ts";
 import type { RunningAttempt, WorkOptions } from "../../../src/client/actions/types.ts";
 import { work } from "../../../src/client/actions/work.ts";
-import type { Calls, Handler } from "../../../src/client/actions/worker.ts";
+import type { Handler } from "../../../src/client/actions/attempt.ts";
+import type { Calls } from "../../../src/client/actions/worker.ts";
 import type { Attempt } from "../../../src/machine/machine.ts";
 import { Post, standalone, START_MS } from "../../machine/actions/post.ts";
 import { sleep } from "../../support/until.ts";
