@@ -65,6 +65,8 @@ export class BackgroundWork {
   /** A page of a migration or an expiry can fill an entry, and so can timers, so they take turns at going first. */
   #pageGoesFirst = true;
   #loggedAtMs = -Infinity;
+  /** One call of a worker adds a batch of due timers, which the limit beside clients would let pile up. */
+  #followsResults = false;
 
   constructor(
     private readonly node: KeyedNode,
@@ -179,7 +181,7 @@ export class BackgroundWork {
   due(now: number, maxBytes: number, others: number): readonly Update[] {
     if (now < this.#nextAt || this.#isHeld) return [];
     if (others > 0) this.#clientSeenAtMs = this.node.env.now();
-    const maxCount = this.#hasClients ? Math.max(MAX_BESIDE_CLIENTS, others) : MAX_PER_ENTRY;
+    const maxCount = Math.max(this.#hasClients && !this.#followsResults ? MAX_BESIDE_CLIENTS : MAX_PER_ENTRY, others);
     const due: Update[] = [];
     let bytes = 0;
     for (const update of this.#work(now)) {
@@ -192,6 +194,7 @@ export class BackgroundWork {
   /** Call this after each entry. */
   applied({ lease }: Entry, results: readonly UpdateResult[]): void {
     const { env, name, out, paxos, promisedEarlier } = this.node;
+    this.#followsResults = results.some(({ update }) => update.value?.startsWith('[".actions.finish"'));
     let hasWork = false;
     for (const result of results) {
       const { timer, value } = result.update;
