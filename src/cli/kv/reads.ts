@@ -39,6 +39,11 @@ export const get: Command = command({
     if (entry === null) {
       terminal.note(escapeForTerminal(`there is no key ${key}`));
       hintPrefix("list", key, terminal);
+      // Importing `MACHINE_PREFIX` would slow down the start of every read.
+      if (key.startsWith("_machine/")) {
+        const hint = await (await import("./likely_key.ts")).likelyKeyHint(client, key, options);
+        if (hint !== null) terminal.note(escapeForTerminal(hint));
+      }
       if (given.json) terminal.print(JSON.stringify(absentToJson(key, 0)));
       return EXIT.no;
     }
