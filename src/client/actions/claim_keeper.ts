@@ -55,7 +55,8 @@ export class ClaimKeeper {
     for (const claim of batch.filter((claim) => this.held.has(claim))) {
       claim.renewed(sentAtMs);
       // It stays held, because it takes a slot, and a late result still counts after the last attempt.
-      if (reply.answer.lost.includes(claim.given.claim)) claim.abort("the action was cancelled, or its claim is lost");
+      claim.isLost = reply.answer.lost.includes(claim.given.claim);
+      if (claim.isLost) claim.abort("the action was cancelled, or its claim is lost");
     }
   }
 
@@ -74,14 +75,14 @@ export class ClaimKeeper {
   async #report(batch: readonly HeldClaim[]): Promise<void> {
     const results = batch.map(({ given: { claim }, end }) => ({ claim, ...end }));
     const reply = await this.send(".actions.finish", { results });
-    if (reply.outcome === "chosen") {
+    const isRefused = reply.outcome === "not_chosen" && reply.kind !== "unavailable";
+    if (reply.outcome === "chosen" || (isRefused && batch.every(({ isLost }) => isLost))) {
       for (const claim of batch) this.#drop(claim);
       return this.wakeup.notify();
     }
     const claim = batch[0]!;
     const lacksRoom = reply.cause === "no_room";
-    const mayBeOneResult = lacksRoom || (reply.outcome === "not_chosen" && reply.kind !== "unavailable");
-    if (batch.length > 1 && mayBeOneResult) return batch.forEach((claim) => claim.isSentAlone = true);
+    if (batch.length > 1 && (lacksRoom || isRefused)) return batch.forEach((claim) => claim.isSentAlone = true);
     // A failure can do without its text. A result keeps its claim until there is room, or the token has the right.
     if (lacksRoom && claim.end!.error) claim.end = { ...claim.end, error: "" };
     else await this.wakeup.until(() => this.#isClosed, RETRY_MS);

@@ -12,6 +12,7 @@ export class HeldClaim {
   end: AttemptEnd | null = null;
   /** Set once the cluster has refused a batch with this end. */
   isSentAlone = false;
+  isLost = false;
   #renewedAtMs = 0;
   #stopTimer = (): void => {};
   readonly #controller = new AbortController();

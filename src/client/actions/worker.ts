@@ -135,12 +135,12 @@ export class ActionWorker {
     try {
       const result = await callHandler(this.handler, claim, this.options.timeoutMs ?? HANDLER_TIMEOUT_MS);
       const end = endWithResult(result, this.action.commands);
-      if (end.error !== undefined) this.#report(new Error(end.error), { id, attempt, attempts });
+      if (end.error !== undefined) this.#report(new Error(end.error), { id, attempt, attempts }, true);
       return end;
     } catch (error) {
       const end = endAfterError(error);
       if (end.retry && signal.aborted && this.#wasStopped) return { release: true };
-      this.#report(error, { id, attempt, attempts });
+      this.#report(error, { id, attempt, attempts }, !end.retry || attempt >= attempts);
       return end;
     }
   }
@@ -168,7 +168,7 @@ export class ActionWorker {
     this.#report(error);
   }
 
-  async #report(error: unknown, attempt?: Attempt): Promise<void> {
+  async #report(error: unknown, attempt?: Attempt, isFinal = false): Promise<void> {
     const { action: { name }, options: { onError } } = this;
     try {
       if (onError !== undefined) return await onError(error, attempt);
@@ -177,7 +177,9 @@ export class ActionWorker {
     }
     const what = attempt === undefined
       ? `the worker for ${name} has a problem`
-      : `attempt ${attempt.attempt} of ${attempt.attempts} of ${name} ${attempt.id} has failed`;
+      : `attempt ${attempt.attempt} of ${attempt.attempts} of ${name} ${attempt.id} has failed${
+        isFinal ? " for good" : ""
+      }`;
     console.warn(`paxos: ${what}: ${JSON.stringify(endAfterError(error).error)}`);
   }
 }

@@ -217,3 +217,44 @@ workerTest("after timeoutMs, the attempt fails even if its handler ignores the s
   await sleep(6000);
   assertEquals(proxy.post.log(), ["quick"]);
 });
+
+workerTest("cancelling an action whose result is forbidden frees its slot", async (proxy) => {
+  proxy.intercept = (call, run) => call.includes("forbidden") ? { outcome: "not_chosen", reason: "denied" } : run();
+  const [id] = proxy.post.order({ text: "forbidden" });
+  proxy.post.order();
+  proxy.work(record, { concurrency: 1 });
+  await sleep(5000);
+  assertEquals(proxy.post.log(), []);
+  proxy.post.do(".timers.cancel", { id });
+  await sleep(5000);
+  assertEquals(proxy.post.log(), ["hi"]);
+});
+
+workerTest("a worker that claims its own finished action again reports the first result", async (proxy) => {
+  const { intercept, post } = proxy;
+  proxy.intercept = (call, run) => call.includes(".actions.claim") ? run() : UNKNOWN;
+  post.order();
+  proxy.work(record);
+  await sleep(12_000);
+  assertEquals(post.listed({})[0]!.attempt, 2);
+  proxy.intercept = intercept;
+  await sleep(2000);
+  assertEquals(post.log(), ["hi"]);
+  assertEquals(proxy.attempts.length, 1);
+});
+
+workerTest("a worker goes on if onError throws", async (proxy) => {
+  const warnings: unknown[] = [];
+  using cleanUp = new DisposableStack();
+  cleanUp.adopt(console.warn, (warn) => console.warn = warn);
+  console.warn = (...parts) => warnings.push(...parts);
+  proxy.post.order();
+  proxy.work((text, { attempt }) => attempt === 1 ? Promise.reject(new Error("down")) : record(text), {
+    onError() {
+      throw new Error("the logger is closed");
+    },
+  });
+  await sleep(3000);
+  assertEquals(proxy.post.log(), ["hi"]);
+  assertStringIncludes(warnings.join(), "the logger is closed");
+});

@@ -1,4 +1,12 @@
-import { action, defineMachine, eachTimer, type StateMachine, walk } from "../../../src/machine/machine.ts";
+import {
+  action,
+  claimActions,
+  defineMachine,
+  eachTimer,
+  migrate,
+  type StateMachine,
+  walk,
+} from "../../../src/machine/machine.ts";
 import type { ClaimAnswer } from "../../../src/node/state/actions.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { ClusterPost } from "./cluster_post.ts";
@@ -123,4 +131,22 @@ Deno.test("while a migration closes the machine, running actions go on, and thei
   assertEquals(post.states(), ["waiting"]);
   post.cluster.deploy(second({ migrations: { 2: walk("log", () => {}) } }));
   assertEquals(post.log(), ["first", "sent"]);
+});
+
+Deno.test("a worker that is older than the file's migrations gets no actions", () => {
+  const post = standalone();
+  post.order();
+  post.deploy(second({}));
+  post.deploy(second({ migrations: {} }));
+  assertThrows(() => post.claim({ version: 1 }), Error, "needs version 2");
+});
+
+Deno.test("migrate takes waiting actions among the timers", () => {
+  const Next = defineMachine({
+    ...Post.definition,
+    version: 2,
+    migrations: { 2: eachTimer("mail", (text: string) => `${text}!`) },
+  });
+  const post = migrate(new Next(), { version: 1, timers: [[0, "mail", "hi"]] });
+  assertEquals(claimActions(post, "mail").map(({ argument }) => argument), ["hi!"]);
 });
