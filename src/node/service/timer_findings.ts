@@ -5,7 +5,7 @@ import type { TimerReport } from "../protocol/responses.ts";
 const WAITS: Readonly<Record<string, readonly [reason: string, next: string]>> = {
   missing: [
     "the state machine has no such command",
-    `deploy it again, or redirect them: paxos propose '[".timers.retry",{"name":"OLD","as":"NEW"}]'`,
+    `deploy it again, cancel them with .timers.cancel, or redirect them: paxos propose '[".timers.retry",{"name":"OLD","as":"NEW"}]'`,
   ],
   no_room: ["the store has no room for their writes", "delete keys, or raise the quota"],
   unavailable: [

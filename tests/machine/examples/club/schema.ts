@@ -1,5 +1,12 @@
-import { action, collection } from "@paxos/paxos/machine";
-import type { Collections, Commands, Queries, ReadonlyCollections, TimersWith } from "@paxos/paxos/machine";
+import {
+  action,
+  collection,
+  type Collections,
+  type Commands,
+  type Queries,
+  type ReadonlyCollections,
+  type TimersWith,
+} from "@paxos/paxos/machine";
 
 export const collections = { members: collection<string, { since: number }>() };
 export const actions = { greet: action<{ email: string }>() };
