@@ -19,8 +19,6 @@ import { KeyedMachine } from "./keyed/keyed_machine.ts";
 import { fromJson } from "../node/state/json.ts";
 import { DUE } from "./due.ts";
 
-export { DUE };
-
 /** The highest allowed `timeLimitMs`, one day. The runtime's timeout must fit in 32 bits. */
 const MAX_TIME_LIMIT_MS = 86_400_000;
 const MAX_IDEMPOTENCY_TTL_MS = 365 * 86_400_000;

@@ -1,5 +1,6 @@
 import { formatCommand } from "../../node/state/entry_text.ts";
-import { DUE, type Versions } from "../../machine/versions.ts";
+import { DUE } from "../../machine/due.ts";
+import type { Versions } from "../../machine/versions.ts";
 import { runUpkeep } from "../../machine/migrations/migrate.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { describeItems, type MachineView, machineView, type View } from "../../sim/storms/machine_view.ts";

@@ -55,7 +55,7 @@ export class TimerCall {
     return isLost || path.version < version ? null : path;
   }
 
-  /** Returns `null` if it must wait for another file. A result catches up on those of the `steps` that it has missed. */
+  /** Returns `null` if it must wait for another file. A result catches up on the `steps` that it has missed. */
   in(version: number, steps: readonly DeclaredStep[] = []): Call | null {
     const from = this.#version;
     for (const step of this.#isResult ? steps : []) {

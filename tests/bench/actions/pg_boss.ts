@@ -1,6 +1,5 @@
 // pg-boss with transactional workers, which commit the results of a batch together with its completion.
-// deno-lint-ignore no-import-prefix
-import { PgBoss } from "npm:pg-boss@12.38.1";
+import { PgBoss } from "pg-boss";
 import { range } from "../apps/data.ts";
 import { startPostgresCluster } from "../apps/postgres_cluster.ts";
 import { versionOf } from "../apps/processes.ts";
