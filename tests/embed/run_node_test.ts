@@ -3,14 +3,14 @@ import { PaxosClient } from "../../src/client/client.ts";
 import { runNode } from "../../src/embed/run_node.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { hasPermissions, systemTest } from "../permissions.ts";
 import { SHARED_CODE_CACHE } from "../support/paxos_process.ts";
 import Counter from "../support/counter.ts";
 import { until } from "../support/until.ts";
 
-function cluster() {
+function cluster(ports = freePorts(2)) {
   const stateDir = Deno.makeTempDirSync({ prefix: "paxos-test-" });
-  const nodes = Object.fromEntries(freePorts(2).map((port, index) => ["AB"[index]!, { host: "127.0.0.1", port }]));
+  const nodes = Object.fromEntries(ports.map((port, index) => ["AB"[index]!, { host: "127.0.0.1", port }]));
   return { config: { cluster: "inside", nodes }, stateDir };
 }
 
@@ -126,8 +126,11 @@ await Promise.all(nodes.map((node) => node.stop()));`;
   assertEquals(new TextDecoder().decode(stdout), "undefined chosen\n", new TextDecoder().decode(stderr));
 });
 
+// `freePorts` may open a socket that locks a new range, which the sanitizer would take for a leak.
+const earlyPorts = hasPermissions ? freePorts(2) : [];
+
 systemTest("a node's client reaches the other nodes, with the cluster's secret", async () => {
-  const { config: plain, stateDir } = cluster();
+  const { config: plain, stateDir } = cluster(earlyPorts);
   const config = { ...plain, secretFile: `${stateDir}/secret` };
   Deno.writeTextFileSync(config.secretFile, newSecret(), { mode: 0o600 });
   const nodes = await Promise.all(["A", "B"].map((name) => runNode({ name, config, stateDir, master: true })));
