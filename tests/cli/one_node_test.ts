@@ -71,6 +71,7 @@ systemTest("a repair that finds no item names the likely key", async () => {
     assertStringIncludes(text.replaceAll("'", ""), `item ${JSON.stringify(meant)}, at _machine/cards/${stored}`);
   }
   assertStringIncludes(await node.run(1, "kv", "del", "--repair", "_machine/cards/202"), "#c202");
+  assertStringIncludes(await node.run(1, "kv", "get", "_machine/cards/202"), "#c202");
   assertStringIncludes(await put(0, "300"), "would be at '_machine/cards/#c300'");
   for (const quiet of [await put(0, "#c201"), await put(0, "#c301", "--expect-none")]) {
     assert(/^chosen revision \d+$/.test(quiet), quiet);
