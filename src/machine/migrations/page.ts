@@ -10,7 +10,7 @@ import {
   stepsAhead,
   versionIn,
 } from "../../node/machine/replicated/layout.ts";
-import { headerOf, type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
+import { headerOf, type Item, type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
 import { timerOf } from "../../node/machine/replicated/timer_calls.ts";
 import { ALL_TIMERS, TIMER_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
@@ -112,8 +112,16 @@ export class Page {
     const within = (key: string): boolean => key.startsWith(prefix) && covers(step, key.slice(prefix.length));
     const visit = this.visitorOf(step);
     let { after, done = 0 } = step;
+    const rows: Item[] = [];
     do {
-      const [row] = keys.scan(after === undefined ? prefix : `${prefix}${after}\0`, within, 1);
+      if (rows.length === 0) {
+        const start = after === undefined ? prefix : `${prefix}${after}\0`;
+        // A `walk` may delete the items ahead of it.
+        rows.push(
+          ...step.kind === "each" && keys.scanAhead ? keys.scanAhead(start, within) : keys.scan(start, within, 1),
+        );
+      }
+      const row = rows.shift();
       if (row === undefined) return null;
       const isFirst = this.#key === null;
       this.#key = row[0];

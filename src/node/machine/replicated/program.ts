@@ -40,6 +40,8 @@ export interface Keys {
   atomically?(write: () => void): void;
   /** Returns how many keys are within the bounds. Nodes before 0.8 lack this and the following members. */
   count?(bounds: Bounds): number;
+  /** Like `scan`, for the first item and a few short ones after it. */
+  scanAhead?(start: string, within: (key: string) => boolean): readonly Item[];
   /** Returns the entries that the node has computed, or why they cannot be read now. */
   openIndex?(index: IndexFunction): IndexReader | IndexOutage;
   /** See `Rules`. */

@@ -2,7 +2,7 @@ import type { Write } from "../../state/entry.ts";
 import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../../state/limits.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../../state/refusals.ts";
 import { OVERHEAD_BYTES } from "../../state/store/changes.ts";
-import { compareKeys, endOfPrefix } from "../../state/store/key_order.ts";
+import { compareKeys, endOfPrefix, isBefore } from "../../state/store/key_order.ts";
 import { SortedMap } from "../../state/store/sorted_map.ts";
 import {
   type Bounds,
@@ -33,6 +33,8 @@ const MACHINE_END = endOfPrefix(MACHINE_PREFIX);
 
 /** Where a page of a migration ends. Each limit leaves room in the call for one more item of the largest size. */
 const PAGE = { writtenWeight: 60_000, writtenBytes: 180_000, weight: 1_000_000 };
+/** Only short items are read ahead, so that they cannot add up to the limit of a call. */
+const AHEAD = { items: 32, length: 1000 };
 
 /**
  * Collects the writes of one call as a transaction. User code never changes the store itself, so neither a stack
@@ -61,6 +63,8 @@ export class Workspace implements Keys {
   #ownIndexes: IndexOverlay | undefined;
   #writtenWeight = 0;
   #writtenBytes = 0;
+  /** The highest written key. Only `scanAhead` needs it. */
+  #highest: string | undefined;
   #deferral: RefusalError | undefined;
   readonly #written = new Map<string, string | null>();
   /** The written items that exist. Only scans need them in order. */
@@ -119,6 +123,7 @@ export class Workspace implements Keys {
     this.#count(key, value);
     this.#ownIndexes?.mark(key);
     this.#undoLog?.push({ key, old: this.#written.get(key) });
+    if (this.#highest !== undefined && isBefore(this.#highest, key)) this.#highest = key;
     this.#written.set(key, value);
     this.#writtenWeight += key.length + (value?.length ?? 0) + OVERHEAD_BYTES;
     if (this.pageBytes > 0) this.#writtenBytes += valueBytes([key, value]) + OVERHEAD_BYTES;
@@ -151,6 +156,19 @@ export class Workspace implements Keys {
     this.reads?.ranges.push(range);
     const items = this.#scan("from", start, within, limit);
     if (limit > 0 && items.length === limit) range.end = `${items.at(-1)![0]}\0`;
+    return items;
+  }
+
+  scanAhead(start: string, within: (key: string) => boolean): readonly Item[] {
+    this.#highest ??= this.#written.keys().reduce((a, b) => isBefore(a, b) ? b : a, "");
+    // A page usually reads beyond its own writes, which then need not be sorted and merged.
+    if (!isBefore(this.#highest, start)) return this.scan(start, within, 1);
+    const items: Item[] = [];
+    for (const row of this.rows.from(start)) {
+      if (!within(row[0]) || (items.length > 0 && row[1].length > AHEAD.length)) break;
+      this.#count(row[0], row[1]);
+      if (items.push(row) === AHEAD.items) break;
+    }
     return items;
   }
 
