@@ -8,12 +8,12 @@ import { quoted } from "../src/cli/shared/self.ts";
 import { DEFAULT_PART, partOf, PARTS, REPETITIONS } from "./parts.ts";
 import { LONG_TAG, REPETITION_TAG } from "./permissions.ts";
 import { errorLinesOf, type Failure } from "./support/failures.ts";
+import { LARGE_HEAP } from "./support/v8_flags.ts";
 import { runTests, type TestReport, type Timing } from "./support/test_process.ts";
 
 const IMPORT_MAP = "--import-map=src/npm_import_map.json";
-/** Short tests end before costly optimization pays off, and a larger heap saves collections and recompilation. */
-const SHORT_V8_FLAGS = "--v8-flags=--invocation-count-for-turbofan=30000,--no-flush-bytecode," +
-  "--min-semi-space-size=16,--initial-old-space-size=256";
+/** Short tests end before costly optimization pays off. */
+const SHORT_V8_FLAGS = `${LARGE_HEAP},--invocation-count-for-turbofan=30000`;
 /** How the user starts Deno. Under npx there may be no `deno` on their PATH. */
 const DENO = Deno.env.get("npm_command") === "exec" ? `npx -y deno@${Deno.version.deno}` : "deno";
 /** The long suite starts with these files, so that it does not end with one of them running alone. */
@@ -118,7 +118,7 @@ async function runBatch(batch: string[]): Promise<void> {
   const longFilter = isLong && !batch.some(isInLongFolder) ? [`--filter=${LONG_TAG}`] : [];
   const filter = part === REPETITIONS ? [`--filter=${REPETITION_TAG}`] : longFilter;
   const startMs = performance.now();
-  const flags = ["-A", "--no-check", IMPORT_MAP, ...filter, ...isLong ? [] : [SHORT_V8_FLAGS]];
+  const flags = ["-A", "--no-check", IMPORT_MAP, ...filter, isLong ? LARGE_HEAP : SHORT_V8_FLAGS];
   reports.push(await runTests(batch, flags, { onResult: (timing) => testTimes.push(timing) }));
   fileTimes.push({ file: batch[0]!, ms: performance.now() - startMs });
 }

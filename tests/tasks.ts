@@ -1,6 +1,7 @@
 // The dispatcher behind `deno task bench`, `deno task fault` and `deno task generate`:
 //
 //   tasks.ts GROUP [NAME [ARGUMENT...]]
+import { LARGE_HEAP } from "./support/v8_flags.ts";
 import { stopSignals } from "../src/cli/shared/signals.ts";
 
 /** `flags` replaces the default Deno flags. Paths are relative to the repository root, where tasks run. */
@@ -53,7 +54,10 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
       "tests/network/slow_links.ts",
       "Large writes and refills on slow links, and blocked TCP (needs root)",
     ],
-    "sweeps": ["tests/sim/storms/sweeps.ts", "Storms of several fault kinds, one kind after the other"],
+    "sweeps": ["tests/sim/storms/sweeps.ts", "Storms of several fault kinds, one kind after the other", [
+      "-A",
+      LARGE_HEAP,
+    ]],
     "mutants": ["tests/learn/exercises/mutants.ts", "Mutated answers against the grader of the exercises"],
     "grader-seeds": ["tests/learn/exercises/seeds.ts", "Known answers to the exercises under other seeds"],
     "fuzz": ["tests/fuzz/fuzz.ts", "Mutated datagrams"],

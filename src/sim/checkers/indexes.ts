@@ -27,18 +27,27 @@ export class IndexChecker implements Checker {
     for (const { name, node } of hosts) {
       const build = earlierBuilds.find(({ createMachine }) => createMachine === node?.options.createMachine);
       if (!node?.state.store || build?.mayHaveBugs) continue;
-      for (const index of node.state[INDEXES]?.all ?? []) {
-        const { definition, failure, backlog, isBuilding, awaitsMigration } = index;
+      const changed = (node.state[INDEXES]?.all ?? []).filter((index) => {
+        const { failure, backlog, isBuilding, awaitsMigration } = index;
         const stage = `${node.instanceNumber} ${backlog} ${isBuilding} ${!failure}`;
-        if (awaitsMigration || (name === UNDISTURBED && backlog > 0) || this.#checked.get(index) === stage) continue;
-        this.#checked.set(index, stage);
-        const limitMs = Math.max(node.state.runner.policyOf()!.timeLimitMs, DEFAULT_TIME_LIMIT_MS);
-        let fault: Fault | null = { text: `the index ${definition.name} was stopped after ${limitMs} ms` };
-        endsInTime(limitMs, () => fault = faultOf(index, node.state));
-        if (fault !== null) {
-          return { kind: "error", message: `at node ${name}, ${fault.text}`, rule: fault.rule ?? RULE };
+        if (awaitsMigration || (name === UNDISTURBED && backlog > 0) || this.#checked.get(index) === stage) {
+          return false;
         }
-      }
+        this.#checked.set(index, stage);
+        return true;
+      });
+      if (changed.length === 0) continue;
+      const limitMs = Math.max(node.state.runner.policyOf()!.timeLimitMs, DEFAULT_TIME_LIMIT_MS);
+      let fault = null as Fault | null;
+      // The indexes share one timeout, which costs more than checking one of them.
+      endsInTime(limitMs, () => {
+        for (const index of changed) {
+          fault = { text: `the index ${index.definition.name} was stopped after ${limitMs} ms` };
+          fault = faultOf(index, node.state);
+          if (fault !== null) return;
+        }
+      });
+      if (fault !== null) return { kind: "error", message: `at node ${name}, ${fault.text}`, rule: fault.rule ?? RULE };
     }
     return null;
   }

@@ -47,7 +47,10 @@ for (const master of [false, true]) {
       ]);
       const createChecker = () => reportingCalls((situation) => missing.delete(situation));
       const search = new Search({ ...await subjectOfCi(master), createChecker });
-      for (let seed = 0; missing.size > 0 && seed < MAX_SEEDS; seed++) {
+      // These seeds cover everything, unless the storms have changed.
+      const likely = master ? [0, 1, 6, 8, 21, 32, 58] : [0, 20];
+      for (const seed of new Set([...likely, ...Array(MAX_SEEDS).keys()])) {
+        if (missing.size === 0) break;
         assertEquals(search.run(seed).violation, null, `seed ${seed}`);
       }
       assertEquals([...missing], []);
