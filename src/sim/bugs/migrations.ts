@@ -93,6 +93,7 @@ export const MIGRATION_BUGS: readonly BugDefinition[] = [
       const { migrate } = program;
       program.migrate = (keys, place) => {
         const { scan } = keys;
+        keys.scanAhead = (start, within) => keys.scan(start, within, 1);
         keys.scan = (start, within, limit) => {
           keys.scan = scan;
           const cursor = start.replace("\0", "");
