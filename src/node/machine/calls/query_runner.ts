@@ -26,7 +26,8 @@ export interface QueryJob {
 
 /**
  * Runs the queries of a machine with a time limit. They wait until the node has seen all inputs that arrived together,
- * so that those of one account can share a turn.
+ * so that those of one account can share a turn. A turn has one timeout and one crash marker, which cost more than most
+ * queries. The price is that a query may exceed the time limit by a slice.
  *
  * @internal
  */
