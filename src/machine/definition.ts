@@ -31,16 +31,19 @@ export interface RunPolicy {
  * The context of a command.
  *
  * ```ts
- * import { defineMachine, setTime } from "@paxos/paxos/machine";
+ * import { collection, defineMachine, setTime } from "@paxos/paxos/machine";
  *
- * const Door = defineMachine({
- *   name: "door",
- *   initial: { openedAt: 0 },
- *   commands: { open: (state, _: void, { now }) => state.openedAt = now },
+ * const Doors = defineMachine({
+ *   name: "doors",
+ *   migrations: {},
+ *   collections: { openedAt: collection<string, number>() },
+ *   commands: { open: ({ openedAt }, door: string, { now }) => openedAt.set(door, now) },
+ *   queries: { openedAt: ({ openedAt }, door: string) => openedAt.get(door) },
  * });
- * const door = new Door();
- * setTime(door, 5000);
- * console.log(door.do("open")); // 5000
+ * const doors = new Doors();
+ * setTime(doors, 5000);
+ * doors.do("open", "front");
+ * console.log(doors.ask("openedAt", "front")); // 5000
  * ```
  */
 export interface Moment {

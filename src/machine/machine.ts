@@ -33,13 +33,14 @@
  * `withSchema` validates an argument. The schema usually comes from a library such as Zod or Valibot:
  *
  * ```ts
- * import { defineMachine, type StandardSchema, withSchema } from "@paxos/paxos/machine";
+ * import { collection, defineMachine, type StandardSchema, withSchema } from "@paxos/paxos/machine";
  *
- * const counter = (step: StandardSchema<number>) =>
+ * const directory = (email: StandardSchema<string>) =>
  *   defineMachine({
- *     name: "counter",
- *     initial: { count: 0 },
- *     commands: { add: withSchema(step, (state, amount) => state.count += amount) },
+ *     name: "directory",
+ *     migrations: {},
+ *     collections: { members: collection<string, true>() },
+ *     commands: { join: withSchema(email, ({ members }, address) => members.set(address, true)) },
  *   });
  * ```
  *
@@ -60,6 +61,7 @@
  *       each("prices", (euros: number) => Math.round(euros * 100)),
  *     ],
  *   },
+ *   calls: { 2: { withdraw: {}, all: {} } }, // Both have changed, so callers of version 1 are refused.
  *   collections: { prices: collection<string, number>() },
  *   commands: { withdraw: ({ prices }, { item }: { item: string }) => prices.delete(item) },
  *   queries: { all: ({ prices }) => prices.scan() },
@@ -134,21 +136,8 @@ export function collection<K extends keyed.Key, Value>(): keyed.CollectionDeclar
 }
 
 /**
- * Creates a state machine whose state is a single object of up to 300 kB. It replaces the key-value store.
- *
- * ```ts
- * import { defineMachine } from "@paxos/paxos/machine";
- *
- * const Counter = defineMachine({
- *   name: "counter",
- *   initial: { count: 0 },
- *   commands: { add: (state, amount: number) => state.count += amount },
- *   queries: { count: (state) => state.count },
- * });
- * const counter = new Counter();
- * counter.do("add", 2);
- * console.log(counter.ask("count")); // 2
- * ```
+ * Creates the older kind of machine, whose state is a single object of up to 300 kB that replaces the key-value store.
+ * Give a new machine `collections` and `migrations: {}` instead of `initial`, as the next overload shows.
  */
 export function defineMachine<
   State extends object,
@@ -156,7 +145,8 @@ export function defineMachine<
   Asks extends Queries<State>,
 >(definition: Definition<State, Calls, Asks>): MachineClass<State, Calls, Asks>;
 /**
- * Creates a state machine whose state is collections in the key-value store.
+ * Creates a state machine whose state is collections in the key-value store. Give it `migrations`, even if that is
+ * empty, so that you can deploy changed code without a new version.
  *
  * A command receives each {@link Collection} by name, then its argument, the {@link Moment} and the {@link Timers}.
  *
@@ -165,6 +155,7 @@ export function defineMachine<
  *
  * const Votes = defineMachine({
  *   name: "votes",
+ *   migrations: {},
  *   collections: { votes: collection<string, number>() },
  *   commands: { vote: ({ votes }, drink: string) => votes.set(drink, (votes.get(drink) ?? 0) + 1) },
  *   queries: { all: ({ votes }) => votes.scan() },

@@ -20,17 +20,18 @@ const SESSION = "x".repeat(80);
  * or state. Returns the machine. It does not limit the time of a call.
  *
  * ```ts
- * import { defineMachine, enforceLimits } from "@paxos/paxos/machine";
+ * import { collection, defineMachine, enforceLimits } from "@paxos/paxos/machine";
  *
  * const Notes = defineMachine({
  *   name: "notes",
- *   initial: { text: "" },
- *   commands: { fill: (state, length: number) => void (state.text = "x".repeat(length)) },
+ *   migrations: {},
+ *   collections: { notes: collection<string, string>() },
+ *   commands: { add: ({ notes }, text: string, { id }) => notes.set(id, text) },
  * });
  * try {
- *   enforceLimits(new Notes()).do("fill", 400_000);
+ *   enforceLimits(new Notes()).do("add", "x".repeat(3_000_000));
  * } catch (error) {
- *   console.log(String(error).includes("300000 is the limit")); // true
+ *   console.log(String(error).includes("split its argument")); // true
  * }
  * ```
  */

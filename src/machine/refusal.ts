@@ -6,22 +6,24 @@ import { machineFailure, markRefusal, REFUSALS } from "../node/state/refusals.ts
  * Refuses a command or query with data for the caller, whose outcome then has `kind: "refusal"` and this `data`.
  *
  * ```ts
- * import { defineMachine, Refusal } from "@paxos/paxos/machine";
+ * import { collection, defineMachine, Refusal } from "@paxos/paxos/machine";
  *
  * const Stock = defineMachine({
  *   name: "stock",
- *   initial: { left: 2 },
+ *   migrations: {},
+ *   collections: { stock: collection<string, number>() },
  *   commands: {
- *     take(state, count: number) {
- *       if (count > state.left) throw new Refusal({ left: state.left }, "not enough in stock");
- *       state.left -= count;
+ *     take({ stock }, { item, count }: { item: string; count: number }) {
+ *       const left = stock.get(item) ?? 0;
+ *       if (count > left) throw new Refusal({ left }, "not enough in stock");
+ *       stock.set(item, left - count);
  *     },
  *   },
  * });
  * try {
- *   new Stock().do("take", 3);
+ *   new Stock().do("take", { item: "chair", count: 3 });
  * } catch (error) {
- *   if (error instanceof Refusal) console.log(error.data); // { left: 2 }
+ *   if (error instanceof Refusal) console.log(error.data); // { left: 0 }
  * }
  * ```
  */

@@ -164,22 +164,22 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    * calls are bound to its version, so no other version can misread them.
    *
    * ```ts
-   * import { defineMachine } from "@paxos/paxos/machine";
+   * import { collection, defineMachine } from "@paxos/paxos/machine";
    * import { runNode } from "@paxos/paxos/server";
    *
-   * const Counter = defineMachine({
-   *   name: "counter",
-   *   initial: { count: 0 },
-   *   commands: { add: (state, amount: number) => state.count += amount },
-   *   queries: { count: (state) => state.count },
+   * const Votes = defineMachine({
+   *   name: "votes",
+   *   migrations: {},
+   *   collections: { votes: collection<string, number>() },
+   *   commands: { vote: ({ votes }, drink: string) => votes.set(drink, (votes.get(drink) ?? 0) + 1) },
+   *   queries: { count: ({ votes }, drink: string) => votes.get(drink) ?? 0 },
    * });
-   * await using node = await runNode({ machine: Counter });
-   * const counter = node.client.machine(Counter);
+   * await using node = await runNode({ machine: Votes });
+   * const votes = node.client.machine(Votes);
    *
-   * const added = await counter.do("add", 2);
-   * if (added.outcome === "chosen") console.log(added.answer); // 2
-   * const found = await counter.ask("count");
-   * if (found.outcome === "value") console.log(found.answer); // 2
+   * console.log((await votes.do("vote", "tea")).outcome); // chosen
+   * const found = await votes.ask("count", "tea");
+   * if (found.outcome === "value") console.log(found.answer); // 1
    * ```
    *
    * @throws {TypeError} If the machine's `calls` do not list what its version has changed.

@@ -47,6 +47,7 @@ export type Stored<Value> = unknown extends Value ? Value : Readonly<Value>;
  * type Line = [user: string, item: string];
  * const Carts = defineMachine({
  *   name: "carts",
+ *   migrations: {},
  *   collections: { lines: collection<Line, number>() },
  *   commands: {
  *     add: ({ lines }, line: Line) => lines.set(line, (lines.get(line) ?? 0) + 1),
@@ -149,6 +150,7 @@ export interface CollectionDeclaration<K extends Key, Value, Indexes = unknown> 
  *
  * const Presence = defineMachine({
  *   name: "presence",
+ *   migrations: {},
  *   collections: { timerIds: collection<string, string>() },
  *   commands: {
  *     ping({ timerIds }, user: string, { now }, timers) {

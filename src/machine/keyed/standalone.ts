@@ -23,6 +23,7 @@ export function standaloneOf(machine: StateMachine): KeyedMachine {
  *
  * const Votes = defineMachine({
  *   name: "votes",
+ *   migrations: {},
  *   collections: { votes: collection<string, number>() },
  *   commands: { vote: ({ votes }, drink: string) => votes.set(drink, (votes.get(drink) ?? 0) + 1) },
  * });

@@ -14,6 +14,7 @@ import { TIMERS } from "../../node/machine/replicated/program.ts";
  *   name: "shop",
  *   version: 2,
  *   migrations: { 2: each("prices", (euros: number) => Math.round(euros * 100)) },
+ *   calls: { 2: {} },
  *   collections: { prices: collection<string, number>() },
  *   commands: {},
  *   queries: { cents: ({ prices }, item: string) => prices.get(item) },
