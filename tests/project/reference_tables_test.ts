@@ -1,0 +1,63 @@
+// Checks that the reference lists exactly the options of `defineMachine` and the metrics.
+import type { ClassDefinition, Definition, KeyedDefinition } from "../../src/machine/machine.ts";
+import { USER_FIELDS } from "../../src/server/http/counts.ts";
+import { assertEquals } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { read, sectionOf } from "../support/documents.ts";
+
+type Option =
+  | keyof KeyedDefinition<never, never, never>
+  | keyof Definition<never, never, never>
+  | keyof ClassDefinition;
+
+/** The compiler keeps this complete. */
+const OPTIONS: Record<Option, true> = {
+  name: true,
+  collections: true,
+  commands: true,
+  queries: true,
+  actions: true,
+  recurring: true,
+  version: true,
+  migrations: true,
+  calls: true,
+  buildId: true,
+  timeLimitMs: true,
+  idempotencyTtlMs: true,
+  cutsLongArguments: true,
+  sample: true,
+  check: true,
+  previous: true,
+  upgrade: true,
+  everyNode: true,
+  initial: true,
+  class: true,
+};
+
+function captures(text: string, pattern: RegExp): string[] {
+  return Array.from(text.matchAll(pattern), ([, found]) => found!);
+}
+
+/** Returns the sorted names in one column of a section's table. Columns count from 1. */
+function namesInTable(page: string, title: string, column: number): string[] {
+  const rows = captures(sectionOf(read(`src/docs/reference/${page}`), title), /^(\|.*)/gm);
+  return rows.flatMap((row) => captures(row.split("|")[column]!, /`(\w+)`/g)).sort();
+}
+
+systemTest("machines.md lists every option of defineMachine", () => {
+  assertEquals(namesInTable("machines.md", "Options of `defineMachine`", 1), Object.keys(OPTIONS).sort());
+});
+
+systemTest("monitoring.md lists every metric", () => {
+  // A scrape would lack the metrics that do not apply to its node.
+  const source = read("src/server/http/metrics.ts").text
+    .replace(/counter\(\s*"\w+/g, "$&_total")
+    .replace(/"info",\s*"\w+/g, "$&_info");
+  assertEquals(captures(source, /`paxos_(\w*)\$/g), ["token_", "capacity_"], "the prefixes of computed names");
+  const names = [
+    ...captures(source, /"paxos_(\w+)"/g),
+    ...Object.keys(USER_FIELDS).map((field) => `token_${field}`),
+    ...captures(source, /perResource\(\s*"(\w+)"/g).map((name) => `capacity_${name}`),
+  ];
+  assertEquals(namesInTable("monitoring.md", "Metrics", 2), names.sort());
+});
