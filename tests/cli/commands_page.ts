@@ -1,15 +1,16 @@
 // Generates src/docs/reference/commands.md from `paxos help`. Run with `deno task generate commands`.
-// The help of each command is complete in itself. The page prints what they share once, and refers to it afterwards.
+// The help of each command is complete in itself. The page prints what they share once, and leaves out examples,
+// aliases, and the paragraphs that another page covers.
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { commandHelp, generalHelp, wrap } from "../../src/cli/help.ts";
 import { optionsOf } from "../../src/cli/shared/arguments.ts";
-import { type Command, type ListedCommand, loadSubcommands, VERBS } from "../../src/cli/shared/command.ts";
+import { type Command, type ListedCommand, loadSubcommands } from "../../src/cli/shared/command.ts";
+import { COVERED } from "./commands_covered.ts";
 
 export const COMMANDS_PAGE: URL = new URL("../../src/docs/reference/commands.md", import.meta.url);
 
 /** An option is common if at least this many commands describe it in the same words. */
 const MIN_COMMON_USES = 8;
-const COMMON = "[Common](#common-options)";
 
 /** An option with its description, which may continue on further lines. */
 const OPTION_ROW = /\n {2}--(\S+(?: \S+)?) {2,}.*(?:\n {4}.*)*/g;
@@ -24,18 +25,21 @@ export async function commandsPage(): Promise<string> {
   const commands: Command[] = [];
   for (const parent of parents) commands.push(parent, ...(await loadSubcommands(parent)).map(([, command]) => command));
   const common = commonOptions(commands);
-  const printed: Printed = new Map(common.map((option) => [keyOf(option), COMMON]));
+  const commonKeys = new Set(common.map(keyOf));
+  const printed: Printed = new Map();
   const sections: string[] = [];
-  for (const command of commands) sections.push(await commandSection(command, printed));
+  for (const command of commands) sections.push(await commandSection(command, commonKeys, printed));
+  const general = generalHelp([], asWritten);
   return [
     "# Commands",
-    "`deno task generate commands` generates this page from `paxos help`. In a checkout, type `deno task paxos` for `paxos`.",
+    "`deno task generate commands` generates this page from `paxos help`, which also has examples and aliases.",
     contents(parents),
-    // The contents replace the table of commands, and the tutorial has the first steps.
-    block(withoutTable(generalHelp([], asWritten), "Try it:")),
+    // The README has the introduction and the first steps.
+    block(general.slice(general.indexOf("Environment:"))),
     "## Common options",
-    "The list below each command names the common options that it takes, and those that it shares with an earlier command. An\n" +
-    "alias such as `--key KEY` is another way to give the argument KEY.",
+    "Most commands that talk to a cluster take these options. `paxos help COMMAND` lists the ones that apply.\n" +
+    "[JSON output](json.md) describes the fields of `--json`. [Large values](client.md#timeouts-and-large-values) and\n" +
+    "[commands with many requests](backups.md#timeouts) get more time.",
     block(common.map(([syntax, description]) => `--${syntax}\n${wrap(description, "    ")}`).join("\n")),
     ...sections,
   ].join("\n\n") + "\n";
@@ -57,7 +61,7 @@ function commonOptions(commands: readonly Command[]): Option[] {
   return [...Map.groupBy(frequent, ([syntax]) => nameOf(syntax)).values()].map(([option]) => option!);
 }
 
-async function commandSection(command: Command, printed: Printed): Promise<string> {
+async function commandSection(command: Command, commonKeys: ReadonlySet<string>, printed: Printed): Promise<string> {
   const here = `As in ${linkTo(command.name)}`;
   const references = new Map<string, string[]>();
   const isRepeated = (key: string, label: string): boolean => {
@@ -66,24 +70,37 @@ async function commandSection(command: Command, printed: Printed): Promise<strin
     return place !== here;
   };
 
-  const help = (command.help ?? []).filter((paragraph) => !isRepeated(paragraph, `"${paragraph.split(/[:.]/)[0]}"`));
+  const help = uncoveredHelp(command).filter((paragraph) => !isRepeated(paragraph, `"${paragraph.split(/[:.]/)[0]}"`));
   const options = optionsOf(command);
-  const text = (await commandHelp({ ...command, help }, asWritten)).replace(OPTION_ROW, (row, syntax: string) => {
+  const withAllOptions = await commandHelp({ ...command, help, examples: {} }, asWritten);
+  const text = withAllOptions.replace(OPTION_ROW, (row, syntax: string) => {
     const description = options[syntax]!;
-    if (description.startsWith("the same as the argument ")) {
-      references.getOrInsert("Aliases", []).push(`\`--${syntax}\``);
-      return "";
-    }
-    return isRepeated(keyOf([syntax, description]), `\`--${nameOf(syntax)}\``) ? "" : row;
+    const key = keyOf([syntax, description]);
+    if (commonKeys.has(key) || isVariantOfCommon(syntax, description)) return "";
+    if (description.startsWith("the same as ")) return "";
+    return isRepeated(key, `\`--${nameOf(syntax)}\``) ? "" : row;
   });
 
   for (const [word, { name }] of await loadSubcommands(command)) {
-    const synonyms = word in VERBS ? ` (also: ${VERBS[word]!.join(", ")})` : "";
-    references.getOrInsert("Commands", []).push(linkTo(name, word) + synonyms);
+    references.getOrInsert("Commands", []).push(linkTo(name, word));
   }
+  const covered = COVERED[command.name];
+  if (covered !== undefined) references.set("See", [...covered.by]);
   const rest = withoutTable(text, "Commands:").replace(/\n\nOptions:(?!\n )/, "");
   const list = [...references].map(([place, labels]) => listItem(place, labels)).join("\n");
   return `## ${command.name}\n\n${block(rest)}\n\n${list}`.trimEnd();
+}
+
+/** The section on common options covers these, although their help differs between commands. */
+function isVariantOfCommon(syntax: string, description: string): boolean {
+  return syntax === "json" || (nameOf(syntax) === "timeout" && description.includes("default: 5s"));
+}
+
+function uncoveredHelp({ name, help = [] }: Command): string[] {
+  const starts = COVERED[name]?.paragraphs ?? [];
+  const stale = starts.find((start) => !help.some((paragraph) => paragraph.startsWith(start)));
+  if (stale !== undefined) throw new Error(`no help of ${name} begins with "${stale}": update commands_covered.ts`);
+  return help.filter((paragraph) => !starts.some((start) => paragraph.startsWith(start)));
 }
 
 const asWritten = (text: string): string => text;

@@ -75,18 +75,18 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Unless replicas have diverged, stop all nodes, keep their state files, and report the bug.",
   },
   blocked_tcp: {
-    meaning: "A node answers, but [not over TCP](hosts.md#blocked-tcp). It is only a notice if just `doctor`'s host " +
-      "is affected, and still gets the node's status.",
+    meaning: "A node answers, but [not over TCP](hosts.md#blocked-tcp). If the members reach each other and " +
+      "`doctor` can read the node's status, this is only a notice.",
     fails: ["doctor"],
     next: "Allow TCP to the node's port.",
   },
   busy_machine: {
-    meaning: "The state machine takes a third of a node's [time](machines.md#how-calls-take-turns), or more.",
+    meaning: "The state machine takes a third of a node's [time](machines-operation.md#how-calls-take-turns), or more.",
     fails: [],
     next: "If other calls are too slow, make the named one faster or less frequent.",
   },
   call_suspended: {
-    meaning: "A command or query keeps exceeding its [time limit](machines.md#the-time-limit).",
+    meaning: "A command or query keeps exceeding its [time limit](machines-operation.md#the-time-limit).",
     fails: WARNING,
     next: "Check it for an endless loop, or raise `timeLimitMs`.",
   },
@@ -114,7 +114,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   },
   different_builds: {
     meaning:
-      "A majority has a new version of the state machine, but no [build](machines.md#which-build-migrates) of it has a majority.",
+      "A majority has a new version of the state machine, but no [build](machines-operation.md#which-build-migrates) of it has a majority.",
     fails: WARNING,
     next: "Replace the wrong build before you restart the remaining nodes.",
   },
@@ -134,14 +134,15 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Move the new steps to a new version.",
   },
   fatal_call: {
-    meaning: "The node refuses a call in which it has [crashed twice](machines.md#calls-that-end-the-process).",
+    meaning:
+      "The node refuses a call in which it has [crashed twice](machines-operation.md#calls-that-end-the-process).",
     fails: WARNING,
     next: "Fix the call that the finding names, and deploy.",
   },
   failed_timers: {
     meaning: "The commands of some timers have thrown an error or were refused, or actions have failed for good.",
     fails: ["PaxosFailedTimers"],
-    next: "[List them](machines.md#list-cancel-and-retry), then retry or cancel them.",
+    next: "[List them](machines-operation.md#list-cancel-and-retry), then retry or cancel them.",
   },
   full_disk: {
     meaning: "The disk of the local state directory is full.",
@@ -174,7 +175,8 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Wait a moment.",
   },
   index_failed: {
-    meaning: "An [index has failed](machines.md#when-an-index-fails) on an item, or does not fit in memory. " +
+    meaning:
+      "An [index has failed](machines-operation.md#when-an-index-fails) on an item, or does not fit in memory. " +
       "Another node runs the calls.",
     fails: NOT_READY,
     next: "Go back to the old file, fix the function, change the item, or add memory.",
@@ -230,7 +232,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   },
   migration_mistake: {
     meaning: "The node's file lacks a migration, has `previous` although the data uses `migrations`, or " +
-      "changes an index without a version while that is [still stored](compatibility.md#indexes-of-07).",
+      "changes an index without a version while that is [still stored](upgrades.md#indexes-of-07).",
     fails: NOT_READY,
     next: "Correct the file as the finding says, or go back to the old one. The data is unchanged.",
   },
@@ -238,7 +240,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     meaning:
       "The node's file has neither the command of some timers, nor a [conversion](machines.md#calls-across-versions) for them.",
     fails: WARNING,
-    next: "Deploy the command again, or [redirect or cancel them](machines.md#list-cancel-and-retry).",
+    next: "Deploy the command again, or [redirect or cancel them](machines-operation.md#list-cancel-and-retry).",
   },
   newer_copy: {
     meaning: "A recovery may have lost writes: an old node's state file goes beyond the recovered instance.",
@@ -288,8 +290,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   },
   one_way_connection: BROKEN_LINK,
   other: {
-    meaning: "In the metric and in `findings` of `/status`, a problem whose code is in `detail`. Nodes up to 0.6 " +
-      "give no detail.",
+    meaning: "In the metric and in `findings` of `/status`, a problem whose code is in `detail`.",
     fails: UNHEALTHY,
     next: "Look up the `detail`, which also determines the failing checks, or run `paxos doctor`.",
   },
@@ -300,7 +301,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   },
   other_file: {
     meaning:
-      "Another [build](machines.md#which-build-migrates) of the same version is migrating the data, and runs the calls meanwhile.",
+      "Another [build](machines-operation.md#which-build-migrates) of the same version is migrating the data, and runs the calls meanwhile.",
     fails: [],
     next: "Finish the deploy.",
   },
@@ -399,7 +400,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Find out what else uses the disk.",
   },
   stalled: {
-    meaning: "The node reaches a quorum, but its updates are [not decided](http.md#monitoring).",
+    meaning: "The node reaches a quorum, but its updates are [not decided](http.md#stalls).",
     fails: NOT_READY,
     next: "Check the members' disks, and that large packets and TCP pass between them.",
   },
@@ -426,7 +427,8 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Go back to the old file, or proceed as for `migration_halted`.",
   },
   time_ahead: {
-    meaning: "The [cluster time](machines.md#wrong-clocks) is more than five seconds ahead of a majority's clocks, " +
+    meaning:
+      "The [cluster time](machines-operation.md#wrong-clocks) is more than five seconds ahead of a majority's clocks, " +
       "so timers for a fixed date run early.",
     fails: [],
     next: "Check the clocks. If they are right, wait as long as the notice says.",
@@ -481,8 +483,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   },
   waiting_timers: {
     meaning: "Due timers cannot run, because the store is full, a migration is in progress, their command is " +
-      "suspended, or they await a second try after the time limit. " +
-      "Recurring commands also wait until the cluster has protocol version 6.",
+      "suspended, or they await a second try after the time limit.",
     fails: [],
     next: "Remove the cause that the finding names. They then run by themselves.",
   },

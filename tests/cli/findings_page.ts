@@ -5,7 +5,7 @@ import { type Check, FINDINGS, NOT_READY, PROBLEM, type Row, UNHEALTHY, WARNING 
 const INTRODUCTION = `# Findings
 
 Look up a code from \`paxos doctor\`, \`/status\` or the metric \`paxos_findings\` here. If a finding in JSON has no \`code\`,
-look up its \`kind\`. The [glossary](glossary.md) defines the terms. \`deno task generate findings\` generates this page.
+look up its \`kind\`. \`deno task generate findings\` generates this page.
 
 The findings are grouped by the checks that they fail:
 
@@ -14,8 +14,7 @@ The findings are grouped by the checks that they fail:
   the node does not answer.
 - \`doctor\` and \`status\` exit with code 1. Only \`doctor\` inspects **local** nodes, those on its own host. To \`status\` and
   to its peers, a node that is down for any reason is \`unreachable\`.
-- The names that begin with \`Paxos\` are the [alerts](../guides/operations.md#monitor) on \`paxos_findings\`. Other metrics
-  raise the alerts for a node that is down and for a cluster without a quorum.
+- The names that begin with \`Paxos\` are the [alerts](../guides/operations.md#monitor) on \`paxos_findings\`.
 
 A node reports \`out_of_*\`, \`token_*\` and \`write_refused\` for up to a minute after it has last refused a request.
 `;

@@ -34,8 +34,9 @@ export const watch: Command = command({
     ...CONNECTION,
   },
   help: [
-    "Prints a line `INSTANCE VALUE` for each change, until Ctrl+C. Without NODE, any node may answer. Nodes remember the last 1,024 " +
-    'instances since they started, or fewer if the values are large. If changes are missing, a note says so. With --json, that note is a line such as {"gap_from":0,"gap_to":4}.',
+    "Prints a line `INSTANCE VALUE` for each change, until Ctrl+C. Without NODE, any node may answer. " +
+    "--from reaches back as far as the node's history of recent changes. If changes are missing, a note says so. " +
+    'With --json, that note is a line such as {"gap_from":0,"gap_to":4}.',
     "If KEY is a query of the state machine, it prints the current answer, and each changed one. It may skip answers, but " +
     "always reaches the latest.",
     "With COMMAND, it runs COMMAND for the current value, and again after each change. COMMAND reads the value from standard input. Only " +
