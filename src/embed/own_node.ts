@@ -2,6 +2,7 @@
 import { PaxosClient } from "../client/client.ts";
 import type { LocalNode } from "../client/api/local_node.ts";
 import { DATA_VERSION } from "../node/state/chain_state.ts";
+import { fromJson } from "../node/state/json.ts";
 import type { ClusterConfiguration } from "../system/config/configuration.ts";
 import { parseAddress } from "../system/net/addresses.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
@@ -18,6 +19,12 @@ import { loadBinding } from "../client/calls/machine_proxy.ts";
  */
 const READY_TIMEOUT_MS = 5000;
 
+/** Under Jest, `structuredClone` makes objects of another realm, which a test would not take for plain ones. */
+function copyOf<T extends object>(message: T): T {
+  const copy = structuredClone(message);
+  return copy instanceof Object ? copy : fromJson(JSON.stringify(copy));
+}
+
 /** Opens a client that prefers this node. Messages are copied, so that the program cannot alter the node's state. */
 export async function openLocalClient(
   server: Server,
@@ -26,8 +33,8 @@ export async function openLocalClient(
 ): Promise<PaxosClient> {
   const { name, health, voter } = server.node;
   const connect: LocalNode["connect"] = (receive) => {
-    const send = server.connect((response) => receive(structuredClone(response)));
-    return (request) => send(structuredClone(request));
+    const send = server.connect((response) => receive(copyOf(response)));
+    return (request) => send(copyOf(request));
   };
   const localNode = {
     name,

@@ -7,6 +7,7 @@ import type { Moment } from "./definition.ts";
 import type { Timers } from "./keyed/definition.ts";
 import { Random } from "./random.ts";
 import { timersArgument } from "./timers_argument.ts";
+import { isPromise } from "../node/state/realm.ts";
 
 type Table = Readonly<Record<string, (state: unknown, argument: unknown, moment: Moment, timers?: Timers) => unknown>>;
 
@@ -78,7 +79,7 @@ export const RETURNED_PROMISE = "returned_promise";
 
 /** Returns the result of a function, unless it is a promise. */
 export function synchronous(name: string, result: unknown, kind = "command"): unknown {
-  if (!(result instanceof Promise)) return result;
+  if (!isPromise(result)) return result;
   result.catch(() => {});
   throw Object.assign(machineFailure(`${name} must not be async: a ${kind} cannot wait`), { code: RETURNED_PROMISE });
 }

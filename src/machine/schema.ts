@@ -1,5 +1,6 @@
 // Validates arguments with any library that implements Standard Schema v1 (https://standardschema.dev).
 import { invalidArgument, machineFailure } from "../node/state/refusals.ts";
+import { isPromise } from "../node/state/realm.ts";
 
 /** The part of a Standard Schema that `withSchema` uses. Zod, Valibot and ArkType implement it. */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -54,7 +55,7 @@ function parse(schema: StandardSchema, argument: unknown): unknown {
 
 function validate(schema: StandardSchema, argument: unknown): Validation {
   const result = schema["~standard"].validate(argument);
-  if (!(result instanceof Promise)) return result as Validation;
+  if (!isPromise(result)) return result as Validation;
   result.catch(() => {});
   // Zod also returns a promise if a refinement throws.
   throw machineFailure("the argument's schema returned a promise: its checks must neither be async nor throw");

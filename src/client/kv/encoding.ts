@@ -13,11 +13,16 @@ const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 
 /** Returns the fields of a `set` step for this value. */
 export function encodeValue(value: string | Uint8Array): { readonly value: string; readonly binary?: true } {
-  if (!(value instanceof Uint8Array)) return { value };
+  if (!isBytes(value)) return { value };
   const text = textOf(value);
   // JSON spells a control character with six bytes, so a megabyte of zeros fits only in base64.
   const isText = text !== null && (6 * value.length <= MAX_TEXT_BYTES || jsonBytes(text) <= MAX_TEXT_BYTES);
   return isText ? { value: text } : { value: toBase64(value), binary: true };
+}
+
+/** Unlike `instanceof`, this also recognizes the bytes of another realm, as under Jest. */
+function isBytes(value: unknown): value is Uint8Array {
+  return ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === "Uint8Array";
 }
 
 /** Returns `null` if the bytes are not UTF-8. */

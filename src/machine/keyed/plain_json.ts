@@ -1,4 +1,5 @@
 import { machineFailure } from "../../node/state/refusals.ts";
+import { isObjectPrototype } from "../../node/state/realm.ts";
 
 /**
  * Maximum nesting of a value. It is twice that of an argument, so that a command can store any argument inside another
@@ -15,7 +16,7 @@ export function findNonJson(value: unknown, depth = 0): string | null {
   if (depth >= MAX_DEPTH) throw machineFailure(`the value is nested more than ${MAX_DEPTH} levels deep: flatten it`);
   const prototype = typeof value === "object" ? Object.getPrototypeOf(value) : undefined;
   const isList = Array.isArray(value);
-  if (!isList && prototype !== Object.prototype && prototype !== null) {
+  if (!isList && prototype !== null && !isObjectPrototype(prototype)) {
     return value === undefined || typeof value === "number" ? String(value) : `a ${value.constructor.name}`;
   }
   for (const part of isList ? value : Object.values(value!)) {

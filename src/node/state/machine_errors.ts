@@ -24,7 +24,9 @@ export function refusalOf(error: unknown, rules: Rules = rulesOf(NEWEST_VERSION)
 }
 
 function reasonOf(error: unknown): string {
-  const reason = error instanceof Error ? error.message : error;
+  // Under Jest, node:assert throws from another realm. Other such errors keep the reason that every release gives them.
+  const isForeignAssertion = !(error instanceof Object) && Object(error).code === "ERR_ASSERTION";
+  const reason = error instanceof Error || isForeignAssertion ? (error as Error).message : error;
   if (typeof reason !== "string" || reason === "") return REFUSALS.noReason().text;
   return reason.length <= MAX_REASON ? reason.toWellFormed() : `${reason.slice(0, MAX_REASON).toWellFormed()}...`;
 }

@@ -77,7 +77,7 @@ export function osCode(error: unknown): string | null {
  */
 export function osReason(error: unknown): string {
   const code = osCode(error);
-  const message = error instanceof Error ? error.message : String(error);
+  const message = isError(error) ? error.message : String(error);
   if (code === null) return message;
   if (message.startsWith(`bind ${code} `)) return code;
   const ofNode = /^(?:\w+ )?E[A-Z]+: ([^,]+)/.exec(message)?.[1];
@@ -102,6 +102,11 @@ export function ignoreErrors<T>(run: () => T): T | null {
   }
 }
 
+/** Under Jest, the runtime's errors come from another realm, so `instanceof` misses them. */
+function isError(error: unknown): error is Error {
+  return error instanceof Error || Object.prototype.toString.call(error) === "[object Error]";
+}
+
 export function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error), { cause: error });
+  return isError(error) ? error : new Error(String(error), { cause: error });
 }

@@ -17,6 +17,7 @@ import { Values } from "../../state/values.ts";
 import { codeOfReturned, type Outcome, type Refusal, RefusalError, REFUSALS, refused } from "../../state/refusals.ts";
 import { applyPatch } from "../../state/text_patch.ts";
 import { fromJson } from "../../state/json.ts";
+import { isPromise } from "../../state/realm.ts";
 
 type Call = readonly [command: Command, place: CommandPlace];
 
@@ -296,7 +297,7 @@ export class MachineRunner extends ActiveVersion {
 
   /** An unhandled rejection would terminate the process. */
   #catchRejection(result: unknown): void {
-    if (!(result instanceof Promise)) return;
+    if (!isPromise(result)) return;
     this.#isAsync = true;
     result.catch(() => {});
   }
