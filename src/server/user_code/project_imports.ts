@@ -4,7 +4,7 @@ import { createRequire, type LoadHookSync, registerHooks, type ResolveHookSync }
 import { fileURLToPath } from "node:url";
 import { compileFunction } from "node:vm";
 import { ignoreErrors } from "../../system/platform/errors.ts";
-import { resolveInProject } from "./project_resolver.ts";
+import { fromPackageJson, resolveInProject } from "./project_resolver.ts";
 
 /** Imports a module, and looks in its project for each bare specifier that Deno does not know. */
 export async function importInProject(url: string): Promise<Record<string, unknown>> {
@@ -31,10 +31,38 @@ export async function importInProject(url: string): Promise<Record<string, unkno
   }
 }
 
+/**
+ * Returns the exports of a CommonJS file, as an ES module would have them; `null` for any other file. Deno recognizes
+ * CommonJS only if the file's name or package.json says so.
+ */
+export function requireIfCommonJs(url: string): Record<string, unknown> | null {
+  const path = fileURLToPath(url);
+  if (!isCommonJs(Deno.readTextFileSync(path))) return null;
+  const resolve: ResolveHookSync = (specifier, context, next) => next(targetOf(specifier, context, next), context);
+  const hooks = registerHooks({ resolve, load });
+  try {
+    const exported = createRequire(url)(path);
+    // Compilers mark a former ES module, and turn its default export into a property.
+    return { ...exported, default: (exported?.__esModule && exported.default) || exported };
+  } finally {
+    hooks.deregister();
+  }
+}
+
+/** As in Node.js, a file is CommonJS unless it has the syntax of a module. */
+function isCommonJs(source: string): boolean {
+  return ignoreErrors(() => compileFunction(source)) !== null;
+}
+
 function targetOf(...[specifier, context, next]: Parameters<ResolveHookSync>): string {
   const { parentURL, conditions } = context;
   const isBare = !/^(\.{0,2}\/|\w+:)/.test(specifier);
-  if (!isBare || !parentURL?.startsWith("file:") || conditions.includes("require")) return specifier;
+  if (!isBare || !parentURL?.startsWith("file:")) return specifier;
+  if (conditions.includes("require")) {
+    // Deno's `require` finds packages, but not those to which a "#name" leads.
+    const target = specifier.startsWith("#") ? fromPackageJson(specifier, parentURL, conditions) : null;
+    return target?.startsWith("file:") ? fileURLToPath(target) : specifier;
+  }
   // Deno goes first, so that the file gets this program's copy of the library. It takes an unknown name for a path.
   const known = ignoreErrors(() => next(specifier, context));
   if (known !== null && known.url !== new URL(specifier, parentURL).href) return specifier;
@@ -49,8 +77,7 @@ const load: LoadHookSync = (url, context, next) => {
   // With a hook, `require` would run JSON as a script.
   if (url.endsWith(".json")) return { ...loaded, format: "json" };
   if (context.conditions.includes("require") || !/^file:.*\.c?js$/.test(url)) return loaded;
-  // As in Node.js, a file is CommonJS unless it has the syntax of a module.
-  if (!loaded.source || ignoreErrors(() => compileFunction(String(loaded.source))) === null) return loaded;
+  if (!loaded.source || !isCommonJs(String(loaded.source))) return loaded;
   const path = fileURLToPath(url);
   const names = Object.keys(createRequire(url)(path) ?? {}).filter((name) => name !== "default");
   const lines = [

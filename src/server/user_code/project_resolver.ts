@@ -1,6 +1,6 @@
 // Resolves a bare specifier, such as "zod", in the project of the file that imports it. Deno offers only the resolver
 // of `require` for another project, and that one reads neither deno.json nor the "import" condition of a package.
-import { createRequire, findPackageJSON } from "node:module";
+import { createRequire, findPackageJSON, isBuiltin } from "node:module";
 import { pathToFileURL } from "node:url";
 import { parseJson } from "../../system/config/json_document.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
@@ -16,6 +16,7 @@ interface ImportMap {
 
 /** Returns the URL that the module at the URL `parent` means by `specifier`; `null` if its project has none. */
 export function resolveInProject(specifier: string, parent: string, conditions: readonly string[]): string | null {
+  if (isBuiltin(specifier)) return specifier.replace(/^(node:)?/, "node:");
   return (parent.includes("/node_modules/") ? null : fromDenoJson(specifier, parent, new URL(".", parent))) ??
     ignoreErrors(() => fromPackageJson(specifier, parent, conditions)) ??
     ignoreErrors(() => pathToFileURL(createRequire(parent).resolve(specifier)).href);
@@ -45,7 +46,7 @@ function fromImportMap(specifier: string, parent: string, file: URL): string | n
 }
 
 /** Looks up the "exports" of the named package or, for "#name", the "imports" of the parent's own package. */
-function fromPackageJson(specifier: string, parent: string, conditions: readonly string[]): string | null {
+export function fromPackageJson(specifier: string, parent: string, conditions: readonly string[]): string | null {
   const isPrivate = specifier.startsWith("#");
   // pnpm links each package, and keeps its dependencies beside the link's target.
   const file = pathToFileURL(Deno.realPathSync(findPackageJSON(isPrivate ? parent : specifier, parent)!));
@@ -57,7 +58,7 @@ function fromPackageJson(specifier: string, parent: string, conditions: readonly
     if (match === null) continue;
     const target = chooseTarget(targets, conditions)?.split("*").join(match[1]);
     if (target === undefined) return null;
-    return target.startsWith("./") ? new URL(target, file).href : fromPackageJson(target, file.href, conditions);
+    return target.startsWith("./") ? new URL(target, file).href : resolveInProject(target, file.href, conditions);
   }
   return null;
 }

@@ -20,7 +20,9 @@ export async function importUserFile(path: string): Promise<Record<string, unkno
   const engine = Error as { stackTraceLimit?: number };
   engine.stackTraceLimit = Math.max(engine.stackTraceLimit ?? 0, STACK_FRAMES);
   try {
-    return await importWithPackages(pathToFileURL(path).href);
+    const { href } = pathToFileURL(path);
+    const required = /\.c?js$/.test(path) ? (await import("./project_imports.ts")).requireIfCommonJs(href) : null;
+    return required ?? await importWithPackages(href);
   } catch (error) {
     throw loadError(error, path);
   }

@@ -1,6 +1,7 @@
 import { dirname } from "@std/path";
 import { selfCommand } from "../../../src/cli/shared/self.ts";
-import { assert, assertStringIncludes } from "../../assert.ts";
+import { sourceHash } from "../../../src/server/host/source_hash.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { withFiles } from "../../cli/user_files.ts";
 import { longTest, systemTest } from "../../permissions.ts";
 import { Registry } from "../../release/registry.ts";
@@ -22,14 +23,16 @@ export default defineMachine({
 });`;
 
 const NODE_PROJECT: Files = {
-  "package.json": { type: "module", imports: { "#own": "./own.ts" } },
+  "package.json": { type: "module", imports: { "#own": "./own.ts", "#util": { node: "util" }, "#old": "old" } },
   "own.ts": "export default 1 as number;",
   "helper.ts": `import own from "#own";
 import dual from "@shop/dual";
 import part from "@shop/dual/parts/a";
 import old, { named } from "old";
 import linked from "linked";
-export const values = [own, dual, part, old.named, named, linked];`,
+import { format } from "#util";
+import { named as mapped } from "#old";
+export const values = [own, dual, part, old.named, named, linked, Number(format(1)), mapped];`,
   "node_modules/@paxos/client/package.json": { exports: { "./machine": "./machine.js" } },
   "node_modules/@paxos/client/machine.js": 'throw new Error("a second copy of the library");',
   "node_modules/@shop/dual/package.json": {
@@ -66,6 +69,41 @@ async function simulate(path: string, flags: string[] = [], env: Record<string, 
 
 systemTest("a machine imports ES modules and CommonJS from node_modules, as npm and pnpm install them", async () => {
   await withProject(NODE_PROJECT, async (dir) => assertStringIncludes(await simulate(`${dir}/shop.ts`), PASSED));
+});
+
+/** As tsc and npm write it: without a "type", and with paths that have no extension. */
+const COMPILED_PROJECT: Files = {
+  ...NODE_PROJECT,
+  "package.json": { imports: { "#util": "util", "#old": "old" } },
+  "fees.js": `const one = require("#util").format(require("#old").named);
+exports.fee = () => (setTimeout(() => {}), one);`,
+  "shop.js": `Object.defineProperty(exports, "__esModule", { value: true });
+const { fee } = require("./fees");
+const commands = { charge: (state) => void (state.fee = fee()) };
+exports.default = { name: "shop", initial: {}, commands, sample: () => ["charge"] };`,
+};
+
+systemTest("sim loads a machine that was compiled to CommonJS, and stubs the timers of its files", async () => {
+  await withProject(COMPILED_PROJECT, async (dir) => {
+    const output = await simulate(`${dir}/shop.js`);
+    assertStringIncludes(output, PASSED);
+    assertStringIncludes(output, "fees.js:2: setTimeout runs outside any command");
+  });
+});
+
+systemTest("the source hash covers required files and the targets of #names, and no other file", async () => {
+  await withProject({
+    "package.json": { imports: { "#a": { node: "./a.js" }, "#lib/*": "./lib/*.js", "#unused": "./unused.js" } },
+    "node_modules/empty": "",
+    "out/shop.js": 'require("./fees"); require("./rates"); require("#a"); require("#lib/b");',
+  }, async (dir) => {
+    Deno.mkdirSync(`${dir}/lib`);
+    for (const name of ["out/fees.js", "out/rates.json", "a.js", "lib/b.js", "unused.js"]) {
+      const before = sourceHash(`${dir}/out/shop.js`);
+      await Deno.writeTextFile(`${dir}/${name}`, "1");
+      assertEquals(sourceHash(`${dir}/out/shop.js`) === before, name === "unused.js", name);
+    }
+  });
 });
 
 longTest("a missing package, or a path that a package does not export, is reported with its line", async () => {
