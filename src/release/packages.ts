@@ -28,12 +28,8 @@ export function buildPackages(folder: string): void {
  */
 const ENTRIES = { client: "src/client/client", machine: "src/machine/machine", server: "src/embed/run_node" } as const;
 
-/** These modules select an implementation with top-level await, which CommonJS does not have. */
-const COMMONJS_REPLACEMENTS = {
-  "src/system/platform/platform.ts": 'export * from "./node_platform.ts";',
-  "src/system/platform/server_platform.ts": 'export * from "./node_server_platform.ts";',
-  "src/system/platform/paths.ts": 'export * from "node:path";',
-};
+/** These modules select an implementation with top-level await. */
+const SELECTORS = ["platform", "server_platform", "paths"].map((name) => `src/system/platform/${name}.ts`);
 
 /** The server takes the public classes from the client's bundle, so that `instanceof` recognizes its errors. */
 const SERVER_REPLACEMENTS = {
@@ -59,6 +55,7 @@ function buildClient(source: string, folder: string): void {
   // With a package.json, Deno would look for packages in node_modules.
   Deno.removeSync(`${source}/package.json`);
   run(source, Deno.execPath(), "pack", "--allow-dirty", "--output=types.tgz");
+  for (const path of SELECTORS) rewrite(`${source}/${path}`, withoutTopLevelAwait);
   for (const [format, output] of [["esm", `${source}/package`], ["cjs", `${source}/package/cjs`]] as const) {
     Deno.mkdirSync(output);
     run(output, "tar", "-xf", `${source}/types.tgz`, "--strip-components=1");
@@ -66,10 +63,7 @@ function buildClient(source: string, folder: string): void {
     const types = `${output}/${ENTRIES.client}.d.ts`;
     Deno.writeTextFileSync(types, `/// <reference lib="esnext.disposable" />\n${Deno.readTextFileSync(types)}`);
     for (const [name, path] of Object.entries(ENTRIES)) {
-      using _ = replaceModules(source, {
-        ...(format === "cjs" && COMMONJS_REPLACEMENTS),
-        ...(name === "server" && SERVER_REPLACEMENTS),
-      });
+      using _ = replaceModules(source, name === "server" ? SERVER_REPLACEMENTS : {});
       const flags = [
         "--platform=browser",
         `--format=${format}`,
@@ -77,7 +71,8 @@ function buildClient(source: string, folder: string): void {
         `--output=${output}/${name}.js`,
       ];
       run(source, Deno.execPath(), "bundle", ...flags, `${path}.ts`);
-      if (format === "cjs") requireLazyImports(`${output}/${name}.js`);
+      rewrite(`${output}/${name}.js`, withErrorNames);
+      if (format === "cjs") rewrite(`${output}/${name}.js`, withLazyRequires);
     }
   }
   Deno.writeTextFileSync(`${source}/package/cjs/package.json`, '{ "type": "commonjs" }');
@@ -100,10 +95,29 @@ function buildClient(source: string, folder: string): void {
   run(`${source}/package`, "npm", "pack", "--silent", `--pack-destination=${folder}`);
 }
 
+function rewrite(path: string, change: (text: string) => string): void {
+  Deno.writeTextFileSync(path, change(Deno.readTextFileSync(path)));
+}
+
+/**
+ * Makes a selector import its implementations statically. CommonJS has no top-level await, and users' bundlers convert
+ * the ES modules to CommonJS too. If an await remains, our own CommonJS build fails.
+ */
+function withoutTopLevelAwait(text: string): string {
+  const paths: string[] = [];
+  const body = text.replace(/await import\(("[.@][^"]+")\)/g, (_, path: string) => `choice${paths.push(path) - 1}`)
+    .replace(/\b(?:await |async (?=function ))((?:function )?\w+Platform\()/g, "$1");
+  return paths.map((path, index) => `import * as choice${index} from ${path};\n`).join("") + body;
+}
+
+/** An error takes its `name` from its class, which a user's minifier renames. */
+function withErrorNames(text: string): string {
+  return text.replace(/\b(\w+Error)\d* = class (?:\w+ )?extends \w+ \{/g, '$& static name = "$1";');
+}
+
 /** Rewrites dynamic imports of Node's modules as `require` calls, because Jest runs CommonJS without `import()`. */
-function requireLazyImports(path: string): void {
-  const text = Deno.readTextFileSync(path);
-  Deno.writeTextFileSync(path, text.replace(/\bimport\(("node:[\w/]+")\)/g, "Promise.resolve(require($1))"));
+function withLazyRequires(text: string): string {
+  return text.replace(/\bimport\(("node:[\w/]+")\)/g, "Promise.resolve(require($1))");
 }
 
 /** Replaces the text of these modules. Disposing of the result restores the originals. */
