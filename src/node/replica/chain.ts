@@ -12,7 +12,7 @@ import type { TimerName } from "./outbox.ts";
 import type { Effect, Input } from "./ports.ts";
 import type { Typed } from "../../paxos/chain/messages.ts";
 import { Parts } from "./parts.ts";
-import { RECHECK } from "./pending_updates.ts";
+import { CHOSEN, RECHECK } from "./pending_updates.ts";
 import { PARTS } from "./context.ts";
 import { blameNameClash, refuseNameClashes } from "./compat/name_clashes.ts";
 import { connectReplacements, wiredPartsOf } from "./compat/replaced_parts.ts";
@@ -230,6 +230,7 @@ export class Chain extends Parts {
   /** Applies the decision of the current instance, moves on, and answers the clients. */
   override learn(entry: Entry): void {
     const { instanceNumber } = this;
+    this.proposals[CHOSEN]?.(entry, this.sizes.entry);
     super.learn(entry);
     if (this.instanceNumber === instanceNumber + 1) this.clients.applied(this.#results);
     else this.clients.skipped();

@@ -10,7 +10,8 @@
 // - Overloaded: `OVERLOAD_TIMEOUTS` updates have expired in a long queue. It takes `SHORT_QUEUE` until it has been
 //   empty.
 // Updates are in order of arrival. If one entry cannot hold them all, the small ones are sorted by deadline among
-// themselves, and the large ones keep their places.
+// themselves, and the large ones keep their places. After an entry with a large update, from whichever node, the small
+// ones go first.
 //
 // Invariants:
 // - A session has at most one update here, and a forwarded one never replaces that of a waiting client.
@@ -88,6 +89,8 @@ export const MAY_PROPOSE: unique symbol = Symbol("may propose");
 export const FORECAST: unique symbol = Symbol("forecast");
 /** @internal */
 export const RECHECK: unique symbol = Symbol("recheck");
+/** @internal */
+export const CHOSEN: unique symbol = Symbol("chosen");
 
 /**
  * The updates and changes of members that wait to be chosen.
@@ -108,6 +111,8 @@ export class PendingUpdates {
   /** Number of timeouts in a long queue since it was last empty. */
   #timeouts = 0;
   #forwarded = 0;
+  /** Updates above this size are proposed only if no other can be; `null` while the order of the queue decides. */
+  #yieldAboveBytes: number | null = null;
   /**
    * The test with which the host's flow control holds large updates back.
    *
@@ -235,7 +240,7 @@ export class PendingUpdates {
   #batch(maxBytes: number): Update[] {
     // V8 retains a Map's deleted entries until the next major collection. Rebuilding the map releases them.
     if (this.#removed >= Math.max(MIN_REMOVED_SHARE * this.size, MIN_REMOVALS)) this.#rebuild(this.#updates);
-    const updates = this.#fillEntry(maxBytes);
+    const updates = this.#select(maxBytes);
     if (this.#isInOrder || updates.length === this.size) return updates;
     // A large update has a late deadline and travels alone, so a stream of small ones would keep overtaking it.
     const all = [...this.#updates];
@@ -245,7 +250,24 @@ export class PendingUpdates {
     this.#rebuild(all.map((pair) => isSmall(pair) ? small[next++]! : pair));
     this.#latestMs = small.at(-1)?.[1].deadlineMs ?? -Infinity;
     this.#isInOrder = true;
-    return this.#fillEntry(maxBytes);
+    return this.#select(maxBytes);
+  }
+
+  #select(maxBytes: number): Update[] {
+    const small = this.#yieldAboveBytes === null ? [] : this.#fillEntry(maxBytes, this.#yieldAboveBytes);
+    return small.length > 0 ? small : this.#fillEntry(maxBytes, Infinity);
+  }
+
+  /**
+   * Call this with each chosen entry. Small and large updates then take turns in the whole cluster. Otherwise a lease
+   * renewal would wait for each large update in this queue, and each of those for the peers' large updates.
+   *
+   * @internal
+   */
+  [CHOSEN]({ updates }: Entry, largeBytes: number): void {
+    if (updates === undefined) return;
+    const wasLarge = this.#bytes > largeBytes && updates.length === 1 && updateBytes(updates[0]!) > largeBytes;
+    this.#yieldAboveBytes = wasLarge ? largeBytes : null;
   }
 
   /**
@@ -277,7 +299,7 @@ export class PendingUpdates {
    * scan. Those that flow control holds back do not count, but a queue has room for few of them. Nor do the contenders
    * for a lock that is being released, so that any number of them lets the release pass.
    */
-  #fillEntry(maxBytes: number): Update[] {
+  #fillEntry(maxBytes: number, maxUpdateBytes: number): Update[] {
     const updates: Update[] = [];
     const forecast = this.size > 1 ? this.#startForecast() : null;
     const closed = new ClosedKeys(this.hasIndependentKeys, forecast);
@@ -285,7 +307,7 @@ export class PendingUpdates {
     let weight = 0;
     for (const { update, bytes } of this.#updates.values()) {
       if (this[MAY_PROPOSE]?.(update, bytes) === false || this[HOLDS]?.(update)) continue;
-      if (forecast?.awaitsRelease(update, this.#updates)) continue;
+      if (bytes > maxUpdateBytes || forecast?.awaitsRelease(update, this.#updates)) continue;
       // One more for the comma.
       entryBytes += bytes + 1;
       weight += bytes + OVERHEAD_BYTES * (1 + (update.steps?.length ?? 1));

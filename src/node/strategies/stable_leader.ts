@@ -43,6 +43,7 @@ import { changeIn, RelayRequests } from "./relay_requests.ts";
 import { GroupCommit } from "./group_commit.ts";
 import type { Resolving } from "../../paxos/strategies/resolution.ts";
 import { SingleRoundTrip, StableProposer } from "../../paxos/strategies/single_round_trip.ts";
+import { SLOWEST_BYTES_PER_MS } from "../replica/whole_updates.ts";
 
 /** What `StableLeader` adds to a node. */
 export interface Leading {
@@ -58,6 +59,8 @@ const LOAD_ENTRIES = 4;
 const LOAD_WINDOW_MS = 400;
 /** The window grows by this many round trips for each entry, or a distant cluster could never be under load. */
 const ROUND_TRIPS_PER_ENTRY = 3;
+/** The most time that is allowed for an entry with a large update, which takes long to save on a slow host. */
+const LARGE_ENTRY_MS = 1000;
 /** A forwarded update that is still pending after this many instances was probably lost. */
 const RESEND_INSTANCES = 4;
 /**
@@ -121,9 +124,18 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     isUnderLoad(): boolean {
       const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
-        ROUND_TRIPS_PER_ENTRY * LOAD_ENTRIES * this.heartbeats.roundTrips.quorumMs;
+        LOAD_ENTRIES * (ROUND_TRIPS_PER_ENTRY * this.heartbeats.roundTrips.quorumMs + this.#largeEntryMs);
       // A leader that skips phase 1 would starve nodes that cannot forward.
       return this.state.rules.forwardsUpdates && this.env.now() - this.#chosenAtMs[0]! < windowMs;
+    }
+
+    /**
+     * How much longer an entry may take while large updates wait. A few of them a second can use up a host, and in a
+     * duel each would be saved several times.
+     */
+    get #largeEntryMs(): number {
+      const { proposals: { bytes, size }, sizes } = this;
+      return bytes > size * sizes.entry ? Math.min(bytes / SLOWEST_BYTES_PER_MS, LARGE_ENTRY_MS) : 0;
     }
 
     get #mayHaveLeader(): boolean {
@@ -247,7 +259,8 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
         ? BUSY_WAIT.roundTrips * roundTripMs + BUSY_WAIT.usualWaits * this.#usualWaitMs
         : IDLE_WAIT.roundTrips * roundTripMs + IDLE_WAIT.saves * (heartbeats.of(this.#leader!)?.saveMs ?? 0);
       const ownMs = OWN_SAVES * (heartbeats.saveTimes.ownMs ?? 0);
-      out.setTimer("forward", Math.min(FORWARD_BACKOFFS * backoffMinMs + leaderMs, FORWARD_RESENDS * resendMs) + ownMs);
+      const maxMs = FORWARD_RESENDS * resendMs + this.#largeEntryMs;
+      out.setTimer("forward", Math.min(FORWARD_BACKOFFS * backoffMinMs + leaderMs, maxMs) + ownMs);
     }
 
     #stopWaiting(): void {
