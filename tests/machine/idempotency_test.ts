@@ -197,3 +197,22 @@ Deno.test("a machine that takes keys refuses one as the argument of a command th
   assertEquals(cluster.write(call("find")).outcome, "chosen");
   assertEquals(new MachineCluster(till({ commands })).write(call("bump")).outcome, "chosen");
 });
+
+Deno.test("a key tells apart whole numbers that parse alike, however they are spelled", () => {
+  const cluster = new MachineCluster(till());
+  const send = (argument: string) => cluster.write({ value: `["tick",${argument}]`, idempotencyKey: "k" });
+  const first = send('{"a":9007199254740992,"b":-1e21}');
+  assertEquals(first.outcome, "chosen");
+  assertEquals(answerOf(send('{"b": -1000000000000000000000.0, "a": 0.09007199254740992E+17}')), answerOf(first));
+  assertEquals(send('{"a":9007199254740993,"b":-1e21}').code, "key_reused");
+  assertEquals(send('{"a":9007199254740992,"b":-1000000000000000000001}').code, "key_reused");
+});
+
+Deno.test("an answer that 0.7 has kept matches every number that parses alike", () => {
+  const kept = JSON.stringify({ call: "1i05czn.gf5v8q", result: "1" });
+  const answers = new KeptAnswers({ get: (key: string) => [key, kept] } as never, 1_000_000, TTL_MS);
+  const screen = (digits: string) => answers.screen({ value: `["tick",${digits}]`, session: [0, "s", 1] });
+  assertEquals(screen("9007199254740993")?.result, "1");
+  assertEquals(screen("9007199254740992")?.result, "1");
+  assertEquals(screen("9007199254740994")?.code, "key_reused");
+});

@@ -1,16 +1,15 @@
 // Keeps the answer of a command under its idempotency key. The proposer adds the rows to the command's own writes, so a
 // replica or a backup has both or neither. An answer stays valid until upkeep has deleted it.
 import type { Output, Update, Write } from "../../state/entry.ts";
-import { fnv1a } from "../../state/hash.ts";
-import { fromJson, tryParse } from "../../state/json.ts";
+import { tryParse } from "../../state/json.ts";
 import { MAX_KEYS } from "../../state/limits.ts";
 import { kindOfCode, REFUSALS, refusedOutput } from "../../state/refusals.ts";
 import { valueBytes } from "../../state/sizes.ts";
-import { addText } from "../../state/store/digest.ts";
 import { type Item, type Keys, MACHINE_PREFIX, type Program } from "./program.ts";
 import { paddedTime, TIME_DIGITS, timeOf } from "./timer_rows.ts";
 import { type Rows, Workspace } from "./workspace.ts";
 import { unbind } from "../../state/calls.ts";
+import { fingerprintOf } from "./call_fingerprint.ts";
 
 export const IDEMPOTENCY_PREFIX = `${MACHINE_PREFIX}.idempotency/`;
 /** `TOKEN/KEY` has a hash of the call, its answer, and the version for which that is meant. */
@@ -25,31 +24,9 @@ const EXPIRY_STEP_MS = 1000;
 const MAX_EXPIRED = 500;
 /** About what the store counts for two rows besides their text. */
 const OVERHEAD_BYTES = 30;
-/** A longer call is compared as text, because normalizing it could use up a short time limit. */
-const MAX_NORMALIZED_UNITS = 20_000;
 
 function idOf({ token = "", idempotencyKey }: Update): string {
   return `${token}/${idempotencyKey}`;
-}
-
-function sortProperties(_name: string, value: unknown): unknown {
-  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
-  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1));
-}
-
-/** A repeat may come from another process, whose JSON has other spaces, escapes or order of properties. */
-function normalize(call: string): string {
-  try {
-    return call.length > MAX_NORMALIZED_UNITS ? call : JSON.stringify(fromJson(call), sortProperties);
-  } catch {
-    // It is malformed, or too deep for the stack.
-    return call;
-  }
-}
-
-function fingerprintOf({ value }: Update): string {
-  const call = normalize(unbind(value ?? "")[0]);
-  return `${fnv1a(call).toString(36)}.${(addText(1, call) >>> 0).toString(36)}`;
 }
 
 function usageKeysOf(id: string): string[] {
@@ -77,11 +54,14 @@ export class KeptAnswers {
     const id = idOf(update);
     const kept = this.rows.get(ANSWERS + id);
     if (kept !== undefined) {
-      const { call, result, refusal, data, version } = Object(tryParse(kept[1]));
+      const { call, exact, result, refusal, data, version } = Object(tryParse(kept[1]));
       if (Number.isInteger(version) && !this.#meansTheSameIn(version, update)) {
         return refusedOutput(REFUSALS.keyAnswered(version));
       }
-      if (call !== fingerprintOf(update)) return refusedOutput(REFUSALS.keyReused());
+      const given = fingerprintOf(update);
+      if (call !== given.call || (exact !== undefined && exact !== given.exact)) {
+        return refusedOutput(REFUSALS.keyReused());
+      }
       // A restore can write any value, and peers would drop an entry with a field of another type.
       if (typeof refusal !== "string") return { writes: [], ...(typeof result === "string" && { result }) };
       return { refusal, code: "machine", ...(typeof data === "string" && { data }) };
@@ -108,7 +88,7 @@ export class KeptAnswers {
     const id = idOf(update);
     const { build } = this.program;
     const version = build && Math.min(unbind(update.value ?? "")[1]?.version ?? Infinity, build.version);
-    const answer = JSON.stringify({ call: fingerprintOf(update), result, refusal, data, version });
+    const answer = JSON.stringify({ ...fingerprintOf(update), result, refusal, data, version });
     const expiresAt = Math.ceil((now + this.ttlMs) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
     const expiryKey = `${EXPIRIES}${paddedTime(expiresAt)}/${id}`;
     // The minimum makes the share of the quota a share of the number of keys too.

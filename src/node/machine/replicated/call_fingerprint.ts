@@ -1,0 +1,54 @@
+// Recognizes the repeat of a call under an idempotency key.
+import type { Update } from "../../state/entry.ts";
+import { addText } from "../../state/store/digest.ts";
+import { fnv1a } from "../../state/hash.ts";
+import { fromJson } from "../../state/json.ts";
+import { unbind } from "../../state/calls.ts";
+
+/** A longer call is compared as text, because normalizing it could use up a short time limit. */
+const MAX_NORMALIZED_UNITS = 20_000;
+/** Matches each string too, so that the digits in it are passed over. */
+const NUMBER_OR_STRING = /(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?|"(?:[^"\\]|\\.)*"?/gi;
+
+export interface Fingerprint {
+  /** A hash of the call as it is parsed. Release 0.7 keeps and compares only this. */
+  readonly call: string;
+  /** A hash with all the digits, if parsing may round a whole number. */
+  readonly exact?: string;
+}
+
+export function fingerprintOf({ value }: Update): Fingerprint {
+  const [text] = unbind(value ?? "");
+  const call = hash(normalize(text));
+  const exact = text.length > MAX_NORMALIZED_UNITS ? text : quoteLargeNumbers(text);
+  return exact === text ? { call } : { call, exact: hash(normalize(exact)) };
+}
+
+function hash(text: string): string {
+  return `${fnv1a(text).toString(36)}.${(addText(1, text) >>> 0).toString(36)}`;
+}
+
+function sortProperties(_name: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1));
+}
+
+/** A repeat may come from another process, whose JSON has other spaces, escapes or order of properties. */
+function normalize(call: string): string {
+  try {
+    return call.length > MAX_NORMALIZED_UNITS ? call : JSON.stringify(fromJson(call), sortProperties);
+  } catch {
+    // It is malformed, or too deep for the stack.
+    return call;
+  }
+}
+
+/** Turns the numbers from 2^53 on into strings, which are equal however a number is spelled. */
+function quoteLargeNumbers(call: string): string {
+  return call.replace(NUMBER_OR_STRING, (token, sign, whole?: string, fraction = "", exponent = "0") => {
+    if (whole === undefined || Math.abs(Number(token)) <= Number.MAX_SAFE_INTEGER) return token;
+    const digits = `${whole}${fraction}`;
+    const significant = /[1-9](\d*[1-9])?/.exec(digits)!;
+    return `"${sign}0.${significant[0]}e${whole.length - significant.index + Number(exponent)}"`;
+  });
+}
