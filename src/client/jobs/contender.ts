@@ -61,5 +61,10 @@ export interface Contender {
 /** Logs a line. Warnings are always printed; other lines only for services or on a terminal. */
 export type Log = (text: string, isWarning: boolean) => void;
 
-/** Minimum read timeout, so that `--wait 0` still gets one attempt. */
-export const MIN_READ_TIMEOUT_MS = 5000;
+/** Minimum timeout of a request, so that `--wait 0` still gets one attempt. */
+const MIN_TIMEOUT_MS = 5000;
+
+/** Shortens the timeout of a request before the start, so that it does not outlast what is left of `--wait`. */
+export function withinWait(timeoutMs: number, leftMs: number): number {
+  return Math.min(timeoutMs, Math.max(leftMs, MIN_TIMEOUT_MS));
+}

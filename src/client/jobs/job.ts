@@ -1,6 +1,6 @@
 import type { ProposeOutcome } from "../client.ts";
 import { type Claim, type ClaimRead, fingerprintOf } from "../leases/claim.ts";
-import { type Contender, ELECT_EXIT, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
+import { type Contender, ELECT_EXIT, type Step, withinWait } from "./contender.ts";
 import { DISPLACED, Election, keyLeaseNotice, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
 import type { JobOptions } from "./job_options.ts";
 import { belongsToOtherJob, type LastRead, recordOf } from "./last_read.ts";
@@ -72,18 +72,17 @@ export class Job implements Contender {
       if (!this.#election.mustOutstay(this.#startDeadlineMs, nowMs)) return { kind: "exit", code: this.#giveUp(nowMs) };
       this.#isFreeingKey = !this.options.stretchesWait;
     }
+    const leftMs = this.#startDeadlineMs - nowMs;
     if (this.#needsProbe(nowMs)) {
       this.#probe = "sent";
       // The value never equals the bare token, so this write goes through consensus but changes nothing.
       const { token, ttlMs } = this.options;
-      return { kind: "write", value: token, condition: { expect: token }, timeoutMs: ttlMs };
+      return { kind: "write", value: token, condition: { expect: token }, timeoutMs: withinWait(ttlMs, leftMs) };
     }
     if (step.kind === "wait") return step;
     if (step.kind === "look" || this.#needsRead) {
-      const leftMs = this.#isRunning
-        ? lease!.stopAtMs - nowMs
-        : Math.max(this.#startDeadlineMs - nowMs, MIN_READ_TIMEOUT_MS);
-      return { kind: "read", timeoutMs: Math.min(leftMs, this.options.ttlMs) };
+      const timeoutMs = this.#isRunning ? lease!.stopAtMs - nowMs : withinWait(this.options.ttlMs, leftMs);
+      return { kind: "read", timeoutMs };
     }
     if (this.#isFreeingKey) {
       const { record } = this.#lastRead!;
@@ -93,7 +92,8 @@ export class Job implements Contender {
     const { name, token, ttlMs, identity } = this.options;
     const value = formatRecord({ state: "running", ageMs: nowMs, name, run: { dueMs: this.#claimedDueMs, token } });
     const claim: Claim = { ttlMs, fingerprint: fingerprintOf(identity, token) };
-    return { kind: "write", value, condition: step.condition, timeoutMs: step.timeoutMs, claim };
+    const timeoutMs = lease === null ? withinWait(step.timeoutMs, leftMs) : step.timeoutMs;
+    return { kind: "write", value, condition: step.condition, timeoutMs, claim };
   }
 
   onRead(found: ClaimRead, nowMs: number): void {

@@ -1,6 +1,6 @@
 import type { ProposeOutcome } from "../client.ts";
 import type { ClaimRead } from "../leases/claim.ts";
-import { type Contender, type ContenderOptions, ELECT_EXIT, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
+import { type Contender, type ContenderOptions, ELECT_EXIT, type Step, withinWait } from "./contender.ts";
 import { DISPLACED, Election, keyLeaseNotice, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
 import { clearingNotice, keyOfJobNotice, silenceNotice } from "./notices.ts";
 import { parseRecord } from "./record.ts";
@@ -70,13 +70,11 @@ export class Service implements Contender {
         this.#phase = "releasing";
         return this.next(nowMs);
     }
-    if (step.kind === "look") {
-      const { ttlMs, waitMs } = this.options;
-      return { kind: "read", timeoutMs: Math.min(Math.max(waitMs - nowMs, MIN_READ_TIMEOUT_MS), ttlMs) };
-    }
+    const { value, ttlMs, waitMs } = this.options;
+    if (step.kind === "look") return { kind: "read", timeoutMs: withinWait(ttlMs, waitMs - nowMs) };
     if (step.kind === "wait") return step;
-    const { value, ttlMs } = this.options;
-    return { kind: "write", value, condition: step.condition, timeoutMs: step.timeoutMs, claim: { ttlMs } };
+    const timeoutMs = lease === null ? withinWait(step.timeoutMs, waitMs - nowMs) : step.timeoutMs;
+    return { kind: "write", value, condition: step.condition, timeoutMs, claim: { ttlMs } };
   }
 
   onRead(found: ClaimRead, nowMs: number): void {

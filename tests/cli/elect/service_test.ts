@@ -1,3 +1,4 @@
+import { Job } from "../../../src/client/jobs/job.ts";
 import { Service } from "../../../src/client/jobs/service.ts";
 import { assertEquals } from "../../assert.ts";
 
@@ -29,4 +30,17 @@ Deno.test("a service that cannot claim a free key within --wait reports why the 
   service.onWrite({ outcome: "unknown", reason: "no quorum", node: null }, 2900, 3000);
   assertEquals(service.next(3000), { kind: "exit", code: 124 });
   assertEquals(lines.at(-1), "the command was not started in time: cannot write the value: no quorum");
+});
+
+Deno.test("an unanswered claim ends with --wait, for a service and for a job", () => {
+  const options = { ttlMs: 60_000, waitMs: 8000, ...OPTIONS };
+  const run = { name: "a", identity: "x", keyAdvice: "", token: "t", onceMs: 3_600_000, retries: true, wallMs: 1e12 };
+  const source = { node: "A", nodeInstanceNumber: 1, read: "linearizable" } as const;
+  for (const contender of [new Service(options), new Job({ ...options, ...run })]) {
+    contender.onRead({ outcome: "value", value: null, instanceNumber: null, ...source }, 1000);
+    const step = contender.next(1000);
+    assertEquals(step.kind === "write" && step.timeoutMs, 7000);
+    contender.onWrite({ outcome: "unknown", reason: "no answer", node: null }, 1000, 8000);
+    assertEquals(contender.next(8000), { kind: "exit", code: 124 });
+  }
 });
