@@ -4,7 +4,10 @@ import { assert } from "../assert.ts";
 import { GIT_CHECKOUT, longTest } from "../permissions.ts";
 import { findNodeJs, installPackage, NODE_JS } from "../support/node_js.ts";
 
-const PROGRAM = fromFileUrl(new URL("fake_timers_program.mjs", import.meta.url));
+const PROGRAMS = {
+  "whenever fake timers are installed or removed": "fake_timers_program.mjs",
+  "apart from the application's threads and AsyncLocalStorage": "shared_process_program.mjs",
+};
 const IMPORT_MAP = fromFileUrl(new URL("../../src/npm_import_map.json", import.meta.url));
 
 async function assertSucceeds(program: string, ...args: string[]): Promise<void> {
@@ -14,23 +17,20 @@ async function assertSucceeds(program: string, ...args: string[]): Promise<void>
   assert(success, `the program failed or hung at "${steps!.split("\n").at(-1)}"\n${errors}`);
 }
 
-longTest("an embedded node works on Deno, whenever fake timers are installed or removed", async () => {
+longTest("an embedded node works on Deno", async (t) => {
   using directory = temporaryDirectory("paxos-test-");
-  await assertSucceeds(
-    Deno.execPath(),
-    "run",
-    "-A",
-    `--import-map=${IMPORT_MAP}`,
-    PROGRAM,
-    "@paxos/paxos",
-    directory.path,
-  );
+  for (const [title, file] of Object.entries(PROGRAMS)) {
+    const args = ["run", "-A", `--import-map=${IMPORT_MAP}`, import.meta.resolve(`./${file}`)];
+    await t.step(title, () => assertSucceeds(Deno.execPath(), ...args, "@paxos/paxos", directory.path));
+  }
 });
 
-longTest("an embedded node works on Node.js, whenever fake timers are installed or removed", async () => {
+longTest("an embedded node works on Node.js", async (t) => {
   using directory = temporaryDirectory("paxos-test-");
   installPackage(directory.path);
-  const copy = `${directory.path}/program.mjs`;
-  Deno.copyFileSync(PROGRAM, copy);
-  await assertSucceeds(findNodeJs()!, copy, "@paxos/client", directory.path);
+  for (const [title, file] of Object.entries(PROGRAMS)) {
+    const copy = `${directory.path}/${file}`;
+    Deno.copyFileSync(new URL(file, import.meta.url), copy);
+    await t.step(title, () => assertSucceeds(findNodeJs()!, copy, "@paxos/client", directory.path));
+  }
 }, { needs: [GIT_CHECKOUT, NODE_JS, "npm"] });

@@ -1,0 +1,48 @@
+// An application that shares its process with a node. Arguments: the package's name, and a directory.
+import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { execFileSync } from "node:child_process";
+import { open, openSync } from "node:fs";
+import process from "node:process";
+
+const [name, directory] = process.argv.slice(2);
+const user = new AsyncLocalStorage();
+
+console.log("the first request imports the package and starts the node");
+const { start, Machine } = await user.run("first", async () => {
+  const { runNode } = await import(`${name}/server`);
+  const { collection, defineMachine } = await import(`${name}/machine`);
+  const who = () => user.getStore() ?? "nobody";
+  const calls = { commands: { write: who }, queries: { read: who } };
+  const Machine = defineMachine({ name: "who", migrations: {}, collections: { items: collection() }, ...calls });
+  return { Machine, start: () => runNode({ machine: Machine, stateDir: `${directory}/shared` }) };
+});
+const node = await user.run("first", start);
+
+console.log("calls see no request's store, and their callers keep theirs");
+const machine = node.client.machine(Machine);
+await Promise.all(["ann", "bob"].map((name) =>
+  user.run(name, async () => {
+    assert.equal((await machine.do("write")).answer, "nobody");
+    assert.equal((await machine.ask("read")).answer, "nobody");
+    assert.equal(user.getStore(), name);
+  })
+));
+
+console.log("the node writes and stops while the application occupies libuv's threads");
+const fifo = `${directory}/fifo`;
+const hasPool = !("Deno" in globalThis) && process.platform !== "win32";
+if (hasPool) {
+  execFileSync("mkfifo", [fifo]);
+  for (let job = 0; job < 4; job++) open(fifo, "r", () => {});
+  for (let count = 0; count < 12; count++) {
+    assert.equal((await node.client.kv.put(`page/${count}`, `${count % 10}`.repeat(500_000))).outcome, "chosen");
+  }
+}
+assert.equal(await node.stop(), null);
+if (hasPool) {
+  const restarted = await start();
+  assert.equal((await restarted.client.kv.get("page/1")).entry.value, "1".repeat(500_000));
+  await restarted.stop();
+  openSync(fifo, "r+");
+}
