@@ -40,6 +40,7 @@ import { defaultStateDir, loadConfiguration, parseConfiguration } from "../syste
 import { forNode } from "../system/config/environment.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import type { NodeEvent } from "../server/host/log.ts";
+import { withoutContext } from "../system/platform/async_context.ts";
 import { escapeForTerminal } from "../system/platform/escape.ts";
 import { platform } from "../system/platform/platform.ts";
 import { Resources } from "../system/platform/resources.ts";
@@ -162,7 +163,7 @@ export function runNode(
   options: RunOptions,
 ): Promise<EmbeddedNode>;
 export function runNode(options: Partial<RunOptions> = {}) {
-  return Resources.acquire((resources) => start(options, resources));
+  return withoutContext(() => Resources.acquire((resources) => start(options, resources)));
 }
 
 async function start(options: Partial<RunOptions>, resources: Resources): ReturnType<typeof runNode> {
@@ -215,6 +216,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     stateDir: await absolutePath(stateDir),
     isTemporary: isDefault && options.stateDir === undefined,
     isEmbedded: true,
+    aroundStep: withoutContext,
     join: options.join ?? false,
     listenOn: options.listen,
     insecure: options.insecure ?? false,

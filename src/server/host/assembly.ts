@@ -58,6 +58,8 @@ export interface ServerOptions {
   readonly isTemporary?: boolean;
   /** Whether the node shares its process with an application. */
   readonly isEmbedded?: boolean;
+  /** Wraps each step of the node, and must call it at once. */
+  readonly aroundStep?: (step: () => void) => void;
   /** Whether the node only joins an existing cluster. The configuration can also say so. */
   readonly join?: boolean;
   /** Whether to allow a non-loopback address without a secret. */

@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { dirname } from "node:path";
-import { promisify } from "node:util";
 import { type FileSystem, FROM_END, type OpenedFile, type OpenMode } from "./file_system.ts";
+import { inFileThread } from "./node_file_thread.ts";
 import { openLocked } from "./node_lock.ts";
 
 const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_EXCL } = fs.constants;
@@ -15,10 +15,10 @@ export const files: FileSystem = {
   statSync: fs.statSync,
   chownSync: (path, uid, gid) => fs.chownSync(path, uid, gid ?? -1),
   readDirSync: (path) => fs.readdirSync(path, { withFileTypes: true }),
-  readFile: fs.promises.readFile,
-  open: async (path, mode) => new NodeFile(path, await promisify(fs.open)(path, flagsOf(mode), mode?.mode)),
-  rename: fs.promises.rename,
-  remove: fs.promises.unlink,
+  readFile: (path) => inFileThread("readFile", path),
+  open: async (path, mode) => new NodeFile(path, await inFileThread("open", path, flagsOf(mode), mode?.mode)),
+  rename: (from, to) => inFileThread("rename", from, to),
+  remove: (path) => inFileThread("unlink", path),
 };
 
 /** The option `recursive` of Node.js loops forever where a directory refuses new entries with ENOENT, as /proc does. */
@@ -55,7 +55,7 @@ class NodeFile implements OpenedFile {
   }
 
   async write(bytes: Uint8Array): Promise<number> {
-    return this.#advance((await promisify(fs.write)(this.#fd!, bytes, 0, bytes.length, this.#position)).bytesWritten);
+    return this.#advance(await inFileThread("write", this.#fd, bytes, 0, bytes.length, this.#position));
   }
 
   seekSync(offset: number | bigint, from: Deno.SeekMode): number {
@@ -71,7 +71,7 @@ class NodeFile implements OpenedFile {
   }
 
   sync(): Promise<void> {
-    return promisify(fs.fsync)(this.#fd!);
+    return inFileThread("fsync", this.#fd);
   }
 
   /** Some systems lock a file only while they open it. */

@@ -1,12 +1,16 @@
 // The platform on Node.js and Bun. The CommonJS build of the client uses this module in place of platform.ts.
 import * as dgram from "node:dgram";
+import dns from "node:dns/promises";
 import { once } from "node:events";
 import * as fs from "node:fs";
 import type { Socket } from "node:net";
 import process from "node:process";
 import { connectTls } from "./deno_streams.ts";
+import { HostLookups } from "./host_lookups.ts";
 import type { ByteStream, DatagramSocket, Platform } from "./runtime.ts";
 import { startTimeout } from "./steady_timers.ts";
+
+const lookups = new HostLookups(async (host) => (await dns.lookup(host, { all: true })).map(({ address }) => address));
 
 export const platform: Platform = {
   os: process.platform === "win32" ? "windows" : process.platform,
@@ -38,6 +42,7 @@ export const platform: Platform = {
     await once(socket, "secureConnect");
     return streamOf(socket, host, port);
   },
+  lookUpHost: (host) => lookups.find(host),
   startTimer: startTimeout,
 };
 

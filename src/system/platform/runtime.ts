@@ -33,6 +33,8 @@ export interface Platform {
   connect(address: Pick<Deno.NetAddr, "hostname" | "port">, signal?: AbortSignal): Promise<ByteStream>;
   /** Like `connect`, with TLS. `ca` has the PEM certificates of a private issuer. */
   connectTls(address: Pick<Deno.NetAddr, "hostname" | "port">, signal: AbortSignal, ca?: string): Promise<ByteStream>;
+  /** Returns the IP addresses of a host, where a plain lookup could hold up those of the application. */
+  lookUpHost?(host: string): Promise<readonly string[]>;
   /** Calls `fire` after the delay. Returns a function that cancels the timer. */
   startTimer(delayMs: number, fire: () => void): () => void;
 }
@@ -69,6 +71,8 @@ export interface ServerPlatform {
    * see. Node.js does not need this, because its timer never outlives the script.
    */
   throwOnInterruption?(run: () => void): void;
+  /** Leaves every `AsyncLocalStorage`, where the runtime can. Returns the function that enters them again. */
+  leaveAsyncContext?(): () => void;
 }
 
 /** Resolves a path against the working directory. Few commands need that, so the module is loaded late. */

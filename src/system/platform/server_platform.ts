@@ -25,5 +25,11 @@ export const serverPlatform: ServerPlatform = "Deno" in globalThis
     residentBytes: () => Deno.memoryUsage().rss,
     // Deno does not document that a custom inspector has this effect, so a test pins it.
     throwOnInterruption: (run) => void Deno.inspect({ [Symbol.for("Deno.customInspect")]: () => (run(), "") }),
+    leaveAsyncContext() {
+      const core = Object(Deno)[Object(Deno).internal]?.core;
+      const outer = core?.getAsyncContext?.();
+      core?.setAsyncContext?.(undefined);
+      return () => core?.setAsyncContext?.(outer);
+    },
   }
   : (await import("./node_server_platform.ts")).serverPlatform;
