@@ -3,7 +3,13 @@
  *
  * @module
  */
-import type { ClientResponse, ExplainedResult, StatusResult } from "../node/protocol/requests.ts";
+import {
+  BRIEF,
+  BRIEF_STATUS,
+  type ClientResponse,
+  type ExplainedResult,
+  type StatusResult,
+} from "../node/protocol/requests.ts";
 import type { NodeAddress } from "../system/net/addresses.ts";
 import { currentNodes, loadConfiguration } from "../system/config/configuration.ts";
 import { ConfigurationError, type ReportedError } from "../system/platform/errors.ts";
@@ -375,7 +381,12 @@ export class PaxosClient extends ComposedCalls {
   async status(node: string, options: StatusOptions = {}): Promise<StatusResult | null> {
     const { timeoutMs = DEFAULT_TIMEOUT_MS, reach = false, tcp } = options;
     const [name = node] = await this.#router.candidates(node);
-    const request: Question = { operation: "status", reach, ...(tcp && { tcp }) };
+    const request: Question = {
+      operation: "status",
+      reach,
+      ...(tcp && { tcp }),
+      ...(BRIEF in options && BRIEF_STATUS),
+    };
     const response = await this.#router.exchange.ask(name, request, { timeoutMs });
     return response && this.#router.learnMembers(response);
   }

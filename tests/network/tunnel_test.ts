@@ -38,6 +38,13 @@ longTest("doctor finds a tunnel that drops large packets, and does not take loss
     assert(!/no node answers|does not answer/.test(stdout), stdout);
     assertEquals(await paths(), ["this host > A", "this host > B", "this host > C"]);
   });
+  await t.step("small calls pass", async () => {
+    for (const line of ["kv put flag on", "kv get flag", "kv list", "lease list", "quota", "elect a --key job"]) {
+      const job = line.startsWith("elect") ? ["--", "true"] : [];
+      const { code, stderr } = await hosts.paxos(CLIENT, ...line.split(" "), "--config", cluster.config, ...job);
+      assertEquals(code, 0, `${line}: ${stderr}`);
+    }
+  });
   await t.step("the advice works", async () => {
     for (const host of ALL) await hosts.shell(host, "ip link set eth0 mtu 1280");
     await cluster.healthy();

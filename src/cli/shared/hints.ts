@@ -4,6 +4,7 @@ import { ConfigurationError, detailOf, ignoreErrors } from "../../system/platfor
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { asTyped, quoted } from "./self.ts";
 import type { Terminal } from "./terminal.ts";
+import { BRIEF_STATUS } from "../../node/protocol/requests.ts";
 
 /** The words that other tools use for each command of a group, by its usage. */
 export type Synonyms = Readonly<Record<string, readonly string[]>>;
@@ -52,7 +53,7 @@ export async function hintIfKeyedMachine(
   text: string | (() => Promise<string | null>),
   terminal: Terminal,
 ): Promise<void> {
-  const status = await client.status(node, { timeoutMs: 1000 }).catch(() => null);
+  const status = await client.status(node, { ...BRIEF_STATUS, timeoutMs: 1000 }).catch(() => null);
   if (!status?.machine || !status.usage?.quota) return;
   const note = typeof text === "string" ? text : await text().catch(() => null);
   if (note !== null) terminal.note(escapeForTerminal(asTyped(note)));

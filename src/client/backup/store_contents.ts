@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import type { CallOptions, GetOutcome, PaxosClient } from "../client.ts";
 import type { KvEntry } from "../kv/types.ts";
-import type { StatusResult } from "../../node/protocol/requests.ts";
+import { BRIEF_STATUS, type StatusResult } from "../../node/protocol/requests.ts";
 import { compareKeys } from "../../node/state/store/key_order.ts";
 import { ALL_VALUES } from "../../node/state/limits.ts";
 import type { Item, Items, OnProgress } from "./item.ts";
@@ -92,7 +92,8 @@ export async function describeStore(
   options: CallOptions,
 ): Promise<Pick<StatusResult, "usage" | "machine">> {
   if (!hasTransactions) return {};
-  const found = await client.status(node, options);
+  const brief = await client.status(node, { ...options, ...BRIEF_STATUS });
+  const found = brief?.machine === undefined ? brief : await client.status(node, options);
   if (found !== null) return found;
   // If the node has stopped or paused, a read outlasts that and finds one that answers.
   node = orThrow(await client.kv.get(client.probeKey, { ...options, keysOnly: true })).node;

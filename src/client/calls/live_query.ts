@@ -1,5 +1,5 @@
 // Live queries as streams. The client loads this module with the first of them.
-import type { ClientResponse } from "../../node/protocol/requests.ts";
+import { BRIEF_STATUS, type ClientResponse } from "../../node/protocol/requests.ts";
 import { tryParse } from "../../node/state/json.ts";
 import { isQuery, unbind } from "../../node/state/calls.ts";
 import { queryTooLong } from "../../node/state/limits.ts";
@@ -42,7 +42,7 @@ export async function namesQuery(router: Router, key: string, options: WatchOpti
   while (status === undefined && !signal?.aborted && !router.exchange.closed) {
     const nodes = await router.candidates(node);
     const untilMs = performance.now() + WATCH_MS;
-    status = (await router.ask(nodes, { operation: "status", reach: false }, untilMs, judge, signal))?.value;
+    status = (await router.ask(nodes, BRIEF_STATUS, untilMs, judge, signal))?.value;
   }
   if (status?.result !== "status" || status.machine === undefined) return false;
   const found = await LiveAnswers.of(router).next(key, null, options);

@@ -1,7 +1,7 @@
 // Reads and sets the limit on the size of the store.
 import { isMalformedRequest } from "../../node/protocol/legacy_wording.ts";
 import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../../node/state/limits.ts";
-import type { StatusResult } from "../../node/protocol/requests.ts";
+import { BRIEF_STATUS, type StatusResult } from "../../node/protocol/requests.ts";
 import { noAnswer, refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
@@ -24,7 +24,7 @@ export async function readQuota(
   const nodes = await router.candidates(current.outcome === "value" ? current.node : node);
   const found = await router.ask(
     nodes,
-    { operation: "status", reach: false },
+    BRIEF_STATUS,
     untilMs,
     (response): Verdict<QuotaOutcome> =>
       response.result === "status"

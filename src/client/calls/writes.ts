@@ -1,6 +1,6 @@
 // The requests that change the cluster: updates, removals of members, and moves of the instance number.
 import type { Update } from "../../node/state/entry.ts";
-import type { ClientResponse, StatusResult } from "../../node/protocol/requests.ts";
+import { BRIEF_STATUS, type ClientResponse, type StatusResult } from "../../node/protocol/requests.ts";
 import { idempotencyKeyError, MAX_COMMAND_BYTES, stepsTooLarge, tooLarge } from "../../node/state/limits.ts";
 import { isRenewal, type Step } from "../../node/state/store/steps.ts";
 import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "../transport/answers.ts";
@@ -137,7 +137,7 @@ async function firstStatus(
   nodes: readonly string[],
   untilMs: number,
 ): Promise<(ClientResponse & StatusResult) | null> {
-  const found = await router.ask(nodes, { operation: "status", reach: false }, untilMs, (response) => ({
+  const found = await router.ask(nodes, BRIEF_STATUS, untilMs, (response) => ({
     kind: "final",
     value: response.result === "status" ? response : null,
   }));

@@ -7,6 +7,7 @@ import { ChangeCursor } from "./change_cursor.ts";
 import { CHANGES_VERSION, oldestRevision, REPLACED } from "./changes.ts";
 import { entryOf } from "./encoding.ts";
 import type { KvEntry } from "./types.ts";
+import { BRIEF_STATUS } from "../../node/protocol/requests.ts";
 
 export const DEFAULT_VERSIONS = 100;
 /** Maximum size of the versions in one result. It has room for two of the largest values. */
@@ -95,7 +96,8 @@ async function longestFirst(nodes: string[], startOf: (node: string) => Promise<
 }
 
 async function lacksChanges(client: PaxosClient, node: string, timeoutMs: number): Promise<boolean> {
-  return ((await client.status(node, { timeoutMs }))?.rules?.version ?? CHANGES_VERSION) < CHANGES_VERSION;
+  return ((await client.status(node, { ...BRIEF_STATUS, timeoutMs }))?.rules?.version ?? CHANGES_VERSION) <
+    CHANGES_VERSION;
 }
 
 function versionOf(change: KeyChange): Version {

@@ -1,4 +1,4 @@
-import type { ClientResponse } from "../../node/protocol/requests.ts";
+import { BRIEF_STATUS, type ClientResponse } from "../../node/protocol/requests.ts";
 import type { KeyLeaseOptions } from "../../node/state/store/steps.ts";
 import { refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
@@ -12,9 +12,9 @@ import { LeaseLists } from "./lease_lists.ts";
 import { Lists } from "./lists.ts";
 import { deleteInBatches } from "./prefix_deletion.ts";
 import { RETRY_MS, type Transport } from "./transport.ts";
-import type * as Kv from "./types.ts";
 import { KvWatch } from "./watch.ts";
 import { withoutFailedStep } from "../../node/protocol/legacy_wording.ts";
+import type * as Kv from "./types.ts";
 
 /** The protocol version that introduced transactions and listings. */
 const MIN_VERSION = 3;
@@ -227,7 +227,7 @@ export function createKvClient(transport: Transport): KvClient {
     // get their turn.
     for (let graceMs = FIRST_GRACE_MS; !isSupported; graceMs = Math.min(2 * graceMs, leftMs / 2)) {
       const failure = await transport.ask(
-        { operation: "status", reach: false },
+        BRIEF_STATUS,
         { ...options, timeoutMs: leftMs },
         (response) => {
           if (response.result === "status" && response.usage?.quota !== undefined) lists.hasQuota = true;

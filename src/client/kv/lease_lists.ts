@@ -1,6 +1,6 @@
 // Reads key leases, in pages if there are many.
 import { unknownFieldIn } from "../../node/protocol/legacy_wording.ts";
-import type { LeasesRequest, LeasesResult } from "../../node/protocol/requests.ts";
+import { BRIEF_STATUS, type LeasesRequest, type LeasesResult } from "../../node/protocol/requests.ts";
 import { compareKeys } from "../../node/state/store/key_order.ts";
 import { refusedRead } from "../transport/answers.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
@@ -93,7 +93,7 @@ export class LeaseLists {
   }
 
   #hasDetails(options: Kv.KvLeaseOptions): Promise<boolean | ReadFailure> {
-    return this.lists.ask<boolean | ReadFailure>(() => ({ operation: "status", reach: false }), options, (response) => {
+    return this.lists.ask<boolean | ReadFailure>(() => BRIEF_STATUS, options, (response) => {
       if (response.result !== "status") return refusedRead(response);
       const hasDetails = (response.rules?.version ?? 1) >= DETAILS_VERSION;
       // A node without a vote may not have the cluster's state yet.

@@ -1,5 +1,5 @@
 // `kv.watch`: lists once, and then follows the changes of the store.
-import type { ClientResponse } from "../../node/protocol/requests.ts";
+import { BRIEF_STATUS, type ClientResponse } from "../../node/protocol/requests.ts";
 import { instanceOf, revisionAt } from "../../node/state/store/steps.ts";
 import { refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
@@ -195,7 +195,7 @@ export class KvWatch {
       const isCurrent = revisionAt(response.nodeInstanceNumber) > this.#cursor.position && response.votes;
       return { kind: value || isCurrent ? "final" : "inconclusive", value };
     };
-    return this.#retry(() => this.transport.ask({ operation: "status", reach: false }, this.#call, judge));
+    return this.#retry(() => this.transport.ask(BRIEF_STATUS, this.#call, judge));
   }
 
   async #receiveUpTo(revision: number): Promise<Kv.KvUpdate[]> {

@@ -1,5 +1,5 @@
 import { codeOfResponse } from "../../node/protocol/legacy_wording.ts";
-import { type ClientResponse, isLiveCheck, type StatusResult } from "../../node/protocol/requests.ts";
+import { BRIEF_STATUS, type ClientResponse, isLiveCheck, type StatusResult } from "../../node/protocol/requests.ts";
 import { resolveAddress } from "../../system/net/addresses.ts";
 import { lazySocket, openSocket } from "../../system/net/datagram_socket.ts";
 import { MessageSecurity } from "../../system/security/message_security.ts";
@@ -41,7 +41,7 @@ const MAX_PAUSED = 256;
 /** Without this delay, a caller that retries in a loop would keep the event loop from finishing the other calls. */
 const STOPPED_PAUSE_MS = 10;
 const STATUS: Question = { operation: "status", reach: false };
-const SURVEY: Question = { operation: "status", reach: true };
+const SURVEY: Question = { ...BRIEF_STATUS, reach: true };
 
 /** A client's connection to one cluster. It chooses the nodes for each request, and follows them when they move. */
 export class Router {
@@ -82,10 +82,9 @@ export class Router {
     const { book } = list;
     const hostname = localNode?.hostname;
     const names = hostname ? [] : list.names;
-    for (const name of names) book.addressesOf(name);
-    await book.settled();
+    await book.findMajority(names);
     const addresses = names.flatMap((name) => book.addressesOf(name).slice(0, 1));
-    // An unresolvable host is treated as a node that is down. If none resolves, throw the lookup error.
+    // A host that is not even valid was never looked up.
     if (addresses.length === 0 && names.length > 0) await resolveAddress(nodes[names[0]!]!);
     const security = secretFile === undefined
       ? null

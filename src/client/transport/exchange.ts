@@ -1,5 +1,5 @@
 // Retransmits requests until they are answered or time out.
-import { type ClientRequest, type ClientResponse, OPEN_ID } from "../../node/protocol/requests.ts";
+import { BRIEF, BRIEF_ID, type ClientRequest, type ClientResponse, OPEN_ID } from "../../node/protocol/requests.ts";
 import { clientRequest } from "../../node/wire/client_shapes.ts";
 import { CallTimers } from "./call_timers.ts";
 import { Downloads } from "./downloads.ts";
@@ -49,7 +49,7 @@ export class Exchange {
     { timeoutMs, copies = [], isUpload, isRelayed = false }: AskOptions,
   ): Promise<ClientResponse | null> {
     if (this.#closed) return Promise.resolve(null);
-    const requestId = `${OPEN_ID}${crypto.randomUUID()}`;
+    const requestId = `${BRIEF in question ? BRIEF_ID : OPEN_ID}${crypto.randomUUID()}`;
     const request: ClientRequest = { ...question, requestId };
     // Requests share datagrams, and one invalid request would make a node discard them all.
     const problem = clientRequest(request);

@@ -9,6 +9,21 @@ export type * from "./status_reports.ts";
 export const OPEN_ID = "+";
 
 /**
+ * A status request whose ID begins like this gets a brief answer, which fits in one packet. It is not a field, because
+ * earlier releases would refuse that. They answer in full.
+ */
+export const BRIEF_ID = `${OPEN_ID}brief:`;
+
+/** Marks a client's question for `BRIEF_ID`. */
+export const BRIEF: unique symbol = Symbol("brief");
+
+/**
+ * Asks what the cluster supports. A small call must not need more, because some tunnels drop large packets. It also
+ * serves as options of `client.status`.
+ */
+export const BRIEF_STATUS = { operation: "status", reach: false, [BRIEF]: true } as const;
+
+/**
  * Appended to the ID of a read sent over TCP. A node answers duplicates of a pending request only once, possibly by a
  * datagram that cannot get through, so the TCP copy needs its own ID.
  */

@@ -4,7 +4,7 @@ import { excerptOf, MAX_DATAGRAM_BYTES, maxLeaseBytesOf } from "../state/limits.
 import { STATUS_POLLS } from "../protocol/positions.ts";
 import type { Poll } from "../replica/peers/polls.ts";
 import type { Asker } from "../replica/pending_updates.ts";
-import type { PeerReport, StatusResult, StoreUsage } from "../protocol/requests.ts";
+import { BRIEF_ID, type PeerReport, type StatusResult, type StoreUsage } from "../protocol/requests.ts";
 import { type Diagnostic, diagnostic } from "../protocol/diagnostic.ts";
 import { storeOf } from "../state/values.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
@@ -12,6 +12,7 @@ import type { ChainView } from "./chain_view.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
 import { partsOf, runtimeOf } from "./service_parts.ts";
+import { briefStatus } from "./brief_status.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
@@ -79,10 +80,15 @@ export class Health {
   /** Handles a status request. With `reach`, polls the peers first. */
   ask(asker: Asker, reach: boolean): void {
     if (this.#pending.has(asker.requestId)) return;
-    if (!reach || this.#pending.size >= MAX_PENDING) return respond(this.node, asker, this.status(null));
+    if (!reach || this.#pending.size >= MAX_PENDING) return this.#answer(asker, null, reach);
     runtimeOf(this.node).pacing.expectMessages(REACH_MS);
     this.#beginPoll(asker);
     this.review();
+  }
+
+  #answer(asker: Asker, poll: Poll | null, reach: boolean): void {
+    const status = this.status(poll);
+    respond(this.node, asker, asker.requestId.startsWith(BRIEF_ID) ? briefStatus(status, reach) : status);
   }
 
   #beginPoll(asker: Asker): void {
@@ -101,7 +107,7 @@ export class Health {
       node.polls.end(poll);
       // The peers ignored this node until it had their cluster ID, so their silence says nothing about the network.
       if (isIncomplete && clusterId !== node.state.clusterId) this.#beginPoll(asker);
-      else respond(node, asker, this.status(poll));
+      else this.#answer(asker, poll, true);
     }
     // Poll retries to distant peers are too infrequent to enforce the deadline, so it has its own timer.
     const [oldest] = this.#pending.values();

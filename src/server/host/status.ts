@@ -1,4 +1,4 @@
-import type { ClientResponse, PeerReport, StatusResult } from "../../node/protocol/requests.ts";
+import { BRIEF_ID, type ClientResponse, type PeerReport, type StatusResult } from "../../node/protocol/requests.ts";
 import { formatAddress } from "../../system/net/addresses.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../../system/security/secret_file.ts";
 import { SILENT_INTERVALS } from "../../node/service/health.ts";
@@ -8,6 +8,7 @@ import type { SilentPeer } from "./health_monitor.ts";
 
 /** Adds what a node without I/O cannot know to its status: host diagnostics and limits, and the secrets in use. */
 export function withHostStatus(parts: ServerParts, status: ClientResponse & StatusResult): ClientResponse {
+  if (status.requestId.startsWith(BRIEF_ID)) return status;
   const { messenger: { inbound: { staleClients }, transport }, monitor } = parts;
   // An operator who has just replaced the secret file expects the status to reflect it.
   reloadSecrets(parts);

@@ -1,6 +1,9 @@
 import { formatAddress, isIpv6, literal, type Lookup, parseAddress, resolveAddresses } from "./addresses.ts";
+import { within } from "../platform/within.ts";
 
 const DNS_TTL_MS = 5000;
+/** How long a client waits for the remaining names once a majority is known. */
+const STRAGGLER_MS = 250;
 /** How long a peer's observed source address takes precedence over its configured ones. */
 const SOURCE_TTL_MS = 3000;
 /** While a node migrates, the old and the new host both send under its name. */
@@ -19,7 +22,8 @@ export class AddressBook {
   /** Observed source addresses by node, newest first. */
   #sources = new Map<string, readonly Source[]>();
   #dnsCache = new Map<string, { addresses: readonly Deno.NetAddr[]; atMs: number }>();
-  #lookups = new Set<Promise<void>>();
+  /** The lookups in progress, by configured address. Each resolves with its error, if it has one. */
+  #lookups = new Map<string, Promise<Error | undefined>>();
   /** The local socket's IP address, which determines the reachable address family. */
   from = "::";
 
@@ -81,13 +85,31 @@ export class AddressBook {
   }
 
   async settled(): Promise<void> {
-    await Promise.all(this.#lookups);
+    await Promise.all(this.#lookups.values());
+  }
+
+  /**
+   * Looks up these nodes, and waits until a majority has an address, because every quorum includes one of those. The
+   * others count as down until theirs is known. Throws the first error if no node has an address.
+   */
+  async findMajority(names: readonly string[]): Promise<void> {
+    const countFound = (): number => names.filter((name) => this.allAddressesOf(name).length > 0).length;
+    if (countFound() === names.length) return;
+    const lookups = [...this.#lookups.values()];
+    const all = Promise.all(lookups);
+    const majority = new Promise<void>((resolve) => {
+      for (const lookup of lookups) lookup.then(() => 2 * countFound() > names.length && resolve());
+      if (2 * countFound() > names.length) resolve();
+    });
+    await Promise.race([all, majority]);
+    const [error] = await within(STRAGGLER_MS, all) ?? [];
+    if (error !== undefined && countFound() === 0) throw error;
   }
 
   #resolve(name: string, text: string): readonly Deno.NetAddr[] {
     const known = this.#dnsCache.get(text);
     const nowMs = this.now();
-    if (known !== undefined && nowMs - known.atMs < DNS_TTL_MS) return known.addresses;
+    if (known !== undefined && (nowMs - known.atMs < DNS_TTL_MS || this.#lookups.has(text))) return known.addresses;
     const entry = { addresses: known?.addresses ?? [], atMs: nowMs };
     this.#dnsCache.set(text, entry);
     const configured = parseAddress(text);
@@ -96,9 +118,15 @@ export class AddressBook {
     if (ip !== undefined) entry.addresses = [{ transport: "udp", hostname: ip, port: configured.port }];
     else {
       const lookup = resolveAddresses(configured, this.lookup)
-        .then((addresses) => void (entry.addresses = addresses), (error) => this.onLookupFailure(name, error))
-        .finally(() => this.#lookups.delete(lookup));
-      this.#lookups.add(lookup);
+        .then((addresses) => void (entry.addresses = addresses), (error: Error) => {
+          this.onLookupFailure(name, error);
+          return error;
+        })
+        .finally(() => {
+          entry.atMs = this.now();
+          this.#lookups.delete(text);
+        });
+      this.#lookups.set(text, lookup);
     }
     return entry.addresses;
   }

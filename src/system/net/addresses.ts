@@ -1,5 +1,6 @@
 // Parses, formats and resolves node addresses.
 import { ConfigurationError, osCode, osReason } from "../platform/errors.ts";
+import { platform } from "../platform/platform.ts";
 
 /** Returns all IP addresses of a host name. Rejects if there are none. */
 export type Lookup = (host: string) => Promise<readonly string[]>;
@@ -57,7 +58,7 @@ export async function resolveAddresses(
 ): Promise<readonly [Deno.NetAddr, ...Deno.NetAddr[]]> {
   const ips = literal(host) ?? await lookup(host).catch((error: unknown) => {
     const problem = `Cannot find the address of host ${JSON.stringify(host)}: ${osReason(error)}`;
-    throw new ConfigurationError(`${problem}. ${adviceOnName(host)}.`, { cause: error });
+    throw new ConfigurationError(`${problem}. ${adviceOnName(host, error)}.`, { cause: error });
   });
   const [first = host, ...others] = [...new Set(ips)].sort((a, b) => Number(isIpv6(a)) - Number(isIpv6(b)));
   const at = (hostname: string): Deno.NetAddr => ({ transport: "udp", hostname, port });
@@ -68,7 +69,8 @@ export async function resolveAddresses(
  * By default, Kubernetes gives a pod its name and starts the next one only when it is ready, which a node without peers
  * never is. The pods of a StatefulSet are called SET-NUMBER.SERVICE, followed by any part of .NAMESPACE.svc.DOMAIN.
  */
-function adviceOnName(host: string): string {
+function adviceOnName(host: string, error: unknown): string {
+  if (osCode(error) === "EAI_AGAIN") return "That is a temporary failure of DNS: try again, or check the name server";
   return /^[\w-]+-\d+\.[\w-]+(\.[\w-]+(\.svc(\..*)?)?)?$/.test(host)
     ? "Check the name. If it is a pod's, its StatefulSet needs podManagementPolicy: Parallel, " +
       "and its Service needs publishNotReadyAddresses: true"
@@ -90,6 +92,7 @@ export function literal(host: string): readonly string[] | null {
 
 /** Uses the OS resolver, which honours the hosts file. Imported lazily, because most clusters use IP addresses. */
 async function systemLookup(host: string): Promise<readonly string[]> {
+  if (platform.lookUpHost !== undefined) return await platform.lookUpHost(host);
   const { lookup } = await import("node:dns/promises");
   const addresses = await lookup(host, { all: true });
   return addresses.map(({ address }) => address);

@@ -1,6 +1,6 @@
 import { AddressBook } from "../../../src/system/net/address_book.ts";
 import { formatAddress, type Lookup } from "../../../src/system/net/addresses.ts";
-import { assertEquals } from "../../assert.ts";
+import { assertEquals, assertRejects } from "../../assert.ts";
 
 const hosts: Record<string, readonly string[]> = {};
 
@@ -65,4 +65,27 @@ Deno.test("a peer that is heard over IPv4 and IPv6 gets each datagram only once"
   const book = new AddressBook(() => [], () => 0);
   for (const hostname of ["::ffff:192.0.2.1", "2001:db8::1"]) book.heard("B", { transport: "udp", hostname, port: 1 });
   assertEquals(book.addressesOf("B").map(({ hostname }) => hostname), ["2001:db8::1"]);
+});
+
+Deno.test("a name that hangs delays no majority, is looked up once at a time, and is used once it resolves", async () => {
+  const slow = Promise.withResolvers<string[]>();
+  const asked: string[] = [];
+  let nowMs = 0;
+  const book = new AddressBook((name) => [`${name}:1`], () => nowMs, (host) => {
+    asked.push(host);
+    return host === "a" ? slow.promise : Promise.resolve(["192.0.2.2"]);
+  });
+  await book.findMajority(["a", "b", "c"]);
+  nowMs = 60_000;
+  assertEquals(book.addressesOf("a"), []);
+  assertEquals(asked, ["a", "b", "c"]);
+  slow.resolve(["192.0.2.1"]);
+  await book.settled();
+  assertEquals(book.addressesOf("a").map(formatAddress), ["192.0.2.1:1"]);
+});
+
+Deno.test("findMajority fails only if no name resolves", async () => {
+  const book = () => new AddressBook((name) => [`${name}:1`], undefined, lookup);
+  await book().findMajority(["gone", "lost", "192.0.2.1"]);
+  await assertRejects(() => book().findMajority(["gone", "lost"]), Error, '"gone"');
 });

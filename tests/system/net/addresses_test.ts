@@ -41,3 +41,12 @@ Deno.test("loopback is 127.0.0.0/8 and ::1", () => {
   assertEquals(isLoopback("::"), false);
   assertEquals(["12.7.0.1", "192.0.2.1", "::ffff:192.0.2.1", "fe80::1"].map(isLoopback), [false, false, false, false]);
 });
+
+Deno.test("a temporary failure of DNS is blamed on the name server", async () => {
+  const failing = () => Promise.reject(Object.assign(new Error("getaddrinfo EAI_AGAIN a"), { code: "EAI_AGAIN" }));
+  await assertRejects(
+    () => resolveAddress({ host: "a", port: 1 }, failing),
+    ConfigurationError,
+    "check the name server",
+  );
+});
