@@ -42,7 +42,7 @@ if (hasPool) {
 assert.equal(await node.stop(), null);
 if (hasPool) {
   const restarted = await start();
-  assert.equal((await restarted.client.kv.get("page/1")).entry.value, "1".repeat(500_000));
+  assert((await restarted.client.get({ key: "page/1" })).value === "1".repeat(500_000), "a page is lost");
   await restarted.stop();
   openSync(fifo, "r+");
 }
