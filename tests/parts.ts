@@ -71,7 +71,12 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/project/linked_project_test.ts",
     "tests/server/user_code/project_imports_test.ts",
   ],
-  "node-js": ["tests/long/load_test.ts", "tests/long/node_js_test.ts", "tests/long/tickets_test.ts"],
+  "node-js": [
+    "tests/long/load_test.ts",
+    "tests/long/node_js_test.ts",
+    "tests/long/node_tools_test.ts",
+    "tests/long/tickets_test.ts",
+  ],
   "containers": ["tests/containers/containers_test.ts"],
   "lab": [
     "tests/long/lab_page_test.ts",
