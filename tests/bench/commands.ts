@@ -2,10 +2,10 @@
 // many beside plain puts. It runs in a network that has only loopback, which needs root on Linux.
 //
 //   deno task bench commands [--keys 1000000] [--rounds 3] [--seconds 2] [--only hot|many] [--etcd PATH]
-//     [--write | --profile | --against VERSION]
+//     [--profile | --against VERSION]
 //
-// `--write` puts the first table into the documents. `--profile` prints where the nodes spend their time, which slows
-// them down. `--against` only compares the ten accounts with another version.
+// `--profile` prints where the nodes spend their time, which slows them down. `--against` only compares the ten
+// accounts with another version.
 import { parseArgs } from "node:util";
 import { fromFileUrl } from "../../src/system/platform/paths.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../src/node/state/limits.ts";
@@ -19,8 +19,7 @@ import { EtcdCluster, etcdVersion } from "./etcd_cluster.ts";
 import { EtcdConnection } from "./etcd_connection.ts";
 import { Profile } from "./profile.ts";
 import { cpuMsOf, type PaxosOptions } from "./systems.ts";
-import { formatTable, median, ratioCell, rounded, type Table, withBestInBold, writeTables } from "./table.ts";
-import { writeSpeedSummary } from "./readme.ts";
+import { formatTable, median, ratioCell, rounded, type Table, withBestInBold } from "./table.ts";
 import { passV8FlagsToPrograms, printComparisons, serverOf } from "./versions.ts";
 
 const MODES = [{ name: "Default", flags: [] }, { name: "`--master`", flags: ["--master"] }];
@@ -41,7 +40,6 @@ function parseOptions() {
         only: { type: "string" },
         etcd: { type: "string", default: "etcd" },
         against: { type: "string" },
-        write: { type: "boolean" },
         profile: { type: "boolean" },
       },
     });
@@ -51,8 +49,8 @@ function parseOptions() {
       throw new Error(`--${name} takes a whole number from ${min} to ${max}`);
     };
     if (![undefined, "hot", "many"].includes(values.only)) throw new Error("--only takes hot or many");
-    if ([values.write, values.profile, values.against].filter(Boolean).length > 1) {
-      throw new Error("--write, --profile and --against exclude each other");
+    if (values.profile && values.against) {
+      throw new Error("--profile and --against exclude each other");
     }
     const keys = number("keys", 1000, 1_800_000);
     const rounds = number("rounds", 1, 100);
@@ -194,13 +192,6 @@ await enterPrivateNetwork();
 if (options.profile) passV8FlagsToPrograms();
 if (options.against !== undefined) await compareWith(options.against);
 else {
-  if (options.only !== "many") {
-    const table = formatTable(await hotAccounts());
-    console.log(`${table}\n`);
-    if (options.write) {
-      writeTables("### Ten hot accounts", [table]);
-      writeSpeedSummary();
-    }
-  }
+  if (options.only !== "many") console.log(`${formatTable(await hotAccounts())}\n`);
   if (options.only !== "hot") console.log(formatTable(await manyAccounts()));
 }

@@ -1,4 +1,6 @@
 // The README's table of speeds, whose figures come from the benchmarks page. Run this file to rewrite the table.
+import { cellsOf } from "./table.ts";
+
 const README = new URL("../../README.md", import.meta.url);
 const PAGE = new URL("src/docs/reference/benchmarks.md", README);
 
@@ -11,21 +13,20 @@ const ROWS = [
   ["HTTP reads, 64 clients", "GET, 64 clients", "/s"],
   ["Outage after killing the leader", "outage after `kill -9`, ms", " ms"],
   ["Median write, quiet cluster", "put: median, ms", " ms"],
+  ["An application's queries", "queries for one item", "/s"],
 ] as const;
-
-function cellsOf(table: string): string[][] {
-  return table.split("\n").map((line) => line.split("|").slice(1, -1).map((cell) => cell.trim()));
-}
 
 /** Returns the rows that the README should have. Each compares the default mode with a peer, and the better is bold. */
 export function speedRows(): string[][] {
   const tables = Deno.readTextFileSync(PAGE).replaceAll("**", "").match(/^\|.*(\n\|.*)*/gm)!.map(cellsOf);
+  const isOurs = (heading: string): boolean => ["Default", "`paxos`"].includes(heading);
   return ROWS.map(([label, title, unit]) => {
     const hasTitle = ([first]: string[]): boolean => first === title;
-    const table = tables.find((rows) => rows[0]![2] === "Default" && rows.some(hasTitle));
+    const table = tables.find((rows) => rows[0]!.some(isOurs) && rows.some(hasTitle));
     if (table === undefined) throw new Error(`benchmarks.md has no row "${title}"`);
     const peer = table[0]![1]!.replace(/\.\d+$/, "");
-    const [, theirs, ours] = table.find(hasTitle)!;
+    const row = table.find(hasTitle)!;
+    const [theirs, ours] = [row[1], row[table[0]!.findIndex(isOurs)]];
     const score = (figure: string): number => Number(figure.replaceAll(",", "")) * (unit === "/s" ? 1 : -1);
     const cell = (own: string, other: string): string => score(own) > score(other) ? `**${own}${unit}**` : own + unit;
     return [label, cell(ours!, theirs!), `${cell(theirs!, ours!)} (${peer})`];

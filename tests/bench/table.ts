@@ -13,13 +13,17 @@ export function formatTable(rows: Table): string {
     .map((row) => `| ${row.map((cell, column) => cell.padEnd(widths[column]!)).join(" | ")} |`).join("\n");
 }
 
+export function cellsOf(table: string): string[][] {
+  return table.split("\n").map((line) => line.split("|").slice(1, -1).map((cell) => cell.trim()));
+}
+
 export function printTable(rows: Table): void {
   console.log(formatTable(rows));
 }
 
 /**
  * Writes tables to the benchmarks page. Each replaces the first table after `heading` whose first column has the same
- * title.
+ * title, and keeps to its rows and its number of columns.
  */
 export function writeTables(heading: string, tables: readonly string[]): void {
   const page = new URL("../../src/docs/reference/benchmarks.md", import.meta.url);
@@ -31,7 +35,11 @@ export function writeTables(heading: string, tables: readonly string[]): void {
     const title = table.split("|")[1]!.trim();
     const old = new RegExp(`^\\| ${RegExp.escape(title)} +\\|.*(\\n\\|.*)*`, "m");
     if (!old.test(rest)) throw new Error(`${page} has no table "${title}" after "${heading}"`);
-    rest = rest.replace(old, () => table);
+    rest = rest.replace(old, (published) => {
+      const [head = [], , ...shown] = cellsOf(published);
+      const rows = cellsOf(table).filter(([first]) => [head, ...shown].some((row) => row[0] === first));
+      return formatTable(rows.map((row) => row.slice(0, head.length)));
+    });
   }
   Deno.writeTextFileSync(page, text.slice(0, at) + rest);
 }

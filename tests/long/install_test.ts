@@ -47,7 +47,7 @@ systemTest("npm installs and removes the program's package", async () => {
 
 // One smoke test is enough, because all three sources install the files that package.json lists.
 repeatedTest("npm installs the program from a checkout, as in the README, and it passes the smoke test", async () => {
-  const source = /^sudo npm install -g --prefix \S+ (.*)$/m.exec(read("README.md").text)![1]!.split(" ");
+  const source = /^npm install -g --prefix \S+ (.*)$/m.exec(read("README.md").text)![1]!.split(" ");
   await installAndRemove(source, { smoke: true });
 }, { needs });
 
