@@ -13,7 +13,7 @@ const { start, Machine } = await user.run("first", async () => {
   const { runNode } = await import(`${name}/server`);
   const { collection, defineMachine } = await import(`${name}/machine`);
   const who = () => user.getStore() ?? "nobody";
-  const calls = { commands: { write: who }, queries: { read: who } };
+  const calls = { commands: { write: who, enter: () => user.enterWith("eve") }, queries: { read: who } };
   const Machine = defineMachine({ name: "who", migrations: {}, collections: { items: collection() }, ...calls });
   return { Machine, start: () => runNode({ machine: Machine, stateDir: `${directory}/shared` }) };
 });
@@ -21,6 +21,7 @@ const node = await user.run("first", start);
 
 console.log("calls see no request's store, and their callers keep theirs");
 const machine = node.client.machine(Machine);
+await machine.do("enter");
 await Promise.all(["ann", "bob"].map((name) =>
   user.run(name, async () => {
     assert.equal((await machine.do("write")).answer, "nobody");

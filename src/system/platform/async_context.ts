@@ -2,10 +2,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { serverPlatform } from "./server_platform.ts";
 
-/**
- * Captures the context of this module. That is empty, unless a request has imported the module. No runtime documents a
- * way to leave all stores, so tests pin these. If one is missing, all calls still see the same context.
- */
+/** No runtime documents a way to leave all stores, so tests pin these. */
 function emptyScope(): AsyncResource {
   const restore = serverPlatform.leaveAsyncContext?.();
   const scope = new AsyncResource("paxos");
@@ -17,9 +14,8 @@ function emptyScope(): AsyncResource {
   return scope;
 }
 
-const scope = emptyScope();
-
 /** Runs code, and whatever it schedules, outside every `AsyncLocalStorage`. */
 export function withoutContext<T>(run: () => T): T {
-  return scope.runInAsyncScope(run);
+  // A shared scope would keep a store that an interrupted call has entered.
+  return emptyScope().runInAsyncScope(run);
 }

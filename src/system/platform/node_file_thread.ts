@@ -39,7 +39,7 @@ const OPTIONS: threads.WorkerOptions = {
   env: {},
   // The main thread closes the files.
   trackUnmanagedFds: false,
-  // The copies of written bytes are freed only by a garbage collection.
+  // The contents of files that it has read are freed only by a garbage collection.
   resourceLimits: { maxYoungGenerationSizeMb: 2 },
 };
 
@@ -51,7 +51,7 @@ const calls: Call[] = [];
 export function inFileThread<T>(operation: Operation, ...args: unknown[]): Promise<T> {
   return new Promise((resolve, reject) => {
     const call: Call = { operation, args, resolve: resolve as Call["resolve"], reject };
-    // Deno's workers do not share descriptors, and the permissions of Node.js may forbid workers.
+    // Deno has another pool, and its workers may not share descriptors.
     if (!("Deno" in globalThis)) thread ??= ignoreErrors(startThread);
     if (thread === null) return runInSharedPool(call);
     thread.postMessage({ operation, args });

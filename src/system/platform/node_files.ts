@@ -6,6 +6,10 @@ import { openLocked } from "./node_lock.ts";
 
 const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_EXCL } = fs.constants;
 
+const WRITE_BYTES = 2 ** 21;
+/** Carries bytes to the file thread, where copies would pile up until a garbage collection. `null` while in use. */
+let spareBuffer: Uint8Array | null = null;
+
 export const files: FileSystem = {
   mkdirSync,
   openSync: (path, mode) => new NodeFile(path, fs.openSync(path, flagsOf(mode), mode?.mode)),
@@ -55,7 +59,13 @@ class NodeFile implements OpenedFile {
   }
 
   async write(bytes: Uint8Array): Promise<number> {
-    return this.#advance(await inFileThread("write", this.#fd, bytes, 0, bytes.length, this.#position));
+    const shared = spareBuffer ?? new Uint8Array(new SharedArrayBuffer(WRITE_BYTES));
+    spareBuffer = null;
+    const part = bytes.subarray(0, WRITE_BYTES);
+    shared.set(part);
+    const count = await inFileThread<number>("write", this.#fd, shared, 0, part.length, this.#position);
+    spareBuffer = shared;
+    return this.#advance(count);
   }
 
   seekSync(offset: number | bigint, from: Deno.SeekMode): number {

@@ -3,7 +3,7 @@ import * as dgram from "node:dgram";
 import dns from "node:dns/promises";
 import { once } from "node:events";
 import * as fs from "node:fs";
-import type { Socket } from "node:net";
+import type { LookupFunction, Socket } from "node:net";
 import process from "node:process";
 import { connectTls } from "./deno_streams.ts";
 import { HostLookups } from "./host_lookups.ts";
@@ -11,6 +11,15 @@ import type { ByteStream, DatagramSocket, Platform } from "./runtime.ts";
 import { startTimeout } from "./steady_timers.ts";
 
 const lookups = new HostLookups(async (host) => (await dns.lookup(host, { all: true })).map(({ address }) => address));
+
+/** Connections to URLs name their host. */
+const lookup: LookupFunction = (host, { all }, done) => {
+  lookups.find(host).then((ips) => {
+    const found = ips.map((address) => ({ address, family: address.includes(":") ? 6 : 4 }));
+    if (all) done(null, found);
+    else done(null, found[0]!.address, found[0]!.family);
+  }, (error) => done(error, []));
+};
 
 export const platform: Platform = {
   os: process.platform === "win32" ? "windows" : process.platform,
@@ -37,7 +46,8 @@ export const platform: Platform = {
     const { connect } = await import("node:tls");
     const { isIP } = await import("node:net");
     signal.throwIfAborted();
-    const socket = connect({ host, port, ...(!isIP(host) && { servername: host }), ...(ca && { ca }) }).setNoDelay();
+    const socket = connect({ host, port, lookup, ...(!isIP(host) && { servername: host }), ...(ca && { ca }) })
+      .setNoDelay();
     signal.addEventListener("abort", () => socket.destroy(signal.reason));
     await once(socket, "secureConnect");
     return streamOf(socket, host, port);
@@ -51,7 +61,7 @@ async function connectWithNode(
   signal?: AbortSignal,
 ): Promise<ByteStream> {
   const { connect } = await import("node:net");
-  const socket = connect({ host: hostname, port, noDelay: true, keepAlive: true, ...(signal && { signal }) });
+  const socket = connect({ host: hostname, port, lookup, noDelay: true, keepAlive: true, ...(signal && { signal }) });
   await once(socket, "connect");
   return streamOf(socket, hostname, port);
 }
