@@ -83,6 +83,8 @@ function buildClient(source: string, folder: string): void {
     type: "module",
     main: "./cjs/client.js",
     types: `./cjs/${ENTRIES.client}.d.ts`,
+    // With "module": "commonjs", TypeScript 5 ignores `exports`.
+    typesVersions: { "*": { machine: [`cjs/${ENTRIES.machine}.d.ts`], server: [`cjs/${ENTRIES.server}.d.ts`] } },
     exports: exportsOf((name, path) => ({
       require: { types: `./cjs/${path}.d.ts`, default: `./cjs/${name}.js` },
       default: { types: `./${path}.d.ts`, default: `./${name}.js` },

@@ -144,7 +144,9 @@ systemTest("the client's README works in a default npm project, with require, im
   write("stock.ts", stockMachine());
   write("bank.ts", BANK);
   write("typed.ts", `import "./bank.js";\nimport "./stock.js";\n${withImport}`);
-  await output(project, "npx", "tsc", "--strict", "--module", "node16", "--target", "es2022", "typed.ts");
+  for (const module of ["commonjs", "node16"]) {
+    await output(project, "npx", "tsc", "--strict", "--module", module, "--target", "es2022", "typed.ts");
+  }
   for (const file of ["required.js", "imported.mjs", "typed.js"]) {
     assertEquals(await output(project, "node", file), "chosen on\n", file);
   }
