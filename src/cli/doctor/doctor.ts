@@ -7,7 +7,7 @@ import { leftoversOf } from "./segments.ts";
 import { parseSessionNote } from "../../system/security/lease_owner.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { tcpFindings, tcpNotices } from "./tcp.ts";
-import { ignoreErrors } from "../../system/platform/errors.ts";
+import { ignoreErrors, osReason } from "../../system/platform/errors.ts";
 import { statePath } from "../../system/storage/state_store.ts";
 import { withClient } from "../shared/cluster.ts";
 import { STATUS_TIMEOUT, statusTimeoutMs } from "../shared/status_timeout.ts";
@@ -19,6 +19,7 @@ import {
   absentMembers,
   codeOf,
   commandLine,
+  type Finding,
   findingsOf,
   type Notice,
   noticesOf,
@@ -65,12 +66,14 @@ export const doctor: Command = command({
     const stateDir = stateDirectory(given["state-dir"], configuration, terminal);
     const reports = await askNodes(client, { timeoutMs: statusTimeoutMs(given.timeout), reach: true });
     const { secretFile, join } = configuration;
-    const [blocked, blockedHere, sessions, ...probes] = await Promise.all([
+    const [blocked, blockedHere, sessions, ...attempts] = await Promise.all([
       tcpFindings(client, reports),
       tcpNotices(configuration.nodes, reports),
       sessionNotices(client, reports.filter(({ status }) => status === null).map(({ name }) => name)),
       ...unresponsiveMembers(reports).map((name) => probeNode(name, client, configuration, stateDir, reports)),
     ]);
+    const probes = attempts.filter((attempt) => "read" in attempt);
+    const unresolved = attempts.filter((attempt) => "kind" in attempt);
     // The suggested command may run in another shell or on another host, where PAXOS_CONFIG is not set.
     const options = {
       config: given.config ?? (terminal.env("PAXOS_CONFIG") || undefined),
@@ -83,7 +86,7 @@ export const doctor: Command = command({
         ? ignoreErrors(() => Deno.statSync(`${stateDir}/${configuration.cluster}`))
         : probes.some(({ port }) => port !== "elsewhere"));
     const diagnose = (name: string) =>
-      blockedHere.find(({ node }) => node === name) ??
+      [...unresolved, ...blockedHere].find(({ node }) => node === name) ??
         diagnoseUnresponsive(probes.find((probe) => probe.name === name)!, evidence);
     const findings = [
       ...mayWrite ? directoryFindings(stateDir) : [],
@@ -152,16 +155,20 @@ export function findingLines(finding: Notice, isNotice: boolean): [heading: stri
   ];
 }
 
-/** Probes an unresponsive node with other requests, and inspects its local files. */
+/** Probes an unresponsive node with other requests, and inspects its local files. Without an address, says why. */
 async function probeNode(
   name: string,
   client: PaxosClient,
   { cluster, nodes, secretFile }: ClusterConfiguration,
   stateDir: string,
   reports: readonly NodeReport[],
-): Promise<NodeProbe> {
+): Promise<NodeProbe | Finding> {
   const written = parseAddress(membersOf(reports).find((member) => member.name === name)?.address ?? "");
-  const address = await resolveAddress(written ?? nodes.get(name)!);
+  const address = await resolveAddress(written ?? nodes.get(name)!).catch((error: Error) => error);
+  if (address instanceof Error) {
+    const text = `this host cannot resolve the name of node ${name}: ${osReason(address.cause)}`;
+    return { kind: "unreachable", node: name, text, next: "check the name, its DNS record and the name server" };
+  }
   const [read, answersUnauthenticated, inspection] = await Promise.all([
     client.get({ node: name, local: true, timeoutMs: RETRY_MS }),
     secretFile !== undefined && answersWithoutSecret(name, cluster, address),

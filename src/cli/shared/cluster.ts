@@ -1,4 +1,6 @@
 // Functions for commands that talk to a cluster.
+import { ROUTER } from "../../client/api/on_behalf.ts";
+import type { Router } from "../../client/routing/router.ts";
 import { type CallOptions, type ClientOptions, PaxosClient } from "../../client/client.ts";
 import {
   applicationConfiguration,
@@ -61,6 +63,10 @@ export async function withClient<T>(
   });
   client.outages.findCause = async () => (await import("./outage_cause.ts")).outageCause(client, configuration);
   try {
+    // No other node can stand in for one that the user has named, so its lookup may take any time.
+    const { NODE, node = NODE } = Object(given);
+    const { book } = (client[ROUTER] as Router).nodes;
+    if (book.isUnresolved(node)) await book.settled();
     const explained = <T>(outcome: Promise<T>) => explainWait(client, configuration, terminal, outcome);
     return await use(client, { configuration, explained });
   } finally {

@@ -4,6 +4,7 @@ import { within } from "../../system/platform/within.ts";
 import { REACH_MS } from "../../node/service/health.ts";
 import type { Member } from "../../node/state/members.ts";
 import { PING, type VersionReport } from "../../node/protocol/requests.ts";
+import { routerOf } from "../calls/drain.ts";
 
 /** The status of a node; `null` if it does not answer. */
 export interface NodeReport {
@@ -13,6 +14,8 @@ export interface NodeReport {
   readonly objection?: AuthFailure | null;
   /** Whether the node has answered a small request, although its status has not arrived. */
   readonly answersPing?: boolean;
+  /** Whether it could not be asked, because its host name has not resolved. */
+  readonly isUnresolved?: boolean;
 }
 
 export type Answer = StatusResult & { readonly name: string };
@@ -47,6 +50,7 @@ async function askNode(client: PaxosClient, name: string, options: AskOptions): 
   }
   const status = await asking;
   if (status !== null) return { name, status, objection: null };
+  if (routerOf(client)?.nodes.book.isUnresolved(name)) return { name, status, isUnresolved: true };
   return { name, status, objection: client.objectionOf(name), ...(answersPing ? { answersPing } : {}) };
 }
 
@@ -113,6 +117,9 @@ export function reachedBy(reports: readonly NodeReport[], name: string): string[
 
 /** Says what is known of a node whose status has not arrived. */
 export function silenceOf(name: string, reports: readonly NodeReport[]): string {
+  if (reports.some((report) => report.name === name && report.isUnresolved)) {
+    return `node ${name} cannot be asked, because its host name has not resolved here`;
+  }
   const reached = reachedBy(reports, name);
   return reports.some((report) => report.name === name && report.answersPing)
     ? `node ${name} answers small requests, but its status does not arrive: the network may drop large packets`

@@ -84,6 +84,11 @@ export class AddressBook {
     return [...addresses.values()];
   }
 
+  /** Returns whether the node has a configured address, but none that has resolved. */
+  isUnresolved(name: string): boolean {
+    return [...this.configured(name)].length > 0 && this.allAddressesOf(name).length === 0;
+  }
+
   async settled(): Promise<void> {
     await Promise.all(this.#lookups.values());
   }
