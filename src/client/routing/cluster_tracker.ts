@@ -3,11 +3,10 @@
 import { unknownFieldIn } from "../../node/protocol/legacy_wording.ts";
 import type { NodeAddress } from "../../system/net/addresses.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
-import type { ClientResponse, StatusResult } from "../../node/protocol/requests.ts";
+import { type ClientResponse, hasQuorum, type StatusResult } from "../../node/protocol/requests.ts";
 import { platform } from "../../system/platform/platform.ts";
 import type { BestResponse, Verdict } from "../transport/failover.ts";
 import type { NodeList } from "./node_list.ts";
-import { hasQuorum } from "../transport/quorum.ts";
 
 /**
  * A survey asks the nodes which cluster has a quorum. This is its timeout, and the minimum pause between two. The first

@@ -1,8 +1,7 @@
-import type { ClientResponse, StatusResult } from "../../node/protocol/requests.ts";
+import { type ClientResponse, hasQuorum, type StatusResult } from "../../node/protocol/requests.ts";
 import { noTcp } from "../../system/net/addresses.ts";
 import type { Exchange, Question } from "./exchange.ts";
 import { slowWriteMs } from "./large_writes.ts";
-import { hasQuorum } from "./quorum.ts";
 import { isInFlightOverTcp } from "./transmitter.ts";
 import type { Pending } from "./link.ts";
 

@@ -1,6 +1,6 @@
 // The requests of clients, as plain data. The responses are re-exported, so that one import covers the client protocol.
 import type { Update } from "../state/entry.ts";
-import type { QueryPosition } from "./responses.ts";
+import type { QueryPosition, StatusResult } from "./responses.ts";
 
 export type * from "./responses.ts";
 export type * from "./status_reports.ts";
@@ -39,6 +39,14 @@ export const LIVE_CHECK = { operation: "leases", lease: "live-check", timeoutMs:
 
 export function isLiveCheck(request: { readonly operation: string; readonly lease?: unknown }): boolean {
   return request.operation === LIVE_CHECK.operation && request.lease === LIVE_CHECK.lease;
+}
+
+/** A distant peer misses the deadline of a status request, so it also counts if it was heard this recently. */
+const HEARD_MS = 3000;
+
+export function hasQuorum({ members, peers, votes, reachesQuorum }: StatusResult): boolean {
+  const heard = peers.filter(({ answers, heardMs }) => answers || (heardMs ?? Infinity) < HEARD_MS);
+  return reachesQuorum ?? (votes && 2 * (heard.length + 1) > members.length);
 }
 
 /** What every request contains. */

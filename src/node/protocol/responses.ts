@@ -262,6 +262,12 @@ export interface StatusResult extends Result<"status"> {
    * @internal
    */
   readonly timeAheadMs?: number;
+  /**
+   * Stands in for `peers` in a brief status.
+   *
+   * @internal
+   */
+  readonly reachesQuorum?: boolean;
   /** The limits of the host that the node can find out. Absent without a quota. */
   readonly capacity?: readonly CapacityReport[];
   /** The type of the file system that holds the node's state, if that does not outlast a reboot or a container. */

@@ -1,4 +1,8 @@
-import type { StatusResult } from "../protocol/requests.ts";
+import { hasQuorum, type StatusResult } from "../protocol/requests.ts";
+import { jsonBytes } from "../state/limits.ts";
+
+/** What a packet has left for the members. */
+const MEMBER_BYTES = 560;
 
 /**
  * Returns the answer to a `BRIEF_ID`. What only the format requires is empty. It has either the members or what
@@ -6,20 +10,14 @@ import type { StatusResult } from "../protocol/requests.ts";
  */
 export function briefStatus(status: StatusResult, listsMembers: boolean): StatusResult {
   const { result, nodeInstanceNumber, pid, uptimeMs, votes, rules } = status;
-  const { mode, master, leaseRemainingMs, leaseWaitMs, members, peers, usage, machine, transfer, noQuota } = status;
+  const { mode, master, leaseRemainingMs, leaseWaitMs, usage, machine, transfer, noQuota } = status;
   const brief = {
     ...{ result, nodeInstanceNumber, pid, uptimeMs, votes },
     ...{ mode, master, leaseRemainingMs, leaseWaitMs },
     ...{ value: null, promisedId: null, acceptedId: null, members: [], peers: [], troubles: [] },
     ...(rules && { rules }),
   };
-  if (listsMembers) {
-    return {
-      ...brief,
-      members: members.map((member) => ({ ...member, memory: null, since: 0 })),
-      peers: peers.map((peer) => ({ ...peer, heardMs: peer.heardMs && Math.round(peer.heardMs) })),
-    };
-  }
+  if (listsMembers) return { ...brief, members: membersThatFit(status), reachesQuorum: hasQuorum(status) };
   return {
     ...brief,
     ...(usage && { usage: { ...usage, commandBytes: [] } }),
@@ -27,4 +25,13 @@ export function briefStatus(status: StatusResult, listsMembers: boolean): Status
     ...(transfer && { transfer }),
     ...(noQuota && { noQuota }),
   };
+}
+
+/** The first member varies, so that a client learns all addresses in the end. */
+function membersThatFit({ members, uptimeMs }: StatusResult): StatusResult["members"] {
+  const first = Math.floor(uptimeMs) % members.length;
+  let bytes = 0;
+  return [...members.slice(first), ...members.slice(0, first)]
+    .map((member) => ({ ...member, memory: null, since: 0 }))
+    .filter((member) => (bytes += jsonBytes(member)) <= MEMBER_BYTES);
 }

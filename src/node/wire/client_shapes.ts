@@ -225,6 +225,7 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
         waiting: listOf(openRecord({ name: text(), reason: text() })),
       }),
       timeAheadMs: typed("number"),
+      reachesQuorum: flag,
       capacity,
       volatileFileSystem: text(),
       predecessors,
