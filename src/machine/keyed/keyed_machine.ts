@@ -82,7 +82,7 @@ function createProgram(catalog: Catalog): Program {
         Object.values(calls.changes).flatMap(Object.entries).map(([name, change]) => name + sourceOf(change ?? {}))
           .join(),
       indexSource: sourceOf(
-        Object.fromEntries(catalog.indexFunctions.keys().map(({ fullName, keyOf }) => [fullName, keyOf])),
+        Object.fromEntries([...catalog.indexFunctions.keys()].map(({ fullName, keyOf }) => [fullName, keyOf])),
       ),
     },
     migrate(keys, place) {
