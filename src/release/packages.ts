@@ -112,9 +112,12 @@ function withoutTopLevelAwait(text: string): string {
   return paths.map((path, index) => `import * as choice${index} from ${path};\n`).join("") + body;
 }
 
-/** An error takes its `name` from its class, which a user's minifier renames. */
+/**
+ * An error takes its `name` from its class, which a user's minifier renames. A static field would not do: compilers
+ * turn it into an assignment, which throws.
+ */
 function withErrorNames(text: string): string {
-  return text.replace(/\b(\w+Error)\d* = class (?:\w+ )?extends \w+ \{/g, '$& static name = "$1";');
+  return text.replace(/\b(\w+Error)\d* = class (?:\w+ )?extends \w+ \{/g, '$& static get name() { return "$1"; }');
 }
 
 /** Rewrites dynamic imports of Node's modules as `require` calls, because Jest runs CommonJS without `import()`. */

@@ -53,9 +53,11 @@ systemTest("Vitest tests a machine and a node, in processes, threads and context
   }
 }, { needs });
 
+const NEXT = "next@16.5.3 react@19.3.1 react-dom@19.3.1";
 const DEVELOPMENT_SERVERS = [
   ["Vite", "vite@8.4.6", "vite --host=127.0.0.1"],
-  ["Next.js", "next@16.5.3 react@19.3.1 react-dom@19.3.1", "next dev --hostname=127.0.0.1"],
+  ["Next.js", NEXT, "next dev --hostname=127.0.0.1"],
+  ["Next.js with webpack", NEXT, "next dev --webpack --hostname=127.0.0.1"],
 ] as const;
 
 for (const [name, packages, command] of DEVELOPMENT_SERVERS) {
