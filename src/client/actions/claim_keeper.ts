@@ -39,8 +39,7 @@ export class ClaimKeeper {
   async #keepRenewing(): Promise<void> {
     while (!this.#isClosed) {
       const due = [...this.held].filter(({ needsRenewal }) => needsRenewal);
-      const batches = Map.groupBy(due, (_, index) => Math.floor(index / MAX_ACTION_BATCH));
-      await Promise.all(batches.values().map((batch) => this.#renew(batch)));
+      await Promise.all(batchesOf(due).map((batch) => this.#renew(batch)));
       await this.wakeup.until(() => this.#isClosed || this.held.size > 0);
       await this.wakeup.until(() => this.#isClosed, RENEW_MS / 4);
     }
@@ -63,12 +62,10 @@ export class ClaimKeeper {
   async #keepReporting(): Promise<void> {
     while (!this.#isClosed) {
       const ended = [...this.held].filter(({ end }) => end !== null);
-      const batches = Map.groupBy(
-        ended,
-        (claim, index) => claim.isSentAlone ? claim : Math.floor(index / MAX_ACTION_BATCH),
-      );
-      await Promise.all(batches.values().map((batch) => this.#report(batch)));
-      await this.wakeup.until(() => this.#isClosed || this.held.values().some(({ end }) => end !== null));
+      const single = ended.filter(({ isSentAlone }) => isSentAlone).map((claim) => [claim]);
+      const batches = [...single, ...batchesOf(ended.filter(({ isSentAlone }) => !isSentAlone))];
+      await Promise.all(batches.map((batch) => this.#report(batch)));
+      await this.wakeup.until(() => this.#isClosed || [...this.held].some(({ end }) => end !== null));
     }
   }
 
@@ -87,4 +84,9 @@ export class ClaimKeeper {
     if (lacksRoom && claim.end!.error) claim.end = { ...claim.end, error: "" };
     else await this.wakeup.until(() => this.#isClosed, RETRY_MS);
   }
+}
+
+function batchesOf(claims: readonly HeldClaim[]): HeldClaim[][] {
+  const length = Math.ceil(claims.length / MAX_ACTION_BATCH);
+  return Array.from({ length }, (_, at) => claims.slice(at * MAX_ACTION_BATCH, (at + 1) * MAX_ACTION_BATCH));
 }

@@ -85,7 +85,7 @@ export class ActionWorker {
   async #keepClaiming(): Promise<void> {
     const { concurrency = 10 } = this.options;
     const { held } = this.#keeper;
-    const holdsSuspect = (): boolean => held.values().some(({ given }) => given.suspect);
+    const holdsSuspect = (): boolean => [...held].some(({ given }) => given.suspect);
     while (true) {
       await this.#wakeup.until(() => this.#isStopping() || (this.#due !== null && held.size < concurrency));
       if (this.#isStopping()) return;
@@ -105,7 +105,7 @@ export class ActionWorker {
 
   /** Returns how many actions it has started; `null` if the call has failed. */
   async #claim(limit: number, suspects: boolean): Promise<number | null> {
-    const earlier = new Map(this.#keeper.held.values().map((claim) => [claim.given.id, claim]));
+    const earlier = new Map([...this.#keeper.held].map((claim) => [claim.given.id, claim]));
     const sentAtMs = performance.now();
     const request = { version: this.action.version, limit, suspects };
     const reply = await this.#send<ClaimAnswer>(".actions.claim", request, CLAIM_TIMEOUT_MS);
@@ -149,7 +149,7 @@ export class ActionWorker {
   async #drainAfter(claiming: Promise<void>): Promise<void> {
     const { graceMs = 3000 } = this.options;
     const { held } = this.#keeper;
-    const haveEnded = (): boolean => held.values().every(({ end }) => end !== null);
+    const haveEnded = (): boolean => [...held].every(({ end }) => end !== null);
     await this.#wakeup.until(this.#isStopping);
     await this.#wakeup.until(() => this.#isClientClosed || haveEnded(), graceMs);
     for (const claim of held) claim.abort("the worker is stopping");

@@ -69,11 +69,13 @@ export function bindCall(
   const choose = (isSupported: boolean): string => isSupported ? bound : text;
   if (typeof isSupported === "boolean") return choose(isSupported);
   // Other calls share the question, so it may outlast this one.
-  const { promise, resolve } = Promise.withResolvers<boolean>();
-  const giveUp = (): void => resolve(true);
+  let giveUp = (): void => {};
+  const promise = new Promise<boolean>((resolve) => {
+    giveUp = () => resolve(true);
+    isSupported.then(resolve);
+  });
   if (signal?.aborted) giveUp();
   signal?.addEventListener("abort", giveUp);
-  isSupported.then(resolve);
   return within(Math.min(untilMs - performance.now(), MAX_DELAY_MS), promise)
     .then((answer) => choose(answer ?? true))
     .finally(() => signal?.removeEventListener("abort", giveUp));

@@ -160,7 +160,7 @@ export class Workspace implements Keys {
   }
 
   scanAhead(start: string, within: (key: string) => boolean): readonly Item[] {
-    this.#highest ??= this.#written.keys().reduce((a, b) => isBefore(a, b) ? b : a, "");
+    this.#highest ??= [...this.#written.keys()].reduce((a, b) => isBefore(a, b) ? b : a, "");
     // A page usually reads beyond its own writes, which then need not be sorted and merged.
     if (!isBefore(this.#highest, start)) return this.scan(start, within, 1);
     const items: Item[] = [];

@@ -12,6 +12,8 @@ export function keysOf(rows: Table<Row>): IndexEntries {
     failures: 0,
     entryOf: (key) => rows.get(key)?.[0] ?? null,
     countBefore: (bound) => countBefore(rows, bound),
-    scan: (direction, start) => Iterator.from(rows[direction](start)).map(([key]) => key),
+    *scan(direction, start) {
+      for (const [key] of rows[direction](start)) yield key;
+    },
   };
 }
