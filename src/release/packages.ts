@@ -1,4 +1,5 @@
 // `deno task package`: builds two packages for npm from the last commit, the program and the client.
+import { readdirSync } from "node:fs";
 import { fromFileUrl } from "../system/platform/paths.ts";
 import { VERSION } from "../version.ts";
 
@@ -56,6 +57,7 @@ function buildClient(source: string, folder: string): void {
   Deno.removeSync(`${source}/package.json`);
   run(source, Deno.execPath(), "pack", "--allow-dirty", "--output=types.tgz");
   for (const path of SELECTORS) rewrite(`${source}/${path}`, withoutTopLevelAwait);
+  injectSteadyGlobals(source);
   for (const [format, output] of [["esm", `${source}/package`], ["cjs", `${source}/package/cjs`]] as const) {
     Deno.mkdirSync(output);
     run(output, "tar", "-xf", `${source}/types.tgz`, "--strip-components=1");

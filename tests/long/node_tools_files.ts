@@ -82,9 +82,13 @@ test("a system error keeps its reason", async () => {
   await expect(runNode({ stateDir: "shop.ts/state" })).rejects.toThrow(/ENOTDIR, not a directory/);
 });
 test("a node works with fake timers", async () => {
-  ${fromGuide(new RegExp(`${runner}\\.useFakeTimers.*?\\)`))};
+  ${runner}.useFakeTimers();
   const other = await runNode({ machine: Shop });
+  for (const { client } of [other, node]) expect((await client.machine(Shop).do("put", item)).outcome).toBe("chosen");
+  await ${runner}.advanceTimersByTimeAsync(5000);
   expect((await other.client.machine(Shop).do("put", item)).outcome).toBe("chosen");
+  ${runner}.useRealTimers();
+  expect((await node.client.machine(Shop).do("put", item)).outcome).toBe("chosen");
   await other.stop();
 });
 `;
@@ -145,3 +149,41 @@ try {
 } finally {
   process.kill(-server.pid, "SIGKILL");
 }`;
+
+export const MAIL = `import { action, collection, defineMachine } from "@paxos/client/machine";
+export default defineMachine({
+  name: "mail",
+  migrations: {},
+  collections: { users: collection().index("byAge", (age) => [age]) },
+  actions: { greet: action() },
+  commands: {
+    add({ users }, name, { now }, timers) {
+      users.set(name, 30);
+      timers.schedule(now, "greet", name);
+      return Math.min(users.count(), users.scan().length);
+    },
+  },
+});
+`;
+
+/** Runs a node, and in another thread a client without the built-ins that came after Node.js 20. */
+export const OLD_RUNTIME = `import { Worker, workerData } from "node:worker_threads";
+if (workerData) {
+  for (const name of Object.getOwnPropertyNames(Iterator.prototype)) delete Iterator.prototype[name];
+  delete globalThis.Iterator, delete Promise.withResolvers, delete Map.groupBy, delete Object.groupBy;
+}
+const { default: Mail } = await import("./mail.mjs");
+if (workerData) {
+  console.log(new Mail().do("add", "bob"));
+  const { PaxosClient } = await import("@paxos/client");
+  const client = await PaxosClient.open({ cluster: "embedded", nodes: { A: workerData } });
+  const mail = client.machine(Mail);
+  await mail.do("add", "ann");
+  const stop = new AbortController();
+  await mail.work("greet", (name) => void (console.log(name), stop.abort()), { signal: stop.signal });
+  client.close();
+} else {
+  const node = await (await import("@paxos/client/server")).runNode({ machine: Mail });
+  new Worker(import.meta.filename, { workerData: node.address }).on("exit", () => node.stop());
+}
+`;

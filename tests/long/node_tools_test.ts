@@ -7,7 +7,18 @@ import { GIT_CHECKOUT, systemTest } from "../permissions.ts";
 import { HttpCluster } from "../server/http/service.ts";
 import { findNodeJs, NODE_JS } from "../support/node_js.ts";
 import { Servers } from "../support/servers.ts";
-import { CLIENT, fromGuide, RELOAD, ROUTE, SERVICE, SHOP, testsFor, VITE_CONFIG } from "./node_tools_files.ts";
+import {
+  CLIENT,
+  fromGuide,
+  MAIL,
+  OLD_RUNTIME,
+  RELOAD,
+  ROUTE,
+  SERVICE,
+  SHOP,
+  testsFor,
+  VITE_CONFIG,
+} from "./node_tools_files.ts";
 import { folder, output, removeFolder, root } from "./npm_folder.ts";
 
 Deno.test.afterAll(removeFolder);
@@ -87,4 +98,9 @@ systemTest("the client works on Bun, with and without a secret, and over HTTPS",
   const certificate = { cert: Deno.readTextFileSync(pem("cert")), key: Deno.readTextFileSync(pem("key")) };
   await using http = await HttpCluster.start({ token: "t", certificate });
   await check({ urls: http.urls, token: "t", caFile: pem("cert") });
+}, { needs });
+
+systemTest("a machine, bound calls and a worker need nothing that Node.js 20 lacks", async () => {
+  const run = await projectWith("", { "mail.mjs": MAIL, "old.mjs": OLD_RUNTIME });
+  assertEquals(await run("node old.mjs"), "1\nann\n");
 }, { needs });

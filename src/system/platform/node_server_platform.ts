@@ -1,4 +1,4 @@
-// The server's platform on Node.js. The CommonJS build uses this module in place of server_platform.ts.
+// The server's platform on Node.js.
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, readFileSync } from "node:fs";

@@ -55,8 +55,10 @@ function isReal(handle: unknown): boolean {
 
 /** A test that fakes the monotonic clock too is a simulation, which real timers would make nondeterministic. */
 function isTimeVirtual(): boolean {
+  // See steady_globals.ts.
+  const { source = performance } = Object(performance);
   // A restored mock leaves the original behind as an own property.
-  return performance.now !== Object.getPrototypeOf(performance)?.now;
+  return source.now !== Object.getPrototypeOf(source)?.now;
 }
 
 function cancellerOf(handle: ReturnType<typeof setTimeout>): Cancel {
