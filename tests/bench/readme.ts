@@ -26,7 +26,8 @@ export function speedRows(): string[][] {
     if (table === undefined) throw new Error(`benchmarks.md has no row "${title}"`);
     const peer = table[0]![1]!.replace(/\.\d+$/, "");
     const row = table.find(hasTitle)!;
-    const [theirs, ours] = [row[1], row[table[0]!.findIndex(isOurs)]];
+    const theirs = row[1];
+    const ours = row[table[0]!.findIndex(isOurs)];
     const score = (figure: string): number => Number(figure.replaceAll(",", "")) * (unit === "/s" ? 1 : -1);
     const cell = (own: string, other: string): string => score(own) > score(other) ? `**${own}${unit}**` : own + unit;
     return [label, cell(ours!, theirs!), `${cell(theirs!, ours!)} (${peer})`];

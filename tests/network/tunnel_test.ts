@@ -39,7 +39,9 @@ longTest("doctor finds a tunnel that drops large packets, and does not take loss
     assertEquals(await paths(), ["this host > A", "this host > B", "this host > C"]);
   });
   await t.step("small calls pass", async () => {
-    for (const line of ["kv put flag on", "kv get flag", "kv list", "lease list", "quota", "elect a --key job"]) {
+    for (
+      const line of ["kv put flag on --ttl 60", "kv get flag", "kv list", "lease list", "quota", "elect a --key job"]
+    ) {
       const job = line.startsWith("elect") ? ["--", "true"] : [];
       const { code, stderr } = await hosts.paxos(CLIENT, ...line.split(" "), "--config", cluster.config, ...job);
       assertEquals(code, 0, `${line}: ${stderr}`);

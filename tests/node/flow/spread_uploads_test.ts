@@ -18,7 +18,9 @@ function upload(pauseMs: number) {
     return "done";
   };
   const uploads = [..."ABCABCABC"].map((at) => ({ at, answers: null as Answers | null }));
-  let [finished, slowestMs, sentAtMs] = [0, 0, 500];
+  let finished = 0;
+  let slowestMs = 0;
+  let sentAtMs = 500;
   let small: Answers[] = [];
   for (let nowMs = 0; nowMs < RUN_MS; nowMs += 10) {
     for (const one of uploads.filter(({ answers }) => answers?.length !== 0)) {
