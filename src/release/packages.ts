@@ -1,5 +1,4 @@
 // `deno task package`: builds two packages for npm from the last commit, the program and the client.
-import { readdirSync } from "node:fs";
 import { fromFileUrl } from "../system/platform/paths.ts";
 import { VERSION } from "../version.ts";
 
@@ -57,7 +56,7 @@ function buildClient(source: string, folder: string): void {
   Deno.removeSync(`${source}/package.json`);
   run(source, Deno.execPath(), "pack", "--allow-dirty", "--output=types.tgz");
   for (const path of SELECTORS) rewrite(`${source}/${path}`, withoutTopLevelAwait);
-  injectSteadyGlobals(source);
+  for (const layer of ["client", "embed", "server", "system"]) injectSteadyGlobals(`${source}/src/${layer}`, "..");
   for (const [format, output] of [["esm", `${source}/package`], ["cjs", `${source}/package/cjs`]] as const) {
     Deno.mkdirSync(output);
     run(output, "tar", "-xf", `${source}/types.tgz`, "--strip-components=1");
@@ -120,6 +119,17 @@ function withoutTopLevelAwait(text: string): string {
  */
 function withErrorNames(text: string): string {
   return text.replace(/\b(\w+Error)\d* = class (?:\w+ )?extends \w+ \{/g, '$& static get name() { return "$1"; }');
+}
+
+/** Shadows the globals in the modules of a folder. `src` is the relative path from there to the folder of that name. */
+function injectSteadyGlobals(folder: string, src: string): void {
+  const line = `import { performance, queueMicrotask } from "${src}/system/platform/steady_globals.ts";\n`;
+  for (const { name, isDirectory } of Deno.readDirSync(folder)) {
+    if (isDirectory) injectSteadyGlobals(`${folder}/${name}`, `../${src}`);
+    else if (name.endsWith(".ts") && name !== "steady_globals.ts") {
+      rewrite(`${folder}/${name}`, (text) => /\b(performance|queueMicrotask)\b/.test(text) ? line + text : text);
+    }
+  }
 }
 
 /** Rewrites dynamic imports of Node's modules as `require` calls, because Jest runs CommonJS without `import()`. */

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import * as fs from "node:fs";
 import type { LookupFunction, Socket } from "node:net";
 import process from "node:process";
+import { connectTls } from "./deno_streams.ts";
 import { HostLookups } from "./host_lookups.ts";
 import type { ByteStream, DatagramSocket, Platform } from "./runtime.ts";
 import { startTimeout } from "./steady_timers.ts";
@@ -39,6 +40,8 @@ export const platform: Platform = {
   listen: (address) => new NodeSocket({ transport: "udp", ...address }),
   connect: connectWithNode,
   async connectTls({ hostname: host, port }, signal, ca) {
+    // Deno's `node:tls` accepts a forged version 1 certificate that names a trusted issuer.
+    if ("Deno" in globalThis) return await connectTls({ hostname: host, port }, signal, ca);
     const { connect } = await import("node:tls");
     const { isIP } = await import("node:net");
     signal.throwIfAborted();
