@@ -31,6 +31,7 @@ import { asTyped } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
 import { adviceOf, missingConfiguration, missingMachineFile, summaryOf } from "../../client/diagnosis/summary.ts";
 import { secretWarnings } from "../../system/security/secret.ts";
+import { routerOf } from "../../client/calls/drain.ts";
 
 /** The page that explains every code, relative to the root of the repository. */
 export const FINDINGS_PAGE = "src/docs/reference/findings.md";
@@ -64,6 +65,8 @@ export const doctor: Command = command({
 }, (given, terminal) =>
   withClient(terminal, given.config, async (client, { configuration }) => {
     const stateDir = stateDirectory(given["state-dir"], configuration, terminal);
+    // A slow name must not pass for a slow node.
+    await routerOf(client).nodes.book.settled();
     const reports = await askNodes(client, { timeoutMs: statusTimeoutMs(given.timeout), reach: true });
     const { secretFile, join } = configuration;
     const [blocked, blockedHere, sessions, ...attempts] = await Promise.all([

@@ -100,7 +100,9 @@ export class AddressBook {
   async findMajority(names: readonly string[]): Promise<void> {
     const countFound = (): number => names.filter((name) => this.allAddressesOf(name).length > 0).length;
     if (countFound() === names.length) return;
-    const lookups = [...this.#lookups.values()];
+    const lookups = names.flatMap((name) => [...this.configured(name)]).flatMap((text) =>
+      this.#lookups.get(text) ?? []
+    );
     const all = Promise.all(lookups);
     const majority = new Promise<void>((resolve) => {
       for (const lookup of lookups) lookup.then(() => 2 * countFound() > names.length && resolve());

@@ -76,9 +76,10 @@ Deno.test("a name that hangs delays no majority, is looked up once at a time, an
     return host === "a" ? slow.promise : Promise.resolve(["192.0.2.2"]);
   });
   await book.findMajority(["a", "b", "c"]);
+  await book.findMajority(["d"]);
   nowMs = 60_000;
   assertEquals(book.addressesOf("a"), []);
-  assertEquals(asked, ["a", "b", "c"]);
+  assertEquals(asked, ["a", "b", "c", "d"]);
   slow.resolve(["192.0.2.1"]);
   await book.settled();
   assertEquals(book.addressesOf("a").map(formatAddress), ["192.0.2.1:1"]);
