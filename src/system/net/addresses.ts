@@ -70,11 +70,15 @@ export async function resolveAddresses(
  * never is. The pods of a StatefulSet are called SET-NUMBER.SERVICE, followed by any part of .NAMESPACE.svc.DOMAIN.
  */
 function adviceOnName(host: string, error: unknown): string {
-  if (osCode(error) === "EAI_AGAIN") return "That is a temporary failure of DNS: try again, or check the name server";
-  return /^[\w-]+-\d+\.[\w-]+(\.[\w-]+(\.svc(\..*)?)?)?$/.test(host)
-    ? "Check the name. If it is a pod's, its StatefulSet needs podManagementPolicy: Parallel, " +
+  const mayBePod = /^[\w-]+-\d+\.[\w-]+(\.[\w-]+(\.svc(\..*)?)?)?$/.test(host);
+  const ofName = mayBePod ? "Check the name" : "Correct the name, or write its IP address into the configuration";
+  const advice = osCode(error) === "EAI_AGAIN"
+    ? "The name may resolve later: try again, or check the name server"
+    : ofName;
+  return mayBePod
+    ? `${advice}. If the name is a pod's, its StatefulSet needs podManagementPolicy: Parallel, ` +
       "and its Service needs publishNotReadyAddresses: true"
-    : "Correct the name, or write its IP address into the configuration";
+    : advice;
 }
 
 /** Resolves one IP address of a node, preferring IPv4. Throws a `ConfigurationError` on failure. */
