@@ -66,9 +66,9 @@ export async function withClient<T>(
     // No other node can stand in for one that the user has named, so its lookup may take any time.
     const { NODE, node = NODE } = Object(given);
     const { book } = (client[ROUTER] as Router).nodes;
-    // After a failure, it counts as down.
-    if (book.isUnresolved(node)) await book.findMajority([node]).catch(() => {});
-    if (book.isUnresolved(node)) terminal.note(`warning: the host name of node ${node} does not resolve`);
+    if (book.isUnresolved(node) && !await book.find(node)) {
+      terminal.note(`warning: the host name of node ${node} does not resolve`);
+    }
     const explained = <T>(outcome: Promise<T>) => explainWait(client, configuration, terminal, outcome);
     return await use(client, { configuration, explained });
   } finally {

@@ -3,7 +3,7 @@ import type { AuthFailure, PaxosClient, StatusResult } from "../client.ts";
 import { within } from "../../system/platform/within.ts";
 import { REACH_MS } from "../../node/service/health.ts";
 import type { Member } from "../../node/state/members.ts";
-import { PING, type VersionReport } from "../../node/protocol/requests.ts";
+import { isHeard, PING, type VersionReport } from "../../node/protocol/requests.ts";
 import { routerOf } from "../calls/drain.ts";
 
 /** The status of a node; `null` if it does not answer. */
@@ -22,7 +22,7 @@ export type Answer = StatusResult & { readonly name: string };
 
 type AskOptions = Readonly<{ timeoutMs: number; reach: boolean }>;
 
-/** Queries the named nodes, or all known ones, in parallel. Repeats if that discovers more nodes. */
+/** Queries the named nodes, or all known ones, in parallel. Repeats if that discovers more nodes or addresses. */
 export async function askNodes(
   client: PaxosClient,
   options: AskOptions,
@@ -31,7 +31,14 @@ export async function askNodes(
   const silent = new Map<string, NodeReport>();
   for (;;) {
     const asked = [...new Set(names ?? client.nodes)];
-    const reports = await Promise.all(asked.map((name) => silent.get(name) ?? askNode(client, name, options)));
+    const unresolved = asked.filter((name) => !silent.has(name) && isUnresolved(client, name));
+    const first = await Promise.all(asked.map((name) => silent.get(name) ?? askNode(client, name, options)));
+    // A slow name must not hide a running node, as from the check of `recover`.
+    const reports = await Promise.all(first.map((report) => {
+      const { name, status } = report;
+      const isHidden = status === null && unresolved.includes(name) && !isDownForPeers(first, name);
+      return isHidden ? askAfterLookup(client, name, options) : report;
+    }));
     if (names !== undefined || client.nodes.length <= asked.length) return reports;
     for (const report of reports) if (report.status === null) silent.set(report.name, report);
   }
@@ -50,8 +57,23 @@ async function askNode(client: PaxosClient, name: string, options: AskOptions): 
   }
   const status = await asking;
   if (status !== null) return { name, status, objection: null };
-  if (routerOf(client)?.nodes.book.isUnresolved(name)) return { name, status, isUnresolved: true };
+  if (isUnresolved(client, name)) return { name, status, isUnresolved: true };
   return { name, status, objection: client.objectionOf(name), ...(answersPing ? { answersPing } : {}) };
+}
+
+async function askAfterLookup(client: PaxosClient, name: string, options: AskOptions): Promise<NodeReport> {
+  const isFound = await routerOf(client).nodes.book.find(name);
+  return isFound ? askNode(client, name, options) : { name, status: null, isUnresolved: true };
+}
+
+function isUnresolved(client: PaxosClient, name: string): boolean {
+  return routerOf(client)?.nodes.book.isUnresolved(name);
+}
+
+/** Returns whether some nodes report on this one, and none of them has heard from it lately. */
+function isDownForPeers(reports: readonly NodeReport[], name: string): boolean {
+  const views = answersOf(reports).flatMap(({ peers }) => peers.filter((peer) => peer.name === name));
+  return views.length > 0 && !views.some(isHeard);
 }
 
 export function answersOf(reports: readonly NodeReport[]): Answer[] {

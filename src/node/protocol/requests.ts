@@ -1,6 +1,7 @@
 // The requests of clients, as plain data. The responses are re-exported, so that one import covers the client protocol.
 import type { Update } from "../state/entry.ts";
 import type { QueryPosition, StatusResult } from "./responses.ts";
+import type { PeerReport } from "./status_reports.ts";
 
 export type * from "./responses.ts";
 export type * from "./status_reports.ts";
@@ -44,8 +45,12 @@ export function isLiveCheck(request: { readonly operation: string; readonly leas
 /** A distant peer misses the deadline of a status request, so it also counts if it was heard this recently. */
 const HEARD_MS = 3000;
 
+export function isHeard({ answers, heardMs }: PeerReport): boolean {
+  return answers || (heardMs ?? Infinity) < HEARD_MS;
+}
+
 export function hasQuorum({ members, peers, votes, reachesQuorum }: StatusResult): boolean {
-  const heard = peers.filter(({ answers, heardMs }) => answers || (heardMs ?? Infinity) < HEARD_MS);
+  const heard = peers.filter(isHeard);
   return reachesQuorum ?? (votes && 2 * (heard.length + 1) > members.length);
 }
 

@@ -89,6 +89,12 @@ export class AddressBook {
     return [...this.configured(name)].length > 0 && this.allAddressesOf(name).length === 0;
   }
 
+  /** Waits for the lookup of one node, and returns whether it has an address. */
+  async find(name: string): Promise<boolean> {
+    await this.findMajority([name]).catch(() => {});
+    return !this.isUnresolved(name);
+  }
+
   async settled(): Promise<void> {
     await Promise.all(this.#lookups.values());
   }
