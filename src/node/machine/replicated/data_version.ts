@@ -42,6 +42,13 @@ const OLD_LIBRARY: Hindrance = {
   next: "give it migrations and calls, and bundle it with the library of 0.8",
 };
 
+/** Release 0.7 ignores `calls`, so after a rollback it would run the waiting timers unconverted. */
+const EARLY_CALLS: Hindrance = {
+  kind: "mistake",
+  text: "its new version changes calls, which nodes of 0.7 cannot convert",
+  next: "first upgrade all nodes to 0.8 with the file that they run, and then deploy this one",
+};
+
 const OTHER_BUILD: Hindrance = {
   kind: "other",
   text: "another build of the same version is migrating the data",
@@ -76,7 +83,11 @@ export function dataVersionReader(
     const outdated = layout.deploy?.timerVersion !== undefined && program.calls === undefined && file.version >= version
       ? OLD_LIBRARY
       : null;
-    const found = isRestoring ? null : outdated ?? hindranceOf(file, version, layout, indexes !== undefined && !stores);
+    const changesCalls = (program.calls?.lastChange ?? 0) > version;
+    const early = changesCalls && rules.hasBuiltIns && !rules.checksDeploys ? EARLY_CALLS : null;
+    const found = isRestoring
+      ? null
+      : outdated ?? early ?? hindranceOf(file, version, layout, indexes !== undefined && !stores);
     const isOther = !isRestoring && (found?.kind ?? "closed") === "closed" && !mayConvert(layout, program.buildId);
     const hindrance = isOther ? OTHER_BUILD : found !== null && isEmpty ? STARTING : found;
     known = { header, row, rules, data: { version, layout, isEmpty, isRestoring, storesIndexes: stores, hindrance } };
