@@ -249,3 +249,27 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(readAt(cluster, "A", "count", "bad"), 1);
   });
 }
+
+Deno.test("an index returns by itself once its function stops throwing, and few items are tried until then", async () => {
+  const cluster = new MachineCluster(Board);
+  cluster.command("fill", 100);
+  cluster.run(2000);
+  let isSetUp = false;
+  let runs = 0;
+  cluster.Machine = boardWith({
+    keyOf(column) {
+      runs++;
+      if (!isSetUp) throw new ReferenceError("a helper is missing");
+      return column;
+    },
+  });
+  cluster.restart(["A"]);
+  runs = 0;
+  cluster.run(10_000);
+  assertEquals(troublesOf(cluster, "A"), ["index_failed"]);
+  assert(runs > 0 && runs < 5, `the function ran ${runs} times`);
+  isSetUp = true;
+  cluster.run(20_000);
+  assertEquals(readAt(cluster, "A", "count", "todo"), 100);
+  await assertSeen(cluster, ALL_WELL);
+});

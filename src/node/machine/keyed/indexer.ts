@@ -20,6 +20,8 @@ const CATCH_UP_MS = 40;
 const FIRST_LIMIT_MS = 1000;
 /** The pause before a halted index is built again. It doubles with each halt. */
 const RETRY = { firstMs: 60_000, maxMs: 3_600_000 };
+/** The same for items on which the function has thrown. */
+const ITEM_RETRY = { firstMs: 500, maxMs: 60_000 };
 /** How often the failures of one index are logged. Commands on other nodes could otherwise fill the disk. */
 const LOG_INTERVAL_MS = 10_000;
 
@@ -42,6 +44,7 @@ export class Indexer {
   /** The item of a halted index that an operator has repaired. It gets a trial although the guard refuses it. */
   readonly #repaired = new WeakMap<DerivedIndex, string>();
   readonly #retries = new WeakMap<DerivedIndex, Retry>();
+  readonly #itemRetries = new WeakMap<DerivedIndex, Omit<Retry, "repairedAtMs">>();
   readonly #wasOpen = new WeakMap<DerivedIndex, boolean>();
   readonly #logged = new WeakMap<DerivedIndex, Readonly<{ key: string | null; atMs: number }>>();
 
@@ -52,6 +55,7 @@ export class Indexer {
     const { env, out, state: { [INDEXES]: { all } } } = this.node;
     for (const index of all) {
       this.#retryIfDue(index);
+      this.#retryItemsIfDue(index);
       this.#report(index);
     }
     if (this.#isScheduled || !all.some(hasWork)) return;
@@ -133,6 +137,17 @@ export class Indexer {
     if (index.halt === null || index.isBuilding || index.failure === null) return;
     const { atMs, repairedAtMs } = this.#retries.get(index)!;
     if (this.node.env.now() >= (index.mayBeRepaired ? repairedAtMs : atMs)) index.build();
+  }
+
+  /** The first build runs inside `runNode`, perhaps before the application has set up what its function calls. */
+  #retryItemsIfDue(index: DerivedIndex): void {
+    if (index.failedItems === 0 || index.awaitsMigration) return void this.#itemRetries.delete(index);
+    const nowMs = this.node.env.now();
+    const retry = this.#itemRetries.get(index);
+    if (index.isBuilding || nowMs < (retry?.atMs ?? -Infinity)) return;
+    const pauseMs = retry === undefined ? ITEM_RETRY.firstMs : Math.min(2 * retry.pauseMs, ITEM_RETRY.maxMs);
+    this.#itemRetries.set(index, { atMs: nowMs + pauseMs, pauseMs });
+    if (retry !== undefined) index.retryFailed();
   }
 
   /** Tells the live queries if the index has opened or closed, and logs a new failure. */

@@ -50,6 +50,8 @@ export class DerivedIndex {
   #entries = new IndexLayer();
   readonly #marked = new Set<string>();
   readonly #errors = new Map<string, string>();
+  /** The failed item that is being tried again. */
+  #probed: string | undefined;
   /** The lowest key that the build has yet to visit; `null` once it has finished. */
   #cursor: string | null = null;
   #isPaused = false;
@@ -113,6 +115,12 @@ export class DerivedIndex {
     if (this.awaitsMigration) this.#setError(key, undefined);
   }
 
+  /** Tries one failed item again, and the others only if that succeeds, because there may be very many. */
+  retryFailed(): void {
+    [this.#probed] = this.#errors.keys();
+    if (this.#probed !== undefined) this.mark(this.#probed);
+  }
+
   /** Returns the current entries of an index that is built. Runs the function on the marked items. */
   open(): IndexEntries {
     if (this.#marked.size === 0) return this.#entries;
@@ -162,8 +170,16 @@ export class DerivedIndex {
     }
     this.#endBuildIfDone();
     this.#recent = null;
+    this.#followProbe();
     if (this.#marked.size === 0) this.isLagging = false;
     return this.#changed.splice(0);
+  }
+
+  #followProbe(): void {
+    if (this.#probed === undefined || this.#marked.has(this.#probed)) return;
+    const hasRecovered = !this.#errors.has(this.#probed);
+    this.#probed = undefined;
+    for (const key of hasRecovered ? this.#errors.keys() : []) this.mark(key);
   }
 
   #setError(key: string, error: string | undefined): void {
