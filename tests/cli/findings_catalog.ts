@@ -170,7 +170,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "If that lasts, look at its log and its disk, then restart it.",
   },
   index_building: {
-    meaning: "The node is computing its [indexes](machines.md#indexes), as after each start or restore.",
+    meaning: "The node is computing its [indexes](machines.md#indexes), as after each start.",
     fails: NOT_READY,
     next: "Wait a moment.",
   },
@@ -232,7 +232,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   },
   migration_mistake: {
     meaning: "The node's file lacks a migration, has `previous` although the data uses `migrations`, or " +
-      "changes an index without a version while that is [still stored](upgrades.md#indexes-of-07).",
+      "changes an index or call in a way that [0.7 cannot follow](upgrades.md#from-07-or-earlier).",
     fails: NOT_READY,
     next: "Correct the file as the finding says, or go back to the old one. The data is unchanged.",
   },
@@ -385,7 +385,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Stop it, rename that file, and start it again.",
   },
   restoring: {
-    meaning: "A restore of the state machine is unfinished, so its calls are refused.",
+    meaning: "A restore of the state machine is unfinished, so its calls are refused or wait for its indexes.",
     fails: PROBLEM,
     next: "Wait, or run `paxos restore` again.",
   },

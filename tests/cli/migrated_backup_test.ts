@@ -2,8 +2,9 @@ import { defineMachine } from "@paxos/paxos/machine";
 import { RESTORES } from "../../src/client/calls/writes.ts";
 import { DATA_VERSION } from "../../src/node/state/chain_state.ts";
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
+import { boardWith } from "../machine/indexes/boards.ts";
 import { ByPrice, Euros } from "../machine/shops.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { fileOf, start } from "./backup_cluster.ts";
 import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
 
@@ -177,4 +178,16 @@ systemTest("--repair writes nothing to a cluster without a state machine", async
   await using cluster = await start();
   assertStringIncludes(await cluster.run(1, ["kv", "put", "--repair", keyOf(1), "1"]), "needs a state machine");
   assertEquals(Object(await cluster.client.kv.list("")).entries, []);
+});
+
+longTest("restore ends only when the nodes have built their indexes", async () => {
+  let pauseMs = 0;
+  const pause = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pauseMs);
+  await using cluster = await start(boardWith({ keyOf: (column) => (pause(), column) }));
+  assertEquals((await cluster.client.propose('["fill",100]')).outcome, "chosen");
+  const backup = await cluster.backup();
+  assertEquals(await cluster.call("append", "new"), "chosen");
+  pauseMs = 3;
+  await cluster.restore(0, backup, ...REPLACE);
+  for (const { node } of cluster.servers.running.values()) assertEquals(node.state.read('["count","todo"]'), "100");
 });

@@ -16,6 +16,7 @@ import { LoadReport, type Wording } from "./load_report.ts";
 import { MachineRestore } from "../../client/backup/machine_restore.ts";
 import { planWrites, WRITES } from "../../client/backup/plan.ts";
 import { ReadError } from "../../client/backup/store_contents.ts";
+import { awaitRestoredIndexes } from "./restored_indexes.ts";
 import { TaskProgress } from "./task_progress.ts";
 
 export const LOAD_OPTIONS = {
@@ -105,6 +106,7 @@ export class LoadCommand implements ReadOptions, Disposable {
             );
           }
           catchSignals();
+          const rebuildsIndexes = machine.isClosed && machine.hasDerivedIndexes;
           const failure = await new Loader(client, options, {
             failed: (key, why) => report.failed(key, why),
             settled(change) {
@@ -113,6 +115,9 @@ export class LoadCommand implements ReadOptions, Disposable {
             },
           }, machine.isClosed ? machine : undefined).run(plan, stop.signal);
           if (failure !== null) return report.stopped(failure, true);
+          if (rebuildsIndexes && !await awaitRestoredIndexes(client, stop.signal)) {
+            warn("some nodes may still be building their indexes: see paxos status");
+          }
         }
         for (const change of plan.select("conflict", "held")) report.settled(change);
         const option = deletion === null ? "--overwrite" : "--delete";

@@ -99,6 +99,12 @@ export class MachineRestore implements AsyncDisposable {
     return sent;
   }
 
+  /** Whether the nodes compute indexes from the restored items. */
+  get hasDerivedIndexes(): boolean {
+    const { derived = false, indexes = {} } = this.#running.file ?? {};
+    return derived && Object.keys(indexes).length > 0;
+  }
+
   get #formerHeader(): string {
     return headerOf({ name: this.#running.name, version: this.#formerVersion });
   }

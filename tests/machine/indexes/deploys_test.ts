@@ -121,3 +121,20 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.everywhere("count", "todo"), 19);
   });
 }
+
+Deno.test("all nodes stay ready while they build the indexes of a restored machine", async () => {
+  let buildMs = 0;
+  const cluster = new MachineCluster(boardWith({ keyOf: (column) => taking(buildMs)(column) }));
+  cluster.command("fill", 200);
+  cluster.run(2000);
+  buildMs = 40;
+  for (const value of ["restoring 0123abcd 1", '{"name":"board","version":1}']) {
+    const steps = [{ op: "set", key: "_machine/", value }] as const;
+    assertEquals(cluster.write({ value: null, steps, restores: true }).outcome, "chosen");
+    cluster.run(200);
+  }
+  await assertSeen(cluster, "ABC ready, status fails: restoring", "building its indexes");
+  cluster.run(30_000);
+  await assertSeen(cluster, "ABC ready, nothing fails: ");
+  assertEquals(cluster.everywhere("count", "todo"), 200);
+});

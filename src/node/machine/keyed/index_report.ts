@@ -13,7 +13,9 @@ const MAX_FAILURES = 3;
 export function indexTroubles({ name, state }: KeyedNode, rollout: Rollout, awaited: readonly string[]): Diagnostic[] {
   const { indexState } = rollout;
   if (indexState === "building") {
-    return [diagnostic("index_building", name, `node ${name} is building its indexes`, "wait a moment")];
+    // After a restore all nodes build at once, so they stay ready, as they do during it.
+    const code = rollout.followsRestore ? "restoring" : "index_building";
+    return [diagnostic(code, name, `node ${name} is building its indexes`, "wait a moment")];
   }
   // Otherwise the node must stay ready, or one item could take all of them out of service, or stall its own fix.
   const isReplaceable = indexState === "failed" && !rollout.sharesIndexFailure &&

@@ -63,6 +63,8 @@ export interface MigrationFailure {
 export class Rollout {
   /** Set once every member has lacked an index, for as long as this node does. A peer that serves then has the fix. */
   sharesIndexFailure = false;
+  /** Set from a restore until this node has built its indexes again. */
+  followsRestore = false;
   #failure: MigrationFailure | null = null;
   readonly storedIndexes: StoredIndexUpgrade;
   #startedAtMs: number | undefined;
@@ -168,7 +170,8 @@ export class Rollout {
     this.#startedAtMs ??= this.node.env.now();
     const known = this.#announced;
     const { hasMistake, wantsLease, indexState } = this.#announced = this.#standing;
-    const { heartbeats, peers } = this.node;
+    const { heartbeats, peers, state } = this.node;
+    this.followsRestore = state[DATA_VERSION].isRestoring || (this.followsRestore && indexState === "building");
     this.sharesIndexFailure = indexState === "failed" &&
       (this.sharesIndexFailure || peers.every((peer) => heartbeats.last(peer)?.build?.indexState === "failed"));
     if (hasMistake !== known.hasMistake || wantsLease !== known.wantsLease || indexState !== known.indexState) {
