@@ -3,7 +3,7 @@
  * versions write, read and watch:
  *
  *   deno task fault upgrade [--from VERSION] [--master] [--secret] [--stored MB] [--grow MB]
- *                           [--commands] [--timers] [--tokens] [--node-js]
+ *                           [--commands] [--timers] [--indexes] [--tokens] [--node-js]
  *
  * VERSION is 0.1 (the default), a later release, "previous" for the newest release, or a commit.
  *
@@ -15,6 +15,9 @@
  * Each confirmed command must take effect exactly once, and no node may report that replicas or their code differ.
  *
  * `--timers` implies `--commands`. Each command then schedules a timer (0.6 or later), which must run exactly once.
+ *
+ * `--indexes` implies `--timers`. Commands and queries then depend on an index (0.7 or later). After the upgrade, the
+ * store must lose the rows in which 0.7 kept it.
  *
  * With `--node-js`, node A is embedded in Node.js and serves no HTTP. It changes between the old release's own npm
  * package (0.6 or later) and that of the last commit.
@@ -58,6 +61,7 @@ interface UpgradeOptions {
   readonly secret: boolean;
   readonly commands: boolean;
   readonly timers: boolean;
+  readonly indexes: boolean;
   readonly tokens: boolean;
   readonly nodeJs: boolean;
   /** The size of the store before the upgrade. */
@@ -91,12 +95,12 @@ const VERDICT_MS = 8000;
 
 /** Runs the rolling upgrade, starting from the checkout at `old`. */
 async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport> {
-  const { master, secret, commands, timers, tokens, nodeJs, storedBytes, growthBytes } = options;
+  const { master, secret, commands, timers, indexes, tokens, nodeJs, storedBytes, growthBytes } = options;
   const programs = new Map<string, "old" | "new">();
   const violations: string[] = [];
   const isEmbedded = (name: string) => nodeJs && name === "A";
   const installed = (name: string) => (isEmbedded(name) ? embedded! : standalone)[programs.get(name) ?? "old"];
-  const machineFile = timers ? "timed_journal.ts" : "journal.ts";
+  const machineFile = indexes ? "indexed_journal.ts" : timers ? "timed_journal.ts" : "journal.ts";
   await using cluster: Cluster = await Cluster.create({
     secret,
     program: (name) => installed(name).program,
@@ -178,6 +182,7 @@ async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport
     await cluster.until(name, "the upgrade is complete", ({ rules }) => rules?.version === NEWEST_VERSION, TIMEOUT_MS);
     violations.push(...await accessTo(name)?.checkRefusals(name, libraries, commands) ?? []);
   }
+  if (indexes) await awaitNoIndexRows(cluster);
   const confirmedBefore = commandLoad?.confirmed;
   await awaitQuota(cluster);
   const ballast = new Ballast(storedBytes + growthBytes);
@@ -244,6 +249,13 @@ function awaitQuota(cluster: Cluster) {
   return cluster.until("A", "it has the quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES, TIMEOUT_MS);
 }
 
+function awaitNoIndexRows({ client }: Cluster) {
+  return until("the index has no stored rows", () => client.kv.list("_machine/.index", { limit: 1 }), {
+    holds: (page) => "entries" in page && page.entries.length === 0,
+    timeoutMs: TIMEOUT_MS,
+  });
+}
+
 /** Kills all nodes, and restarts one of them without its files. Returns the violations. */
 async function restartAndCheck(cluster: Cluster, ballast: Ballast): Promise<string[]> {
   const { client, names } = cluster;
@@ -264,18 +276,20 @@ async function restartAndCheck(cluster: Cluster, ballast: Ballast): Promise<stri
 }
 
 if (import.meta.main) {
-  const { from, stored, grow, master, secret, commands, timers, tokens, "node-js": nodeJs } = parseArgs(Deno.args, {
+  const given = parseArgs(Deno.args, {
     string: ["from", "stored", "grow"],
-    boolean: ["master", "secret", "commands", "timers", "tokens", "node-js"],
+    boolean: ["master", "secret", "commands", "timers", "indexes", "tokens", "node-js"],
     default: { from: "0.1", stored: "0", grow: "2" },
   });
+  const { from, stored, grow, master, secret, commands, timers, indexes, tokens, "node-js": nodeJs } = given;
   if (!(Number(grow) > 0)) throw new Error(`--grow takes a number of megabytes, not ${grow}`);
   if (!(Number(stored) >= 0)) throw new Error(`--stored takes a number of megabytes, not ${stored}`);
   const options = {
     master,
     secret,
-    commands: commands || timers,
-    timers,
+    commands: commands || timers || indexes,
+    timers: timers || indexes,
+    indexes,
     tokens,
     nodeJs,
     storedBytes: Number(stored) * 1e6,

@@ -14,7 +14,9 @@ interface Installation {
 
 type Installations = Readonly<Record<"old" | "new", Installation>>;
 
-const MACHINES = ["./journal.ts", "./timed_journal.ts"].map((path) => import.meta.resolve(path));
+const MACHINES = ["./journal.ts", "./timed_journal.ts", "./indexed_journal.ts"].map((path) =>
+  import.meta.resolve(path)
+);
 
 /** A state machine must get its library from the old release too, which takes that release's import map. */
 export function onDeno(old: URL, hasMachine: boolean): Installations {
