@@ -6,8 +6,8 @@ export interface Edition {
   /** The machine's name, which must be the same on all nodes. */
   readonly name: string;
   /**
-   * Defaults to 1. With `migrations`, it numbers the shape of the data. Without, increment it whenever a command is
-   * added or changes its behaviour.
+   * Defaults to 1. With `migrations`, it numbers the shape of the data and the calls. Without, increment it whenever a
+   * command is added or changes its behaviour.
    */
   readonly version?: number;
   /** The previous version's class, which the cluster runs until all members support this version. */

@@ -266,7 +266,7 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
     {
       file: "tests/cli/run_test.ts",
       test: "commands.md matches the output of `deno task generate commands`",
-      reason: "the help of sim lists exit code 2, which the old page lacks",
+      reason: "the page is shorter, and the help has new texts; the recorded options.json checks every old option",
     },
     {
       file: "tests/project/protocol_test.ts",
