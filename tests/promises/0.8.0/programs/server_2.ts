@@ -1,0 +1,13 @@
+import { collection, collectionsOf, defineMachine } from "@paxos/paxos/machine";
+import { load } from "@paxos/paxos/server";
+
+const Stock = defineMachine({
+  name: "stock",
+  migrations: {},
+  collections: { stock: collection<string, number>() },
+  commands: {},
+});
+
+function soldOut(backup: string) {
+  return collectionsOf(load(new Stock(), backup)).stock.scan().filter(([, left]) => left === 0);
+}
