@@ -253,6 +253,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 Deno.test("an index returns by itself once its function stops throwing, and few items are tried until then", async () => {
   const cluster = new MachineCluster(Board);
   cluster.command("fill", 100);
+  cluster.command("move", [0, "bad"]);
   cluster.run(2000);
   let isSetUp = false;
   let runs = 0;
@@ -260,6 +261,7 @@ Deno.test("an index returns by itself once its function stops throwing, and few 
     keyOf(column) {
       runs++;
       if (!isSetUp) throw new ReferenceError("a helper is missing");
+      if (column === "bad") throw new Error("no such column");
       return column;
     },
   });
@@ -269,7 +271,9 @@ Deno.test("an index returns by itself once its function stops throwing, and few 
   assertEquals(troublesOf(cluster, "A"), ["index_failed"]);
   assert(runs > 0 && runs < 5, `the function ran ${runs} times`);
   isSetUp = true;
-  cluster.run(20_000);
+  cluster.run(60_000);
+  assertEquals(cluster.command("move", [0, "todo"]).outcome, "chosen");
+  cluster.run(3000);
   assertEquals(readAt(cluster, "A", "count", "todo"), 100);
   await assertSeen(cluster, ALL_WELL);
 });

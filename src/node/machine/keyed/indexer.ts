@@ -27,6 +27,7 @@ const LOG_INTERVAL_MS = 10_000;
 
 /** When to build a halted index again: in any case, and if its item has changed. */
 type Retry = Readonly<{ atMs: number; repairedAtMs: number; pauseMs: number }>;
+type ItemRetry = Readonly<{ atMs: number; pauseMs: number; failedItems: number }>;
 
 /**
  * Builds the indexes in slices, keeps them up to date, and halts one that would harm the node.
@@ -44,7 +45,9 @@ export class Indexer {
   /** The item of a halted index that an operator has repaired. It gets a trial although the guard refuses it. */
   readonly #repaired = new WeakMap<DerivedIndex, string>();
   readonly #retries = new WeakMap<DerivedIndex, Retry>();
-  readonly #itemRetries = new WeakMap<DerivedIndex, Omit<Retry, "repairedAtMs">>();
+  readonly #itemRetries = new WeakMap<DerivedIndex, ItemRetry>();
+  /** These have exceeded a time limit, so each try of a failed item may block the node. */
+  readonly #slow = new WeakSet<DerivedIndex>();
   readonly #wasOpen = new WeakMap<DerivedIndex, boolean>();
   readonly #logged = new WeakMap<DerivedIndex, Readonly<{ key: string | null; atMs: number }>>();
 
@@ -113,7 +116,10 @@ export class Indexer {
     scheduler.charge({ kind: "index", text: "" }, tookMs);
     const isFirstTry = culprit?.cause === "overlong" && culprit.index !== suspect?.index;
     this.#suspect = isFirstTry ? culprit : null;
-    if (isFirstTry) culprit.index.isLagging = true;
+    if (isFirstTry) {
+      culprit.index.isLagging = true;
+      this.#slow.add(culprit.index);
+    }
     if (culprit !== null && !isFirstTry) {
       const what = culprit.cause === "fatal" ? "ended the process twice" : `run for more than ${limitMs} ms`;
       this.#halt(culprit.index, { key: culprit.key, error: `the function has ${what}` });
@@ -126,10 +132,14 @@ export class Indexer {
     const pauseMs = index.halt === null ? RETRY.firstMs : Math.min(2 * this.#retries.get(index)!.pauseMs, RETRY.maxMs);
     // Another file may keep writing the item, and each try blocks this node.
     const repairedAtMs = index.halt?.key === failure.key && index.mayBeRepaired ? nowMs + RETRY.firstMs : nowMs;
-    // Nodes that have halted together must not stand still or die together again.
-    const atMs = nowMs + pauseMs * (1 + this.node.env.random() / 2);
-    this.#retries.set(index, { atMs, repairedAtMs, pauseMs });
+    this.#retries.set(index, { atMs: this.#timeAfter(pauseMs), repairedAtMs, pauseMs });
     index.stop(failure);
+  }
+
+  /** Adds jitter, because nodes that have failed together must not stand still or die together again. */
+  #timeAfter(pauseMs: number): number {
+    const { env } = this.node;
+    return env.now() + pauseMs * (1 + env.random() / 2);
   }
 
   #retryIfDue(index: DerivedIndex): void {
@@ -141,12 +151,15 @@ export class Indexer {
 
   /** The first build runs inside `runNode`, perhaps before the application has set up what its function calls. */
   #retryItemsIfDue(index: DerivedIndex): void {
-    if (index.failedItems === 0 || index.awaitsMigration) return void this.#itemRetries.delete(index);
-    const nowMs = this.node.env.now();
-    const retry = this.#itemRetries.get(index);
-    if (index.isBuilding || nowMs < (retry?.atMs ?? -Infinity)) return;
-    const pauseMs = retry === undefined ? ITEM_RETRY.firstMs : Math.min(2 * retry.pauseMs, ITEM_RETRY.maxMs);
-    this.#itemRetries.set(index, { atMs: nowMs + pauseMs, pauseMs });
+    const { failedItems } = index;
+    if (failedItems === 0 || index.awaitsMigration) return void this.#itemRetries.delete(index);
+    const last = this.#itemRetries.get(index);
+    // The item that was tried may have been corrected, and the others may then work.
+    const retry = failedItems < (last?.failedItems ?? 0) ? undefined : last;
+    if (index.isBuilding || this.node.env.now() < (retry?.atMs ?? -Infinity)) return;
+    const { firstMs, maxMs } = this.#slow.has(index) ? RETRY : ITEM_RETRY;
+    const pauseMs = Math.min(Math.max(2 * (retry?.pauseMs ?? 0), firstMs), maxMs);
+    this.#itemRetries.set(index, { atMs: this.#timeAfter(pauseMs), pauseMs, failedItems });
     if (retry !== undefined) index.retryFailed();
   }
 
