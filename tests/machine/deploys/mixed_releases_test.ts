@@ -15,7 +15,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     for (const name of "AB") cluster.restart([name], UPGRADED);
     assertEquals(cluster.data.version, 1);
     assertEquals(cluster.command("pay", 1).outcome, "chosen");
-    await assertSeen(cluster, "C ready, status fails: migration_mistake", "first upgrade all nodes");
+    await assertSeen(cluster, "C ready, status fails: migration_mistake", "go back to the old file");
     cluster.restart(["C"], UPGRADED);
     cluster.runUntil(() => cluster.data.version === 2);
     await assertSeen(cluster, ALL_WELL);

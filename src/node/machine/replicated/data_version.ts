@@ -46,7 +46,7 @@ const OLD_LIBRARY: Hindrance = {
 const EARLY_CALLS: Hindrance = {
   kind: "mistake",
   text: "its new version changes calls, which nodes of 0.7 cannot convert",
-  next: "first upgrade all nodes to 0.8 with the file that they run, and then deploy this one",
+  next: "go back to the old file, upgrade all nodes and clients to 0.8, bind their calls, and then deploy this one",
 };
 
 const OTHER_BUILD: Hindrance = {
