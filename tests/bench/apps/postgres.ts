@@ -51,8 +51,14 @@ async function open({ pids, connect, settle }: PostgresCluster, app: App): Promi
     for (const connection of await Promise.all(range(0, size).map(() => sql.reserve()))) connection.release();
   }
   const copy = async (table: string, lines: string[]) => {
-    const stream = await sql().unsafe(`copy ${table} from stdin`).writable();
-    await finished(stream.end(`${lines.join("\n")}\n`));
+    // A COPY cannot be pipelined, and the pool may have fewer connections than there are batches in flight.
+    const connection = await sql().reserve();
+    try {
+      const stream = await connection.unsafe(`copy ${table} from stdin`).writable();
+      await finished(stream.end(`${lines.join("\n")}\n`));
+    } finally {
+      connection.release();
+    }
   };
   let hasCents = app === "shop";
   return {
