@@ -141,3 +141,13 @@ export class InterruptingCluster extends MachineCluster {
     }
   }
 }
+
+/** Really interrupts only once the test has armed it, because each such call takes 50 ms. */
+export class LoopingCluster extends InterruptingCluster {
+  isArmed = false;
+
+  protected override call(run: () => void): void {
+    if (this.isArmed) super.call(run);
+    else run();
+  }
+}

@@ -13,9 +13,10 @@ interface Variant {
   readonly keyOf?: ((column: string) => string) | null;
   /** Leads to version 2. */
   readonly migration?: MigrationStep;
+  readonly timeLimitMs?: number;
 }
 
-export function boardWith({ field = "column", keyOf = (column) => column, migration }: Variant) {
+export function boardWith({ field = "column", keyOf = (column) => column, migration, timeLimitMs = 1000 }: Variant) {
   const plain = collection<number, Card>().index("newest", (_, id) => [-id]);
   const indexed = plain.index("byColumn", (card) => [keyOf!(card[field]!)]);
   const countIn = (cards: Pick<NonNullable<typeof indexed.type>, "scan" | "byColumn">, column: string) =>
@@ -24,7 +25,7 @@ export function boardWith({ field = "column", keyOf = (column) => column, migrat
       : cards.scan().filter(([, card]) => card[field] === column).length;
   return defineMachine({
     name: "board",
-    timeLimitMs: 1000,
+    timeLimitMs,
     version: migration ? 2 : 1,
     migrations: migration ? { 2: migration } : {},
     collections: { cards: keyOf ? indexed : plain as never },

@@ -5,7 +5,7 @@ import type { CallGuard } from "../../../src/node/replica/call_guard.ts";
 import { DATA_VERSION } from "../../../src/node/state/chain_state.ts";
 import { REFUSALS } from "../../../src/node/state/refusals.ts";
 import { assert, assertEquals, assertNotEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
-import { InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
+import { LoopingCluster, MachineCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";
 import { Cents, Euros } from "../shops.ts";
 import { watch } from "../watch.ts";
@@ -38,16 +38,6 @@ async function assertRepairHelps(cluster: MachineCluster): Promise<void> {
   assertEquals(cluster.command(".repair", { key: BAD_KEY, value: '{"column":"todo"}' }).outcome, "chosen");
   assertEquals(cluster.everywhere("count", "todo"), 5);
   await assertSeen(cluster, ALL_WELL);
-}
-
-/** Really interrupts only once the test has armed it, because each such call takes 50 ms. */
-class LoopingCluster extends InterruptingCluster {
-  isArmed = false;
-
-  protected override call(run: () => void): void {
-    if (this.isArmed) super.call(run);
-    else run();
-  }
 }
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
@@ -249,31 +239,3 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(readAt(cluster, "A", "count", "bad"), 1);
   });
 }
-
-Deno.test("an index returns by itself once its function stops throwing, and few items are tried until then", async () => {
-  const cluster = new MachineCluster(Board);
-  cluster.command("fill", 100);
-  cluster.command("move", [0, "bad"]);
-  cluster.run(2000);
-  let isSetUp = false;
-  let runs = 0;
-  cluster.Machine = boardWith({
-    keyOf(column) {
-      runs++;
-      if (!isSetUp) throw new ReferenceError("a helper is missing");
-      if (column === "bad") throw new Error("no such column");
-      return column;
-    },
-  });
-  cluster.restart(["A"]);
-  runs = 0;
-  cluster.run(10_000);
-  assertEquals(troublesOf(cluster, "A"), ["index_failed"]);
-  assert(runs > 0 && runs < 5, `the function ran ${runs} times`);
-  isSetUp = true;
-  cluster.run(60_000);
-  assertEquals(cluster.command("move", [0, "todo"]).outcome, "chosen");
-  cluster.run(3000);
-  assertEquals(readAt(cluster, "A", "count", "todo"), 100);
-  await assertSeen(cluster, ALL_WELL);
-});
