@@ -58,7 +58,11 @@ for (const master of [false, true]) {
   );
 }
 
+/** These need a machine with `calls`, or a third build. The storms of callers_test.ts have both, and must find them. */
+const OUT_OF_REACH = new Set(["unconverted-call", "canary-migrates"]);
+
 for (const { name, kinds, subject: faulty, control } of [...COMMAND_BUGS, ...MIGRATION_BUGS]) {
+  if (OUT_OF_REACH.has(name)) continue;
   repeatedTest(`CI's storms with a keyed machine find a planted bug: ${name}`, async () => {
     const subject = await subjectOfCi(false);
     const search = new Search({ ...subject, nodeClass: faulty.nodeClass! });
