@@ -34,7 +34,7 @@ const DESCRIPTION = {
     ...CONFIG,
     dev: `for development: run a one-node cluster with HTTP on port ${DEV_HTTP_PORT}, and delete its state at exit`,
     "state-dir DIR": "where to keep the state (default: stateDir in the configuration, else a directory of this user)",
-    master: "elect one node as master, which answers faster; switch it on or off one node at a time",
+    master: "elect one node as master, which speeds up reads; switch it on or off one node at a time",
     join: "wait until a running cluster admits this node, even under a new name; never start a new cluster",
     ...HTTP_OPTIONS,
     "listen ADDRESS":
