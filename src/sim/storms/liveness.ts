@@ -374,14 +374,21 @@ export class LivenessPhase implements Scheduler {
   /** Returns the hosts that must make progress, which excludes removed nodes. */
   #healthyHosts(): Host[] {
     const members = newestMembers(this.world);
-    // During a partition, a joining node may reach none of its configured peers, and a removed node may not reach the
-    // majority that it needs in order to exit.
-    const mayJoin = ({ joins, node }: Host) =>
-      joins && (this.#connected === null || (node!.instanceNumber > 0 && !node!.voter.wasMember));
+    const mayJoin = (host: Host) => host.joins && (this.#connected === null || canJoinInPartition(this.world, host));
     const isWanted = (host: Host) =>
       (mayJoin(host) || members.some(({ name }) => name === host.name)) && (this.#connected?.has(host.name) ?? true);
     return [...this.world.hosts.values()].filter((host) => host.up && !this.#hung.has(host.name) && isWanted(host));
   }
+}
+
+/**
+ * A joining node may reach none of the nodes that it has heard of, and a removed node may not reach the majority that
+ * it needs in order to exit.
+ */
+function canJoinInPartition(world: World, { name, node, founders }: Host): boolean {
+  if (node === null || node.instanceNumber === 0 || node.voter.wasMember) return false;
+  return [...founders.keys(), ...node.state.members.names]
+    .some((other) => other !== name && world.hosts.get(other)?.up && isConnected(world, name, other));
 }
 
 function acknowledgesWorkload({ to, content }: Datagram): boolean {

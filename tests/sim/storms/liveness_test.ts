@@ -1,6 +1,7 @@
 import { FollowingNode } from "../../../src/mod.ts";
+import { REPLACING } from "../../../src/sim/bugs/bug.ts";
 import { replay } from "../../../src/sim/shrink/replay.ts";
-import { runStorm } from "../../../src/sim/storms/storm.ts";
+import { runStorm, Storm } from "../../../src/sim/storms/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { scheduleOf, type Step } from "../shrink/schedule_builder.ts";
@@ -20,6 +21,13 @@ longTest("large values from before a protocol upgrade do not fill a storm's smal
 
 longTest("release 0.1 is not expected to finish a bootstrap after a vote with the wrong initial members", () => {
   assertEquals(runStorm({ seed: 83, forks: [] }, { faults: ["files", "versions"] }).violation, null);
+});
+
+longTest("a node is not expected to join if it reaches only a member that it has never heard of", () => {
+  const storm = new Storm({ seed: 142948, forks: [] }, REPLACING);
+  assertEquals(storm.run().violation, null);
+  const membersAt = (name: string) => storm.world.hosts.get(name)!.node!.state.members.names;
+  assertEquals([membersAt("C"), membersAt("D"), storm.world.isCut("A", "C")], [["A"], ["A", "D"], true]);
 });
 
 longTest("working off a storm's queued writes does not count as a livelock", () => {
