@@ -49,7 +49,8 @@ Deno.test("a function that blocks its node before it throws is not tried again f
   cluster.isArmed = true;
   cluster.restart(["A"]);
   assertEquals(troublesOf(cluster, "A"), ["index_failed"]);
-  const [tries, lastMs] = [triedAtMs.size, Math.max(...triedAtMs)];
+  const tries = triedAtMs.size;
+  const lastMs = Math.max(...triedAtMs);
   assert(cluster.runUntil(() => triedAtMs.size > tries, 100_000));
   assert(cluster.nowMs - lastMs >= 60_000, `it was tried after ${cluster.nowMs - lastMs} ms`);
 });
