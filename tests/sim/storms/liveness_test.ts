@@ -1,6 +1,7 @@
 import { FollowingNode } from "../../../src/mod.ts";
 import { REPLACING } from "../../../src/sim/bugs/bug.ts";
-import { replay } from "../../../src/sim/shrink/replay.ts";
+import { isConnected } from "../../../src/sim/faults/losses.ts";
+import { Replay, replay } from "../../../src/sim/shrink/replay.ts";
 import { runStorm, Storm } from "../../../src/sim/storms/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
@@ -15,6 +16,30 @@ class UnbatchedNode extends FollowingNode {
   }
 }
 
+/** Welcomes a joining node and sends it the state, but never makes it a member. */
+class NeverAdmitsNode extends FollowingNode {
+  override nextEntry() {
+    const entry = super.nextEntry();
+    if (!entry?.members?.some(({ name }) => name === "D")) return entry;
+    return entry.updates?.length ? { updates: entry.updates } : null;
+  }
+}
+
+Deno.test("a node must join during a lasting partition if it reaches a member that it knows", () => {
+  const base = scheduleOf([{ kind: "cut", from: "A", to: "D" }, { kind: "join", node: "D" }], "liveness");
+  const hosts = [...base.hosts, { ...base.hosts[0]!, name: "D", seed: 3, joins: true }];
+  const run = (nodeClass: typeof FollowingNode) => {
+    const played = new Replay({ ...base, hosts, shortcuts: [] }, { nodeClass });
+    for (const event of base.events) played.step(event);
+    const violation = played.finish();
+    const { world } = played;
+    assert(world.isCut("A", "D"));
+    return { violation: violation?.kind, hasVote: world.hosts.get("D")!.node!.voter.hasVote };
+  };
+  assertEquals(run(FollowingNode), { violation: undefined, hasVote: true });
+  assertEquals(run(NeverAdmitsNode), { violation: "liveness", hasVote: false });
+});
+
 longTest("large values from before a protocol upgrade do not fill a storm's small store", () => {
   assertStormsPass({ faults: ["store", "links", "versions"] }, 6, 2);
 });
@@ -28,6 +53,8 @@ longTest("a node is not expected to join if it reaches only a member that it has
   assertEquals(storm.run().violation, null);
   const membersAt = (name: string) => storm.world.hosts.get(name)!.node!.state.members.names;
   assertEquals([membersAt("C"), membersAt("D"), storm.world.isCut("A", "C")], [["A"], ["A", "D"], true]);
+  const { joins, node } = storm.world.hosts.get("C")!;
+  assert(joins && !node!.voter.wasMember && isConnected(storm.world, "C", "D"));
 });
 
 longTest("working off a storm's queued writes does not count as a livelock", () => {
