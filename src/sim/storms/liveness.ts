@@ -382,8 +382,8 @@ export class LivenessPhase implements Scheduler {
 }
 
 /**
- * A joining node may reach none of the nodes that it has heard of, and a removed node may not reach the majority that
- * it needs in order to exit.
+ * A joining node asks only the nodes in its configuration or its member list, and may reach none of them. A removed
+ * node may not reach the majority that it needs in order to exit.
  */
 function canJoinInPartition(world: World, { name, node, founders }: Host): boolean {
   if (node === null || node.instanceNumber === 0 || node.voter.wasMember) return false;

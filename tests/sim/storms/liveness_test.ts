@@ -5,7 +5,7 @@ import { Replay, replay } from "../../../src/sim/shrink/replay.ts";
 import { runStorm, Storm } from "../../../src/sim/storms/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
-import { scheduleOf, type Step } from "../shrink/schedule_builder.ts";
+import { scheduleOf, type Step, write } from "../shrink/schedule_builder.ts";
 import { assertStormsPass } from "./storms.ts";
 
 /** Proposes one update at a time, like a node with the tiny entries of `--faults log`. */
@@ -25,20 +25,50 @@ class NeverAdmitsNode extends FollowingNode {
   }
 }
 
-Deno.test("a node must join during a lasting partition if it reaches a member that it knows", () => {
-  const base = scheduleOf([{ kind: "cut", from: "A", to: "D" }, { kind: "join", node: "D" }], "liveness");
-  const hosts = [...base.hosts, { ...base.hosts[0]!, name: "D", seed: 3, joins: true }];
-  const run = (nodeClass: typeof FollowingNode) => {
-    const played = new Replay({ ...base, hosts, shortcuts: [] }, { nodeClass });
-    for (const event of base.events) played.step(event);
-    const violation = played.finish();
-    const { world } = played;
-    assert(world.isCut("A", "D"));
-    return { violation: violation?.kind, hasVote: world.hosts.get("D")!.node!.voter.hasVote };
-  };
-  assertEquals(run(FollowingNode), { violation: undefined, hasVote: true });
-  assertEquals(run(NeverAdmitsNode), { violation: "liveness", hasVote: false });
-});
+/** Delivers the datagrams that each step causes, and then checks liveness. D and E are not initial members. */
+function violationAfter(steps: readonly Step[], nodeClass: typeof FollowingNode) {
+  const base = scheduleOf(steps, "liveness");
+  const newcomers = ["D", "E"].map((name, at) => ({ ...base.hosts[0]!, name, seed: 3 + at, joins: true }));
+  const played = new Replay({ ...base, hosts: [...base.hosts, ...newcomers], shortcuts: ["saves"] }, { nodeClass });
+  for (const event of base.events) {
+    assert(played.step(event), `${JSON.stringify(event.act)} is not possible`);
+    const next = () => played.undelivered.find(({ sentBy }) => sentBy === event.id);
+    for (let letter = next(); letter !== undefined; letter = next()) {
+      played.step({ ...event, act: { kind: "deliver", letter, again: false } });
+    }
+  }
+  const violation = played.finish();
+  assert(played.world.isCut("A", "D"), "the partition must last");
+  return violation?.kind;
+}
+
+const cutFromD = (...names: string[]) => names.map((from): Step => ({ kind: "cut", from, to: "D" }));
+
+/** Restarts a node with a configuration that lists only itself and one other node. */
+const joinThrough = (node: string, other: string): Step[] => [
+  { kind: "crash", node },
+  { kind: "configure", node, founders: [other, node] },
+];
+
+const REACHABLE: Record<string, Step[]> = {
+  "member list": [...joinThrough("D", "A"), ...cutFromD("A")],
+  "configuration": [
+    ...joinThrough("D", "A"),
+    ...cutFromD("A", "B", "C"),
+    ...joinThrough("E", "A"),
+    "E:join",
+    // The checker counts E as a member only once its disk records that.
+    write(0, "A", "x"),
+    ...joinThrough("D", "E"),
+  ],
+};
+
+for (const [list, steps] of Object.entries(REACHABLE)) {
+  Deno.test(`a node must join during a lasting partition if it reaches a member in its ${list}`, () => {
+    assertEquals(violationAfter(steps, FollowingNode), undefined);
+    assertEquals(violationAfter(steps, NeverAdmitsNode), "liveness");
+  });
+}
 
 longTest("large values from before a protocol upgrade do not fill a storm's small store", () => {
   assertStormsPass({ faults: ["store", "links", "versions"] }, 6, 2);
@@ -48,7 +78,7 @@ longTest("release 0.1 is not expected to finish a bootstrap after a vote with th
   assertEquals(runStorm({ seed: 83, forks: [] }, { faults: ["files", "versions"] }).violation, null);
 });
 
-longTest("a node is not expected to join if it reaches only a member that it has never heard of", () => {
+longTest("a node is not expected to join if it reaches only a member that is in neither of its lists", () => {
   const storm = new Storm({ seed: 142948, forks: [] }, REPLACING);
   assertEquals(storm.run().violation, null);
   const membersAt = (name: string) => storm.world.hosts.get(name)!.node!.state.members.names;
