@@ -59,8 +59,10 @@ class Supervisor {
     return Promise.all([...this.#nodes.values()].map((node) => node.kill(signal)));
   }
 
+  /** Waits 90 s, and as long again for each death, because a timer may kill both nodes twice before it is refused. */
   async logged(text: string): Promise<void> {
-    for (let waits = 0; waits < 900 && !this.#log.includes(text); waits++) await sleep(100);
+    const maxWaits = () => 900 * (1 + Math.min(4, this.#deaths.A + this.#deaths.B));
+    for (let waits = 0; waits < maxWaits() && !this.#log.includes(text); waits++) await sleep(100);
     assertStringIncludes(this.#log, text);
   }
 
