@@ -10,6 +10,7 @@ export const RELEASES: Readonly<Record<string, string>> = {
   "0.5": "3cee87ed",
   "0.6": "1e6e2dd6",
   "0.7": "11fbe914",
+  "0.8": "cce799d8",
 };
 
 /** The version of the newest release. */
