@@ -20,6 +20,7 @@ import {
   switchOn,
   wait,
 } from "../../../src/learn/lab/model/actions.ts";
+import { FREE_PLAY, FREE_PLAY_VISIBILITY, withStrategy } from "../../../src/learn/lab/model/free_play.ts";
 import { Run } from "../../../src/learn/lab/model/run.ts";
 import { DEFAULT_START } from "../../../src/learn/lab/model/start.ts";
 import { PAXOS_VISIBILITY } from "../../../src/learn/lab/model/visibility.ts";
@@ -186,6 +187,40 @@ Deno.test("the renewals of an idle master are left out, and the chart stays the 
   assert(kept.length < 50 && run.moments.length > 200, `${kept.length} of ${run.moments.length}`);
   assertEquals(chartOfRun(kept, PAXOS_VISIBILITY), chartOfRun(run.moments, PAXOS_VISIBILITY));
 });
+
+Deno.test("free play charts the election and a late failover, and sums up the renewals between them", () => {
+  const run = new Run(withStrategy(FREE_PLAY, "MasterLease", true));
+  const runUpTo = (instances: number) => run.until(({ decided }) => decided.length === instances, 1000);
+  elect(run, "B");
+  runUpTo(25);
+  settle(run);
+  switchOff(run, "B");
+  elect(run, "A");
+  runUpTo(30);
+  const { events } = chartOfRun(withoutIdle(run.moments, FREE_PLAY_VISIBILITY), FREE_PLAY_VISIBILITY);
+  assertEquals(
+    events.filter(({ note }) => /master|renews|power/.test(note)).map(({ node, note }) => `${node}: ${note}`),
+    ["B: is master", "B: renews lease @2–25", "B: no power", "A: is master", "A: renews lease @27–30"],
+  );
+  const instances = events.flatMap(({ message }) => message?.label.match(/@\d+/) ?? []);
+  assertEquals([...new Set(instances)], ["@1", "@26"]);
+});
+
+for (const slowDisks of [false, true]) {
+  Deno.test(`renewals are left out while a message is held back, with ${slowDisks ? "slow" : "fast"} disks`, () => {
+    const run = new Run({ ...DEFAULT_START, master: true, slowDisks });
+    elect(run, "B");
+    submit(run, "B", "tea", true);
+    run.until(({ flights }) => flights.some(({ to, drink }) => to === "C" && drink === "tea"));
+    handle(run, "hold", "B>C accept");
+    wait(run, 500);
+    const kept = () => withoutIdle(run.moments, FREE_PLAY_VISIBILITY);
+    const { length } = kept();
+    wait(run, 1000);
+    assertEquals([kept().length, run.last.held.size], [length, 1]);
+    assertEquals(chartOfRun(kept(), FREE_PLAY_VISIBILITY), chartOfRun(run.moments, FREE_PLAY_VISIBILITY));
+  });
+}
 
 Deno.test("a story's lane shows a pause, also one that began before the story", () => {
   const [paused, resumed] = MARKS.pause;

@@ -20,7 +20,9 @@ export interface ChartMessage {
 
 /** One row of the diagram. Messages in flight come last. */
 export interface ChartEvent {
-  /** The moment to rewind to. IDs ascend. It is `null` for a message in flight, a wait and the end of a lease. */
+  /**
+   * The moment to rewind to. IDs ascend. It is `null` for a message in flight, a wait, renewals and the end of a lease.
+   */
   readonly id: number | null;
   readonly atMs: number;
   /** Where it happens. For a message, this is the receiver. */

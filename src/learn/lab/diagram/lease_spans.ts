@@ -1,4 +1,6 @@
-// Finds where the lease begins and ends for each node.
+// Finds where the lease begins, is renewed and ends for each node.
+import { masters } from "../model/actions.ts";
+import { formatRange } from "../model/chains.ts";
 import type { Moment } from "../model/moment.ts";
 import type { ChartEvent } from "./chart.ts";
 
@@ -19,4 +21,13 @@ export function expiries(before: Moment, moment: Moment): ChartEvent[] {
     if (atMs > moment.atMs + TOLERANCE_MS) return [];
     return [{ id: null, atMs, node, kind: "step", note, lease: null, description: `${node}: ${note}` }];
   }).sort((a, b) => a.atMs - b.atMs);
+}
+
+/** Returns one row for all renewals between two moments that no election separates, or none if there were none. */
+export function renewalsBetween(before: Moment, moment: Moment): ChartEvent[] {
+  const renewed = moment.decided.slice(before.decided.length).filter(({ lease }) => lease !== null);
+  const node = masters(before)[0] ?? masters(moment)[0];
+  if (renewed.length === 0 || node === undefined) return [];
+  const note = `renews lease ${formatRange(renewed[0]!.instanceNumber, renewed.at(-1)!.instanceNumber)}`;
+  return [{ id: null, atMs: moment.atMs, node, kind: "step", note, description: `${node}: ${note}` }];
 }

@@ -3,7 +3,7 @@ import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { Flight, Moment, NodeView, RunAct } from "../model/moment.ts";
 import { colourOf, inInstance, isCharted, isSeen, labelOf, seenFlights, type Visibility } from "../model/visibility.ts";
 import { type Chart, type ChartEvent, type ChartMessage, decisionOf, type LaneState } from "./chart.ts";
-import { expiries, holderAt } from "./lease_spans.ts";
+import { expiries, holderAt, renewalsBetween } from "./lease_spans.ts";
 
 /** A message, and what has become of it. */
 interface Trip {
@@ -22,18 +22,21 @@ const SILENCE_MS = 1000;
  * Leaves out the moments that add nothing to a chart, such as the renewals of a lease. The first and the last remain.
  */
 export function withoutIdle(moments: readonly Moment[], visibility: Visibility): Moment[] {
-  const isBusy = ({ flights }: Moment) => flights.some((flight) => isCharted(flight, visibility));
+  // A message counts when it is sent and when it ends, but not in between, because one may be held back for ever.
+  const hasOwnFlight = (one: Moment, other: Moment) =>
+    one.flights.some((flight) => isCharted(flight, visibility) && !other.flights.includes(flight));
   return moments.filter((moment, at) => {
     if (at === 0 || at === moments.length - 1) return true;
     const before = moments[at - 1]!;
     const { flight, event, nodes } = moment;
-    if (flight === null && event!.act.kind !== "timer") return true;
+    if (flight === null ? !["timer", "saved"].includes(event!.act.kind) : isCharted(flight, visibility)) return true;
     const isNewLease = (name: string) => holderAt(before, name) !== holderAt(moment, name);
     if (visibility.leases && [...nodes.keys()].some(isNewLease)) return true;
     const node = nodeOf(event!.act)!;
-    const then = before.nodes.get(node)?.drink;
-    const now = nodes.get(node)?.drink;
-    return isBusy(before) || isBusy(moment) || then?.id !== now?.id || then?.chosenBy !== now?.chosenBy;
+    const then = before.nodes.get(node);
+    const now = nodes.get(node);
+    return hasOwnFlight(before, moment) || hasOwnFlight(moment, before) || then?.drink?.id !== now?.drink?.id ||
+      then?.drink?.chosenBy !== now?.drink?.chosenBy || then?.disk.writing !== now?.disk.writing;
   });
 }
 
@@ -63,20 +66,31 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
   const saved = new Map(first.nodes);
   const leaseAt = (moment: Moment, name: string) => visibility.leases ? holderAt(moment, name) : null;
   /**
-   * Descriptions of expired leases. Their rows cannot be selected, so screen readers get them with the next event's
-   * description.
+   * Descriptions of renewed and expired leases. Their rows cannot be selected, so screen readers get them with the next
+   * event's description.
    */
   const untold: string[] = [];
 
   const events: ChartEvent[] = [];
+  const addLeaseRows = (rows: readonly ChartEvent[]) => {
+    events.push(...rows);
+    untold.push(...rows.map(({ description }) => description));
+  };
+  /** The moment up to which renewals have been summed up. */
+  let summed = first;
+  const sumUpRenewals = (moment: Moment) => {
+    const { leases, renewals, housekeeping } = visibility;
+    if (leases && !renewals && !housekeeping) addLeaseRows(renewalsBetween(summed, moment));
+    summed = moment;
+  };
   for (const moment of moments.slice(1)) {
     const { index: id, atMs, event } = moment;
     const before = previous(moment);
     const trip = trips.get(moment);
     const sender = senders.get(event!.id);
     const ended = visibility.leases ? expiries(before, moment) : [];
-    events.push(...ended);
-    untold.push(...ended.map(({ description }) => description));
+    if (ended.length > 0) sumUpRenewals(before);
+    addLeaseRows(ended);
     const node = trip?.flight.to ?? sender ?? nodeOf(event!.act);
     if (node === null || !saved.has(node) || (trip && isHidden(trip.flight.from, moment))) continue;
     if (isHidden(node, moment)) {
@@ -101,6 +115,8 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
     if (!trip && !sender && !note && !chosen && !hasChanged && !isNewLease) continue;
     const words = [trip && describe(trip, visibility), note && `${node}: ${note}`, chosen && decisionOf(chosen)];
     const text = words.filter(Boolean).join(". ") || `${node} ${sender ? "sends a message" : "takes a step"}`;
+    sumUpRenewals(before);
+    summed = moment;
     positions.set(event!.id, events.length);
     events.push({
       id,
@@ -115,6 +131,7 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
       ...chosen,
     });
   }
+  sumUpRenewals(last);
   const end = { id: null, atMs: last.atMs, note: "" };
   const latest = events.at(-1);
   for (const flight of open) {

@@ -50,7 +50,7 @@ export const CHALLENGES: readonly Lesson[] = [{
 }, {
   id: "lease-outlives-master",
   title: "Two masters",
-  visibility: { numbers: true, promises: true },
+  visibility: { numbers: true, promises: true, leases: true },
   steps: [{
     caption: "A master stays master until it hears of another one.",
     notes: ["Make two nodes master at the same time."],

@@ -72,7 +72,7 @@ export const ONE_SPEAKS: Lesson = {
   id: "leases",
   title: "One node speaks",
   ...MULTI_PAXOS,
-  visibility: { ...MULTI_PAXOS.visibility, lasting: true, leases: true },
+  visibility: { ...MULTI_PAXOS.visibility, lasting: true, leases: true, renewals: true },
   steps: [{
     caption: "Skipping works for one proposer, and A has just had tea chosen in @1. Now let clients take turns.",
     start: { upTo: "SingleRoundTrip" },

@@ -45,7 +45,8 @@ export function chainsOf({ nodes, decided }: Moment): Chains {
   };
 }
 
-function formatRange(first: number, last: number): string {
+/** Returns a text such as "@2" or "@3–9". */
+export function formatRange(first: number, last: number): string {
   return first === last ? `@${first}` : `@${first}–${last}`;
 }
 

@@ -10,12 +10,12 @@ import type { World } from "../../../sim/world/world.ts";
 import { drinkOf, valueOf } from "./node_views.ts";
 import type { Flight } from "./moment.ts";
 
-type Topic = Pick<Flight, "drink" | "topic" | "isLease">;
+type Topic = Pick<Flight, "drink" | "topic" | "isLease" | "isRenewal">;
 
 const NO_TOPIC: Topic = topicOfValue(null);
 
 function topicOfValue(drink: string | null): Topic {
-  return { drink, topic: drink, isLease: false };
+  return { drink, topic: drink, isLease: false, isRenewal: false };
 }
 
 /** Tracks the simulator's datagrams and annotates each with the value that it concerns. */
@@ -67,7 +67,8 @@ export class Flights {
       const admitted = entry?.members?.[0];
       const other = admitted ? `let ${admitted.name} vote` : entry?.lease ? `lease ${entry.lease.node}` : null;
       const isLease = drink === null && !admitted && other !== null;
-      this.#topics.set(key, { drink, topic: drink ?? other, isLease });
+      const isRenewal = isLease && this.world.hosts.get(from)?.node?.isMaster === true;
+      this.#topics.set(key, { drink, topic: drink ?? other, isLease, isRenewal });
     };
     if (message.type === "accept") note(message.value);
     else if (message.type === "prepare" && !this.#topics.has(key)) {

@@ -3,11 +3,14 @@ import { findBug } from "../../../sim/bugs/index.ts";
 import { MasterNode } from "../../../mod.ts";
 import { Run } from "./run.ts";
 import { CHAIN_START, DEFAULT_START, type Start, STRATEGIES, strategiesOf, type Strategy } from "./start.ts";
+import { PAXOS_VISIBILITY, type Visibility } from "./visibility.ts";
 
 /** Textbook Multi-Paxos, which most planted bugs build on. */
 const TEXTBOOK: readonly Strategy[] = ["Resolution", "Synchronization"];
 
 export const FREE_PLAY: Start = { ...CHAIN_START, strategies: TEXTBOOK };
+
+export const FREE_PLAY_VISIBILITY: Visibility = { ...PAXOS_VISIBILITY, chain: true, leases: true };
 
 /**
  * Returns the strategies to show as switched on. A server's node without a master skips phase 1 only under load, so

@@ -134,7 +134,8 @@ export class LiveCluster {
     if (this.#drinks.size > 1000) this.#drinks.clear();
     const drink = this.#drinks.get(key) ?? null;
     const letter = { from: from!, to: node, type: message.type, text: "", sentBy: 0, sentMs: 0 };
-    return { ...letter, id: this.#flights++, message, drink, topic: drink, isLease: false, isRelevant: true };
+    const topic = { drink, topic: drink, isLease: false, isRenewal: false };
+    return { ...letter, ...topic, id: this.#flights++, message, isRelevant: true };
   }
 
   #say(line: string): void {

@@ -100,6 +100,8 @@ export interface Flight extends Letter {
   readonly topic: string | null;
   /** Whether its proposal only grants or renews a lease. */
   readonly isLease: boolean;
+  /** Whether a master proposes that lease. Otherwise the lease is part of an election. */
+  readonly isRenewal: boolean;
   /** False for housekeeping traffic, which is hidden by default. */
   readonly isRelevant: boolean;
 }

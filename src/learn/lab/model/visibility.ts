@@ -17,8 +17,10 @@ export interface Visibility {
   readonly chain?: boolean;
   /** Promises that are kept for later decisions. */
   readonly lasting?: boolean;
-  /** Elections and renewals of a lease. */
+  /** Elections, and how long each lease lasts. */
   readonly leases?: boolean;
+  /** The messages that renew a lease. They never end, so without this the diagram only sums them up. */
+  readonly renewals?: boolean;
   /** Late messages, which change nothing while all rules are on. */
   readonly late?: boolean;
   /** Keeps the diagram from marking a value as chosen, while the lesson asks about that. */
@@ -31,8 +33,12 @@ export interface Visibility {
 export const PAXOS_VISIBILITY: Visibility = { numbers: true, promises: true };
 
 /** Returns whether a message belongs in the space-time diagram. */
-export function isCharted({ message, isRelevant, isLease }: Flight, { housekeeping, leases }: Visibility): boolean {
-  return message !== null && (housekeeping || isRelevant || (leases === true && isLease));
+export function isCharted({ message, isRelevant, isLease, isRenewal }: Flight, visibility: Visibility): boolean {
+  const { housekeeping, leases, renewals } = visibility;
+  if (message === null) return false;
+  if (housekeeping) return true;
+  if (isLease) return (isRenewal ? renewals : leases) === true;
+  return isRelevant && !isSync(message, "heartbeat");
 }
 
 /** Returns whether a message belongs on the stage, which omits those that change nothing. */
@@ -45,7 +51,6 @@ export function isSeen(flight: Flight, moment: Moment, visibility: Visibility): 
   if (moment.cuts.has(`${from}>${to}`)) return false;
   if (!isCharted(flight, visibility)) return false;
   if (message.type === "join") return !receiver.isDown && !sender.hasVote;
-  if (isSync(message, "heartbeat")) return false;
   if (message.type === "sync" && !isSync(message, "decision")) {
     return !visibility.late && sender.instanceNumber < receiver.instanceNumber && !receiver.isDown;
   }

@@ -48,7 +48,12 @@ export class Diagram {
   show(chart: Chart, current: number | null, since = -1): void {
     const hasMoved = current !== this.#current || since !== this.#since;
     [this.#chart, this.#current, this.#since] = [chart, current, since];
+    // An idle master changes only the last row, but does so all the time. That must disturb no click and no scrolling.
+    const isIdle = !hasMoved && chart.events.length === this.#rows.length;
+    const { scrollTop, clientHeight, scrollHeight } = this.#list;
+    if (isIdle && this.#list.matches(":active")) return;
     if (!this.#draw() && hasMoved) this.#select();
+    if (isIdle && scrollTop + clientHeight < scrollHeight - 1) this.#list.scrollTop = scrollTop;
   }
 
   /** Returns whether anything has changed. */

@@ -1,8 +1,8 @@
 import { submit } from "../../model/actions.ts";
-import { FREE_PLAY, repeatWith, switchedOn, withStrategy } from "../../model/free_play.ts";
+import { FREE_PLAY, FREE_PLAY_VISIBILITY, repeatWith, switchedOn, withStrategy } from "../../model/free_play.ts";
 import type { Moment } from "../../model/moment.ts";
 import { Run } from "../../model/run.ts";
-import { PAXOS_VISIBILITY, type Visibility } from "../../model/visibility.ts";
+import type { Visibility } from "../../model/visibility.ts";
 import { type Start, STRATEGIES, type Strategy } from "../../model/start.ts";
 import { verdictOf } from "../../model/verdict.ts";
 import { Playback } from "../playback.ts";
@@ -40,7 +40,7 @@ class Switches {
 
 /** Free play: a cluster, its strategies, a timeline, and rarer functions behind "More". */
 export class PlayView extends StageView {
-  visibility: Visibility = { ...PAXOS_VISIBILITY, chain: true };
+  visibility: Visibility = FREE_PLAY_VISIBILITY;
   readonly playback: Playback;
   #selection: Selection = { kind: "node", name: "A" };
   #notice: string | null;
@@ -150,7 +150,7 @@ export class PlayView extends StageView {
     this.open(other, other.last.index);
     const isRepeated = other.last.index > 0;
     if (isRepeated) this.notice("New nodes have repeated the run so far, where they could.");
-    else this.notice("This is a new cluster, with an empty chain.");
+    else this.notice("This is a new cluster, which began with an empty chain.");
     if (!start.byHand) this.play();
   }
 

@@ -26,6 +26,7 @@ export class WatchView extends StageView {
       late: !run.isRecorded,
       disks: run.start.slowDisks,
       chain: hasChain(this.#run),
+      leases: true,
     };
     this.addTimeline();
     void this.#play();
