@@ -57,3 +57,30 @@ browserTest("a click in the diagram rewinds free play while a message is flying"
   await settle(page);
   assertEquals(await page.locator(".card .promised").allTextContents(), ["promised 7.A", "", ""]);
 });
+
+browserTest("the renewals of a master neither scroll the diagram nor swallow a click", async ({ open }) => {
+  const page = await open("#play", [1366, 500]);
+  await page.getByLabel("Speed").selectOption("8");
+  await page.getByLabel("MasterLease").check();
+  await tap(page, "Tell A");
+  await page.getByText("is chosen, and all have learned it").waitFor();
+  const renewals = page.locator(".label", { hasText: "renews" }).last();
+  const awaitRenewal = async () => {
+    const text = await renewals.textContent();
+    await renewals.filter({ hasNotText: text! }).waitFor({ state: "attached" });
+  };
+  await page.waitForFunction(() => /renews/.test([...document.querySelectorAll(".label.note")].at(-1)!.textContent));
+  const list = page.locator(".events");
+  await list.evaluate((list) => list.scrollTo(0, 0));
+  await awaitRenewal();
+  assertEquals(await list.evaluate((list) => [list.scrollTop, list.scrollHeight > list.clientHeight]), [0, true]);
+  await list.hover({ position: { x: 10, y: 55 } });
+  await page.mouse.down();
+  const index = Number(await page.inputValue(".time input"));
+  await page.waitForFunction(
+    (index) => document.querySelector<HTMLInputElement>(".time input")!.valueAsNumber > index,
+    index + 20,
+  );
+  await page.mouse.up();
+  assert(Number(await page.inputValue(".time input")) < index);
+});

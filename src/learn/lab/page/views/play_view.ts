@@ -10,6 +10,7 @@ import { button, h, set } from "../../../../server/ui/dom.ts";
 import { MorePanel } from "./more_panel.ts";
 import { actionsFor, explain, type Selection } from "./selection.ts";
 import { ruleOf } from "../../rules.ts";
+import { speedControl } from "./speed_control.ts";
 import { StageView } from "./view.ts";
 
 const DRINKS = ["tea", "coffee", "juice"];
@@ -73,7 +74,7 @@ export class PlayView extends StageView {
     const back = button("‹ Back", () => this.goTo(this.playback.index - 1), { "aria-label": "One step back" });
     const forward = button("Step ›", () => this.#step(), { "aria-label": "One step forward" });
     const time = h("div", { class: "time" }, this.#pause, back, forward, this.#slider);
-    this.side.append(h("div", { class: "bar" }, order, time));
+    this.side.append(h("div", { class: "bar" }, order, speedControl(this.player), time));
     this.element.classList.add("play");
     this.caption.element.after(this.#switches.element);
     this.addTimeline((index) => this.goTo(index)).countsFrom = 0;
