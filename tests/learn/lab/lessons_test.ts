@@ -6,6 +6,7 @@ import { begin, LessonProgress } from "../../../src/learn/lab/lessons/lesson_pro
 import { deliver, disagreement } from "../../../src/learn/lab/model/actions.ts";
 import { costOf } from "../../../src/learn/lab/model/cost.ts";
 import { isCharted } from "../../../src/learn/lab/model/visibility.ts";
+import { PUZZLE_NAMES } from "../../../src/learn/lab/puzzles/names.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { summarize } from "./summarize.ts";
 
@@ -230,4 +231,13 @@ Deno.test("each question has one right answer, which is first about as often as 
 
 Deno.test("no lesson names a document, which executables and hosted pages lack", () => {
   assertEquals(JSON.stringify(LESSONS).match(/src\/docs|\.md\b/g), null);
+});
+
+Deno.test("lessons 3 to 5 lead to puzzles that exist, beginning with the rule that the lesson takes away first", () => {
+  const leading = LESSONS.filter(({ puzzles }) => puzzles !== undefined);
+  assertEquals(leading, LESSONS.slice(2, 5));
+  for (const { puzzles, steps } of leading) {
+    assertEquals(puzzles!.filter((name) => !PUZZLE_NAMES.includes(name)), []);
+    assertEquals(puzzles![0], steps[0]!.start!.rule);
+  }
 });

@@ -68,6 +68,7 @@ function retryNow(run: Run): void {
 export const FINISH_OTHERS: Lesson = {
   id: "adoption",
   title: "Finish what others began",
+  puzzles: ["own-value-wins", "first-accepted-wins"],
   visibility: { numbers: true, promises: true },
   steps: [{
     caption: "B proposes tea to A. Then A’s wires break, and nobody can see whether the message got through.",

@@ -54,6 +54,7 @@ function isWriting({ nodes }: Moment): boolean {
 export const SURVIVE_A_CRASH: Lesson = {
   id: "crashes",
   title: "What must survive a crash",
+  puzzles: ["forget-disk", "speak-before-save"],
   visibility: { numbers: true, promises: true },
   steps: [{
     caption: "A and B have chosen tea, but B keeps its vote only in memory. Switch B off and on.",

@@ -68,6 +68,8 @@ export interface Lesson {
   /** What is visible from the beginning. */
   readonly visibility?: Visibility;
   readonly hasDiagram?: boolean;
+  /** The puzzles about the lesson's rules, as named in `PUZZLE_NAMES`. The last step leads to them. */
+  readonly puzzles?: readonly string[];
   readonly steps: readonly Step[];
 }
 

@@ -34,6 +34,7 @@ function splitVotes(run: Run): void {
 export const CHANGE_OF_MIND: Lesson = {
   id: "promises",
   title: "Changing your mind",
+  puzzles: ["promise-ignored"],
   steps: [{
     caption: "Three nodes propose at once, and each says yes to its own drink. May each say yes only once?",
     start: { rule: "promise-ignored", byHand: true },

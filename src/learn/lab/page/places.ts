@@ -1,10 +1,11 @@
 // The addresses of lessons and puzzles, and the links between them.
 import { LESSONS } from "../lessons/index.ts";
+import type { Lesson } from "../lessons/lesson.ts";
 import { PATH } from "../lessons/path.ts";
 import { NUMBERED_PUZZLES, PUZZLE_NAMES } from "../puzzles/names.ts";
 import { type Choice, goTo } from "./drawing/caption.ts";
 import { h } from "../../../server/ui/dom.ts";
-import { finished } from "./progress.ts";
+import { finished, recall } from "./progress.ts";
 
 export const PUZZLE_COUNT: number = PUZZLE_NAMES.length;
 
@@ -29,8 +30,26 @@ export function puzzleHash(number: number): string {
   return `#puzzle-${PUZZLE_NAMES[number - 1]}`;
 }
 
-/** Returns the button that follows a finished lesson or puzzle. */
+/** Returns the button that leads from the end of a lesson to its puzzles, if it has any. */
+export function toPuzzles({ puzzles: [first] = [] }: Lesson): Choice[] {
+  return first === undefined ? [] : [{ ...goTo("Puzzle: break it yourself", `#puzzle-${first}`), isMain: false }];
+}
+
+/** Returns the number of the lesson that has led to a puzzle: the student's latest, if it is finished and offers it. */
+function lessonBefore(puzzle: number): number | null {
+  const latest = Number(recall("lesson"));
+  const isOffered = LESSONS[latest - 1]?.puzzles?.includes(PUZZLE_NAMES[puzzle - 1]!);
+  return isOffered && finished("lesson").has(latest) ? latest : null;
+}
+
+/** Returns the button that follows a finished lesson or puzzle. The puzzles of a lesson lead back to the course. */
 export function onward(kind: "lesson" | "puzzle", number: number): Choice {
+  const lesson = kind === "puzzle" ? lessonBefore(number) : null;
+  if (lesson !== null) {
+    const puzzles = LESSONS[lesson - 1]!.puzzles!;
+    const next = puzzles[puzzles.indexOf(PUZZLE_NAMES[number - 1]!) + 1];
+    return next === undefined ? onward("lesson", lesson) : goTo("Next puzzle", `#puzzle-${next}`);
+  }
   if (kind === "puzzle") {
     return number < PUZZLE_COUNT ? goTo("Next puzzle", puzzleHash(number + 1)) : goTo("Next: the final quiz", "#hold");
   }
@@ -45,7 +64,12 @@ export function puzzleIndex(current: number | null): HTMLElement {
     const props = { href: puzzleHash(number), "aria-label": label, "aria-current": number === current && "page" };
     return h("a", { ...props, "data-done": done.has(number) }, String(number));
   });
-  return h("nav", { class: "numbers", "aria-label": "Puzzles" }, ...links, h("a", { href: "#hold" }, "Final quiz"));
+  // A student who is stuck in the puzzle of a lesson needs the next lesson more than the quiz.
+  const lesson = current === null ? null : lessonBefore(current);
+  const [href, text] = lesson === null
+    ? ["#hold", "Final quiz"]
+    : [lessonHash(lesson + 1), `On to lesson ${lesson + 1}`];
+  return h("nav", { class: "numbers", "aria-label": "Puzzles" }, ...links, h("a", { href }, text));
 }
 
 /** Returns what to do after the lab. */

@@ -7,7 +7,7 @@ import { verdictOf } from "../../model/verdict.ts";
 import { type Choice, feedback } from "../drawing/caption.ts";
 import { codePanel } from "./code_panel.ts";
 import { button, fill, h } from "../../../../server/ui/dom.ts";
-import { onward, PUZZLE_COUNT, puzzleIndex } from "../places.ts";
+import { onward, PUZZLE_COUNT, puzzleIndex, toPuzzles } from "../places.ts";
 import { finish, remember } from "../progress.ts";
 import { StageView } from "./view.ts";
 import { Stage } from "../drawing/stage.ts";
@@ -86,7 +86,7 @@ export class LessonView extends StageView {
     // After seeing the effect of one option, the student may try the others.
     if (progress.isReady || progress.answer !== null) {
       const next = { label: "Continue", act: () => this.#next(), isMain: true };
-      choices.push(isLast ? onward(this.kind, this.number) : next);
+      choices.push(...isLast ? [...toPuzzles(progress.lesson), onward(this.kind, this.number)] : [next]);
       if (isLast && !(this.#hasGivenUp && this.kind === "puzzle")) finish(this.kind, this.number);
     }
     this.#say(choices);
