@@ -7,6 +7,7 @@ import { PUZZLES } from "../../src/learn/lab/puzzles/puzzles.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { browserTest, closeBrowser } from "../learn/lab/browser.ts";
 import {
+  cutOffControls,
   finishLesson,
   go,
   holdLine,
@@ -24,7 +25,7 @@ Deno.test.afterAll(closeBrowser);
 /** Each device picks different answers. */
 const DEVICES = [
   ["on a phone, by touch alone", [390, 664], tap],
-  ["on a laptop, by keyboard alone", [1400, 900], key],
+  ["on a laptop, by keyboard alone", [1366, 680], key],
   ["on a projector", [1920, 1080], key],
 ] as const;
 
@@ -34,7 +35,9 @@ DEVICES.forEach(([device, size, press], choice) => {
     await removePauses(page);
     for (const lesson of LESSONS) {
       await go(page, `#lesson-${lesson.id}`);
-      await finishLesson(page, lesson, press, choice);
+      await finishLesson(page, lesson, press, choice, async () => {
+        if (press === key) assertEquals(await cutOffControls(page), [], lesson.id);
+      });
       if (await page.locator(".code[open]").count() === 0) await page.press(".code summary", "Enter");
       assertStringIncludes(await page.locator(".code pre").first().innerText(), "this.");
       assertEquals(await layoutFaults(page), []);

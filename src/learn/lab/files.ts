@@ -9,6 +9,7 @@ export const PAGE_FILES: ReadonlyMap<string, string> = new Map([
   ["styles/code.css", "text/css; charset=utf-8"],
   ["styles/home.css", "text/css; charset=utf-8"],
   ["styles/play.css", "text/css; charset=utf-8"],
+  ["styles/small.css", "text/css; charset=utf-8"],
   ["icon.svg", "image/svg+xml"],
   ["preview.png", "image/png"],
   // The attached nodes. There are none unless `paxos lab --attach` serves the page.

@@ -137,6 +137,15 @@ export function hiddenPixels(page: Page): Promise<number> {
   });
 }
 
+/** Returns the labels of the caption's buttons and links that are not entirely in the window, if it is not scrolled. */
+export function cutOffControls(page: Page): Promise<string[]> {
+  return page.evaluate(() =>
+    [...document.querySelectorAll(".buttons button, .foot :is(button, a)")]
+      .filter((control) => control.getBoundingClientRect().bottom + scrollY > innerHeight)
+      .map(({ textContent }) => textContent)
+  );
+}
+
 /** Each prepare arrives just before the rival's accept. */
 const DUEL = ["A>B prepare", "B>A promise", "C>B prepare", "B>C promise", "A>B accept", "B>A nack", "A>B prepare"]
   .concat(["B>A promise", "C>B accept", "B>C nack", "C>B prepare", "B>C promise", "A>B accept", "B>A nack"]);

@@ -4,7 +4,17 @@ import { LESSONS } from "../../../src/learn/lab/lessons/index.ts";
 import { PATH } from "../../../src/learn/lab/lessons/path.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { browserTest, closeBrowser } from "./browser.ts";
-import { caption, finishLesson, go, hiddenPixels, removePauses, settle, tap } from "./learner.ts";
+import {
+  caption,
+  cutOffControls,
+  finishLesson,
+  go,
+  hiddenPixels,
+  removePauses,
+  settle,
+  solvePuzzle,
+  tap,
+} from "./learner.ts";
 
 Deno.test.afterAll(closeBrowser);
 
@@ -190,6 +200,64 @@ browserTest(
     await finishLesson(page, LESSONS[7]!, tap, 0, async () => {
       assertEquals([await hiddenPixels(page), await page.evaluate(() => scrollY)], [0, 0], await caption(page));
     });
+  },
+);
+
+browserTest(
+  "a laptop shows the whole summary of lesson 7, and its buttons even in a shorter window",
+  async ({ open }) => {
+    const page = await open("#lesson-round", [1366, 680]);
+    await removePauses(page);
+    await finishLesson(page, LESSONS[6]!, tap, 0, async () => assertEquals(await cutOffControls(page), []));
+    assertEquals(await page.locator(".text").evaluate((text) => text.scrollHeight - text.clientHeight), 0);
+    await page.setViewportSize({ width: 1280, height: 590 });
+    assertEquals(await cutOffControls(page), []);
+  },
+);
+
+browserTest(
+  "a lesson leads through its puzzles to the next lesson, and other puzzles keep their order",
+  async (lab) => {
+    const page = await lab.open("#lesson-adoption");
+    const follow = async (label: string, place: string) => {
+      await tap(page, label);
+      await page.locator("h1", { hasText: place }).waitFor();
+    };
+    await removePauses(page);
+    await finishLesson(page, LESSONS[3]!, tap);
+    await follow("Puzzle: break it yourself", "Puzzle 3 of");
+    assertEquals(await page.getByRole("link", { name: "On to lesson 5" }).getAttribute("href"), "#lesson-crashes");
+    await solvePuzzle(page, 3, tap);
+    await follow("Next puzzle", "Puzzle 5 of");
+    await solvePuzzle(page, 5, tap);
+    await follow("Next: lesson 5", "Lesson 5 of");
+    await go(page, "#puzzle-own-value-wins");
+    await solvePuzzle(page, 3, tap);
+    await follow("Next puzzle", "Puzzle 4 of");
+  },
+);
+
+browserTest(
+  "the keyboard sets the speed of free play, which changes neither the run nor its link",
+  async ({ open }) => {
+    const page = await open("#hold");
+    await page.emulateMedia({ reducedMotion: "reduce" });
+    await page.clock.install({ time: 0 });
+    await page.clock.pauseAt(3_600_000);
+    const play = async (keys: readonly string[]) => {
+      await go(page, "#play");
+      for (const key of keys) await page.getByLabel("Speed").press(key);
+      await tap(page, "Tell A");
+      await page.clock.runFor(2000);
+      const isDone = (await caption(page)).includes("all have learned it");
+      await page.clock.runFor(20_000);
+      await page.press(".more summary", "Enter");
+      await tap(page, "Copy a link to this run");
+      await page.waitForURL(/#play=/);
+      return { isDone, link: page.url() };
+    };
+    const normal = await play([]);
+    assertEquals([normal.isDone, await play(["End"])], [false, { isDone: true, link: normal.link }]);
   },
 );
 

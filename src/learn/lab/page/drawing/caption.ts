@@ -37,6 +37,7 @@ export class Caption {
 
   say(text: readonly Child[], choices: readonly Choice[], ...foot: readonly Child[]): void {
     replace(this.#text, text.filter((child) => child != null && child !== false));
+    this.#text.scrollTop = 0;
     const buttons = choices.map(({ label, act, isMain }) => button(label, act, { class: isMain ? "main" : null }));
     fill(this.#buttons, ...buttons);
     fill(this.#foot, ...foot);
