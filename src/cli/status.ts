@@ -1,6 +1,8 @@
 import type { PaxosClient } from "../client/client.ts";
 import { statusToJson } from "../server/http/json.ts";
 import { formatProposalId } from "../paxos/instance/proposal_id.ts";
+import { UsageError } from "../system/platform/errors.ts";
+import { refuseSeveral } from "./shared/arguments.ts";
 import { withClient } from "./shared/cluster.ts";
 import { STATUS_TIMEOUT, statusTimeoutMs } from "./shared/status_timeout.ts";
 import { type Command, command, CONNECTION, EXIT, QUIET } from "./shared/command.ts";
@@ -25,19 +27,30 @@ export const status: Command = command({
   parameters: ["NODE..."],
   options: {
     json: "print a JSON array with one object per node; the summary goes to standard error",
+    saved: "print the instance, promise, vote and members in NODE's state file as JSON, even if it is not running",
+    "state-dir DIR": "for --saved, if the node was started with this option",
     ...QUIET,
     ...STATUS_TIMEOUT,
     ...CONNECTION,
   },
   help: [
-    "Prints a table of all nodes, or of the named ones. The lines below it say whether a majority is available, " +
-    "which version of the program each node runs, and what to do if something is " +
-    "wrong.",
-    "Exit codes: 0 the nodes respond, reach each other and report no problems, 1 otherwise.",
+    "Prints a table of the nodes, then their quorum, their versions, and what to do about any problem.",
+    "Exit codes: 0 the nodes respond, reach each other and report no problems, or --saved has read the file, 1 otherwise.",
   ],
-  examples: { "paxos status": "all nodes", "paxos status B --json": "one node, for a script" },
-}, (given, terminal) =>
-  withClient(terminal, given, async (client, { configuration }) => {
+  examples: {
+    "paxos status": "all nodes",
+    "paxos status B --json": "one node, for a script",
+    "paxos status B --saved": "what B would remember after a crash",
+  },
+}, async (given, terminal) => {
+  if (given.saved) {
+    for (const other of ["url", "token-file", "ca-file", "timeout"] as const) {
+      refuseSeveral({ "--saved": true, [`--${other}`]: given[other] });
+    }
+    return (await import("./saved_status.ts")).printSaved(given, terminal);
+  }
+  if (given["state-dir"] !== undefined) throw new UsageError("--state-dir needs --saved: otherwise no file is read");
+  return await withClient(terminal, given, async (client, { configuration }) => {
     const names = given.NODE.length > 0 ? given.NODE : undefined;
     const timeoutMs = statusTimeoutMs(given.timeout);
     const reports = await askNodes(client, { timeoutMs, reach: true }, names);
@@ -51,7 +64,8 @@ export const status: Command = command({
       if (given.json) terminal.note(line);
       else terminal.print(line);
     };
-    const missing = missingConfiguration(reports, configuration);
+    // The silence of one node does not suggest a missing configuration.
+    const missing = names === undefined ? missingConfiguration(reports, configuration) : null;
     if (missing !== null && !given.json) {
       print(`no node answers: ${missing}`, colour.red);
       return EXIT.no;
@@ -75,7 +89,8 @@ export const status: Command = command({
       commandLine("doctor", { config: given.config });
     if (!isHealthy) print(`what to do: ${configuration.http ? "run paxos doctor on the host of a node" : next}`);
     return isHealthy ? EXIT.done : EXIT.no;
-  }));
+  });
+});
 
 /** A status report lacks the instance that chose the value, so this also does a local read on each node. */
 async function toJson(reports: readonly NodeReport[], client: PaxosClient, timeoutMs: number): Promise<string> {

@@ -60,6 +60,7 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
   const explained = await ask("explain", `${proposed.instance_number}`);
   const healthy = await ask("doctor", "--state-dir", servers.directory);
   assertEquals(healthy, { healthy: true, findings: [] });
+  const saved = await ask("status", "A", "--saved", "--state-dir", servers.directory) as object;
   const stragglers = [{ host: "", fingerprint: "", signs: true, heardMs: 1 }];
   const secrets = { fingerprints: [], allowsSigned: true, stragglers };
   const credentials = { tokens: "none", certificateExpiresMs: 1, warnings: [{ text: "", next: "" }] };
@@ -84,7 +85,7 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
     propose: { ...proposed, ...outcomeToJson("x", outcome) },
     get: await ask("get"),
     watch: [await ask("watch", "--from", `${proposed.instance_number}`), { gap_from: 0, gap_to: 1 }],
-    status: [await ask("status"), withSecrets, {
+    status: [await ask("status"), { ...saved, accepted: null }, withSecrets, {
       transfer: transferToJson(TRANSFER),
       no_room: [{ name: "A", resource: "disk" }],
       troubles: [{ kind: "other", code: "outvoted", about: "A", text: "" } satisfies Diagnostic],

@@ -42,6 +42,17 @@ interface Update {
   readonly expect_instance?: number;
 }
 
+/** Returns the file that the node's next start would convert and move to `path`; `null` if there is none. */
+export function pathToUpgrade(
+  stateDir: string,
+  path: string,
+  name: string,
+  machine: Machine = REAL_HOST,
+): string | null {
+  const old = join(stateDir, `${name}.json`);
+  return exists(machine, path.replace(/json$/, "lock")) || !exists(machine, old) ? null : old;
+}
+
 /**
  * Converts a format 1 file in place, then moves it to `path`. `fresh` is the state of a new node. Does nothing if the
  * node has already run at `path`, because its promises there are newer. Returns a warning if the file belongs to
@@ -54,8 +65,8 @@ export function upgradeFormat1(
   fresh: NodeState,
   machine: Machine = REAL_HOST,
 ): string | null {
-  const old = join(stateDir, `${owner.name}.json`);
-  if (exists(machine, path.replace(/json$/, "lock")) || !exists(machine, old)) return null;
+  const old = pathToUpgrade(stateDir, path, owner.name, machine);
+  if (old === null) return null;
   // The old program holds the same lock while it runs.
   const store = StateStore.open(old, machine);
   try {

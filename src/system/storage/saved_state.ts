@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import type { ChangeLog } from "../../node/replica/log/change_log.ts";
 import {
   decodeState,
@@ -9,7 +10,7 @@ import {
 } from "../../node/replica/node_state.ts";
 import { ConfigurationError, ignoreErrors, StateError } from "../platform/errors.ts";
 import { formatBytes } from "../../node/state/byte_sizes.ts";
-import { absentAsNull } from "./atomic_file.ts";
+import { absentAsNull, type Machine } from "./atomic_file.ts";
 import { readFormat1 } from "./format_1.ts";
 import { newestText } from "./state_slots.ts";
 import { adviceFor, REAL_HOST, type StateStore } from "./state_store.ts";
@@ -21,10 +22,35 @@ import { adviceFor, REAL_HOST, type StateStore } from "./state_store.ts";
  */
 export function readState(path: string, expected?: Owner): { state: NodeState; owner: Owner } | null {
   const bytes = absentAsNull(() => REAL_HOST.files.readFileSync(path));
-  if (bytes === null) return null;
+  return bytes && decodeFile(bytes, expected);
+}
+
+/** How often to read a file that keeps changing, before it counts as damaged. */
+const MAX_READS = 20;
+
+/**
+ * Like `readState`, for a node that may be running. A read that overlaps its saves can look like damage, so damage
+ * counts only if the next read finds the same bytes.
+ */
+export function readLiveState(path: string, owner: Owner, { files }: Machine = REAL_HOST): NodeState | null {
+  let before: Uint8Array | null = null;
+  for (let reads = 1;; reads++) {
+    const bytes = absentAsNull(() => files.readFileSync(path));
+    if (bytes === null) return null;
+    const isChanging = before !== null && Buffer.compare(before, bytes) !== 0;
+    try {
+      return decodeFile(bytes, owner, isChanging).state;
+    } catch (error) {
+      if ((before !== null && !isChanging) || reads === MAX_READS) throw error;
+    }
+    before = bytes;
+  }
+}
+
+function decodeFile(bytes: Uint8Array, expected?: Owner, isChanging = false): { state: NodeState; owner: Owner } {
   const old = readFormat1(bytes);
   const newest = old === null
-    ? newestText(bytes)
+    ? newestText(bytes, isChanging)
     : { text: encodeState(old.state, { name: old.name, cluster: expected?.cluster ?? "" }) };
   if ("damage" in newest) throw new StateDamage("damaged", newest.damage);
   const owner = expected ?? ownerOf(newest.text);

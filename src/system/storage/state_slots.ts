@@ -90,8 +90,11 @@ export function logTrailer(save: number, bytes: number, sum: number): string {
  * Returns the newest state in a file, or a description of the damage. `loneSlot` is set if only that slot has the
  * newest log.
  */
-export function newestText(file: Uint8Array): { text: string; loneSlot?: number } | { damage: string } {
-  const slot = newestSlot(file);
+export function newestText(
+  file: Uint8Array,
+  isChanging = false,
+): { text: string; loneSlot?: number } | { damage: string } {
+  const slot = newestSlot(file, isChanging);
   if ("damage" in slot) return slot;
   const text = decoder.decode(slot.body);
   if (!slot.isLog) return { text };
@@ -112,9 +115,12 @@ interface Slot {
 
 /**
  * Returns the slot with the newest save, the indexes of its copies, and whether any other is corrupt or has lost a
- * write.
+ * write. `isChanging` says that a node was saving while the file was read, so its slots may be many saves apart.
  */
-export function newestSlot(file: Uint8Array): Slot & { indexes: number[]; isDegraded: boolean } | { damage: string } {
+export function newestSlot(
+  file: Uint8Array,
+  isChanging = false,
+): Slot & { indexes: number[]; isDegraded: boolean } | { damage: string } {
   const halfBytes = file.length / 2;
   const wrongSize = { damage: `it has an invalid size of ${file.length} bytes` };
   if (halfBytes < SMALLEST_SLOT_BYTES || !Number.isInteger(Math.log2(halfBytes))) return wrongSize;
@@ -131,7 +137,7 @@ export function newestSlot(file: Uint8Array): Slot & { indexes: number[]; isDegr
     return { damage: "half of its content is missing, as after an interrupted copy" };
   }
   const saves = slots.map(({ save }) => save);
-  const newest = slots.find(({ save }) => save === newestSave(saves));
+  const newest = slots.find(({ save }) => save === (isChanging ? Math.max(...saves) : newestSave(saves)));
   if (newest === undefined) return { damage: `it holds the saves ${saves.join(", ")}, which are not consecutive` };
   const indexes = decoded.flatMap((slot, index) => slot?.save === newest.save ? [index] : []);
   return { ...newest, indexes, isDegraded: saves.length < COPIES || saves[0] !== saves[1] || saves[2] !== saves[3] };

@@ -1,0 +1,127 @@
+// `paxos status --saved`, on recorded state files and on those of running nodes.
+import { cpSync, readdirSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import type { NodeState } from "../../src/node/replica/node_state.ts";
+import { readLiveState, readState } from "../../src/system/storage/saved_state.ts";
+import { encodeSlots, newestText } from "../../src/system/storage/state_slots.ts";
+import { REAL_HOST, StateStore } from "../../src/system/storage/state_store.ts";
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
+
+const OWNER = { name: "A", cluster: "recorded" };
+const recording = (path: string) => fileURLToPath(new URL(`../promises/${path}`, import.meta.url));
+const recordedState = () => readState(recording("0.7.0/state/recorded/A.json"))!.state;
+
+/** A host that the environment configures, with a copy of a recorded state directory. */
+function hostWith(source: string) {
+  const directory = temporaryDirectory("paxos-test-");
+  cpSync(recording(source), directory.path, { recursive: true });
+  const variables = {
+    PAXOS_NODES: "A=127.0.0.1:1,B=127.0.0.1:2,C=127.0.0.1:3",
+    PAXOS_CLUSTER: OWNER.cluster,
+    PAXOS_STATE_DIR: directory.path,
+  };
+  const status = (args: readonly string[], more: Record<string, string> = {}): Promise<CommandResult> =>
+    paxos(["status", ...args], new FakeTerminal(null, { ...variables, ...more }));
+  const files = () =>
+    readdirSync(directory.path, { recursive: true, encoding: "utf8" }).sort()
+      .map((name) => [name, Deno.statSync(`${directory.path}/${name}`).mtime]);
+  return Object.assign(directory, { status, files, file: `${directory.path}/recorded/A.json` });
+}
+
+function promising(state: NodeState, number: number): NodeState {
+  return { ...state, acceptor: { promisedId: { number, node: "B" }, acceptedId: null, acceptedValue: null } };
+}
+
+systemTest("status --saved reads every stored format, and changes no file", async () => {
+  const formats = new Set<number>();
+  for (
+    const source of ["8854041/state", "8854041/killed", "ed101d4/state", "cc7f528/full", "e2bfcbf/full", "0.7.0/full"]
+  ) {
+    using host = hostWith(source);
+    const before = host.files();
+    const { code, printed, noted } = await host.status(["A", "--saved"]);
+    assertEquals([code, noted, host.files()], [0, [], before], source);
+    const { uid, state_path, node_instance_number, members } = JSON.parse(printed.join("\n"));
+    assert(uid === "A" && node_instance_number > 0 && members.includes("A"), printed.join("\n"));
+    const newest = newestText(Deno.readFileSync(state_path));
+    formats.add(source.startsWith("8854041") ? 1 : JSON.parse(Object(newest).text).format);
+  }
+  assertEquals([...formats].sort(), [1, 2, 3, 4, 5]);
+});
+
+systemTest("status --saved prints the last save of a node that holds its lock, and escapes the value", async () => {
+  using host = hostWith("0.7.0/state");
+  const state = recordedState();
+  const acceptedValue = { updates: [{ value: "\x1b[2J\x9b\u202e\n", session: [0, "s", 1] }] } as const;
+  const acceptor = { promisedId: { number: 9, node: "C" }, acceptedId: { number: 8, node: "B" }, acceptedValue };
+  using stack = new DisposableStack();
+  const store = stack.adopt(StateStore.open(host.file), (store) => store.close());
+  for (const saved of [state, { ...state, acceptor }]) store.saveState(saved, OWNER);
+
+  const [text] = (await host.status(["A", "--saved"])).printed;
+  assertEquals(text!.split("\n").slice(3), [
+    `  "node_instance_number": ${state.instanceNumber},`,
+    '  "promised_id": [9,"C"],',
+    '  "accepted_id": [8,"B"],',
+    '  "accepted": {"updates":[{"value":"\\u001b[2J\\u009b\\u202e\\n","session":[0,"s",1]}]},',
+    '  "members": ["A","B","C"]',
+    "}",
+  ]);
+  const [line] = (await host.status(["--saved", "--json"], { PAXOS_NODE_NAME: "A" })).printed;
+  assertEquals([line!.includes("\n"), JSON.parse(line!)], [false, JSON.parse(text!)]);
+});
+
+systemTest("status --saved says why it cannot use a file or an argument", async () => {
+  using host = hostWith("0.7.0/state");
+  const fails = async (line: string, code: number, pattern: RegExp) => {
+    const result = await host.status(line.split(" "));
+    assertEquals([result.code, result.printed], [code, []], line);
+    assertMatch(result.noted[0]!, pattern);
+  };
+  await fails("--saved", 2, /name it, as in/);
+  await fails("A B --saved", 2, /one node/);
+  await fails("Z --saved", 2, /There is no node "Z"/);
+  await fails("A --saved --url https://127.0.0.1:1", 2, /only one of --saved and --url/);
+  await fails("A --state-dir x", 2, /needs --saved/);
+  await fails(
+    `A --saved --state-dir ${host.path}/none`,
+    1,
+    /none.recorded.A\.json: the file does not exist.*--state-dir/,
+  );
+  Deno.copyFileSync(host.file, host.file.replace(/A\.json$/, "B.json"));
+  await fails("B --saved", 1, /it belongs to node "A"/);
+  Deno.writeFileSync(host.file, encodeSlots('{"format":99}'));
+  await fails("A --saved", 1, /format 99.*use the program that wrote it/);
+  Deno.writeFileSync(host.file, new Uint8Array(16_384));
+  await fails("A --saved", 1, /none of its copies has the right checksum\. Move it away/);
+  Deno.removeSync(host.file);
+  Deno.mkdirSync(host.file);
+  await fails("A --saved", 1, /Cannot read the state of node A .*directory/);
+});
+
+systemTest("slots that are several saves apart count as damage only if the file is not changing", () => {
+  using host = hostWith("0.7.0/state");
+  using stack = new DisposableStack();
+  const store = stack.adopt(StateStore.open(host.file), (store) => store.close());
+  const state = recordedState();
+  let promised = 0;
+  const save = () => store.saveState(promising(state, ++promised), OWNER);
+  const readWith = (readFileSync: () => Uint8Array<ArrayBuffer>) =>
+    readLiveState(host.file, OWNER, { ...REAL_HOST, files: { ...REAL_HOST.files, readFileSync } });
+  const readDuringSaves = () => {
+    const early = Deno.readFileSync(host.file);
+    for (let count = 0; count < 4; count++) save();
+    const late = Deno.readFileSync(host.file);
+    late.set(early.subarray(0, early.length / 2));
+    return late;
+  };
+  save();
+
+  const { number } = readWith(readDuringSaves)!.acceptor.promisedId!;
+  assert(number >= promised - 1, `read ${number} of ${promised}`);
+  const torn = readDuringSaves();
+  assertThrows(() => readWith(() => torn), Error, "not consecutive");
+});
