@@ -13,7 +13,8 @@ import { ENVIRONMENT_SOURCE, textOf } from "../../system/config/environment.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { platform } from "../../system/platform/platform.ts";
 import { keyError, MAX_COMMAND_BYTES, MAX_SHORT_KEY_UNITS, tooLarge } from "../../node/state/limits.ts";
-import { type Connection, nodeOf } from "./command.ts";
+import { type Connection, EXIT, nodeOf } from "./command.ts";
+import { OtherNodes } from "./other_nodes.ts";
 import { refuseSeveral, timeoutMs } from "./arguments.ts";
 import { asTyped } from "./self.ts";
 import type { Terminal } from "./terminal.ts";
@@ -64,13 +65,17 @@ export async function withClient<T>(
   client.outages.findCause = async () => (await import("./outage_cause.ts")).outageCause(client, configuration);
   try {
     // No other node can stand in for one that the user has named, so its lookup may take any time.
-    const { NODE, node = NODE } = Object(given);
+    const { NODE, node = NODE, json } = Object(given);
     const { book } = (client[ROUTER] as Router).nodes;
     if (book.isUnresolved(node) && !await book.find(node)) {
       terminal.note(`warning: the host name of node ${node} does not resolve`);
     }
     const explained = <T>(outcome: Promise<T>) => explainWait(client, configuration, terminal, outcome);
-    return await use(client, { configuration, explained });
+    // With --json, scripts may parse the last line of standard error.
+    using others = client.nodes.includes(node) && !json ? new OtherNodes(client, node) : null;
+    const result = await use(client, { configuration, explained });
+    if (result === EXIT.unknown && others?.suggestion) terminal.note(escapeForTerminal(others.suggestion));
+    return result;
   } finally {
     const isRejected = client.nodes.some((node) => client.objectionOf(node)?.kind === "wrong_secret");
     client.close();
