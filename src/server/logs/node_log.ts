@@ -55,6 +55,15 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   const messageText = verbose ? fullText : summaryOf;
   const transfers = new TransferFilter(() => timers.now());
   const start = new StartFilter(() => timers.now());
+  /** The master that the log has named, until its lease ends. */
+  let master: string | null = null;
+  /** A node that has learned the lease from a snapshot reports only its renewals, so the first one names the master. */
+  const revealsMaster = ({ change, holder }: LeaseEvent): boolean => {
+    const isNews = change === "renewed" && holder !== master;
+    if (change === "granted" || change === "renewed") master = holder;
+    else if (holder === master) master = null;
+    return isNews;
+  };
   const writeMessage = (direction: "sent" | "received", peer: string, message: Message) =>
     start.pass(message, () => {
       if (!messages.allows()) return;
@@ -81,7 +90,11 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
     event(original) {
       const isProgress = transfers.shows(original);
       if (original.kind === "receiving" && !isProgress) return;
+      if (original.kind === "chosen") start.chosen(original.entry);
       const event = idle === null ? original : idle.filter(original);
+      if (original.kind === "lease" && revealsMaster(original)) {
+        return write("lease", () => eventFields(original), () => leaseText({ ...original, change: "granted" }));
+      }
       if (event === null || event.kind === "saved") return;
       if (event.kind === "stopped") { for (const budget of [messages, decisions]) budget.flush(); }
       // Lease renewals are frequent, so `--quiet` omits them like decisions.

@@ -1,5 +1,7 @@
 import type { Message } from "../host/log.ts";
 import { isSync } from "../../node/protocol/sync.ts";
+import type { Entry } from "../../node/state/entry.ts";
+import type { Member } from "../../node/state/members.ts";
 
 /** Printed in place of the hidden messages. */
 export const START_NOTICE = "new node: it asks its peers for admission; --verbose shows those messages";
@@ -13,6 +15,10 @@ const MAX_HELD = 16;
 export class StartFilter {
   /** Until when messages are hidden; `null` if the node is not new, or clients have begun to use the cluster. */
   #untilMs: number | null = null;
+  /** This node's storage ID, while it asks for admission. Meanwhile, a client does not end the hiding. */
+  #applicant: string | null = null;
+  /** The latest instance whose round serves a client. It is shown even while other messages are hidden. */
+  #shownInstance: number | null = null;
   readonly #peers = new Set<string>();
   /**
    * Recent messages of phase 1, held back because only the later accept shows whether the round serves a client and
@@ -32,7 +38,18 @@ export class StartFilter {
    * off the screen.
    */
   sent(message: Message): void {
-    if (this.#untilMs !== null && "type" in message && message.type === "join" && !message.for) this.begin();
+    if (this.#untilMs === null || !("type" in message) || message.type !== "join" || message.for) return;
+    if (message.instead !== null) this.#applicant = message.memory;
+    this.begin();
+  }
+
+  /** Call this for every decision. */
+  chosen({ members = [] }: Entry): void {
+    this.#noteAdmitted(members.filter((change) => change.kind === "admit"));
+  }
+
+  #noteAdmitted(members: readonly Pick<Member, "memory">[]): void {
+    if (members.some(({ memory }) => memory === this.#applicant)) this.#applicant = null;
   }
 
   /**
@@ -40,7 +57,9 @@ export class StartFilter {
    * its admission.
    */
   received(from: string, message: Message): void {
-    if (this.#untilMs === null || !("type" in message) || this.#peers.has(from)) return;
+    if (this.#untilMs === null || !("type" in message)) return;
+    if (message.type === "snapshot") this.#noteAdmitted(message.snapshot.members.members);
+    if (this.#peers.has(from)) return;
     this.#peers.add(from);
     this.begin();
   }
@@ -48,9 +67,12 @@ export class StartFilter {
   /** Calls `print` now, later or never. */
   pass(message: Message, print: () => void): void {
     if (this.#untilMs === null) return print();
-    if (servesClient(message)) this.#untilMs = null;
+    const isForClient = servesClient(message);
+    if (isForClient && (this.#applicant === null || this.now() >= this.#untilMs)) this.#untilMs = null;
     if (!("type" in message)) return print();
-    if (this.#untilMs === null || this.now() >= this.#untilMs) {
+    if (isForClient && message.type === "accept") this.#shownInstance = message.instanceNumber;
+    const isShown = isForClient || ("proposalId" in message && message.instanceNumber === this.#shownInstance);
+    if (isShown || this.#untilMs === null || this.now() >= this.#untilMs) {
       for (const held of this.#held.splice(0)) {
         if ("proposalId" in message && held.instanceNumber === message.instanceNumber) held.print();
       }

@@ -40,6 +40,56 @@ Deno.test("a proposal right after the start shows both phases at the proposer an
   assertEquals(follower.filter((line) => /\d\.[ABC] @0/.test(line)), []);
 });
 
+Deno.test("a proposal before the second node is up shows its own round, and not the admission", () => {
+  const { cluster, take } = loggedCluster(PlainNode, { names: "A", forMs: 1000 });
+  cluster.propose("A", "x");
+  cluster.run(1000);
+  cluster.start("B");
+  cluster.run(10_000);
+  const lines = take("A");
+  assertShows(lines, [
+    '<- client request to set "x"',
+    "-> B prepare ...",
+    '-> B accept ... "x"...',
+    "<- B accepted ...",
+  ]);
+  assertEquals(lines.filter((line) => /snapshot|[ABC] poll|\d\.[ABC] @0/.test(line)), []);
+});
+
+Deno.test("a read does not reveal the messages of an admission that is stuck", () => {
+  const { cluster, take } = loggedCluster();
+  cluster.crash("B");
+  cluster.wipe("C");
+  take("C");
+  cluster.start("C");
+  cluster.run(1000);
+  cluster.get("C");
+  cluster.run(3000);
+  assertEquals(take("C").filter((line) => line.includes("snapshot")), []);
+});
+
+Deno.test("a read right after the admission shows its poll", () => {
+  for (const name of ["A", "B", "C"]) {
+    const { cluster, take } = loggedCluster(PlainNode, { forMs: 1000 });
+    cluster.get(name);
+    cluster.run(100);
+    assertShows(take(name), ["<- client request to get the value", "-> ... poll"]);
+  }
+});
+
+Deno.test("a node that starts after the election names the master once", () => {
+  const { cluster, take } = loggedCluster(MasterNode);
+  const [master] = cluster.masters;
+  const late = master === "C" ? "B" : "C";
+  cluster.crash(late);
+  cluster.run(5000);
+  take(late);
+  cluster.start(late);
+  cluster.run(10_000);
+  const named = take(late).filter((line) => line.includes("is master"));
+  assertEquals(named, [`node ${master} is master, for 2.0 s unless it renews its lease`]);
+});
+
 Deno.test("a node whose admission is stuck says why once, and its peer shows the messages", () => {
   const { cluster, take } = loggedCluster();
   cluster.crash("B");

@@ -1,3 +1,4 @@
+import type { LeaseEvent } from "../../../src/node/replica/ports.ts";
 import { Drops } from "../../../src/server/host/drops.ts";
 import { LogWriter } from "../../../src/server/logs/log_writer.ts";
 import { type LogStyle, nodeLog } from "../../../src/server/logs/node_log.ts";
@@ -147,6 +148,18 @@ Deno.test("the text log hides heartbeats, lease renewals and routine drops, and 
     return lines.length;
   };
   assertEquals([linesOf({}), linesOf({ verbose: true }), linesOf({ format: "json" })], [2, 7, 7]);
+});
+
+Deno.test("every log reports a renewal that is the first sign of a master, and JSON keeps its name", () => {
+  for (const format of ["text", "json"] as const) {
+    const { lines, log } = busyLog({ format, quiet: true });
+    const changes = ["renewed B", "renewed B", "renewed C", "lost A", "renewed C", "expired C", "renewed C"];
+    for (const [change, holder] of changes.map((text) => text.split(" ") as [LeaseEvent["change"], string])) {
+      log.event({ kind: "lease", change, holder, forMs: 2000 });
+    }
+    const pattern = format === "text" ? /^node (.) is master/ : /"change":"renewed","master_uid":"(.)"/;
+    assertEquals(lines.map((line) => pattern.exec(line)?.[1] ?? "-"), ["B", "C", "-", "-", "C"]);
+  }
 });
 
 Deno.test("the text log cuts long values and batches in messages", () => {
