@@ -128,8 +128,12 @@ export class InboundFilter {
           if (this.#isInGracePeriod(decoded)) {
             this.options.monitor.onMismatch(decoded.from, mismatch, true);
             drops.count("a node in another mode that has not introduced itself yet", true);
-          } else this.#reportMismatch(decoded, mismatch, origin);
-          break;
+          } else {
+            this.#reportMismatch(decoded, mismatch, origin);
+            drops.count("a node in another mode");
+          }
+          connection?.close();
+          return [];
         }
         this.#recordRoute(decoded, origin);
         this.#unknownSinceMs.delete(decoded.from);

@@ -4,6 +4,7 @@ import type { Input } from "../../../src/node/replica/ports.ts";
 import { AddressBook } from "../../../src/system/net/address_book.ts";
 import { type DatagramSocket, maxDatagramBytes } from "../../../src/system/net/datagram_socket.ts";
 import { Drops } from "../../../src/server/host/drops.ts";
+import type { InboundOptions } from "../../../src/server/host/inbound_filter.ts";
 import { Messenger, OVERLOAD_DATAGRAMS } from "../../../src/server/host/messenger.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
 import type { MessageSecurity } from "../../../src/system/security/message_security.ts";
@@ -50,7 +51,11 @@ class Fixture {
   readonly dropped: Record<string, number> = {};
   readonly #drops: Drops;
 
-  constructor(arrivals: Arrival[] = [], security: MessageSecurity | null = null) {
+  constructor(
+    arrivals: Arrival[] = [],
+    security: MessageSecurity | null = null,
+    options: Pick<InboundOptions, "allowsMixedMode"> = {},
+  ) {
     this.socket = new FakeSocket(arrivals);
     this.#drops = new Drops((counts) => Object.assign(this.dropped, Object.fromEntries(counts)), {
       set: () => {},
@@ -69,6 +74,7 @@ class Fixture {
       },
       log: { showsMessages: false, sent: () => {}, received: () => {}, event: () => {} },
       security,
+      ...options,
     });
   }
 
@@ -117,12 +123,19 @@ Deno.test("messages from another cluster, mode or lease window are dropped, and 
     "C has leases of 2000 ms",
     "C has leases of 150 ms",
   ]);
+  assertEquals(fixture.dropped, { "a datagram of another cluster": 2, "a node in another mode": 2 });
   // Without a reply, a joining node would wait with no diagnostic.
   const answer = from("A", { type: "sync", instanceNumber: 0 });
   assertEquals(fixture.socket.sent, [[answer, 2], [answer, 3]]);
   const other = new Fixture([[from("B", join, "shop", 2000), 2], [answer.replace("shop", "bank"), 3]]);
   assertEquals(await other.run(), []);
   assertEquals(other.socket.sent.length, 1, "an answer is not answered");
+});
+
+Deno.test("a message that precedes the first heartbeat of a peer in the other mode is only a routine drop", async () => {
+  const fixture = new Fixture([[from("B", sync, "shop", 2000), 2]], null, { allowsMixedMode: () => false });
+  assertEquals(await fixture.run(), []);
+  assertEquals(fixture.dropped, { "a node in another mode that has not introduced itself yet": 1 });
 });
 
 Deno.test("requests and snapshots replayed from a cluster with a different name are rejected", async () => {
