@@ -5,7 +5,9 @@
 //   deno task example A hello    asks node A to propose "hello"
 import { BaseChain } from "./chain/chain.ts";
 import { BaseEffectLoop } from "./chain/effect_loop.ts";
-import type { BaseInput, DurableState } from "./chain/ports.ts";
+import type { BaseMessage } from "./chain/messages.ts";
+import type { BaseEffect, BaseInput, DurableState } from "./chain/ports.ts";
+import { formatProposalId, type ProposalId } from "./instance/proposal_id.ts";
 import { Resolution } from "./strategies/resolution.ts";
 import { SingleRoundTrip } from "./strategies/single_round_trip.ts";
 import { Synchronization } from "./strategies/synchronization.ts";
@@ -15,6 +17,9 @@ const PORTS = (Deno.env.get("EXAMPLE_PORTS") ?? "1334,1335,1336").split(",").map
 /** A promise with a value of this size fits a datagram on every system, even if each character is escaped. */
 const MAX_VALUE_BYTES = 1000;
 const RETRIES = { retransmitMinMs: 200, retransmitMaxMs: 2000, backoffMinMs: 20, backoffMaxMs: 2000, takeoverMs: 3000 };
+
+type Message = BaseMessage<string, string | null>;
+type NodeEvent = BaseEffect & { readonly instanceNumber?: number; readonly entry?: string; readonly reason?: string };
 
 /** The passive node. It proposes the latest value that a client has sent, until that value is chosen. */
 class ValueChain extends BaseChain<string, string | null> {
@@ -58,7 +63,7 @@ const addressOf = (node: string) => ({
 });
 const socket = listen(proposal === undefined ? addressOf(name).port : 0);
 const send = (to: string, input: BaseInput) => socket.send(encode(JSON.stringify(input)), addressOf(to));
-const print = (what: string, data: unknown) => console.log(what.padEnd(10), JSON.stringify(data));
+const quote = JSON.stringify;
 if (proposal !== undefined) {
   await send(name, { kind: "request", from: "client", request: proposal });
   console.log(`Sent. This example has no replies, so watch the terminal of node ${name}.`);
@@ -87,14 +92,16 @@ function save(state: DurableState, done: (error: null) => void): void {
   flush(`${file}.tmp`, { write: true });
   Deno.renameSync(`${file}.tmp`, file);
   if (Deno.build.os !== "windows") flush(".", { read: true });
-  print("saved", state);
+  const { promisedId, acceptedId, acceptedValue } = state.acceptor;
+  const votes = `promised ${formatProposalId(promisedId)}, ${describeVote(acceptedId, acceptedValue)}`;
+  console.log(`saved @${state.instanceNumber}, value ${quote(state.snapshot)}, ${votes}`);
   done(null);
 }
 
 const timers = new Map<string, ReturnType<typeof setTimeout>>();
 const loop = new BaseEffectLoop<DurableState>(node, { save }, {
   send(to, message) {
-    print(`${name} -> ${to}`, message);
+    console.log(`-> ${to} ${describe(message as Message)}`);
     // Paxos tolerates lost messages.
     send(to, { kind: "message", from: name, message }).catch(() => {});
   },
@@ -104,18 +111,41 @@ const loop = new BaseEffectLoop<DurableState>(node, { save }, {
     timers.set(timer, setTimeout(fire, delayMs));
   },
   cancelTimer: (timer) => clearTimeout(timers.get(timer)),
-  announce: ({ kind, beforeSave: _, ...event }) => print(kind, kind === "caught_up" ? { ...event, value } : event),
+  announce({ kind, instanceNumber, entry, reason }: NodeEvent) {
+    if (kind === "chosen") console.log(`chosen ${instanceNumber} ${quote(entry)}`);
+    if (kind === "caught_up") console.log(`caught up to @${instanceNumber}, value ${quote(value)}`);
+    if (kind === "dropped") console.log(`dropped: ${reason}`);
+  },
   stopped: (error) => fail(error.message),
 });
-print("started", { instanceNumber: node.instanceNumber, value, pid: Deno.pid });
+console.log(`node ${name} (process ${Deno.pid}) is at @${node.instanceNumber}, value ${quote(value)}`);
 loop.push({ kind: "start" });
 
 while (true) {
   // Skip what is not JSON, and the error with which Windows reports a peer that is down.
   const input = await socket.receive().then(([bytes]) => JSON.parse(new TextDecoder().decode(bytes))).catch(() => null);
   if (input?.kind !== "message" && input?.kind !== "request") continue;
-  print(`${name} <- ${input.from}`, input.message ?? input.request);
+  const text = input.kind === "message" ? describe(input.message) : `request to set ${quote(input.request)}`;
+  console.log(`<- ${input.from} ${text}`);
   loop.push(input);
+}
+
+/** Example: `accept 4.A @3 "x"`, for proposal 4.A in instance 3. */
+function describe(message: Message): string {
+  const at = `@${message.instanceNumber}`;
+  if (message.type === "snapshot") return `snapshot of ${at}, value ${quote(message.snapshot)}`;
+  let text = message.type === "sync"
+    ? `sync, is at ${at}`
+    : `${message.type} ${formatProposalId(message.proposalId)} ${at}`;
+  if (message.type === "promise") text += `, ${describeVote(message.acceptedId, message.acceptedValue)}`;
+  if (message.type === "nack") text += `, promised ${formatProposalId(message.promisedId)}`;
+  if (message.type === "accept") text += ` ${quote(message.value)}`;
+  if (message.decidedId) text += `; @${message.instanceNumber - 1} chose ${formatProposalId(message.decidedId)}`;
+  return text;
+}
+
+function describeVote(id: ProposalId | null, entry: unknown): string {
+  return id === null ? "accepted none" : `accepted ${formatProposalId(id)} ${quote(entry)}`;
 }
 
 /** Only one process can bind a port, so two never share a state file. */

@@ -5,22 +5,16 @@ import { fileURLToPath } from "node:url";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
+import { hasLines } from "../support/doc_steps.ts";
 
 const NAMES = ["A", "B", "C"];
 /** Only a failing test waits this long. */
 const TIMEOUT_MS = 30_000;
 
-/** A printed line, such as `chosen {...}` or `A -> B {...}`. */
+/** A line that a node has printed. */
 interface Line {
   readonly node: string;
-  readonly label: string;
-  readonly data: {
-    readonly type?: string;
-    readonly instanceNumber?: number;
-    readonly entry?: string;
-    readonly value?: string | null;
-    readonly snapshot?: string | null;
-  };
+  readonly text: string;
 }
 
 /** Three nodes on reserved ports, in a temporary directory. */
@@ -65,16 +59,13 @@ class Example implements AsyncDisposable {
       this.#running.set(name, { child, ended: Promise.all([child.status, this.#collect(name, child)]) });
     }
     for (const name of names) {
-      await this.until(`${name} starts`, ({ node, label }) => node === name && label === "started", since);
+      await this.until(`${name} starts`, ({ text }) => text.startsWith(`node ${name} `), since);
     }
   }
 
   async #collect(node: string, child: Deno.ChildProcess): Promise<void> {
     for await (const text of linesOf(child.stdout)) {
-      // A kill can cut the last line short.
-      const [, label, json] = /^(\w+(?: (?:->|<-) \w+)?) +(.*)$/.exec(text) ?? [];
-      const data = parseOrNull(json ?? "");
-      if (data !== null) this.lines.push({ node, label: label!, data });
+      this.lines.push({ node, text });
       this.#onLine();
     }
   }
@@ -128,19 +119,12 @@ class Example implements AsyncDisposable {
   }
 }
 
-function parseOrNull(json: string): Line["data"] | null {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return null;
-  }
-}
-
 /** Returns the decision that a line reveals. A node's value is the entry of the instance before its current one. */
-function decisionIn({ label, data }: Line): { instance: number; entry: unknown } | null {
-  if (label === "chosen") return { instance: data.instanceNumber!, entry: data.entry };
-  if (!["started", "caught_up", "saved"].includes(label) || data.instanceNumber === 0) return null;
-  return { instance: data.instanceNumber! - 1, entry: label === "saved" ? data.snapshot : data.value };
+function decisionIn({ text }: Line): { instance: number; entry: string } | null {
+  const chosen = /^chosen (\d+) "(.*)"$/.exec(text);
+  if (chosen !== null) return { instance: Number(chosen[1]), entry: chosen[2]! };
+  const held = /^(?:node .* is at|caught up to|saved) @(\d+), value "(.*?)"/.exec(text);
+  return held && { instance: Number(held[1]) - 1, entry: held[2]! };
 }
 
 /** Returns the entry of each instance, and fails if one was printed with two. */
@@ -162,17 +146,25 @@ systemTest("the example prints its traffic, and needs no prepare for the second 
   }
   assertEquals([...agreedEntries(example.lines)], [[0, "one"], [1, "two"]]);
 
-  const printed = (pattern: RegExp, type: string, instance: number) =>
-    example.lines.some(({ label, data }) =>
-      pattern.test(label) && data.type === type && data.instanceNumber === instance
-    );
-  for (const [pattern, type] of [[/^A ->/, "prepare"], [/<- A$/, "prepare"], [/^A <-/, "promise"]] as const) {
-    assertEquals([printed(pattern, type, 0), printed(pattern, type, 1)], [true, false], `${pattern} ${type}`);
-  }
-  for (const [pattern, type] of [[/^A ->/, "accept"], [/<- A$/, "accept"], [/-> A$/, "accepted"]] as const) {
-    assertEquals([printed(pattern, type, 0), printed(pattern, type, 1)], [true, true], `${pattern} ${type}`);
-  }
-  assert(example.lines.some(({ label, data }) => label === "A <- client" && String(data) === "one"));
+  const assertShows = (name: string, wanted: readonly string[]) => {
+    const printed = example.lines.filter(({ node }) => node === name).map(({ text }) => text);
+    assert(hasLines(printed, wanted), printed.join("\n"));
+  };
+  assertShows("A", [
+    '<- client request to set "one"',
+    "-> B prepare 1.A @0",
+    "<- ... promise 1.A @0, accepted none",
+    '-> B accept 1.A @0 "one"',
+    "<- ... accepted 1.A @0",
+    'chosen 0 "one"',
+    '-> B accept 1.A @1 "two"; @0 chose 1.A',
+  ]);
+  assertShows("B", [
+    '<- A accept 1.A @0 "one"',
+    'saved @0, value null, promised 1.A, accepted 1.A "one"',
+    "-> A accepted 1.A @0",
+  ]);
+  assertEquals(example.lines.filter(({ text }) => /(prepare|promise) \S+ @1/.test(text) || text.length > 80), []);
 });
 
 systemTest("the example carries on when one node is killed, which catches up after its restart", async () => {
@@ -185,11 +177,7 @@ systemTest("the example carries on when one node is killed, which catches up aft
   await example.request("B", "two");
   await example.untilKnown("two", ["B", "C"]);
   await example.start("A");
-  const { data } = await example.until(
-    "A catches up",
-    ({ node, label, data }) => node === "A" && label === "caught_up" && data.value === "two",
-  );
-  assertEquals(data.instanceNumber, 2);
+  await example.until("A catches up", ({ node, text }) => node === "A" && text === 'caught up to @2, value "two"');
 
   // Every quorum now includes the restarted node.
   await example.kill("B");
@@ -205,10 +193,10 @@ longTest("the example keeps every decision when all nodes are killed during prop
     // Each node gets two values, so the nodes compete before and after the first decision.
     let since = example.lines.length;
     await Promise.all(NAMES.map((name) => example.request(name, `first at ${name} before ${type}`)));
-    await example.until("a value is chosen", ({ label }) => label === "chosen", since);
+    await example.until("a value is chosen", ({ text }) => text.startsWith("chosen "), since);
     since = example.lines.length;
     await Promise.all(NAMES.map((name) => example.request(name, `second at ${name} before ${type}`)));
-    await example.until(`a node sends ${type}`, ({ label, data }) => label.includes("->") && data.type === type, since);
+    await example.until(`a node sends ${type}`, ({ text }) => new RegExp(`^-> . ${type} `).test(text), since);
     await example.kill(...NAMES);
     const latest = Math.max(...agreedEntries(example.lines).keys());
 

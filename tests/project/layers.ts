@@ -43,7 +43,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "paxos/core.ts": [INSTANCE],
   [CHAIN]: [INSTANCE],
   [STRATEGIES]: [INSTANCE, CHAIN],
-  "paxos/example.ts": [CHAIN, STRATEGIES],
+  "paxos/example.ts": [INSTANCE, CHAIN, STRATEGIES],
   // For `invariant`.
   [STATE]: [CHAIN],
   [PROTOCOL]: [INSTANCE, CHAIN, STATE],
