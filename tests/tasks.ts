@@ -94,7 +94,7 @@ async function run([script, , flags = ["-A", "--unstable-net"]]: Task, args: rea
   const signals = os === "windows" ? [] : [...stopSignals(os), "SIGHUP", "SIGQUIT"] as const;
   for (const signal of signals) Deno.addSignalListener(signal, () => child.kill(signal));
   const child = new Deno.Command(Deno.execPath(), {
-    args: ["run", ...flags, "--import-map=src/npm_import_map.json", script, ...args],
+    args: ["run", "--no-prompt", ...flags, "--import-map=src/npm_import_map.json", script, ...args],
   }).spawn();
   return (await child.status).code;
 }

@@ -87,7 +87,9 @@ async function compile(name: string, target: string): Promise<void> {
     Deno.removeSync(cwd, { recursive: true });
   }
   if (code !== 0) {
-    console.error(`error: cannot build dist/${name}. If a download failed, install with npm instead (see the README).`);
+    console.error(
+      `error: cannot build dist/${name}. If a download failed, install with npm (src/docs/guides/install.md).`,
+    );
     Deno.exit(code);
   }
   console.log(`made dist/${name}`);

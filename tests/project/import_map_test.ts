@@ -67,8 +67,10 @@ systemTest("package.json, the documents and the release workflow pin the Deno ve
   }
 });
 
-Deno.test("every task that loads modules uses the npm import map, or the typed one to check types", () => {
-  for (const [name, task] of Object.entries(deno.tasks)) {
+Deno.test("tasks use the npm import map, or the typed one to check types, unless they need JSR anyway", () => {
+  const { compile, release, ...others } = deno.tasks;
+  for (const { command } of [compile, release]) assert(!command.includes("--import-map"), command);
+  for (const [name, task] of Object.entries(others)) {
     for (const command of task.command.split("&&")) {
       const loads = /^\s*deno (run|test|check|doc|compile) /.test(command);
       const path = command.includes("deno check ") ? "tests/std/import_map.json" : "src/npm_import_map.json";

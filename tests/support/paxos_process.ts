@@ -1,5 +1,6 @@
+import { fromFileUrl } from "@std/path";
 import { linesOf } from "../../src/cli/shared/lines.ts";
-import { selfCommand, V8_FLAGS } from "../../src/cli/shared/self.ts";
+import { quoted, selfCommand, V8_FLAGS } from "../../src/cli/shared/self.ts";
 
 /** Number of output lines kept for error messages. */
 const TAIL_LINES = 20;
@@ -122,4 +123,13 @@ export async function runPaxos(
   }
   const { code, stdout, stderr } = await child.output();
   return { code, stdout: new TextDecoder().decode(stdout), stderr: new TextDecoder().decode(stderr) };
+}
+
+/** Returns the shell command that starts the checkout as the npm launcher does: with the flags of the shebang line. */
+export function launcherCommand(): string {
+  const [main, map] = ["main.ts", "src/npm_import_map.json"].map((path) =>
+    fromFileUrl(import.meta.resolve(`../../${path}`))
+  );
+  const flags = /^#!.* deno (run .*)$/m.exec(Deno.readTextFileSync(main!))![1]!.split(" ");
+  return [Deno.execPath(), ...flags, "--no-config", `--import-map=${map}`, main!].map(quoted).join(" ");
 }

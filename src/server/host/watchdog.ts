@@ -35,7 +35,8 @@ export class Watchdog {
   readonly #thread: Worker;
 
   constructor(lastWords: string = LAST_WORDS) {
-    this.#thread = new Worker(THREAD, { eval: true, workerData: { leftMs: this.#leftMs, lastWords } });
+    // By default, a worker copies the whole environment, for which Deno would ask the user's permission.
+    this.#thread = new Worker(THREAD, { eval: true, env: {}, workerData: { leftMs: this.#leftMs, lastWords } });
   }
 
   /** Starts the countdown anew, or stops it if the limit is `Infinity`. The limit's own timer fires a little late. */
