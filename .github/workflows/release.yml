@@ -1,11 +1,13 @@
-# A tag such as v1.2.3 publishes the package, the executables and the lab. A manual run builds and tests everything but
-# publishes nothing. Before publishing for the first time:
+# A tag such as v1.2.3 publishes the executables, the npm packages as files, and the lab. A manual run builds and tests
+# everything but publishes nothing. Before publishing for the first time:
 #
 # 1. Make the repository public on GitHub, and link its releases from the README and the install guide.
-# 2. Create @paxos/paxos on JSR, and link it to the repository. If the scope is taken, rename it everywhere.
-# 3. Set the Pages source to "GitHub Actions", and let v* tags deploy to github-pages.
-# 4. Link https://OWNER.github.io/REPO/#lesson-copies from the README.
-# 5. Start this workflow manually for a dry run.
+# 2. Set the Pages source to "GitHub Actions", and let v* tags deploy to github-pages.
+# 3. Link https://OWNER.github.io/REPO/#lesson-copies from the README.
+# 4. Start this workflow manually for a dry run.
+#
+# To publish on JSR too, create @paxos/paxos there, link it to the repository, and set the repository variable
+# PUBLISH_TO_JSR to true. If the scope is taken, rename it everywhere.
 name: release
 
 on:
@@ -20,7 +22,7 @@ jobs:
   soak:
     uses: ./.github/workflows/soak.yml
 
-  build:
+  packages:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
@@ -36,9 +38,20 @@ jobs:
         with:
           node-version: 22
       - run: .ci/run
-      - run: deno task release
       - run: deno task package
-      # The tasks take the standard library from npm, without its types. The package uses the real one.
+      - uses: actions/upload-artifact@v6
+        with:
+          name: packages
+          path: dist/paxos-*.tgz
+
+  # The tests and the npm packages run a third party's copy of the standard library, so they get another host.
+  executables:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - run: npm install --global --no-fund --no-audit deno@2.9.6
+      - run: deno task release
       - run: deno check main.ts src
       - run: deno publish --dry-run --allow-dirty
       - uses: actions/upload-artifact@v6
@@ -50,7 +63,7 @@ jobs:
           path: dist/lab
 
   smoke:
-    needs: build
+    needs: executables
     strategy:
       fail-fast: false
       matrix:
@@ -74,15 +87,40 @@ jobs:
       - run: chmod +x dist/paxos-*
       - run: tests/release/smoke.sh "dist/${{ matrix.file }}"
 
-  # The package first: if that fails, nothing is public. A retry skips a version that is already published.
   publish:
     # A manual run can also be started on a tag.
     if: github.event_name == 'push' && github.ref_type == 'tag'
-    needs: [smoke, soak]
+    needs: [packages, smoke, soak]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       contents: write
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v7
+        with:
+          name: dist
+          path: dist
+      - uses: actions/download-artifact@v7
+        with:
+          name: packages
+          path: packages
+      - name: Publish the files with their checksums, and the section of the changelog
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          mv packages/paxos-*.tgz dist
+          (cd dist && sha256sum paxos-* >SHA256SUMS)
+          awk -v version="[${GITHUB_REF_NAME#v}]" '/^## / { on = $2 == version; next } on' CHANGELOG.md |
+            gh release create "$GITHUB_REF_NAME" dist/paxos-* dist/SHA256SUMS --verify-tag --notes-file -
+
+  jsr:
+    if: vars.PUBLISH_TO_JSR == 'true'
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: read
       id-token: write
     steps:
       - uses: actions/checkout@v5
@@ -93,12 +131,6 @@ jobs:
       - name: Fill in the commit for `paxos --version`
         run: git archive HEAD src/version.ts | tar -x
       - run: npx -y deno@2.9.6 publish --allow-dirty
-      - name: Publish the executables, with the section of the changelog
-        env:
-          GH_TOKEN: ${{ github.token }}
-        run: |
-          awk -v version="[${GITHUB_REF_NAME#v}]" '/^## / { on = $2 == version; next } on' CHANGELOG.md |
-            gh release create "$GITHUB_REF_NAME" dist/paxos-* dist/SHA256SUMS --verify-tag --notes-file -
 
   lab:
     needs: publish
