@@ -1,6 +1,6 @@
 // Runs the command blocks that the documents mark as long.
 import { assert } from "../assert.ts";
-import { hasPermissions, systemTest } from "../permissions.ts";
+import { hasPermissions, SCRIPT, systemTest } from "../permissions.ts";
 import { DocSession } from "../support/doc_session.ts";
 import { stepsOf } from "../support/doc_steps.ts";
 import { documents } from "../support/documents.ts";
@@ -15,5 +15,5 @@ for (const { path, steps } of pages) {
   systemTest(`the long commands in ${path} behave as documented`, async () => {
     await using session = new DocSession();
     for (const step of steps) await session.run(step);
-  });
+  }, { needs: [SCRIPT] });
 }

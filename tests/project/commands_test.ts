@@ -1,6 +1,6 @@
 // Runs the commands in each document and compares their output with what the document shows.
 import { assert, assertEquals, assertThrows } from "../assert.ts";
-import { hasPermissions, longTest, systemTest } from "../permissions.ts";
+import { hasPermissions, longTest, SCRIPT, systemTest } from "../permissions.ts";
 import { DocSession, writeImportMap } from "../support/doc_session.ts";
 import { expectedOutput, hasLines, type Step, stepsOf } from "../support/doc_steps.ts";
 import { documents } from "../support/documents.ts";
@@ -13,7 +13,7 @@ async function follow(steps: readonly Step[]): Promise<void> {
 for (const document of hasPermissions ? documents() : []) {
   const steps = stepsOf(document).filter((step) => !("isLong" in step && step.isLong));
   if (!steps.some(({ kind }) => kind === "commands" || kind === "program")) continue;
-  const needs = /^curl .*localhost/m.test(document.text) ? ["curl"] : [];
+  const needs = /^curl .*localhost/m.test(document.text) ? [SCRIPT, "curl"] : [SCRIPT];
   const test = document.path === "README.md" ? systemTest : longTest;
   test(`the commands in ${document.path} behave as documented`, () => follow(steps), { needs });
 }
@@ -29,6 +29,7 @@ longTest("every program in the documents type-checks", async () => {
     for (const step of documents().flatMap(stepsOf)) {
       if (step.kind === "file" && step.name.endsWith(".ts")) {
         await Deno.writeTextFile(`${folder}/${step.name}`, step.text);
+        if (step.name.endsWith("_test.ts")) files.push(`${folder}/${step.name}`);
       }
     }
     const args = ["check", "--no-config", "--unstable-net", `--import-map=${writeImportMap(folder)}`, ...files];
@@ -39,7 +40,7 @@ longTest("every program in the documents type-checks", async () => {
   }
 });
 
-systemTest("a document session fails on an unexpected exit code or output", async () => {
+systemTest("a document session fails on an unexpected exit code, output or prompt", async () => {
   const document = (text: string) => stepsOf({ path: "x.md", text });
   await follow(document("```sh\necho one; echo two # two\n```\n\n```text\n...\ntwo\n```\n"));
   for (
@@ -48,6 +49,8 @@ systemTest("a document session fails on an unexpected exit code or output", asyn
       ["<!-- test: exit 1 -->\n\n```sh\ntrue\n```\n", "exited with code 0, expected 1"],
       ["```sh\necho one\n```\n\n```text\ntwo\n```\n", "the document shows:\ntwo"],
       ["```sh\necho one # two\n```\n", "the document shows:\ntwo"],
+      ["```sh\ndeno eval 'Deno.exit(Number(Deno.stdin.isTerminal() && Deno.stderr.isTerminal()))'\n```\n", "code 1"],
+      ["```sh\necho 'Deno.env.toObject()' >ask.js; deno run --no-config ask.js\n```\n", "prompt: Deno requests env"],
       ["```sh\npaxos serve D\n```\n", "There is no node"],
       ["```sh\npaxos frobnicate\n```\n", "exited with code 2, expected 0"],
       ['```ts\nimport "no-such-thing";\n```\n', "exited with code 1, expected 0"],
@@ -56,7 +59,7 @@ systemTest("a document session fails on an unexpected exit code or output", asyn
     const error = await follow(document(text)).then(() => null, (error: Error) => error);
     assert(error?.message.includes(message), `${text}: ${error?.message}`);
   }
-});
+}, { needs: [SCRIPT] });
 
 Deno.test("hasLines matches lines in order, with ellipses and numbers as wildcards", () => {
   const printed = ["chosen 3 x", "A  3  x", "B  3  x", "healthy"];

@@ -1,12 +1,14 @@
-// Executes the steps of a document (see doc_steps.ts) in a temporary directory, with its own cluster.
+// Executes the steps of a document (see doc_steps.ts) in a temporary directory, with its own cluster. Each command
+// has a terminal, as it has for a reader.
 import { fromFileUrl } from "@std/path";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
-import { linesOf } from "../../src/cli/shared/lines.ts";
-import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
+import { quoted } from "../../src/cli/shared/self.ts";
 import deno from "../../deno.json" with { type: "json" };
 import map from "../../src/npm_import_map.json" with { type: "json" };
 import { expectedOutput, hasLines, type Step } from "./doc_steps.ts";
+import { launcherCommand } from "./paxos_process.ts";
+import { TerminalProcess } from "./pseudo_terminal.ts";
 import { HANG_MS, until } from "./until.ts";
 
 const ROOT = new URL("../../", import.meta.url);
@@ -15,6 +17,7 @@ const COMMAND_TIMEOUT_MS = 120_000;
 const SINGLE_NODE_MS = 3000;
 /** Addresses in documents, which are replaced with free loopback ports. */
 const ADDRESSES = /\b(?:localhost|127\.0\.0\.1|10\.0\.0\.\d+):(\d{4})\b|(?<=--(?:http|port) )(\d{4})\b/g;
+const BACKGROUND_JOB = / &( |$)/;
 const INSTANCE = /(?<=explain |--expect-instance |--from |after=)\d+/g;
 const CONFIGURED = /("?)host\1: "([\d.]+)", \1port\1: (\d+)/g;
 
@@ -22,7 +25,8 @@ const CONFIGURED = /("?)host\1: "([\d.]+)", \1port\1: (\d+)/g;
 export class DocSession implements AsyncDisposable {
   readonly #folder: string = Deno.makeTempDirSync({ prefix: "paxos-doc-" });
   readonly #environment: Record<string, string>;
-  readonly #nodes = new Map<string, Deno.ChildProcess>();
+  readonly #nodes = new Map<string, TerminalProcess>();
+  readonly #jobs: TerminalProcess[] = [];
   readonly #ports = new Map<string, number>();
   /** Maps instance numbers in the document to the actual ones, so that `explain 3` refers to the same value. */
   readonly #instances = new Map<string, string>();
@@ -36,15 +40,12 @@ export class DocSession implements AsyncDisposable {
       return [name, { host: "127.0.0.1", port: this.#portFor("127.0.0.1", 1234 + index) }];
     }));
     Deno.writeTextFileSync(this.#config, JSON.stringify({ cluster: "local", nodes }));
-    // curl shows a progress meter when its output is a pipe.
-    Deno.writeTextFileSync(`${this.#folder}/.curlrc`, "silent\n");
-    const { command, args } = selfCommand([], ["--allow-run"]);
-    const paxos = [command, ...args].map(quoted).join(" ");
-    this.#script("paxos", `exec ${paxos} "$@"`);
+    this.#script("paxos", `exec ${launcherCommand()} "$@"`);
     // Tasks that wrap the program run in the session's directory, and all others in the checkout.
     this.#script(
       "deno",
       `case "$*" in run*=src/*) cd ${quoted(fromFileUrl(ROOT))} ;; esac
+       [ "$1" != test ] || set -- "$@" --no-check --no-config --import-map=${quoted(writeImportMap(this.#folder))}
        [ "$1" = task ] || exec ${quoted(Deno.execPath())} "$@"
        shift; [ "$1" != --quiet ] || shift
        case $1 in paxos) shift ;; serve|demo|lab) ;; *) cd ${quoted(fromFileUrl(ROOT))} && exec ${
@@ -89,6 +90,8 @@ export class DocSession implements AsyncDisposable {
       }
       case "output":
         return this.#expect(step.lines);
+      case "traffic":
+        return await this.#expectTraffic(step.node, step.lines);
       case "program": {
         this.#write("program.ts", step.text);
         const line = `deno run -A --no-check --no-config --unstable-net --import-map='${
@@ -105,6 +108,7 @@ export class DocSession implements AsyncDisposable {
           const node = /^(?:paxos|deno task paxos|(?:npx -y )?deno\S* task) serve (\w+)/.exec(line)?.[1];
           if (line.startsWith("paxos serve --dev")) await this.#start("A", `env TMPDIR=.. ${line} --http 8080`);
           else if (node !== undefined && step.exit === 0 && !step.interrupt) await this.#start(node, line);
+          else if (BACKGROUND_JOB.test(line)) await this.#startJob(line);
           else {
             await this.#settle();
             const before = this.#printed.length;
@@ -117,8 +121,9 @@ export class DocSession implements AsyncDisposable {
 
   /** Kills the nodes and removes the files. */
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const name of [...this.#nodes.keys()]) await this.#kill(name);
-    Deno.removeSync(this.#folder, { recursive: true });
+    await using cleanup = new AsyncDisposableStack();
+    cleanup.defer(() => Deno.removeSync(this.#folder, { recursive: true }));
+    for (const running of [...this.#nodes.values(), ...this.#jobs]) cleanup.defer(() => running.kill());
   }
 
   #expect(lines: readonly string[], from = 0): void {
@@ -131,22 +136,27 @@ export class DocSession implements AsyncDisposable {
     throw new Error(`the document shows:\n${lines.join("\n")}\nbut it printed:\n${printed.join("\n")}`);
   }
 
+  async #expectTraffic(name: string, lines: readonly string[]): Promise<void> {
+    await until(`node ${name} prints:\n${lines.join("\n")}`, () => this.#nodes.get(name)!.lines, {
+      // The order depends on which peer replies first.
+      holds: (printed) => lines.every((line) => hasLines(printed, [line])),
+    });
+  }
+
   async #start(name: string, line: string): Promise<void> {
     await this.#kill(name);
     const node = this.#spawn(`exec ${line}`);
     this.#nodes.set(name, node);
     this.#isSettled = false;
-    const listens = Promise.withResolvers<void>();
-    const output: string[] = [];
-    const readings = [node.stdout, node.stderr].map(async (stream) => {
-      for await (const text of linesOf(stream)) {
-        if (output.length < 20) output.push(text);
-        if (/listen/.test(text)) listens.resolve();
-      }
-    });
-    // Wait for end of output rather than for exit, so that the error includes the last lines.
-    Promise.all(readings).then(() => listens.reject(new Error(`${line}\nexited:\n${output.join("\n")}`)));
-    await withTimeout(line, listens.promise);
+    await withTimeout(node, node.shows((lines) => lines.some((text) => /listen/.test(text))));
+  }
+
+  /** Keeps the line's terminal open, because closing it would end the job in its background. */
+  async #startJob(line: string): Promise<void> {
+    await this.#settle();
+    const job = this.#spawn(`${line}\necho started; wait`);
+    this.#jobs.push(job);
+    await withTimeout(job, job.shows((lines) => lines.includes("started")));
   }
 
   /** Waits until new nodes vote and have caught up, as they would before a person types the next command. */
@@ -171,23 +181,13 @@ export class DocSession implements AsyncDisposable {
   }
 
   async #line(line: string, exit: number, interrupt: boolean): Promise<void> {
-    // Merging the streams preserves their order. They stay separate for an interrupt, which waits for stdout.
-    const child = this.#spawn(interrupt ? `exec ${line}` : `exec 2>&1; ${line}`);
-    let isInterrupted = false;
-    const read = async (stream: ReadableStream<Uint8Array>, onLine: () => void): Promise<void> => {
-      for await (const text of linesOf(stream.pipeThrough(newlineAtEnd()))) {
-        this.#printed.push(text);
-        onLine();
-      }
-    };
-    const interruptOnce = () => {
-      if (interrupt && !isInterrupted) child.kill("SIGINT");
-      isInterrupted = true;
-    };
-    const [{ code }] = await withTimeout(
-      line,
-      Promise.all([child.status, read(child.stdout, interruptOnce), read(child.stderr, () => {})]),
-    );
+    await using command = this.#spawn(interrupt ? `exec ${line}` : line);
+    if (interrupt) {
+      await withTimeout(command, command.shows((lines) => hasLines(lines, expectedOutput(line))));
+      await command.interrupt();
+    }
+    const code = await withTimeout(command, command.exited);
+    this.#printed.push(...command.lines);
     if (code !== exit && !interrupt) {
       throw new Error(`${line}\nexited with code ${code}, expected ${exit}:\n${this.#printed.slice(-20).join("\n")}`);
     }
@@ -196,13 +196,7 @@ export class DocSession implements AsyncDisposable {
   async #kill(name: string): Promise<void> {
     const node = this.#nodes.get(name);
     this.#nodes.delete(name);
-    try {
-      node?.kill("SIGKILL");
-    } catch (error) {
-      // The process has already exited.
-      if (!(error instanceof TypeError)) throw error;
-    }
-    await node?.status;
+    await node?.kill();
   }
 
   #deleteState(name: string): void {
@@ -223,18 +217,11 @@ export class DocSession implements AsyncDisposable {
     if (name === "paxos.json") this.#environment.PAXOS_CONFIG = "";
   }
 
-  #spawn(line: string): Deno.ChildProcess {
+  #spawn(line: string): TerminalProcess {
     // Paths in documents are relative to the repository root.
     const command = this.#localize(line).replaceAll(/(?<= )tests\//g, `${quoted(fromFileUrl(ROOT))}tests/`)
       .replace(INSTANCE, (number) => this.#instances.get(number) ?? number);
-    return new Deno.Command("bash", {
-      args: ["-c", command],
-      cwd: this.directory,
-      env: this.#environment,
-      stdin: "null",
-      stdout: "piped",
-      stderr: "piped",
-    }).spawn();
+    return new TerminalProcess(command, { cwd: this.directory, env: this.#environment });
   }
 
   /** Replaces a document's system paths and addresses with those of this session. */
@@ -284,17 +271,13 @@ export function writeImportMap(folder: string): string {
   return path;
 }
 
-/** `curl` and `get --raw` print no newline after a value. */
-function newlineAtEnd(): TransformStream<Uint8Array, Uint8Array> {
-  return new TransformStream({ flush: (out) => out.enqueue(new TextEncoder().encode("\n")) });
-}
-
-async function withTimeout<T>(what: string, promise: Promise<T>): Promise<T> {
+async function withTimeout<T>({ line, lines }: TerminalProcess, promise: Promise<T>): Promise<T> {
   const timeout = Promise.withResolvers<never>();
-  const timer = setTimeout(
-    () => timeout.reject(new Error(`${what}\ntimed out after ${COMMAND_TIMEOUT_MS / 1000} s`)),
-    COMMAND_TIMEOUT_MS,
-  );
+  const timer = setTimeout(() => {
+    timeout.reject(
+      new Error(`${line}\ntimed out after ${COMMAND_TIMEOUT_MS / 1000} s:\n${lines.slice(-20).join("\n")}`),
+    );
+  }, COMMAND_TIMEOUT_MS);
   try {
     return await Promise.race([promise, timeout.promise]);
   } finally {

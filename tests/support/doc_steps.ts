@@ -8,7 +8,8 @@
 // - `kill B`: send SIGKILL to node B. `wipe B` also deletes its state.
 // - `file NAME`: write the next block to this file. `merge NAME` merges it into the file's JSON.
 // - `exit 1`: the last command of the next block exits with this code instead of 0.
-// - `interrupt`: the last command of the next block gets SIGINT after its first line of output.
+// - `interrupt`: the last command of the next block gets Ctrl+C once it has printed its expected output.
+// - `traffic B`: the next block has lines that node B has printed.
 // - `long`: run the next block only in the long suite.
 // - `skip REASON`: do not run the next block.
 import type { Document } from "./documents.ts";
@@ -23,6 +24,7 @@ export type Step =
   }
   | { readonly kind: "program"; readonly text: string; readonly interrupt: boolean }
   | { readonly kind: "output"; readonly lines: readonly string[]; readonly isLong: boolean }
+  | { readonly kind: "traffic"; readonly node: string; readonly lines: readonly string[] }
   | { readonly kind: "file" | "merge"; readonly name: string; readonly text: string }
   | { readonly kind: "serve" | "kill" | "wipe"; readonly node: string };
 
@@ -34,6 +36,7 @@ export function stepsOf({ path, text }: Document): Step[] {
   let isLong = false;
   let skip = false;
   let file: { readonly kind: "file" | "merge"; readonly name: string } | null = null;
+  let trafficOf: string | null = null;
   // An output block inherits these from the preceding command block.
   let before = { isSkipped: false, isLong: false };
   for (const [, directive, language, code] of text.matchAll(/<!-- test: (.*?) -->|^```(\w*)\n([\s\S]*?)^```/gm)) {
@@ -43,6 +46,7 @@ export function stepsOf({ path, text }: Document): Step[] {
         steps.push({ kind: word, node: argument });
       } else if (word === "exit") exit = Number(argument);
       else if (word === "file" || word === "merge") file = { kind: word, name: argument };
+      else if (word === "traffic" && argument !== "") trafficOf = argument;
       else if (word === "interrupt") interrupt = true;
       else if (word === "long") isLong = true;
       else if (word === "skip" && argument !== "") skip = true;
@@ -53,6 +57,7 @@ export function stepsOf({ path, text }: Document): Step[] {
     if (language === "text") [skip, isLong] = [skip || before.isSkipped, before.isLong];
     if (!skip) {
       if (file !== null) steps.push({ ...file, text: code! });
+      else if (trafficOf !== null) steps.push({ kind: "traffic", node: trafficOf, lines });
       else if (language === "sh") steps.push({ kind: "commands", lines: joined(lines), exit, interrupt, isLong });
       else if (language === "text") steps.push({ kind: "output", lines, isLong });
       else if (language === "ts" && code!.startsWith("import ")) {
@@ -60,7 +65,7 @@ export function stepsOf({ path, text }: Document): Step[] {
       }
     }
     before = { isSkipped: skip, isLong };
-    [exit, interrupt, isLong, skip, file] = [0, false, false, false, null];
+    [exit, interrupt, isLong, skip, file, trafficOf] = [0, false, false, false, null, null];
   }
   return steps;
 }
