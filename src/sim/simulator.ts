@@ -91,6 +91,7 @@
  * @module
  */
 export { Search } from "./storms/search.ts";
+export { type SentMessage, TestCluster } from "./world/test_cluster.ts";
 export type { Genes, /** @deprecated */ runStorm, Storm, StormResult, Subject } from "./storms/storm.ts";
 export type { ExtraFault } from "./faults/extra_faults.ts";
 export type { Program } from "./world/protocol_v1.ts";

@@ -15,7 +15,7 @@ export class ChainChecker implements Checker {
    * below it.
    */
   sent(name: string, message: PeerMessage): null {
-    if ("instanceNumber" in message) {
+    if ("instanceNumber" in message && message.instanceNumber !== undefined) {
       this.#highestSent.set(name, Math.max(message.instanceNumber, this.#highestSent.get(name) ?? 0));
     }
     return null;
