@@ -46,8 +46,8 @@ systemTest("npm installs and removes the program's package", async () => {
 }, { needs });
 
 // One smoke test is enough, because all three sources install the files that package.json lists.
-repeatedTest("npm installs the program from a checkout, as in the README, and it passes the smoke test", async () => {
-  const source = /^npm install -g --prefix \S+ (.*)$/m.exec(read("README.md").text)![1]!.split(" ");
+repeatedTest("npm installs the program from a checkout, as in the guide, and it passes the smoke test", async () => {
+  const source = /^npm install -g --prefix \S+ (.*)$/m.exec(read("src/docs/guides/install.md").text)![1]!.split(" ");
   await installAndRemove(source, { smoke: true });
 }, { needs });
 

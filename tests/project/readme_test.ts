@@ -14,7 +14,7 @@ import { anchorsOf, blocksOf, documents, exists, linksOf, read, sectionOf } from
 const root = new URL("../../", import.meta.url);
 
 systemTest("the demo prints the transcript in the README", async () => {
-  const [shown] = blocksOf(read("README.md"), "console");
+  const shown = blocksOf(read("README.md"), "console").find((block) => block.startsWith("> "));
   const typed = [...shown!.matchAll(/^> (.*)$/gm)].map(([, line]) => line!);
   assert(typed.length >= 4, shown);
   const printed: string[] = [];
