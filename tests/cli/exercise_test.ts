@@ -210,3 +210,23 @@ longTest(
 );
 
 longTest("all five answers run as a real cluster that elects a new master after kill -9", () => surviveKill());
+
+longTest("exercise serve blames the starter file that miscounts, and not the correct answers", async () => {
+  using folder = new Folder();
+  await folder.run("counting");
+  for (const name of ["acceptor", "resolution"] as const) Deno.writeTextFileSync(folder.pathOf(name), CORRECT[name]);
+  const ports = ["--ports", freePorts(3).join(",")];
+  const node = new PaxosProcess(["exercise", "serve", "A", "--dir", folder.path, ...ports]);
+  const processes = [node];
+  const watchdog = setTimeout(() => node.kill(), 60_000);
+  try {
+    await node.line(/To propose/);
+    // Without peers, A repeats its prepare and counts its own promise twice.
+    processes.push(new PaxosProcess(["exercise", "propose", "A", "hello", ...ports]));
+    assertEquals(await node.exited, 2, node.tail);
+    assertMatch(node.tail, /error: .*6_counting.ts:\d+: A counted a quorum of promises/);
+  } finally {
+    clearTimeout(watchdog);
+    await Promise.all(processes.map((process) => process.kill()));
+  }
+});

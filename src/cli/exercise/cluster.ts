@@ -22,7 +22,9 @@ import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { asTyped } from "../shared/self.ts";
-import { answerDirectory, blame, DIRECTORY, findExercise, loadAnswers, partsOf } from "./files.ts";
+import { blame } from "./blame.ts";
+import { answerDirectory, DIRECTORY, findExercise, loadAnswers, partsOf } from "./files.ts";
+import { firstMissedGoal } from "./verdict.ts";
 
 type State = DurableState<Entry, readonly Entry[]>;
 
@@ -86,7 +88,10 @@ export const serve: Command = command({
     } catch (error) {
       timers.clear();
       socket.close();
-      stop(error instanceof StateError ? error : blame(error, answers));
+      if (error instanceof StateError) return stop(error);
+      if (answers.length > 1) say(`${name} has stopped with an error. Grading each answer to find the cause...`);
+      // Grading throws if an answer has an endless loop, and that error names the file too.
+      Promise.try(() => blame(error, answers, firstMissedGoal)).then(stop, stop);
     }
   };
 

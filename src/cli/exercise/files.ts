@@ -1,7 +1,7 @@
 // The starter files, and the answers that a learner makes of them.
 import { basename, resolve } from "node:path";
 import { within } from "../../system/platform/within.ts";
-import { MalformedAnswer, partOf, ROLE_FUNCTIONS } from "../../learn/exercises/answer.ts";
+import { partOf, ROLE_FUNCTIONS } from "../../learn/exercises/answer.ts";
 import { type Exercise, EXERCISES } from "../../learn/exercises/catalog.ts";
 import type { PartName, Strategy } from "../../learn/exercises/parts.ts";
 import { ConfigurationError, isNamed, osReason, UsageError } from "../../system/platform/errors.ts";
@@ -139,18 +139,4 @@ export async function loadAnswers(directory: string | undefined, among = EXERCIS
 
 export function partsOf(answers: readonly Answer[]): Partial<Record<PartName, Strategy>> {
   return Object.fromEntries(answers.map(({ exercise, part }) => [exercise.name, part]));
-}
-
-/** Converts an error that a node threw to one that names the line, in whichever answer is nearest to the throw. */
-export function blame(error: unknown, answers: readonly Answer[]): Error {
-  const culprit = error instanceof MalformedAnswer ? error.culprit : undefined;
-  for (const { path } of culprit === undefined ? [] : answers) {
-    const place = findInSources(path, (line) => line.includes(culprit!));
-    if (place !== null) {
-      return new UserFileError(`${formatPlace(place, path)}: ${(error as Error).message}`, { cause: error });
-    }
-  }
-  const stack = error instanceof Error ? error.stack ?? "" : "";
-  const depth = ({ path }: Answer) => stack.indexOf(path.split(/[\\/]/).at(-1)!) >>> 0;
-  return userFileError(error, answers.toSorted((a, b) => depth(a) - depth(b))[0]!.path);
 }

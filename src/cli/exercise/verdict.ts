@@ -5,11 +5,12 @@ import { storyOf } from "../../learn/exercises/narration.ts";
 import type { Story } from "../../learn/exercises/story.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { withoutRealTime } from "../../server/user_code/user_file.ts";
+import { blame } from "./blame.ts";
 import { confine } from "./confine.ts";
-import { type Answer, blame, partsOf } from "./files.ts";
+import { type Answer, partsOf } from "./files.ts";
 import { withinCpuTime } from "./cpu_limit.ts";
 
-/** The CPU time that one goal may take. The slowest goal normally takes a second or two. */
+/** The CPU time that one goal may take. The slowest goal normally takes about five seconds. */
 const GOAL_CPU_MS = 30_000;
 /** How many lines of the answer's own output one event of a story shows. */
 const MAX_PRINTED_LINES = 3;
@@ -39,11 +40,16 @@ export function* judge(
     const { runs, cost, failure } = gradeSafely(goal, answers, GOAL_CPU_MS, seed);
     const shippedCost = goal.cost === undefined ? null : grade(goal, {}, undefined, seed).cost;
     const thrown = failure?.run.thrown ?? null;
-    const error = thrown && blame(thrown.error, answers);
+    const error = thrown && blame(thrown.error, answers, firstMissedGoal);
     const story = failure && storyOf(`${title}: ${goal.name}`, failure, error?.message.split("\n")[0] ?? goal.hint);
     yield { goal, runs, cost, shippedCost, story, error };
     if (error !== null) return;
   }
+}
+
+/** Grades one answer with shipped parts for the rest, until it misses a goal. */
+export function firstMissedGoal(answer: Answer): Goal | undefined {
+  return answer.exercise.goals.find((goal) => gradeSafely(goal, [answer]).failure !== null);
 }
 
 /** Grades with real time forbidden, the answer's output captured, and a limit in case of an endless loop. */

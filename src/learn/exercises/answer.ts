@@ -6,12 +6,18 @@ import { type Counter, installCounter } from "./counter.ts";
 import { ExerciseChain } from "./exercise_chain.ts";
 import type { PartName, Strategy } from "./parts.ts";
 
+/** A function of an answer that has returned a wrong result. */
+export interface Culprit {
+  readonly part: PartName;
+  readonly method: string;
+}
+
 /** An answer that does not have the shape that its starter file has. */
 export class MalformedAnswer extends Error {
   /**
    * `culprit` names the function at fault if it has already returned, because the stack trace then does not show it.
    */
-  constructor(message: string, readonly culprit?: string) {
+  constructor(message: string, readonly culprit?: Culprit) {
     super(message);
   }
 }
@@ -40,7 +46,8 @@ export function partOf(name: PartName, exports: Exports): Strategy {
       override nextEntry(): unknown {
         const entry = super.nextEntry();
         if (entry !== undefined) return entry;
-        throw new MalformedAnswer("nextEntry returned undefined. Return an entry, or null", "nextEntry");
+        const culprit = { part: name, method: "nextEntry" };
+        throw new MalformedAnswer("nextEntry returned undefined. Return an entry, or null", culprit);
       }
     };
 }
@@ -70,7 +77,8 @@ function countingOf(exports: Exports): Strategy {
   }
   const checked = (method: keyof Counter, result: unknown): boolean => {
     if (typeof result === "boolean") return result;
-    throw new MalformedAnswer(`${method} returned ${JSON.stringify(result)}. Return true or false`, method);
+    const text = `${method} returned ${JSON.stringify(result)}. Return true or false`;
+    throw new MalformedAnswer(text, { part: "counting", method });
   };
   return changingRoles((instance) => {
     const counter = new Given(instance.quorumSize);
@@ -98,7 +106,7 @@ function rolesOf(exports: Exports): Strategy {
         if (value !== undefined) return value;
         throw new MalformedAnswer(
           "safeValue returned undefined. Return a reported value, or ownValue",
-          "safeValue",
+          { part: "acceptor", method: "safeValue" },
         );
       },
     });
@@ -120,5 +128,6 @@ function checkReply(rule: string, given: unknown): unknown {
   const fields = REPLIES[rule]![reply.type];
   if (fields?.every((field) => reply[field] !== undefined)) return reply;
   const shapes = Object.entries(REPLIES[rule]!).map(([type, names]) => `{ type: "${type}", ${names.join(", ")} }`);
-  throw new MalformedAnswer(`${rule} returned ${JSON.stringify(given)}. Return ${shapes.join(" or ")}`, rule);
+  const text = `${rule} returned ${JSON.stringify(given)}. Return ${shapes.join(" or ")}`;
+  throw new MalformedAnswer(text, { part: "acceptor", method: rule });
 }

@@ -36,5 +36,5 @@ export const COMBINED_GOALS: readonly Goal[] = [
   ...LEASE_GOALS.filter(({ name }) => ["one master", "recovers in time"].includes(name)),
 ].map((goal) => ({
   ...goal,
-  hint: "Each part works alone. Do two share a timer's name, or does one omit a call of super?",
+  hint: "Does each answer meet its goals alone? Then do two share a timer's name, or does one omit a call of super?",
 }));
