@@ -14,9 +14,9 @@ export interface Goal {
   readonly parts: readonly PartName[];
   /**
    * Fixed runs, the same for every seed. Tight limits belong here, because with enough seeds any random backoff is
-   * unlucky once.
+   * unlucky once. `simulate` runs the answer without grading it, for plans that depend on what the answer does.
    */
-  plans?(): Iterable<Plan>;
+  plans?(simulate: (plan: Plan) => Run): Iterable<Plan>;
   /** Random runs, which a correct answer passes whatever the seed. */
   storms?(seed: number): Iterable<Plan>;
   /**
@@ -63,6 +63,8 @@ export interface Grade {
 const STORIES_COMPARED = 5;
 /** The limit on the work for all storms of a goal. The shipped parts need less than half of it. */
 const MAX_STORM_WORK = 5_000_000;
+/** The same limit for the enumerated plans of a goal. An answer that polls reaches it, after about 8 s of CPU time. */
+const MAX_ENUMERATION_WORK = 15_000_000;
 /** The limit on the work for shrinking one storm. */
 const MAX_SHRINK_WORK = 300_000;
 
@@ -82,16 +84,17 @@ export function grade(
     throw new RangeError(`the seed is ${seed}: use an integer from 0 to ${MAX_SEED}`);
   }
   const candidate = { Node: compose(goal.parts, answers), takeOutput };
-  let total = gradePlans(goal, goal.plans?.() ?? [], candidate);
+  const plans = goal.plans?.((plan) => new Simulation(plan, candidate).run()) ?? [];
+  let total = gradePlans(goal, plans, candidate, MAX_ENUMERATION_WORK);
   for (const series of new Set([seed, 0])) {
     if (total.failure !== null || goal.storms === undefined) break;
-    const { runs, failure } = gradePlans(goal, goal.storms(series), candidate);
+    const { runs, failure } = gradePlans(goal, goal.storms(series), candidate, MAX_STORM_WORK);
     total = { runs: total.runs + runs, cost: null, failure };
   }
   return { ...total, failure: total.failure ?? goal.search?.(candidate) ?? null };
 }
 
-function gradePlans(goal: Goal, plans: Iterable<Plan>, candidate: Candidate): Grade {
+function gradePlans(goal: Goal, plans: Iterable<Plan>, candidate: Candidate, maxWork: number): Grade {
   const attempt = (plan: Plan) => {
     const run = new Simulation(plan, candidate).run(goal.isOver);
     return { run, problem: problemOf(goal, run) };
@@ -110,7 +113,7 @@ function gradePlans(goal: Goal, plans: Iterable<Plan>, candidate: Candidate): Gr
     else if (problem !== null) failures.push({ run, problem });
     work += run.work;
     if (goal.compare !== undefined) compared.push(run);
-    if (plan.isStorm && work > MAX_STORM_WORK) break;
+    if (plan.isStorm && work > maxWork) break;
     if (failures.length > 0 && run.work > MAX_SHRINK_WORK / 10) break;
     // Fixed plans continue after a failure, so that the cost covers all of them.
     if (failures.length >= (plan.isStorm ? STORIES_COMPARED : cost === Infinity ? 1 : Infinity)) break;

@@ -19,6 +19,34 @@ export interface HostEnvironment extends BaseOutside {
   observe(node: ExerciseChain, message: Message): void;
 }
 
+/** Reports a node's effects as it makes them. `act` counts each one. */
+class WatchedOutbox extends BaseOutbox {
+  readonly #node: ExerciseChain;
+  readonly #act: () => void;
+  readonly #surroundings: HostEnvironment;
+
+  constructor(node: ExerciseChain, act: () => void, surroundings: HostEnvironment) {
+    super(node.name);
+    this.#node = node;
+    this.#act = act;
+    this.#surroundings = surroundings;
+  }
+
+  override put(effect: BaseEffect): void {
+    this.#act();
+    super.put(effect);
+  }
+
+  override send(to: string, message: Typed, beforeSave?: boolean): void {
+    this.#act();
+    if (!this.#node.voters.includes(to) || typeof message?.type !== "string") {
+      throw new MalformedAnswer(`send(to, message) needs the name of a node, and a message with a type`);
+    }
+    this.#surroundings.observe(this.#node, message as Message);
+    super.send(to, message, beforeSave);
+  }
+}
+
 /** A simulated host, with a disk that survives crashes and saves at once. */
 export class Host {
   /** `null` while the host is down. */
@@ -45,20 +73,7 @@ export class Host {
     const { surroundings } = this;
     const env = { now: () => (act(), this.env.now()), random: () => (act(), this.env.random()) };
     const node = new Node({ name: this.name, env, settings: SETTINGS, voters: this.plan.nodes });
-    const out = new class extends BaseOutbox {
-      override put(effect: BaseEffect): void {
-        act();
-        super.put(effect);
-      }
-      override send(to: string, message: Typed, beforeSave?: boolean): void {
-        act();
-        if (!node.voters.includes(to) || typeof message?.type !== "string") {
-          throw new MalformedAnswer(`send(to, message) needs the name of a node, and a message with a type`);
-        }
-        surroundings.observe(node, message as Message);
-        super.send(to, message, beforeSave);
-      }
-    }(this.name);
+    const out = new WatchedOutbox(node, act, surroundings);
     const offerSoon = node.offerSoon.bind(node);
     Object.assign(node, { out, offerSoon: () => (act(), offerSoon()) });
     node.restore(this.#disk);

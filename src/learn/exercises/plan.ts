@@ -68,9 +68,11 @@ export interface Plan {
   readonly lastNumber?: number;
   readonly steps: readonly Step[];
   readonly untilMs: number;
+  /** Whether an outage may begin at a node that is cut off or paused. By default, such a step is skipped. */
+  readonly hasOverlaps?: boolean;
   /**
-   * Whether it was drawn at random. Only such a plan is shrunk after a failure, because it is still a fair test with
-   * fewer steps.
+   * Whether it was drawn at random or enumerated. Only such a plan is shrunk after a failure, because it is still a
+   * fair test with fewer steps.
    */
   readonly isStorm?: boolean;
 }

@@ -1,6 +1,6 @@
 // The record of a simulated run, which the goals judge and the stories tell.
 import type { BaseMessage } from "../../paxos/chain/messages.ts";
-import type { Entry } from "./exercise_chain.ts";
+import type { Entry, LeaseEntry } from "./exercise_chain.ts";
 import type { Plan } from "./plan.ts";
 import type { StoryMark, StoryMessage } from "./story.ts";
 
@@ -86,4 +86,16 @@ export interface Run {
   readonly wrongStep: Problem | null;
   /** What a node threw. */
   readonly thrown: { readonly error: unknown } | null;
+}
+
+/** Returns the node whose lease was learned in this event, if any. */
+export function leaseLearnedIn({ notes }: RunEvent): string | undefined {
+  const entries = notes.map((note) => note.kind === "chosen" ? note.entry : null);
+  return entries.findLast((entry): entry is LeaseEntry => typeof entry === "object" && entry !== null)?.master;
+}
+
+/** Follows the messages that led to an event back to the timer, request or restart that began them. */
+export function originOf(event: RunEvent, events: readonly RunEvent[]): RunEvent {
+  while (event.kind === "message") event = events[event.sentBy]!;
+  return event;
 }

@@ -170,7 +170,9 @@ export class Simulation implements Run {
   #beginOutage({ kind, node, forMs }: OutageStep): void {
     const name = this.#resolveNodeName(node);
     if (name === undefined || this.#hosts.get(name)!.node === null) return;
-    if (this.#remainingMs(name, kind, "isolate", "pause") > 0) return;
+    // Even with overlaps, a paused node does not crash, because it would restart and act during its pause.
+    const excluding = this.plan.hasOverlaps ? [kind === "crash" ? "pause" : kind] : [kind, "isolate", "pause"] as const;
+    if (this.#remainingMs(name, ...excluding) > 0) return;
     if (kind !== "crash") {
       this.#outageEndsMs.set(name, { ...this.#outageEndsMs.get(name), [kind]: this.nowMs + forMs });
       if (kind === "stall") return;
@@ -186,7 +188,7 @@ export class Simulation implements Run {
   /** Returns how much longer the node suffers an outage of one of these kinds. */
   #remainingMs(name: string, ...kinds: OutageStep["kind"][]): number {
     const endsMs = this.#outageEndsMs.get(name);
-    return endsMs === undefined ? 0 : Math.max(0, ...kinds.map((kind) => (endsMs[kind] ?? 0) - this.nowMs));
+    return kinds.reduce((longest, kind) => Math.max(longest, (endsMs?.[kind] ?? 0) - this.nowMs), 0);
   }
 
   /** Schedules an input of a node. Outages of these kinds hold it back. */
@@ -236,32 +238,38 @@ export class Simulation implements Run {
   }
 
   #send(from: string, to: string, sent: Message): void {
-    const link = `${from} ${to} ${sent.type}`;
-    const nth = this.#sentCounts.get(link) ?? 0;
-    this.#sentCounts.set(link, nth + 1);
-    const origin = { from, sentBy: this.#currentEvent.index, sentMs: this.nowMs };
-    this.sendings.push({ atMs: this.nowMs, type: sent.type, sentBy: origin.sentBy });
+    const sentBy = this.#currentEvent.index;
+    const sentMs = this.nowMs;
+    this.sendings.push({ atMs: sentMs, type: sent.type, sentBy });
     for (const step of this.#awaitingMessage) {
       if (step.after?.type !== sent.type) continue;
       this.#awaitingMessage.delete(step);
       this.#scheduleAfter(step.after.delayMs, () => this.#begin(step));
     }
-    const { kind: fate, byMs = 0 } = this.#messageFaults.get(`${link} ${nth}`) ??
-      this.#messageFaults.get(`${link} all`) ?? {};
+    const { kind: fate, byMs = 0 } = this.#nextFault(from, to, sent.type) ?? {};
     const isCut = this.#remainingMs(from, "isolate") + this.#remainingMs(to, "isolate") > 0;
     const text = JSON.stringify(sent);
     const deliver = (delayMs: number, lateness: "late" | "duplicate" = "late") =>
       this.#input(to, this.plan.latencyMs + delayMs, ["pause"], () => {
         const message: Message = JSON.parse(text);
         const isLost = fate === "lose" || isCut || this.#hosts.get(to)!.node === null;
-        const isLate = delayMs > 0 || (this.nowMs > origin.sentMs + this.plan.latencyMs && sent.type !== "sync");
+        const isLate = delayMs > 0 || (this.nowMs > sentMs + this.plan.latencyMs && sent.type !== "sync");
         const fault = fate === "lose" ? "lost" : isLate && !isLost ? lateness : null;
-        this.#dispatch(to, { kind: "message", ...origin, message, isLost, fault }, (host) => {
+        this.#dispatch(to, { kind: "message", from, sentBy, sentMs, message, isLost, fault }, (host) => {
           if (!isLost) host.push({ kind: "message", from, message });
         });
       });
     deliver(fate === "delay" ? byMs : this.#remainingMs(to, "stall"));
     if (fate === "duplicate") deliver(byMs, fate);
+  }
+
+  /** Counts a message, and returns what the plan does to it. */
+  #nextFault(from: string, to: string, type: string): MessageStep | undefined {
+    if (this.#messageFaults.size === 0) return undefined;
+    const link = `${from} ${to} ${type}`;
+    const nth = this.#sentCounts.get(link) ?? 0;
+    this.#sentCounts.set(link, nth + 1);
+    return this.#messageFaults.get(`${link} ${nth}`) ?? this.#messageFaults.get(`${link} all`);
   }
 
   /**

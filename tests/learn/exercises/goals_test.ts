@@ -1,8 +1,9 @@
 import { COMBINED_GOALS, EXERCISES } from "../../../src/learn/exercises/catalog.ts";
 import { type Goal, grade, MAX_SEED } from "../../../src/learn/exercises/goal.ts";
+import { enumerateOutages } from "../../../src/learn/exercises/goals/lease_outages.ts";
 import { storyOf } from "../../../src/learn/exercises/narration.ts";
-import { type Answers, BASIC, compose } from "../../../src/learn/exercises/parts.ts";
-import { planOf } from "../../../src/learn/exercises/plan.ts";
+import { type Answers, BASIC, compose, WITH_LEASE } from "../../../src/learn/exercises/parts.ts";
+import { crash, isolate, type OutageStep, pause, type Plan, planOf } from "../../../src/learn/exercises/plan.ts";
 import { Simulation } from "../../../src/learn/exercises/simulation.ts";
 import { decodeRunOrStory, encodeStory } from "../../../src/learn/lab/link.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../../assert.ts";
@@ -10,6 +11,8 @@ import { longTest } from "../../permissions.ts";
 import { CORRECT, edited, LAZY } from "./lazy_answers.ts";
 import { load } from "./load.ts";
 import { UNUSUAL } from "./unusual_answers.ts";
+
+const LEASE_NODE = compose(WITH_LEASE, {});
 
 function failures(goals: readonly Goal[], answers: Answers): string[] {
   return goals.flatMap((goal) => {
@@ -102,4 +105,33 @@ Deno.test("a pause holds back messages and timers, and late timers hold back onl
     const firstMs = (input: string) => events.find((event) => event.node === "A" && event.kind === input)?.atMs;
     assertEquals([firstMs("message"), firstMs("timer")], [...expected]);
   }
+});
+
+function simulate(plan: Plan): Simulation {
+  return new Simulation(plan, { Node: LEASE_NODE, takeOutput: () => [] }).run();
+}
+
+longTest("the enumeration has every pair of a pause, a cut and a restart, at the master and at the others", () => {
+  const found = new Set<string>();
+  let count = 0;
+  for (const plan of enumerateOutages(simulate)) {
+    count++;
+    // Leave out the two late starts, the write and the final cut.
+    const outages = plan.steps.slice(3, -1) as OutageStep[];
+    const roleOf = (node: string) => plan.clockRates![plan.nodes.indexOf(node)]! < 1 ? "master" : "follower";
+    found.add(outages.map(({ kind, node }) => `${kind} ${roleOf(node)}`).join(", "));
+  }
+  const singles = ["pause", "isolate", "crash"].flatMap((kind) => [`${kind} master`, `${kind} follower`]);
+  const pairs = singles.flatMap((first) => singles.map((second) => `${first}, ${second}`));
+  assertEquals([...singles, ...pairs].filter((schedule) => !found.has(schedule)), []);
+  assert(count < 6000, `${count} plans make a student wait too long`);
+});
+
+Deno.test("outages of one node overlap only if the plan says so, and a paused node never crashes", () => {
+  const steps = [pause("A", 10, 10), isolate("A", 12, 20), crash("A", 14, 1), crash("A", 25, 1)];
+  const labelsOf = (hasOverlaps: boolean) =>
+    simulate(planOf(40, steps, { hasOverlaps })).events
+      .flatMap((event) => event.kind !== "message" && event.kind !== "timer" && event.node === "A" ? event.label : []);
+  assertEquals(labelsOf(false), ["start", "paused", "resumed", "crash", "restart", "end"]);
+  assertEquals(labelsOf(true), ["start", "paused", "cut off", "resumed", "crash", "restart", "reconnected", "end"]);
 });

@@ -27,8 +27,89 @@ const KEPT_WAITS: readonly Lazy[] = ["restart", "renewal", "snapshot"].flatMap((
   ])
 );
 
+const NOW = "this.env.now()";
+const END = "entry.proposedAtMs + MASTER_MS";
+const AGE = `${NOW} - entry.proposedAtMs`;
+const HAS_LAPSED = "this.holder === this.name && !this.isMaster";
+/** Keeps the holder of the previous lease in `this.holder`. */
+const KEEPS_HOLDER: Edit = ["super.learn(entry);", "this.holder = entry.master ?? this.holder; super.learn(entry);"];
+
+function countsFromDecisionIf(condition: string): Edit {
+  return [END, `(${condition} ? ${NOW} : entry.proposedAtMs) + MASTER_MS`];
+}
+
+function onTimer(name: string, code: string): Edit {
+  return ["super.timerFired(name);", `super.timerFired(name); if (name === "${name}") { ${code} }`];
+}
+
+/** Makes an answer look at its clock at intervals, which multiplies the events of every run. */
+export function pollsEvery(intervalMs: number): Edit[] {
+  const poll = `this.out.setTimer("lease", ${intervalMs});`;
+  return [[/this.out.setTimer.*/, poll], onTimer("lease", poll)];
+}
+
+/** Mistakes that show only after a particular outage in an election or a renewal. */
+const OUTAGE_MISTAKES: readonly (readonly [does: string, ...edits: Edit[]])[] = [
+  ["counts a renewal from the decision", countsFromDecisionIf("this.isMaster")],
+  [
+    "counts a renewal from the decision if that took under 100 ms",
+    countsFromDecisionIf(`this.isMaster && ${AGE} < 100`),
+  ],
+  [
+    "counts a renewal from the decision if it was not retransmitted",
+    countsFromDecisionIf("this.isMaster && this.retriedIn !== this.instanceNumber"),
+    onTimer("retransmit", "this.retriedIn = this.instanceNumber;"),
+  ],
+  [
+    "counts a renewal from the decision if the old lease has lapsed, but the new one has not",
+    countsFromDecisionIf(`${HAS_LAPSED} && ${AGE} < MASTER_MS`),
+    KEEPS_HOLDER,
+  ],
+  [
+    "polls, and counts a renewal from the decision after a lapse",
+    countsFromDecisionIf(`${HAS_LAPSED} && ${AGE} < MASTER_MS`),
+    KEEPS_HOLDER,
+    ...pollsEvery(50),
+  ],
+  [
+    "counts a renewal from its last retransmission",
+    [END, "Math.max(entry.proposedAtMs, this.retriedMs ?? 0) + MASTER_MS"],
+    onTimer("retransmit", `if (this.isMaster) this.retriedMs = ${NOW};`),
+  ],
+  ["takes at least a second from a lease that is still valid", [
+    END,
+    `${AGE} < MASTER_MS ? Math.max(${END}, ${NOW} + 1000) : -Infinity`,
+  ]],
+  ["stays master until the next renewal, if its lease is still valid", [
+    END,
+    `${AGE} < MASTER_MS ? Math.max(${END}, ${NOW} + RENEW_MS) : -Infinity`,
+  ]],
+  [
+    "allows itself a second to renew, however late it begins",
+    onTimer("lease", `if (this.isMaster) this.#masterUntilMs = Math.max(this.#masterUntilMs, ${NOW} + 1000);`),
+  ],
+  [
+    "forgets the margin after a lapse",
+    [END, `entry.proposedAtMs + (${HAS_LAPSED} ? LEASE_MS : MASTER_MS)`],
+    KEEPS_HOLDER,
+  ],
+  ["counts a lease from before its restart from the decision", countsFromDecisionIf("!this.hasAsked"), [
+    `proposedAtMs: ${NOW}`,
+    `proposedAtMs: (this.hasAsked = true, ${NOW})`,
+  ]],
+  ["ignores a renewal that comes after its wait has ended", [
+    "name) this.#waitOneLease()",
+    `name) (this.holder !== entry.master || ${NOW} < this.#proposeFromMs) && this.#waitOneLease()`,
+  ], KEEPS_HOLDER],
+  ["waits from the last accept of a peer", [
+    "name) this.#waitOneLease()",
+    `name) this.#proposeFrom((this.votedMs ?? ${NOW}) + LEASE_MS)`,
+  ], ["override timerFired", `peerDrives(isNew) { super.peerDrives(isNew); this.votedMs = ${NOW}; } timerFired`]],
+];
+
 export const LAZY_LEASES: readonly Lazy[] = [
   ...KEPT_WAITS,
+  ...OUTAGE_MISTAKES.map(([does, ...edits]): Lazy => [does, "one master", /both master/, ...edits]),
   ["ignores drift", "one master", /2.5 % slow.*both master/, ["(1 - 2 * MAX_DRIFT)", "1"]],
   ["allows for the drift of one clock", "one master", /both master/, ["2 * MAX_DRIFT", "MAX_DRIFT"]],
   ["counts from the decision", "one master", /both master/, [

@@ -1,7 +1,7 @@
 // Correct answers that differ from the usual ones. A stricter grader must still pass them.
 import type { PartName } from "../../../src/learn/exercises/parts.ts";
 import type { Edit } from "./lazy_answers.ts";
-import { keepsWait } from "./lazy_lease_answers.ts";
+import { keepsWait, pollsEvery } from "./lazy_lease_answers.ts";
 
 const JITTER = "(1 + this.env.random())";
 
@@ -47,6 +47,19 @@ export const UNUSUAL: readonly (readonly [name: PartName, does: string, ...edits
   ["lease", "lets a timer end its wait", ["this.#proposeFromMs = atMs;", "this.#proposeFromMs = Infinity;"], [
     "this.offerSoon();",
     "{ this.#proposeFromMs = -Infinity; this.offerSoon(); }",
+  ]],
+  ["lease", "does not wait after a start in instance 0", [
+    /this.#waitOneLease\(\); \/\/.*/,
+    "if (this.instanceNumber === 0) this.offerSoon(); else this.#waitOneLease();",
+  ]],
+  ["lease", "looks at its clock every 20 ms", ...pollsEvery(20)],
+  ["lease", "lets the nodes stand for election in the order of their names", [
+    "+ LEASE_MS",
+    "+ LEASE_MS + 700 * this.voters.indexOf(this.name)",
+  ]],
+  ["lease", "gives up a lease that it learns late, and renews it at once", [
+    "entry.proposedAtMs + MASTER_MS",
+    "this.env.now() - entry.proposedAtMs > 3000 ? -Infinity : entry.proposedAtMs + MASTER_MS",
   ]],
   [
     "lease",

@@ -2,24 +2,12 @@ import type { Random } from "../../../machine/random.ts";
 import { LEASE_MS, NODES } from "../exercise_chain.ts";
 import { forParts, type Goal } from "../goal.ts";
 import { WITH_LEASE } from "../parts.ts";
-import {
-  after,
-  crash,
-  isolate,
-  MASTER,
-  pause,
-  type Plan,
-  planOf,
-  request,
-  requests,
-  seeded,
-  stall,
-  type Step,
-} from "../plan.ts";
-import type { Problem, Run, RunEvent } from "../run.ts";
+import { crash, isolate, MASTER, type Plan, planOf, requests, seeded, type Step } from "../plan.ts";
+import { leaseLearnedIn, originOf, type Problem, type Run, type RunEvent } from "../run.ts";
 import { storm } from "../storms.ts";
 import { describeTime, MARKS } from "../wording.ts";
-import { ELECTED_MS, gapsAroundRenewal, MAX_DRIFT, withSlowMaster } from "./lease_gaps.ts";
+import { ELECTED_MS, gapsAroundRenewal, MAX_DRIFT } from "./lease_gaps.ts";
+import { enumerateOutages } from "./lease_outages.ts";
 import { late, MINUTE_MS, needless, sentSince, slowest, tally, unlearned } from "./shared.ts";
 
 const FAILOVER_MS = 7000;
@@ -33,90 +21,23 @@ function leaseStorm(random: Random, untilMs: number): Plan {
   return { ...plan, steps, clockRates: clockRates(random) };
 }
 
-/**
- * The master is cut off, so it cannot hear of its successor. Meanwhile the others may forget its lease, or never learn
- * of it.
- */
-function masterCutOff(random: Random): Plan {
-  const cutMs = ELECTED_MS + random.below(LEASE_MS);
-  const steps = [isolate(MASTER, cutMs, 3 * LEASE_MS)];
-  const node = random.pick(NODES);
-  const variant = random.below(3);
-  if (variant === 1) steps.push(crash(node, cutMs + random.below(500), 1 + random.below(100)));
-  if (variant === 2) steps.unshift(isolate(node, cutMs - LEASE_MS - random.below(LEASE_MS), 1.5 * LEASE_MS));
-  const latencyMs = random.pick([1, 5, 5, 300]);
-  return planOf(cutMs + 2 * LEASE_MS, steps, { latencyMs, clockRates: clockRates(random), isStorm: true });
-}
-
-/** Ways to lose the master just after the first accept from `fromMs` on. Each message takes 1 ms. */
-function cutsAfterAccept(master: string, others: readonly string[], fromMs: number): Step[][] {
-  const cutAfter = (delayMs: number, forMs = 3 * LEASE_MS) => after("accept", delayMs, isolate(master, fromMs, forMs));
-  const stallFor = (forMs: number) => after("accept", 0, stall(master, fromMs, forMs));
-  return [
-    [cutAfter(4.5)],
-    // The master hears of the decision long after the others: from the votes, from a snapshot, or after a restart.
-    [stallFor(3000), cutAfter(1.5)],
-    [stallFor(1500), cutAfter(0.5, 2), cutAfter(1000)],
-    [stallFor(1.8 * LEASE_MS), after("accept", 0.5, crash(master, fromMs, 0.5)), cutAfter(1.5)],
-    // The master sleeps through the end of its lease, or wakes up to the votes for a lease that has ended.
-    ...[4.5, 0.5].map((delayMs) => [after("accept", delayMs, pause(master, fromMs, 1.8 * LEASE_MS))]),
-    // A node forgets the decision in a restart, or skips it with a snapshot.
-    ...others.map((name) => [after("accept", 5, crash(name, fromMs, 1)), cutAfter(4.5)]),
-    ...others.map((name) => [isolate(name, Math.max(0, fromMs - 4000), 4000), cutAfter(4.5)]),
-  ];
-}
-
-/** A node returns after more than a lease, just as the master is cut off. */
-function returnsDuringCutOff(others: readonly string[]): Step[][] {
-  const awayMs = 1.5 * LEASE_MS;
-  const backMs = ELECTED_MS + 1.5 * LEASE_MS;
-  const cut = isolate(MASTER, backMs, 2 * LEASE_MS);
-  return [
-    // The node that returns is the old master, and a client still waits there.
-    [isolate(MASTER, ELECTED_MS, awayMs), request(0, MASTER, ELECTED_MS), cut],
-    // The node that returns is a candidate, which catches up and then restarts.
-    ...others.map((name) => [isolate(name, ELECTED_MS, awayMs), cut, after("snapshot", 2, crash(name, backMs, 1))]),
-  ];
-}
-
-/** The worst moments to lose a slow master, while the others have fast clocks. */
-function* worstCaseCutOffs(): Iterable<Plan> {
-  const write = request(0, MASTER, ELECTED_MS + 500);
-  for (const slow of NODES) {
-    const others = NODES.filter((name) => name !== slow);
-    const variants = [
-      // The accept is for a renewal, for the first lease, or for a client's value.
-      ...cutsAfterAccept(MASTER, others, ELECTED_MS),
-      ...cutsAfterAccept(slow, others, 0),
-      ...cutsAfterAccept(MASTER, others, write.atMs).map((steps) => [...steps, write]),
-      ...returnsDuringCutOff(others),
-    ];
-    for (const steps of variants) yield* seeded(2, () => withSlowMaster(slow, steps));
-  }
-}
-
 const masterOf = (run: Run) => run.masters.at(-1)?.node ?? null;
 
 /** Explains two masters by when each could have begun to count the lease, and starts the story there. */
 function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
   // Leave a stale read as it is: it has its own hint, and involves only one master.
   if (violation.hint !== undefined) return violation;
-  const learning = (holder: string) => (event: RunEvent) =>
-    event.notes.some((note) =>
-      note.kind === "chosen" && typeof note.entry === "object" && note.entry?.master === holder
-    );
   // After a pause, the node with the older lease may be the second to become master.
   const [learned, newer] = masters.slice(-2)
-    .flatMap(({ node }) => events.findLast((event) => event.node === node && learning(node)(event)) ?? [])
+    .flatMap(({ node }) => events.findLast((event) => event.node === node && leaseLearnedIn(event) === node) ?? [])
     .sort((a, b) => a.instanceNumber! - b.instanceNumber!);
   if (learned === undefined || newer === undefined) return violation;
   const old = learned.node;
   const next = newer.node;
-  let proposed = learned;
-  while (proposed.kind === "message") proposed = events[proposed.sentBy]!;
+  const proposed = originOf(learned, events);
   const isSnapshot = (event: RunEvent) => event.notes.some((note) => note.kind === "caught_up");
   const reasons = events.filter((event) =>
-    event.node === next && (event.kind === "restart" || isSnapshot(event) || learning(old)(event))
+    event.node === next && (event.kind === "restart" || isSnapshot(event) || leaseLearnedIn(event) === old)
   );
   // If two reasons to wait came close together, the node may have counted from the first.
   const heard = reasons.slice(-2).filter(({ atMs }) => atMs > reasons.at(-1)!.atMs - LEASE_MS / 4);
@@ -162,12 +83,11 @@ export const LEASE_GOALS: readonly Goal[] = forParts(WITH_LEASE, [
     rule: "never two masters, under clock drift, partitions, pauses and restarts",
     hint:
       "The master must stop before anybody else can start. When did each begin to count, on which clock, and what has it missed or forgotten?",
-    plans: worstCaseCutOffs,
+    plans: enumerateOutages,
     // The kinds take turns, so that an answer which reaches the limit on work has met all of them.
     storms: (seed) =>
       [
         ...seeded(500, gapsAroundRenewal, seed),
-        ...seeded(150, masterCutOff, seed),
         ...seeded(150, (random) => leaseStorm(random, 2 * STORM_SPAN_MS), seed),
       ].sort((a, b) => a.seed - b.seed),
     explain: explainOverlap,
