@@ -29,10 +29,10 @@ systemTest("an error among several answers names the wrong one, and its line if 
     // The answer to exercise 2 mentions nextEntry too.
     ["lease", ["nextEntry(): unknown {", "nextEntry() { return;"], /^5_lease.ts:34: nextEntry returned undefined/],
     ["lease", ["super.learn(entry);", 'throw "not yet";'], /^5_lease.ts:45: not yet/],
-    ["lease", ["super.learn(entry);", "throw 7;"], /^5_lease.ts: .*7.* misses the goal "one master"/],
+    ["lease", ["super.learn(entry);", "throw 7;"], /^5_lease.ts: .* misses the goal "one master".*: 7$/],
     ["lease", ["super.learn(entry);", 'throw new Error("see 1_acceptor.ts");'], /^5_lease.ts:45: see/],
     // The correct safeValue returns the undefined that it was given.
-    ["resolution", NO_VALUE, /^2_resolution.ts: .*safeValue returned undefined.* misses the goal "safe"/],
+    ["resolution", NO_VALUE, /^2_resolution.ts: .* misses the goal "safe".*safeValue returned undefined/],
     // The correct answer to exercise 2 throws when it uses what the lease has broken.
     ["lease", ["this.offerSoon();", "{ this.offerSoon(); this.broadcast = null; }"], /^5_lease.ts: .*not a function/],
   ];

@@ -20,12 +20,15 @@ export function blame(
   if (answers.length === 1) return locate(error, answers[0]!);
   const suspect = suspectOf(error, answers);
   if (suspect !== undefined && missedGoal(suspect) !== undefined) return locate(error, suspect);
-  const reason = (error instanceof Error ? error.message : String(error)).replace(/\.$/, "");
+  const reason = error instanceof Error ? error.message : String(error);
   for (const answer of answers.filter((answer) => answer !== suspect)) {
     const goal = missedGoal(answer);
     if (goal === undefined) continue;
-    const advice = `It may be the cause, because it misses the goal "${goal.name}". Grade it, and fix that first.`;
-    return new UserFileError(`${answer.path}: a node with this answer stopped: ${reason}. ${advice}`, { cause: error });
+    return new UserFileError(
+      `${answer.path}: this answer misses the goal "${goal.name}", and may be why a node stopped. ` +
+        `Grade it alone, and fix that first. The error was: ${reason}`,
+      { cause: error },
+    );
   }
   return new UserFileError(
     "Each answer meets its goals alone, but a node with all of them stopped. Does one change what another relies on? " +

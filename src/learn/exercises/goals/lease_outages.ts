@@ -16,7 +16,7 @@ const RESTART_MS = 0.25;
 const DURATIONS_MS = [1, 50, ...[0.1, 0.3, 0.5, 0.6, 0.7, 0.8, 0.9, 1.3, 1.8].map((share) => share * LEASE_MS)];
 /** Enough time for a prepare, an accept and a snapshot with their replies, and too little for a retransmission. */
 const EXCHANGE_MS = 10;
-/** How long a run continues after its last outage has begun, so that a successor can be elected. */
+/** How long a run continues after its outages have ended, so that a successor can be elected. */
 const SUCCESSION_MS = 1.5 * LEASE_MS;
 
 /** An outage whose length is still open. */
@@ -47,7 +47,7 @@ export function* enumerateOutages(simulate: (plan: Plan) => Run): Iterable<Plan>
     const alone = simulate(planWith(baseline, [first], endOf(first)));
     if (alone.violation !== null || alone.thrown !== null) yield alone.plan;
     for (const [index, second] of onsetsAfter(first, alone, baseline.master).entries()) {
-      // All lengths for all pairs would take minutes, so each length of the first outage gets a share of the seconds.
+      // All lengths for all pairs would take minutes, so each length of the first outage gets a share of the pairs.
       if (index % lengthsOf(first).length !== share && !forgetsProposal(first, second, baseline.master)) continue;
       yield endingWithCut(baseline, [first, { ...second, forMs: random.pick(lengthsOf(second)) }]);
     }
