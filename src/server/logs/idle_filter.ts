@@ -30,6 +30,8 @@ export class IdleFilter {
   #master: string | null = null;
   /** Whether the latest change of the lease was a renewal. It is reported before the decision that caused it. */
   #isRenewed = false;
+  /** A node without `--master` reports no changes of the lease, so only its decisions show who is master. */
+  #reportsLeases = false;
   /**
    * For each recent instance, whether its messages are hidden. They are, until one shows that the instance is not just
    * a lease renewal.
@@ -131,8 +133,13 @@ export class IdleFilter {
         return null;
       case "chosen":
         this.#instanceNumber = Math.max(instanceAfter(event.entry, event.instanceNumber), this.#instanceNumber);
+        if (!this.#reportsLeases && event.entry.lease !== undefined) {
+          this.#isRenewed = event.entry.lease.node === this.#master;
+          this.#master = event.entry.lease.node;
+        }
         return this.#note(event.instanceNumber, this.#isRoutine(event.entry, this.#isRenewed)) ? null : event;
       case "lease":
+        this.#reportsLeases = true;
         this.#isRenewed = event.change === "renewed";
         this.#master = event.change === "granted" || this.#isRenewed ? event.holder : null;
         // A renewal that is decided after the lease has ended grants a new one.

@@ -6,7 +6,7 @@ import { nodeLog } from "../../../src/server/logs/node_log.ts";
 import { START_NOTICE } from "../../../src/server/logs/start_filter.ts";
 import { eventFields, logLine } from "../../../src/server/http/event_json.ts";
 import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
-import { MasterNode, PlainNode } from "../../../src/mod.ts";
+import { FollowingNode, MasterNode, PlainNode } from "../../../src/mod.ts";
 import { LIVE_CHECK, PING } from "../../../src/node/protocol/requests.ts";
 import { describeApplied } from "../../../src/node/state/entry_text.ts";
 import { ChainState } from "../../../src/node/state/chain_state.ts";
@@ -88,6 +88,22 @@ Deno.test("a node that starts after the election names the master once", () => {
   cluster.run(10_000);
   const named = take(late).filter((line) => line.includes("is master"));
   assertEquals(named, [`node ${master} is master, for 2.0 s unless it renews its lease`]);
+});
+
+Deno.test("a node without --master shows who gets the lease, and hides the renewals", () => {
+  const { cluster, take } = loggedCluster(MasterNode, { classOfC: FollowingNode });
+  const [master] = cluster.masters;
+  assertShows(take("C"), [`chosen ... lease for ${master}...`]);
+  for (const value of ["x", "y", "z"]) {
+    cluster.propose(master!, value);
+    cluster.run(3000);
+  }
+  const lines = take("C");
+  assertShows(lines, ["chosen ... x", "chosen ... z"]);
+  assertEquals(lines.filter((line) => line.includes("lease for")), []);
+  cluster.crash(master!);
+  cluster.run(10_000);
+  assertShows(take("C"), [`chosen ... lease for ${master === "A" ? "B" : "A"}...`]);
 });
 
 Deno.test("a node whose admission is stuck says why once, and its peer shows the messages", () => {
