@@ -106,8 +106,8 @@ async function release(names: readonly string[]): Promise<void> {
   console.log("made dist/SHA256SUMS");
 }
 
-if (import.meta.main) {
-  const [task, ...names] = Deno.args;
+/** Runs the task `compile` or `release`. */
+export async function build([task, ...names]: readonly string[]): Promise<void> {
   const all = Object.keys(TARGETS);
   const unknown = names.find((name) => task === "compile" || !all.includes(name));
   if (unknown !== undefined) {

@@ -1,8 +1,11 @@
 // Checks the release's settings against the source, without building anything.
+import { readdirSync } from "node:fs";
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { ENVIRONMENT } from "../../src/cli/shared/self.ts";
 import { TARGETS } from "../../src/release/build.ts";
-import { assertEquals } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
+import { assertEquals, assertMatch } from "../assert.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
 import { tokensOf } from "../support/source.ts";
 
@@ -36,4 +39,17 @@ systemTest("the release workflow smoke-tests every target", () => {
   const { text } = read(".github/workflows/release.yml");
   const tried = [...text.matchAll(/^ +- \{ runner: \S+, file: (\S+) \}$/gm)].map(([, file]) => file);
   assertEquals(tried, Object.keys(TARGETS));
+});
+
+longTest("without JSR, the build downloads nothing from npm, and names the other way to install", async () => {
+  using cache = temporaryDirectory("paxos-cache-");
+  const env = { DENO_DIR: cache.path, JSR_URL: `http://127.0.0.1:${freePorts(1)[0]}/`, NO_COLOR: "1" };
+  const cwd = new URL("../../", import.meta.url);
+  const { code, stderr } = await new Deno.Command(Deno.execPath(), { args: ["task", "compile"], cwd, env }).output();
+  assertMatch(new TextDecoder().decode(stderr), /@std\/.*\nThe build needs access to JSR.* install with npm/s);
+  assertEquals(code, 1);
+  assertEquals(
+    readdirSync(cache.path, { recursive: true, encoding: "utf8" }).filter((path) => path.includes("deno-std")),
+    [],
+  );
 });
