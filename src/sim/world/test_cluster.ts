@@ -1,4 +1,6 @@
 import { DEFAULT_SETTINGS } from "../../node/replica/ports.ts";
+import { stepCheckers } from "../checkers/all.ts";
+import { NODE_TIMEOUT_MS } from "./client.ts";
 import { worldOf } from "./cluster.ts";
 import type { Datagram } from "./datagram.ts";
 import { EventQueue } from "./event_queue.ts";
@@ -36,14 +38,20 @@ export class TestCluster {
   readonly sent: SentMessage[] = [];
   readonly #queue = new EventQueue<() => void>();
   readonly #world: World;
+  /** What a node has thrown. The world keeps only its message. */
+  #thrown: unknown;
 
   /** Starts the nodes as members of an existing cluster, without a value. */
   constructor(nodeClass: NodeClass) {
+    if (typeof nodeClass !== "function") throw new TypeError("TestCluster needs a node class, such as PlainNode");
     const hosts = NAMES.map((name, seed) => ({ name, seed, clock: { rate: 1, offsetMs: 0 }, joins: false }));
     const options = worldOf({ hosts, founded: true }, { nodeClass });
     this.#world = new World({
       ...options,
       hosts: options.hosts.map((host) => ({ ...host, settings: DEFAULT_SETTINGS })),
+      // A test may propose the same value twice, which storms never do.
+      checkers: stepCheckers(options.chain!, true),
+      describeError: (error) => String(this.#thrown ??= error),
       clients: CLIENTS,
       shortcuts: new Set(["saves", "clients"]),
       scheduler: {
@@ -75,11 +83,16 @@ export class TestCluster {
     this.#world.nowMs = endMs;
   }
 
-  /** Hands a value to a node, as a client that follows redirects but never retries. */
+  /** Hands a value to a node, as a client that follows redirects, never retries, and gives up after 5 seconds. */
   propose(node: string, value: string): void {
     const client = this.#world.clients.findIndex(({ busy }) => !busy);
     if (client === -1) throw new RangeError(`${CLIENTS} proposals are still unanswered: call tick between proposals`);
     this.#step({ kind: "call", client, node: checked(node), operation: { type: "write", value } });
+    const { clients, nowMs } = this.#world;
+    const { calls } = clients[client]!;
+    this.#queue.add(nowMs + NODE_TIMEOUT_MS, () => {
+      if (clients[client]!.calls === calls) this.#step({ kind: "give_up", client });
+    });
   }
 
   /** Returns the latest value that a node has learned; `null` if there is none, or if the node is not running. */
@@ -111,7 +124,9 @@ export class TestCluster {
 
   #throwViolation(): void {
     const { violation, nowMs } = this.#world;
-    if (violation !== null) throw new Error(`after ${Math.round(nowMs)} ms: ${violation.message}`);
+    if (violation === null) return;
+    const options = this.#thrown === undefined ? {} : { cause: this.#thrown };
+    throw new Error(`after ${Math.round(nowMs)} ms: ${violation.message}`, options);
   }
 }
 

@@ -48,6 +48,20 @@ Deno.test("a test cluster takes 100 proposals at a time", () => {
   assertEquals(cluster.valueAt("C"), "late");
 });
 
+Deno.test("a test cluster takes a value twice, and any number of proposals for a crashed node", () => {
+  const cluster = new TestCluster(PlainNode);
+  cluster.crash("C");
+  for (let count = 0; count < 101; count++) {
+    cluster.propose("C", "lost");
+    cluster.tick(100);
+  }
+  for (const value of ["x", "y", "x"]) {
+    cluster.propose("A", value);
+    cluster.tick(100);
+    assertEquals(cluster.valueAt("B"), value);
+  }
+});
+
 Deno.test("a test cluster throws when a node breaks a safety rule", () => {
   const cluster = new TestCluster(findBug("own-value-wins")!.subject.nodeClass!);
   // Only A learns that its value is chosen, so C has to find it in phase 1.
@@ -75,7 +89,13 @@ Deno.test("a test cluster reports a strategy that throws or stops time, and inva
         }
       },
     );
-  assertThrows(() => withTimer(() => assert(false, "oops")).tick(50), Error, "after 50 ms: a node has thrown: oops");
+  const thrown = new TypeError("oops");
+  const throwing = withTimer(() => {
+    throw thrown;
+  });
+  const error = assertThrows(() => throwing.tick(50), Error, "after 50 ms: a node has thrown: TypeError: oops");
+  assert(error.cause === thrown, "the cause has the strategy's stack");
+  assertThrows(() => new TestCluster(undefined!), TypeError, "needs a node class");
   assertThrows(() => withTimer((node) => node.out.setTimer("mine", 0)).tick(50), Error, "time stands still at 50 ms");
   const cluster = new TestCluster(PlainNode);
   for (const ms of [-1, NaN, Infinity]) assertThrows(() => cluster.tick(ms), RangeError);
