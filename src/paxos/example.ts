@@ -134,6 +134,8 @@ while (true) {
 function describe(message: Message): string {
   const at = `@${message.instanceNumber}`;
   if (message.type === "snapshot") return `snapshot of ${at}, value ${quote(message.snapshot)}`;
+  // A learner's own strategy may send further types.
+  if (message.type !== "sync" && !message.proposalId) return JSON.stringify(message);
   let text = message.type === "sync"
     ? `sync, is at ${at}`
     : `${message.type} ${formatProposalId(message.proposalId)} ${at}`;

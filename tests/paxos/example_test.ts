@@ -85,8 +85,12 @@ class Example implements AsyncDisposable {
   }
 
   /** Sends what `example NAME VALUE` sends, without the delay of starting a process. */
-  async request(name: string, value: string): Promise<void> {
-    const bytes = new TextEncoder().encode(JSON.stringify({ kind: "request", from: "client", request: value }));
+  request(name: string, value: string): Promise<void> {
+    return this.send(name, { kind: "request", from: "client", request: value });
+  }
+
+  async send(name: string, input: unknown): Promise<void> {
+    const bytes = new TextEncoder().encode(JSON.stringify(input));
     const port = this.#ports[NAMES.indexOf(name)]!;
     await this.#socket.send(bytes, { transport: "udp", hostname: "127.0.0.1", port });
   }
@@ -207,6 +211,15 @@ longTest("the example keeps every decision when all nodes are killed during prop
     const [instance] = [...agreedEntries(example.lines)].find(([, entry]) => entry === `after ${type}`)!;
     assert(instance > latest, `instance ${instance} does not follow ${latest}`);
   }
+});
+
+systemTest("the example prints a message of an unknown type as JSON, and keeps running", async () => {
+  await using example = new Example();
+  await example.start("A");
+  await example.send("A", { kind: "message", from: "B", message: { type: "mine", instanceNumber: 0 } });
+  await example.until("A prints it", ({ text }) => text === '<- B {"type":"mine","instanceNumber":0}');
+  await example.request("A", "one");
+  await example.until("A proposes", ({ text }) => text.startsWith("-> B prepare "));
 });
 
 systemTest("the example exits with code 2 on invalid arguments", async () => {
