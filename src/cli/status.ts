@@ -64,8 +64,11 @@ export const status: Command = command({
       if (given.json) terminal.note(line);
       else terminal.print(line);
     };
-    // The silence of one node does not suggest a missing configuration.
-    const missing = names === undefined ? missingConfiguration(reports, configuration) : null;
+    let missing = missingConfiguration(reports, configuration);
+    // The silence of the named nodes suggests a missing configuration only if the others are silent too.
+    if (missing !== null && names !== undefined) {
+      missing = missingConfiguration(await askNodes(client, { timeoutMs }), configuration);
+    }
     if (missing !== null && !given.json) {
       print(`no node answers: ${missing}`, colour.red);
       return EXIT.no;
