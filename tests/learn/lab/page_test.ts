@@ -231,6 +231,9 @@ browserTest(
     await follow("Next puzzle", "Puzzle 5 of");
     await solvePuzzle(page, 5, tap);
     await follow("Next: lesson 5", "Lesson 5 of");
+    await page.goBack();
+    await page.getByRole("link", { name: "On to lesson 5" }).waitFor();
+    await go(page, "#lesson-round");
     await go(page, "#puzzle-own-value-wins");
     await solvePuzzle(page, 3, tap);
     await follow("Next puzzle", "Puzzle 4 of");

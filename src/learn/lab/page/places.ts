@@ -35,11 +35,14 @@ export function toPuzzles({ puzzles: [first] = [] }: Lesson): Choice[] {
   return first === undefined ? [] : [{ ...goTo("Puzzle: break it yourself", `#puzzle-${first}`), isMain: false }];
 }
 
-/** Returns the number of the lesson that has led to a puzzle: the student's latest, if it is finished and offers it. */
+/**
+ * Returns the number of the lesson that has led to a puzzle: it offers the puzzle, is finished, and is the student's
+ * latest. It may also be the one before, because the browser's Back leads from the next lesson to the puzzle.
+ */
 function lessonBefore(puzzle: number): number | null {
-  const latest = Number(recall("lesson"));
-  const isOffered = LESSONS[latest - 1]?.puzzles?.includes(PUZZLE_NAMES[puzzle - 1]!);
-  return isOffered && finished("lesson").has(latest) ? latest : null;
+  const lesson = LESSONS.findIndex(({ puzzles }) => puzzles?.includes(PUZZLE_NAMES[puzzle - 1]!)) + 1;
+  const isRecent = [lesson, lesson + 1].includes(Number(recall("lesson")));
+  return isRecent && finished("lesson").has(lesson) ? lesson : null;
 }
 
 /** Returns the button that follows a finished lesson or puzzle. The puzzles of a lesson lead back to the course. */
