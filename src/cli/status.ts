@@ -67,7 +67,7 @@ export const status: Command = command({
     let missing = missingConfiguration(reports, configuration);
     // The silence of the named nodes suggests a missing configuration only if the others are silent too.
     if (missing !== null && names !== undefined) {
-      missing = missingConfiguration(await askNodes(client, { timeoutMs }), configuration);
+      missing = missingConfiguration(await askNodes(client, { timeoutMs, reach: false }), configuration);
     }
     if (missing !== null && !given.json) {
       print(`no node answers: ${missing}`, colour.red);
