@@ -299,4 +299,11 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       reason: "the internal table of routes also has /serving; today's suite has the same test",
     },
   ],
+  "0.8": [
+    {
+      file: "tests/cli/run_test.ts",
+      test: "commands.md matches the output of `deno task generate commands`",
+      reason: "the help describes status --saved; the recorded options.json checks every old option",
+    },
+  ],
 };
