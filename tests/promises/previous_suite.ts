@@ -24,16 +24,20 @@ export const SUITE: readonly (readonly [path: string, filter?: string])[] = [
 
 /** Files of the release that are left out, with the reason. The unit tests of a deleted internal module belong here. */
 export const OMITTED: Readonly<Record<string, string>> = {
-  "tests/cli/late_interruption_test.ts": "its only test expects a node to exit, which now survives that interruption",
-  "tests/server/http/lost_step_test.ts": "it sets the deleted internal hasLostStep; today's suite has the same tests",
-  "tests/server/http/paused_calls_test.ts":
-    "a changed index function no longer pauses its calls; today's suite has both tests with a failed index",
   "src/docs/internals/contributing.md": "its commands run the project's tests",
   "src/docs/internals/testing.md": "its commands run the fault tests",
   "tests/http/access_test.ts": "its only test expects 401 under /v1/; today's suite has it with Consul's 403",
   "tests/http/https_limits_test.ts": "the internal HTTPS listener and its connection limit were replaced",
   "tests/http/relay_route_test.ts": "its set-up uses the deleted class Admission; today's suite has the same tests",
   "tests/http/responses_test.ts": "it uses the deleted wrapper of Deno.serve; today's suite has the same test",
+};
+
+/** Further files that are left out of the releases before 0.8, in which they were rewritten. */
+export const OMITTED_BEFORE_0_8: Readonly<Record<string, string>> = {
+  "tests/cli/late_interruption_test.ts": "its only test expects a node to exit, which now survives that interruption",
+  "tests/server/http/lost_step_test.ts": "it sets the deleted internal hasLostStep; today's suite has the same tests",
+  "tests/server/http/paused_calls_test.ts":
+    "a changed index function no longer pauses its calls; today's suite has both tests with a failed index",
 };
 
 /**

@@ -15,7 +15,7 @@ import { parseArgs } from "@std/cli/parse-args";
 import { checkOut, PREVIOUS_RELEASE } from "../support/releases.ts";
 import { runTests, type TestReport } from "../support/test_process.ts";
 import { relink, type Source } from "./previous_imports.ts";
-import { ACCEPTED, OMITTED, RENAMED, SUITE } from "./previous_suite.ts";
+import { ACCEPTED, OMITTED, OMITTED_BEFORE_0_8, RENAMED, SUITE } from "./previous_suite.ts";
 import { problemsOf } from "./previous_verdict.ts";
 
 const FLAGS = ["-A", "--no-check", "--import-map=src/npm_import_map.json"];
@@ -102,7 +102,8 @@ async function assemble(version: string, tree: string): Promise<string[]> {
   }
   rmSync(`${tree}/src/docs`, { recursive: true });
   for (const path of ["tests", "src/docs", "README.md"]) Deno.renameSync(`${old}/${path}`, `${tree}/${path}`);
-  for (const path of Object.keys(OMITTED)) rmSync(`${tree}/${path}`, { force: true });
+  const omitted = { ...OMITTED, ...!existsSync(`${tree}/tests/promises/0.8.0`) && OMITTED_BEFORE_0_8 };
+  for (const path of Object.keys(omitted)) rmSync(`${tree}/${path}`, { force: true });
   // Up to 0.4, one file has the scenarios with and without third-party clients.
   const scenarios = `${tree}/tests/consul/scenarios_test.ts`;
   const clients = `${tree}/tests/consul/clients_test.ts`;
