@@ -1,4 +1,4 @@
-import { blame } from "../../src/cli/exercise/blame.ts";
+import { blame, type Miss } from "../../src/cli/exercise/blame.ts";
 import { type Answer, loadAnswers, partsOf } from "../../src/cli/exercise/files.ts";
 import { compose, type PartName, WITH_LEASE } from "../../src/learn/exercises/parts.ts";
 import { planOf } from "../../src/learn/exercises/plan.ts";
@@ -8,20 +8,37 @@ import { CORRECT, type Edit, edited } from "../learn/exercises/lazy_answers.ts";
 import { systemTest } from "../permissions.ts";
 import { Folder } from "./exercise_folder.ts";
 
-/** Returns the message for what a node throws if one of three answers has this edit. */
-async function messageFor(wrong: PartName, edit: Edit, failsAlone: boolean = true): Promise<string> {
-  using folder = new Folder();
-  for (const name of ["acceptor", "resolution", "lease"] as const) {
-    Deno.writeTextFileSync(folder.pathOf(name), edited(CORRECT[name], name === wrong ? [edit] : []));
-  }
-  const answers = await loadAnswers(folder.path);
-  const candidate = { Node: compose(WITH_LEASE, partsOf(answers)), takeOutput: () => [] };
-  const { thrown } = new Simulation(planOf(10_000, []), candidate).run();
-  assert(thrown !== null, `no node has thrown after: ${edit[1]}`);
-  const missedGoal = ({ exercise }: Answer) => failsAlone && exercise.name === wrong ? exercise.goals[0] : undefined;
-  return blame(thrown.error, answers, missedGoal).message.replaceAll(`${folder.path}/`, "");
+function simulate(answers: readonly Answer[]): Simulation {
+  return new Simulation(planOf(10_000, []), { Node: compose(WITH_LEASE, partsOf(answers)), takeOutput: () => [] })
+    .run();
 }
 
+/** Stands in for grading alone: an answer misses a goal if it throws in one run, or if it is among `flawed`. */
+function missIf(...flawed: PartName[]): (answer: Answer) => Miss | undefined {
+  return (answer) => {
+    const run = simulate([answer]);
+    if (run.thrown === null && !flawed.includes(answer.exercise.name)) return undefined;
+    return { run, problem: { text: "" }, goal: answer.exercise.goals[0]! };
+  };
+}
+
+/** Returns the message for what a node throws if three answers have these edits. */
+async function messageFor(
+  edits: Partial<Record<PartName, Edit[]>>,
+  missOf: (answer: Answer) => Miss | undefined,
+): Promise<string> {
+  using folder = new Folder();
+  for (const name of ["acceptor", "resolution", "lease"] as const) {
+    Deno.writeTextFileSync(folder.pathOf(name), edited(CORRECT[name], edits[name] ?? []));
+  }
+  const answers = await loadAnswers(folder.path);
+  const { thrown } = simulate(answers);
+  assert(thrown !== null, `no node has thrown after: ${JSON.stringify(edits)}`);
+  return blame(thrown.error, answers, missOf).message.replaceAll(`${folder.path}/`, "");
+}
+
+/** The correct answer to exercise 2 throws when it uses what this lease has broken. */
+const NO_BROADCAST: Edit = ["this.offerSoon();", "{ this.offerSoon(); this.broadcast = null; }"];
 const NO_VALUE: Edit = ["proposeValue(this.nextEntry())", "proposer.proposedValue = undefined"];
 
 systemTest("an error among several answers names the wrong one, and its line if it was thrown there", async () => {
@@ -29,17 +46,39 @@ systemTest("an error among several answers names the wrong one, and its line if 
     // The answer to exercise 2 mentions nextEntry too.
     ["lease", ["nextEntry(): unknown {", "nextEntry() { return;"], /^5_lease.ts:34: nextEntry returned undefined/],
     ["lease", ["super.learn(entry);", 'throw "not yet";'], /^5_lease.ts:45: not yet/],
-    ["lease", ["super.learn(entry);", "throw 7;"], /^5_lease.ts: .* misses the goal "one master".*: 7$/],
+    ["lease", ["super.learn(entry);", "throw 7;"], /^5_lease.ts: 7 was thrown/],
     ["lease", ["super.learn(entry);", 'throw new Error("see 1_acceptor.ts");'], /^5_lease.ts:45: see/],
     // The correct safeValue returns the undefined that it was given.
     ["resolution", NO_VALUE, /^2_resolution.ts: .* misses the goal "safe".*safeValue returned undefined/],
-    // The correct answer to exercise 2 throws when it uses what the lease has broken.
-    ["lease", ["this.offerSoon();", "{ this.offerSoon(); this.broadcast = null; }"], /^5_lease.ts: .*not a function/],
+    ["lease", NO_BROADCAST, /^5_lease.ts: .*not a function/],
   ];
-  for (const [wrong, edit, expected] of cases) assertMatch(await messageFor(wrong, edit), expected);
+  for (const [wrong, edit, expected] of cases) {
+    assertMatch(await messageFor({ [wrong]: [edit] }, missIf(wrong)), expected);
+  }
+});
+
+systemTest("an error names the answer that throws it alone, although others miss a goal", async () => {
+  for (const flawed of ["acceptor", "resolution"] as const) {
+    assertMatch(
+      await messageFor({ lease: [NO_BROADCAST] }, missIf(flawed)),
+      /^5_lease.ts: this.broadcast is not a function/,
+    );
+  }
+});
+
+systemTest("an answer that does not throw the same error alone is only a suspect, even if it threw", async () => {
+  const resolution: Edit[] = [["super.timerFired(name);", 'if (this.mark) throw "both"; super.timerFired(name);']];
+  const marks: Edit = ["super.start();", "super.start(); this.mark = true;"];
+  const messageWith = (...lease: Edit[]) => messageFor({ resolution, lease }, missIf("resolution"));
+  assertMatch(await messageWith(marks), /^2_resolution.ts: .* may be why.*: both/);
+  // An answer that throws anything alone is likelier than one that only misses a goal.
+  assertMatch(
+    await messageWith(marks, ["super.learn(entry);", 'throw "other";']),
+    /^5_lease.ts: .* may be why.*: both/,
+  );
 });
 
 systemTest("an error blames no answer if each meets its goals alone", async () => {
-  const message = await messageFor("lease", ["super.learn(entry);", "this.typo();"], false);
+  const message = await messageFor({ lease: [["super.learn(entry);", "this.typo();"]] }, () => undefined);
   assertMatch(message, /^Each answer meets its goals alone.* 5_lease.ts:45: this.typo is not a function/);
 });

@@ -1,40 +1,53 @@
 // Decides which of a learner's files to name when a node has thrown an error.
 import { type Culprit, MalformedAnswer } from "../../learn/exercises/answer.ts";
 import { Miscount } from "../../learn/exercises/counter.ts";
-import type { Goal } from "../../learn/exercises/goal.ts";
+import type { Failure, Goal } from "../../learn/exercises/goal.ts";
 import { UserFileError, userFileError } from "../../server/user_code/user_file.ts";
 import { findInSources, formatPlace, userFrame } from "../../server/user_code/user_sources.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import type { Answer } from "./files.ts";
 
+/** The first goal that an answer misses when it is graded alone. */
+export interface Miss extends Failure {
+  readonly goal: Goal;
+}
+
 /**
  * Converts an error that a node threw to one that names a file. Among several answers, the stack trace proves nothing:
- * a correct answer may only have called `super`, or got bad data from another. So a file is blamed only if it also
- * fails alone, which `missedGoal` finds out.
+ * a correct answer may only have called `super`, or got bad data from another. A missed goal proves little more. So a
+ * file is blamed outright only if it causes the same error alone.
  */
-export function blame(
-  error: unknown,
-  answers: readonly Answer[],
-  missedGoal: (answer: Answer) => Goal | undefined,
-): Error {
+export function blame(error: unknown, answers: readonly Answer[], missOf: (answer: Answer) => Miss | undefined): Error {
   if (answers.length === 1) return locate(error, answers[0]!);
   const suspect = suspectOf(error, answers);
-  if (suspect !== undefined && missedGoal(suspect) !== undefined) return locate(error, suspect);
-  const reason = error instanceof Error ? error.message : String(error);
-  for (const answer of answers.filter((answer) => answer !== suspect)) {
-    const goal = missedGoal(answer);
-    if (goal === undefined) continue;
+  const misses: (Miss & { readonly answer: Answer })[] = [];
+  for (const answer of new Set([suspect ?? answers[0]!, ...answers])) {
+    const miss = missOf(answer);
+    if (miss === undefined) continue;
+    const { thrown, violation } = miss.run;
+    if (thrown !== null && reasonOf(thrown.error) === reasonOf(error)) return locate(thrown.error, answer);
+    // A simulation reports a miscount as a violation.
+    if (error instanceof Miscount && answer === suspect && violation !== null) return locate(error, answer);
+    misses.push({ ...miss, answer });
+  }
+  const reason = suspect === undefined ? reasonOf(error) : locate(error, suspect).message;
+  const likeliest = misses.find(({ run }) => run.thrown !== null) ?? misses[0];
+  if (likeliest !== undefined) {
     return new UserFileError(
-      `${answer.path}: this answer misses the goal "${goal.name}", and may be why a node stopped. ` +
+      `${likeliest.answer.path}: this answer misses the goal "${likeliest.goal.name}", and may be why a node stopped. ` +
         `Grade it alone, and fix that first. The error was: ${reason}`,
       { cause: error },
     );
   }
   return new UserFileError(
     "Each answer meets its goals alone, but a node with all of them stopped. Does one change what another relies on? " +
-      `The error was: ${suspect === undefined ? reason : locate(error, suspect).message}`,
+      `The error was: ${reason}`,
     { cause: error },
   );
+}
+
+function reasonOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }
 
 function culpritOf(error: unknown): Culprit | undefined {

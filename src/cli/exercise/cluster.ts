@@ -24,7 +24,7 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { asTyped } from "../shared/self.ts";
 import { blame } from "./blame.ts";
 import { answerDirectory, DIRECTORY, findExercise, loadAnswers, partsOf } from "./files.ts";
-import { firstMissedGoal } from "./verdict.ts";
+import { firstMiss } from "./verdict.ts";
 
 type State = DurableState<Entry, readonly Entry[]>;
 
@@ -91,7 +91,7 @@ export const serve: Command = command({
       if (error instanceof StateError) return stop(error);
       if (answers.length > 1) say(`${name} has stopped with an error. Grading each answer to find the cause...`);
       // Grading throws if an answer has an endless loop, and that error names the file too.
-      Promise.try(() => blame(error, answers, firstMissedGoal)).then(stop, stop);
+      Promise.try(() => blame(error, answers, firstMiss)).then(stop, stop);
     }
   };
 

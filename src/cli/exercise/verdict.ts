@@ -5,12 +5,12 @@ import { storyOf } from "../../learn/exercises/narration.ts";
 import type { Story } from "../../learn/exercises/story.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { withoutRealTime } from "../../server/user_code/user_file.ts";
-import { blame } from "./blame.ts";
+import { blame, type Miss } from "./blame.ts";
 import { confine } from "./confine.ts";
 import { type Answer, partsOf } from "./files.ts";
 import { withinCpuTime } from "./cpu_limit.ts";
 
-/** The CPU time that one goal may take. The slowest goal normally takes about five seconds. */
+/** The CPU time that one goal may take. The slowest goal normally takes about ten seconds. */
 const GOAL_CPU_MS = 30_000;
 /** How many lines of the answer's own output one event of a story shows. */
 const MAX_PRINTED_LINES = 3;
@@ -40,7 +40,7 @@ export function* judge(
     const { runs, cost, failure } = gradeSafely(goal, answers, GOAL_CPU_MS, seed);
     const shippedCost = goal.cost === undefined ? null : grade(goal, {}, undefined, seed).cost;
     const thrown = failure?.run.thrown ?? null;
-    const error = thrown && blame(thrown.error, answers, firstMissedGoal);
+    const error = thrown && blame(thrown.error, answers, firstMiss);
     const story = failure && storyOf(`${title}: ${goal.name}`, failure, error?.message.split("\n")[0] ?? goal.hint);
     yield { goal, runs, cost, shippedCost, story, error };
     if (error !== null) return;
@@ -48,8 +48,12 @@ export function* judge(
 }
 
 /** Grades one answer with shipped parts for the rest, until it misses a goal. */
-export function firstMissedGoal(answer: Answer): Goal | undefined {
-  return answer.exercise.goals.find((goal) => gradeSafely(goal, [answer]).failure !== null);
+export function firstMiss(answer: Answer): Miss | undefined {
+  for (const goal of answer.exercise.goals) {
+    const { failure } = gradeSafely(goal, [answer]);
+    if (failure !== null) return { ...failure, goal };
+  }
+  return undefined;
 }
 
 /** Grades with real time forbidden, the answer's output captured, and a limit in case of an endless loop. */
