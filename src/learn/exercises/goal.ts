@@ -30,8 +30,8 @@ export interface Goal {
   problem?(run: Run): Problem | null;
   /** Judges the runs together, if each has passed. The problem that it returns refers to the first run. */
   compare?(runs: readonly Run[]): Problem | null;
-  /** Adds what the goal knows about a violation of safety. */
-  explain?(run: Run, violation: Problem): Problem;
+  /** Adds what the goal knows about a violation of safety. `simulate` lets it try a variant of the run. */
+  explain?(run: Run, violation: Problem, simulate: (plan: Plan) => Run): Problem;
   /**
    * Measures a run, such as its duration, and formats the result. The verdict shows the highest cost. Goals with storms
    * show none.
@@ -84,7 +84,7 @@ export function grade(
     throw new RangeError(`the seed is ${seed}: use an integer from 0 to ${MAX_SEED}`);
   }
   const candidate = { Node: compose(goal.parts, answers), takeOutput };
-  const plans = goal.plans?.((plan) => new Simulation(plan, candidate).run()) ?? [];
+  const plans = goal.plans?.(simulatorOf(candidate)) ?? [];
   let total = gradePlans(goal, plans, candidate, MAX_ENUMERATION_WORK);
   for (const series of new Set([seed, 0])) {
     if (total.failure !== null || goal.storms === undefined) break;
@@ -94,10 +94,14 @@ export function grade(
   return { ...total, failure: total.failure ?? goal.search?.(candidate) ?? null };
 }
 
+function simulatorOf(candidate: Candidate): (plan: Plan) => Run {
+  return (plan) => new Simulation(plan, candidate).run();
+}
+
 function gradePlans(goal: Goal, plans: Iterable<Plan>, candidate: Candidate, maxWork: number): Grade {
   const attempt = (plan: Plan) => {
     const run = new Simulation(plan, candidate).run(goal.isOver);
-    return { run, problem: problemOf(goal, run) };
+    return { run, problem: problemOf(goal, run, candidate) };
   };
   const failures: Failure[] = [];
   const compared: Run[] = [];
@@ -131,10 +135,10 @@ function gradePlans(goal: Goal, plans: Iterable<Plan>, candidate: Candidate, max
  * Returns why a run fails, or `null`. Errors and safety violations fail every goal, so no answer can trade safety for
  * speed.
  */
-function problemOf(goal: Goal, run: Run): Problem | null {
+function problemOf(goal: Goal, run: Run, candidate: Candidate): Problem | null {
   const { thrown, violation, wrongStep, events } = run;
   if (thrown !== null) return { text: `${events.at(-1)!.node} stopped with an error.`, causes: [events.length - 1] };
-  if (violation !== null) return goal.explain?.(run, violation) ?? violation;
+  if (violation !== null) return goal.explain?.(run, violation, simulatorOf(candidate)) ?? violation;
   return wrongStep ?? goal.problem?.(run) ?? null;
 }
 

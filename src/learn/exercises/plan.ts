@@ -40,6 +40,14 @@ export interface OutageStep extends TimedStep {
 }
 
 /**
+ * Whether an outage can begin at a node during another, in a plan with overlaps. A pause and a crash exclude each
+ * other, because the node would restart and act during its pause.
+ */
+export function canOverlap(first: OutageStep["kind"], second: OutageStep["kind"]): boolean {
+  return first !== second && ![first, second].every((kind) => kind === "pause" || kind === "crash");
+}
+
+/**
  * A fault of the `nth` message, counted from 0, of one type from one node to another. A duplicate arrives `byMs` after
  * the original.
  */
@@ -68,7 +76,7 @@ export interface Plan {
   readonly lastNumber?: number;
   readonly steps: readonly Step[];
   readonly untilMs: number;
-  /** Whether an outage may begin at a node that is cut off or paused. By default, such a step is skipped. */
+  /** Whether an outage may begin at a node that is down, cut off or paused. By default, such a step is skipped. */
   readonly hasOverlaps?: boolean;
   /**
    * Whether it was drawn at random or enumerated. Only such a plan is shrunk after a failure, because it is still a

@@ -1,7 +1,7 @@
 // The record of a simulated run, which the goals judge and the stories tell.
 import type { BaseMessage } from "../../paxos/chain/messages.ts";
 import type { Entry, LeaseEntry } from "./exercise_chain.ts";
-import type { Plan } from "./plan.ts";
+import type { OutageStep, Plan } from "./plan.ts";
 import type { StoryMark, StoryMessage } from "./story.ts";
 
 export type Message = BaseMessage<Entry, readonly Entry[]>;
@@ -74,6 +74,8 @@ export interface Run {
   readonly events: readonly RunEvent[];
   readonly sendings: readonly Sending[];
   readonly requests: readonly Request[];
+  /** The outages that have begun, each with its actual node and time. Skipped steps are missing. */
+  readonly outages: readonly OutageStep[];
   /** Each change of the node that claims to be master; `null` stands for none. */
   readonly masters: readonly { readonly node: string | null; readonly event: RunEvent }[];
   /** The number of instances that have chosen an entry, whether or not any node has learned it. */

@@ -5,7 +5,7 @@ import { Miscount } from "./counter.ts";
 import type { Response } from "./exercise_chain.ts";
 import { Host, type HostEnvironment } from "./host.ts";
 import type { NodeClass } from "./parts.ts";
-import { MASTER, type MessageStep, type OutageStep, type Plan, type RequestStep } from "./plan.ts";
+import { canOverlap, MASTER, type MessageStep, type OutageStep, type Plan, type RequestStep } from "./plan.ts";
 import { Referee } from "./referee.ts";
 import type { Message, Occurrence, Problem, Request, Run, RunEvent, Sending } from "./run.ts";
 import { describeEntry, describeTime, MARKS, noteOf } from "./wording.ts";
@@ -33,6 +33,7 @@ export class Simulation implements Run {
   readonly events: RunEvent[] = [];
   readonly sendings: Sending[] = [];
   readonly requests: Request[] = [];
+  readonly outages: OutageStep[] = [];
   readonly masters: { node: string | null; event: RunEvent }[] = [];
   thrown: { error: unknown } | null = null;
   readonly #referee = new Referee();
@@ -169,10 +170,13 @@ export class Simulation implements Run {
 
   #beginOutage({ kind, node, forMs }: OutageStep): void {
     const name = this.#resolveNodeName(node);
-    if (name === undefined || this.#hosts.get(name)!.node === null) return;
-    // Even with overlaps, a paused node does not crash, because it would restart and act during its pause.
-    const excluding = this.plan.hasOverlaps ? [kind === "crash" ? "pause" : kind] : [kind, "isolate", "pause"] as const;
-    if (this.#remainingMs(name, ...excluding) > 0) return;
+    if (name === undefined) return;
+    const isDown = this.#hosts.get(name)!.node === null;
+    const excludes = (other: OutageStep["kind"]) =>
+      this.plan.hasOverlaps ? !canOverlap(other, kind) : [kind, "crash", "isolate", "pause"].includes(other);
+    if (isDown && excludes("crash")) return;
+    if (this.#remainingMs(name, ...([kind, "isolate", "pause"] as const).filter(excludes)) > 0) return;
+    this.outages.push({ kind, node: name, atMs: this.nowMs, forMs });
     if (kind !== "crash") {
       this.#outageEndsMs.set(name, { ...this.#outageEndsMs.get(name), [kind]: this.nowMs + forMs });
       if (kind === "stall") return;

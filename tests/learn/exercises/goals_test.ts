@@ -1,14 +1,25 @@
 import { COMBINED_GOALS, EXERCISES } from "../../../src/learn/exercises/catalog.ts";
 import { type Goal, grade, MAX_SEED } from "../../../src/learn/exercises/goal.ts";
+import { LEASE_GOALS } from "../../../src/learn/exercises/goals/lease.ts";
+import { BASELINES } from "../../../src/learn/exercises/goals/lease_baselines.ts";
 import { enumerateOutages } from "../../../src/learn/exercises/goals/lease_outages.ts";
 import { storyOf } from "../../../src/learn/exercises/narration.ts";
-import { type Answers, BASIC, compose, WITH_LEASE } from "../../../src/learn/exercises/parts.ts";
-import { crash, isolate, type OutageStep, pause, type Plan, planOf } from "../../../src/learn/exercises/plan.ts";
+import { type Answers, BASIC, compose, type NodeClass, WITH_LEASE } from "../../../src/learn/exercises/parts.ts";
+import {
+  crash,
+  isolate,
+  MASTER,
+  type OutageStep,
+  pause,
+  type Plan,
+  planOf,
+} from "../../../src/learn/exercises/plan.ts";
 import { Simulation } from "../../../src/learn/exercises/simulation.ts";
 import { decodeRunOrStory, encodeStory } from "../../../src/learn/lab/link.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { CORRECT, edited, LAZY } from "./lazy_answers.ts";
+import { ENUMERATED_MISTAKES } from "./lazy_lease_answers.ts";
 import { load } from "./load.ts";
 import { UNUSUAL } from "./unusual_answers.ts";
 
@@ -107,24 +118,57 @@ Deno.test("a pause holds back messages and timers, and late timers hold back onl
   }
 });
 
-function simulate(plan: Plan): Simulation {
-  return new Simulation(plan, { Node: LEASE_NODE, takeOutput: () => [] }).run();
+function simulate(plan: Plan, Node: NodeClass = LEASE_NODE): Simulation {
+  return new Simulation(plan, { Node, takeOutput: () => [] }).run();
 }
 
-longTest("the enumeration has every pair of a pause, a cut and a restart, at the master and at the others", () => {
-  const found = new Set<string>();
-  let count = 0;
-  for (const plan of enumerateOutages(simulate)) {
-    count++;
-    // Leave out the two late starts, the write and the final cut.
-    const outages = plan.steps.slice(3, -1) as OutageStep[];
-    const roleOf = (node: string) => plan.clockRates![plan.nodes.indexOf(node)]! < 1 ? "master" : "follower";
-    found.add(outages.map(({ kind, node }) => `${kind} ${roleOf(node)}`).join(", "));
-  }
-  const singles = ["pause", "isolate", "crash"].flatMap((kind) => [`${kind} master`, `${kind} follower`]);
-  const pairs = singles.flatMap((first) => singles.map((second) => `${first}, ${second}`));
-  assertEquals([...singles, ...pairs].filter((schedule) => !found.has(schedule)), []);
-  assert(count < 6000, `${count} plans make a student wait too long`);
+for (const [does, ...edits] of ENUMERATED_MISTAKES) {
+  longTest(`the enumeration finds two masters in a lease that ${does}`, async () => {
+    const { failure } = grade(
+      { ...LEASE_GOALS[0]!, storms: () => [] },
+      await load("lease", edited(CORRECT.lease, edits)),
+    );
+    assertMatch(failure?.problem.text ?? "it meets the goal", /both master/);
+    assertEquals(failure?.problem.hint, undefined, "the hint blames timers, although isMaster reads the clock");
+  });
+}
+
+longTest(
+  "every enumerated outage happens, and a first master and a successor both meet all pairs",
+  async () => {
+    const Node = compose(WITH_LEASE, await load("lease", CORRECT.lease));
+    const found = new Map(BASELINES.map(({ fromMs }) => [fromMs, new Set<string>()]));
+    let count = 0;
+    for (const plan of enumerateOutages((plan) => simulate(plan, Node))) {
+      count++;
+      const baseline = BASELINES.find((one) => one.plan.steps[0] === plan.steps[0])!;
+      const added = plan.steps.slice(baseline.plan.steps.length) as OutageStep[];
+      const { outages } = simulate(plan, Node);
+      // A cut of whichever node is master is skipped if there is none.
+      for (const step of added.filter(({ node }) => node !== MASTER)) {
+        const isStep = ({ kind, node, atMs }: OutageStep) =>
+          kind === step.kind && node === step.node && atMs === step.atMs;
+        assert(outages.some(isStep), `${JSON.stringify(step)} was skipped in ${JSON.stringify(added)}`);
+      }
+      const roleOf = (node: string) => node === baseline.master ? "master" : "follower";
+      // Leave out the final cut.
+      found.get(baseline.fromMs)!.add(added.slice(0, -1).map(({ kind, node }) => `${kind} ${roleOf(node)}`).join(", "));
+    }
+    const singles = ["pause", "isolate", "crash"].flatMap((kind) => [`${kind} master`, `${kind} follower`]);
+    const pairs = singles.flatMap((first) => singles.map((second) => `${first}, ${second}`));
+    const missing = (wanted: string[], schedules: Set<string>) => wanted.filter((one) => !schedules.has(one));
+    const [firstElections, failovers, retry] = found.values();
+    assertEquals(missing([...singles, ...pairs], firstElections!), []);
+    assertEquals(missing([...singles, ...pairs], failovers!), []);
+    assertEquals(missing(singles, retry!), []);
+    assert(count < 8000, `${count} plans make a student wait too long`);
+  },
+);
+
+longTest("each baseline ends with its own master, and a failover begins with another", async () => {
+  const Node = compose(WITH_LEASE, await load("lease", CORRECT.lease));
+  const mastersOf = (plan: Plan) => simulate(plan, Node).masters.flatMap(({ node }) => node ?? []).join(" ");
+  assertEquals(BASELINES.map(({ plan }) => mastersOf(plan)), ["A", "B", "C", "C A", "C B", "B C", "A"]);
 });
 
 Deno.test("outages of one node overlap only if the plan says so, and a paused node never crashes", () => {
@@ -134,4 +178,12 @@ Deno.test("outages of one node overlap only if the plan says so, and a paused no
       .flatMap((event) => event.kind !== "message" && event.kind !== "timer" && event.node === "A" ? event.label : []);
   assertEquals(labelsOf(false), ["start", "paused", "resumed", "crash", "restart", "end"]);
   assertEquals(labelsOf(true), ["start", "paused", "cut off", "resumed", "crash", "restart", "reconnected", "end"]);
+});
+
+Deno.test("a node that is down can be cut off only in a plan with overlaps, and is never paused", () => {
+  const steps = [crash("A", 10, 10), pause("A", 12, 1), isolate("A", 14, 1), crash("A", 16, 1)];
+  const kindsOf = (hasOverlaps: boolean) =>
+    simulate(planOf(40, steps, { hasOverlaps })).outages.map(({ kind }) => kind);
+  assertEquals(kindsOf(false), ["crash"]);
+  assertEquals(kindsOf(true), ["crash", "isolate"]);
 });

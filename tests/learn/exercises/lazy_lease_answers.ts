@@ -34,6 +34,12 @@ const HAS_LAPSED = "this.holder === this.name && !this.isMaster";
 /** Keeps the holder of the previous lease in `this.holder`. */
 const KEEPS_HOLDER: Edit = ["super.learn(entry);", "this.holder = entry.master ?? this.holder; super.learn(entry);"];
 
+/** Skips the wait after a start in instance 0, which is safe. */
+export const STANDS_AT_ONCE: Edit = [
+  /this.#waitOneLease\(\); \/\/.*/,
+  "if (this.instanceNumber === 0) this.offerSoon(); else this.#waitOneLease();",
+];
+
 function countsFromDecisionIf(condition: string): Edit {
   return [END, `(${condition} ? ${NOW} : entry.proposedAtMs) + MASTER_MS`];
 }
@@ -107,6 +113,53 @@ const OUTAGE_MISTAKES: readonly (readonly [does: string, ...edits: Edit[]])[] = 
   ], ["override timerFired", `peerDrives(isNew) { super.peerDrives(isNew); this.votedMs = ${NOW}; } timerFired`]],
 ];
 
+const TAKES_OVER = "this.holder !== undefined && this.holder !== this.name";
+
+/** Makes a node wait 3 % too briefly for another's lease, if the condition holds. */
+function waitsBrieflyIf(condition: string): Edit {
+  return ["name) this.#waitOneLease()", `name) this.#proposeFrom(${NOW} + (${condition} ? 0.97 : 1) * LEASE_MS)`];
+}
+
+/** Mistakes that show only when one master succeeds another. */
+const TAKEOVER_MISTAKES: readonly (readonly [does: string, edit: Edit])[] = [
+  ["waits too briefly when the master changes", waitsBrieflyIf(`${TAKES_OVER} && this.holder !== entry.master`)],
+  ["waits too briefly after it is deposed", waitsBrieflyIf("this.holder === this.name")],
+  [
+    "counts a takeover from the decision if that took under 1 s",
+    countsFromDecisionIf(`${TAKES_OVER} && ${AGE} < 1000`),
+  ],
+  ["forgets the margin in a takeover", [END, `entry.proposedAtMs + (${TAKES_OVER} ? LEASE_MS : MASTER_MS)`]],
+  ["halves the margin in a takeover", [END, `${END} + (${TAKES_OVER} ? LEASE_MS * MAX_DRIFT : 0)`]],
+];
+
+const COUNTS_FROM_LAST_ACCEPT: readonly Edit[] = [
+  [END, "(this.sentMs ?? entry.proposedAtMs) + MASTER_MS"],
+  ["override timerFired", `acceptLeaves(accept) { super.acceptLeaves(accept); this.sentMs = ${NOW}; } timerFired`],
+];
+
+/** Mistakes that show only if the master proposes a lease again that another node has already learned. */
+const RETRY_MISTAKES: readonly (readonly [does: string, ...edits: Edit[]])[] = [
+  ["counts from its last accept", ...COUNTS_FROM_LAST_ACCEPT],
+  ["stands for election as it starts, and counts from its last accept", STANDS_AT_ONCE, ...COUNTS_FROM_LAST_ACCEPT],
+  [
+    "counts a renewal from its latest proposal",
+    [`proposedAtMs: ${NOW}`, `proposedAtMs: this.askedMs = ${NOW}`],
+    [END, "(this.isMaster ? this.askedMs : entry.proposedAtMs) + MASTER_MS"],
+  ],
+];
+
+/** The mistakes that the enumerated outages must reveal without the help of a storm. */
+export const ENUMERATED_MISTAKES: readonly (readonly [does: string, ...edits: Edit[]])[] = [
+  ...TAKEOVER_MISTAKES.map(([does, edit]) => [does, edit, KEEPS_HOLDER] as const),
+  [
+    "polls, and waits too briefly after it is deposed",
+    waitsBrieflyIf("this.holder === this.name"),
+    KEEPS_HOLDER,
+    ...pollsEvery(20),
+  ],
+  ...RETRY_MISTAKES,
+];
+
 export const LAZY_LEASES: readonly Lazy[] = [
   ...KEPT_WAITS,
   ...OUTAGE_MISTAKES.map(([does, ...edits]): Lazy => [does, "one master", /both master/, ...edits]),
@@ -120,7 +173,7 @@ export const LAZY_LEASES: readonly Lazy[] = [
     "entry.proposedAtMs + MASTER_MS",
     "this.env.now() + LEASE_MS / 2",
   ]],
-  ["does not wait after a restart", "one master", /both master/, [
+  ["does not wait after a restart", "one master", /both master.*The master must stop before/, [
     /this.#waitOneLease\(\); \/\/.*/,
     "this.offerSoon();",
   ]],

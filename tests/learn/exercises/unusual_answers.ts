@@ -1,7 +1,7 @@
 // Correct answers that differ from the usual ones. A stricter grader must still pass them.
 import type { PartName } from "../../../src/learn/exercises/parts.ts";
 import type { Edit } from "./lazy_answers.ts";
-import { keepsWait, pollsEvery } from "./lazy_lease_answers.ts";
+import { keepsWait, pollsEvery, STANDS_AT_ONCE } from "./lazy_lease_answers.ts";
 
 const JITTER = "(1 + this.env.random())";
 
@@ -48,10 +48,7 @@ export const UNUSUAL: readonly (readonly [name: PartName, does: string, ...edits
     "this.offerSoon();",
     "{ this.#proposeFromMs = -Infinity; this.offerSoon(); }",
   ]],
-  ["lease", "does not wait after a start in instance 0", [
-    /this.#waitOneLease\(\); \/\/.*/,
-    "if (this.instanceNumber === 0) this.offerSoon(); else this.#waitOneLease();",
-  ]],
+  ["lease", "does not wait after a start in instance 0", STANDS_AT_ONCE],
   ["lease", "looks at its clock every 20 ms", ...pollsEvery(20)],
   ["lease", "lets the nodes stand for election in the order of their names", [
     "+ LEASE_MS",

@@ -23,8 +23,15 @@ function leaseStorm(random: Random, untilMs: number): Plan {
 
 const masterOf = (run: Run) => run.masters.at(-1)?.node ?? null;
 
+/** Returns the plan of a run, with a cut in place of the outage that began at this event. */
+function withCutInstead({ plan, outages, nowMs }: Run, { node, atMs }: RunEvent): Plan {
+  const replaced = outages.map((one) => one.node === node && one.atMs === atMs ? isolate(node, atMs, one.forMs) : one);
+  return { ...plan, steps: [...plan.steps.filter((step) => !("forMs" in step)), ...replaced], untilMs: nowMs };
+}
+
 /** Explains two masters by when each could have begun to count the lease, and starts the story there. */
-function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
+function explainOverlap(run: Run, violation: Problem, simulate: (plan: Plan) => Run): Problem {
+  const { masters, events, nowMs } = run;
   // Leave a stale read as it is: it has its own hint, and involves only one master.
   if (violation.hint !== undefined) return violation;
   // After a pause, the node with the older lease may be the second to become master.
@@ -48,8 +55,11 @@ function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
   });
   const lastHeard = news.length > 0 ? `${next} ${news.join(", and ")}. ` : "";
   const outage = events.findLast((event) => event.node === old && event.kind === "note");
-  const isAsleep = outage?.kind === "note" &&
-    [MARKS.pause[0], MARKS["late timers"][0]].some((mark) => mark === outage.label);
+  // A missing timer explains the overlap only if the old lease has run out, and if the overlap needs the held timers.
+  const hasRunOut = nowMs - learned.atMs >= LEASE_MS / (1 + MAX_DRIFT);
+  const isAsleep = hasRunOut && outage?.kind === "note" &&
+    [MARKS.pause[0], MARKS["late timers"][0]].some((mark) => mark === outage.label) &&
+    simulate(withCutInstead(run, outage)).violation === null;
   return {
     ...(isAsleep &&
       { hint: `${old}'s timers could not fire, but its clock ran on. Does isMaster turn false in time without them?` }),

@@ -1,10 +1,11 @@
 // Enumerates the outages of exercise 5: a pause, a cut and a restart of each node, alone and in pairs, at every message
-// of an election and of a renewal. Each answer sends at its own times, so the moments are read from its own runs.
+// of an election and of a renewal, in each of the baselines. Each answer sends at its own times, so
+// the moments are read from its own runs.
 import { Random } from "../../../machine/random.ts";
 import { LEASE_MS, NODES } from "../exercise_chain.ts";
-import { after, isolate, MASTER, type OutageStep, type Plan, request } from "../plan.ts";
+import { canOverlap, isolate, MASTER, type OutageStep, type Plan } from "../plan.ts";
 import { leaseLearnedIn, originOf, type Run, type RunEvent } from "../run.ts";
-import { withSlowMaster } from "./lease_gaps.ts";
+import { type Baseline, BASELINES } from "./lease_baselines.ts";
 
 /** How long before or after a message an outage begins. A message takes 1 ms. */
 const OFFSET_MS = 0.5;
@@ -19,28 +20,25 @@ const EXCHANGE_MS = 10;
 /** How long a run continues after its outages have ended, so that a successor can be elected. */
 const SUCCESSION_MS = 1.5 * LEASE_MS;
 
+/** A baseline that begins after the first election runs only one in this many of its pairs, to keep grading quick. */
+const LATE_PAIR_STRIDE = 3;
+
 /** An outage whose length is still open. */
 type Onset = Omit<OutageStep, "forMs">;
-
-/** A run without outages, in which `master` has the slow clock. */
-interface Baseline {
-  readonly master: string;
-  readonly run: Run;
-}
 
 /** Yields the single outages of every length, and then the pairs. */
 export function* enumerateOutages(simulate: (plan: Plan) => Run): Iterable<Plan> {
   const random = new Random(1);
-  const write = after("accept", LEASE_MS / 10, request(0, MASTER, 0));
-  // The nodes take turns as master. Giving each the whole list would triple the time, and change only the names.
-  const ordered = NODES.flatMap((master, turn) => {
-    const baseline = { master, run: simulate({ ...withSlowMaster(master, [write]), seed: turn + 1 }) };
-    const onsets = electionAndRenewal(baseline.run).flatMap((fromMs) => onsetsFrom(fromMs, baseline.run, master));
-    return onsets.filter((_, index) => index % NODES.length === turn).flatMap((onset) =>
-      random.shuffled(lengthsOf(onset)).map((forMs, share) => ({ baseline, first: { ...onset, forMs }, share }))
+  const ordered = BASELINES.flatMap((baseline, turn) => {
+    const run = simulate(baseline.plan);
+    const onsets = electionAndRenewal(run, baseline).flatMap((fromMs) => onsetsFrom(fromMs, run, baseline.master));
+    // Each baseline gets a third of the lengths of an onset. Three that differ in their master get all between them.
+    return onsets.flatMap((onset, index) =>
+      lengthsOf(onset).map((forMs, share) => ({ baseline, first: { ...onset, forMs }, share }))
+        .filter(({ first, share }) => (index + share + turn) % NODES.length === 0 && fits(first, run))
     );
   });
-  // An answer with frequent timers may reach the limit on work. Shuffling gives it a fair sample.
+  // An answer with frequent timers may reach the limit on work. Shuffling gives it a fair sample of every baseline.
   const singles = random.shuffled(ordered);
   for (const { baseline, first } of singles) yield endingWithCut(baseline, [first]);
   for (const { baseline, first, share } of singles) {
@@ -49,9 +47,22 @@ export function* enumerateOutages(simulate: (plan: Plan) => Run): Iterable<Plan>
     for (const [index, second] of onsetsAfter(first, alone, baseline.master).entries()) {
       // All lengths for all pairs would take minutes, so each length of the first outage gets a share of the pairs.
       if (index % lengthsOf(first).length !== share && !forgetsProposal(first, second, baseline.master)) continue;
-      yield endingWithCut(baseline, [first, { ...second, forMs: random.pick(lengthsOf(second)) }]);
+      const outage = { ...second, forMs: random.pick(lengthsOf(second)) };
+      if (baseline.fromMs > 0 && random.below(LATE_PAIR_STRIDE) > 0) continue;
+      if (fits(outage, alone)) yield endingWithCut(baseline, [first, outage]);
     }
   }
+}
+
+/** Whether an outage can be added to a run, so that neither it nor one of the run's own is skipped. */
+function fits(outage: OutageStep, run: Run): boolean {
+  return run.outages.every((other) => !prevents(other, outage) && !prevents(outage, other));
+}
+
+/** Whether the simulation would skip `later`, because it begins during `earlier`. */
+function prevents(earlier: OutageStep, later: OutageStep): boolean {
+  const isDuring = later.node === earlier.node && later.atMs >= earlier.atMs && later.atMs <= endOf(earlier);
+  return isDuring && !canOverlap(earlier.kind, later.kind);
 }
 
 /**
@@ -62,9 +73,9 @@ function forgetsProposal(first: OutageStep, second: Onset, master: string): bool
   return first.node === master && second.node === master && second.kind === "crash" && second.atMs < endOf(first);
 }
 
-/** Returns when the first master began to ask for its first two leases. */
-function electionAndRenewal({ events }: Run): number[] {
-  const grants = events.filter((event) => leaseLearnedIn(event) === event.node);
+/** Returns when the master began to ask for its first two leases. */
+function electionAndRenewal({ events }: Run, { fromMs }: Baseline): number[] {
+  const grants = events.filter((event) => event.atMs >= fromMs && leaseLearnedIn(event) === event.node);
   return grants.slice(0, 2).map((grant) => originOf(grant, events).atMs);
 }
 
@@ -116,6 +127,6 @@ function endingWithCut(baseline: Baseline, outages: readonly OutageStep[]): Plan
   return planWith(baseline, [...outages, isolate(isReplaced ? MASTER : baseline.master, cutMs, Infinity)], cutMs);
 }
 
-function planWith({ run: { plan } }: Baseline, outages: readonly OutageStep[], lastMs: number): Plan {
-  return { ...plan, steps: [...plan.steps, ...outages], untilMs: lastMs + SUCCESSION_MS, hasOverlaps: true };
+function planWith({ plan }: Baseline, outages: readonly OutageStep[], lastMs: number): Plan {
+  return { ...plan, steps: [...plan.steps, ...outages], untilMs: lastMs + SUCCESSION_MS };
 }
