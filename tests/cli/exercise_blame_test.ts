@@ -8,9 +8,15 @@ import { CORRECT, type Edit, edited } from "../learn/exercises/lazy_answers.ts";
 import { systemTest } from "../permissions.ts";
 import { Folder } from "./exercise_folder.ts";
 
+const TESTS = new URL("../", import.meta.url).href;
+
 function simulate(answers: readonly Answer[]): Simulation {
-  return new Simulation(planOf(10_000, []), { Node: compose(WITH_LEASE, partsOf(answers)), takeOutput: () => [] })
-    .run();
+  const candidate = { Node: compose(WITH_LEASE, partsOf(answers)), takeOutput: () => [] };
+  const run = new Simulation(planOf(10_000, []), candidate).run();
+  const error = run.thrown?.error;
+  // The frames of the tests would count as a user's code.
+  if (error instanceof Error) error.stack = error.stack!.split("\n").filter((line) => !line.includes(TESTS)).join("\n");
+  return run;
 }
 
 /** Stands in for grading alone: an answer misses a goal if it throws in one run, or if it is among `flawed`. */
