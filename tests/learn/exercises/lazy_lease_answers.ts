@@ -157,6 +157,12 @@ export const ENUMERATED_MISTAKES: readonly (readonly [does: string, ...edits: Ed
     KEEPS_HOLDER,
     ...pollsEvery(20),
   ],
+  [
+    "counts a takeover from its latest proposal",
+    ["proposedAtMs: this.env.now()", "proposedAtMs: this.askedMs = this.env.now()"],
+    [END, `(${TAKES_OVER} ? Math.max(this.askedMs ?? 0, entry.proposedAtMs) : entry.proposedAtMs) + MASTER_MS`],
+    KEEPS_HOLDER,
+  ],
   ...RETRY_MISTAKES,
 ];
 

@@ -7,6 +7,8 @@ import { ELECTED_MS, withSlowMaster } from "./lease_gaps.ts";
 const FAILURES = ["isolate", "pause", "crash"] as const;
 /** When a successor stands for election. By then every wait for the previous master has ended. */
 const FAILOVER_MS = ELECTED_MS + 1.5 * LEASE_MS;
+/** A rival's prepare then crosses the successor's accept, so the successor may propose again before it has learned. */
+const RIVAL_AFTER_MS = 2.5;
 
 /**
  * A run in which `master` has the slow clock. The outages disturb the first two leases that it gets from `fromMs` on.
@@ -24,7 +26,7 @@ export const BASELINES: readonly Baseline[] = [
   refusedRenewal(),
 ];
 
-/** Another node is master first, fails, and is back as a follower when `master` succeeds it. */
+/** Another node is master first, fails, and is back as a follower when `master` succeeds it against a rival. */
 function failover(master: string, turn: number): Baseline {
   // The old master's promise arrives last, so `master` does not adopt a renewal that only the old one has accepted.
   const [follower, old] = NODES.filter((name) => name !== master) as [string, string];
@@ -33,7 +35,7 @@ function failover(master: string, turn: number): Baseline {
   // the successor's lease can end.
   return baselineOf(master, FAILOVER_MS, turn, [
     holdTimers(master, 0, FAILOVER_MS),
-    holdTimers(follower, 0, FAILOVER_MS + LEASE_MS / 4),
+    holdTimers(follower, 0, FAILOVER_MS + RIVAL_AFTER_MS),
     holdTimers(old, backMs, LEASE_MS / 4),
     { kind: FAILURES[turn]!, node: old, atMs: ELECTED_MS, forMs: backMs - ELECTED_MS },
   ]);
