@@ -86,7 +86,9 @@ export class TestCluster {
   /** Hands a value to a node, as a client that follows redirects, never retries, and gives up after 5 seconds. */
   propose(node: string, value: string): void {
     const client = this.#world.clients.findIndex(({ busy }) => !busy);
-    if (client === -1) throw new RangeError(`${CLIENTS} proposals are still unanswered: call tick between proposals`);
+    if (client === -1) {
+      throw new RangeError(`${CLIENTS} proposals are still unanswered: let more time pass between proposals`);
+    }
     this.#step({ kind: "call", client, node: checked(node), operation: { type: "write", value } });
     const { clients, nowMs } = this.#world;
     const { calls } = clients[client]!;
