@@ -58,7 +58,7 @@ browserTest("a click in the diagram rewinds free play while a message is flying"
   assertEquals(await page.locator(".card .promised").allTextContents(), ["promised 7.A", "", ""]);
 });
 
-browserTest("the renewals of a master neither scroll the diagram nor swallow a click", async ({ open }) => {
+browserTest("a diagram that is scrolled up stays there, and a master's renewals swallow no click", async ({ open }) => {
   const page = await open("#play", [1366, 500]);
   await page.getByLabel("Speed").selectOption("8");
   await page.getByLabel("MasterLease").check();
@@ -69,11 +69,18 @@ browserTest("the renewals of a master neither scroll the diagram nor swallow a c
     const text = await renewals.textContent();
     await renewals.filter({ hasNotText: text! }).waitFor({ state: "attached" });
   };
-  await page.waitForFunction(() => /renews/.test([...document.querySelectorAll(".label.note")].at(-1)!.textContent));
+  // After two renewals in the last row, no message of an earlier instance is under way.
+  const awaitIdle = () =>
+    page.waitForFunction(() => /renews.*–/.test([...document.querySelectorAll(".label.note")].at(-1)!.textContent));
+  await awaitIdle();
   const list = page.locator(".events");
   await list.evaluate((list) => list.scrollTo(0, 0));
   await awaitRenewal();
   assertEquals(await list.evaluate((list) => [list.scrollTop, list.scrollHeight > list.clientHeight]), [0, true]);
+  await tap(page, "Tell A");
+  await list.locator(".label", { hasText: "client" }).nth(1).waitFor({ state: "attached" });
+  await awaitIdle();
+  assertEquals(await list.evaluate((list) => list.scrollTop), 0);
   await list.hover({ position: { x: 10, y: 55 } });
   await page.mouse.down();
   const index = Number(await page.inputValue(".time input"));

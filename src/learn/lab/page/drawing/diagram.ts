@@ -48,12 +48,12 @@ export class Diagram {
   show(chart: Chart, current: number | null, since = -1): void {
     const hasMoved = current !== this.#current || since !== this.#since;
     [this.#chart, this.#current, this.#since] = [chart, current, since];
-    // An idle master changes only the last row, but does so all the time. That must disturb no click and no scrolling.
-    const isIdle = !hasMoved && chart.events.length === this.#rows.length;
+    // An idle master changes the last row all the time, and redrawing during a click would swallow the click.
+    if (!hasMoved && chart.events.length === this.#rows.length && this.#list.matches(":active")) return;
     const { scrollTop, clientHeight, scrollHeight } = this.#list;
-    if (isIdle && this.#list.matches(":active")) return;
     if (!this.#draw() && hasMoved) this.#select();
-    if (isIdle && scrollTop + clientHeight < scrollHeight - 1) this.#list.scrollTop = scrollTop;
+    // The diagram follows new events only while its end is in view.
+    if (!hasMoved && scrollTop + clientHeight < scrollHeight - 1) this.#list.scrollTop = scrollTop;
   }
 
   /** Returns whether anything has changed. */
