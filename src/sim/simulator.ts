@@ -88,6 +88,19 @@
  * console.log(JSON.parse(lines.at(-1)!).verdict !== "ok"); // true
  * ```
  *
+ * For a unit test, a `TestCluster` runs three nodes under fake timers, with only the faults that you choose:
+ *
+ * ```ts
+ * import { PlainNode } from "@paxos/paxos";
+ * import { TestCluster } from "@paxos/paxos/simulator";
+ *
+ * const cluster = new TestCluster(PlainNode);
+ * cluster.crash("C");
+ * cluster.propose("A", "tea");
+ * cluster.tick(100);
+ * console.log(cluster.valueAt("B")); // tea
+ * ```
+ *
  * @module
  */
 export { Search } from "./storms/search.ts";
