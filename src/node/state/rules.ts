@@ -122,6 +122,12 @@ export interface Rules {
    * @internal
    */
   readonly hasActions?: boolean;
+  /**
+   * Whether an action's result can be cancelled until it has run, and actions can be held back or renamed.
+   *
+   * @internal
+   */
+  readonly hasActionLifecycle?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
@@ -206,8 +212,20 @@ const VERSION_7: Rules = {
   hasActions: true,
 };
 
+/** Protocol version 8, from release 0.9. Its state is saved in format 5 too. */
+const VERSION_8: Rules = { ...VERSION_7, hasActionLifecycle: true };
+
 /** The rules in version order. Never change a released version; append a new one. */
-const VERSIONS: readonly Rules[] = [VERSION_1, VERSION_2, VERSION_3, VERSION_4, VERSION_5, VERSION_6, VERSION_7];
+const VERSIONS: readonly Rules[] = [
+  VERSION_1,
+  VERSION_2,
+  VERSION_3,
+  VERSION_4,
+  VERSION_5,
+  VERSION_6,
+  VERSION_7,
+  VERSION_8,
+];
 
 /** The highest version that this program knows. */
 export const NEWEST_VERSION: number = VERSIONS.length;
