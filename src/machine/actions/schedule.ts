@@ -1,4 +1,4 @@
-import { nextToken } from "../../node/machine/replicated/actions/claims.ts";
+import { nextToken } from "../../node/machine/replicated/actions/lifecycle.ts";
 import type { RetryPolicy } from "./declaration.ts";
 import { Random } from "../random.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";

@@ -7,7 +7,8 @@ import { toJson } from "./plain_json.ts";
 import type { Timers } from "./definition.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
 import { parseCommands } from "../calls.ts";
-import { ACTION_PREFIX, addAction, deleteAction } from "../../node/machine/replicated/actions/rows.ts";
+import { ACTION_PREFIX, addAction } from "../../node/machine/replicated/actions/rows.ts";
+import { cancelAction, endRecording } from "../../node/machine/replicated/actions/lifecycle.ts";
 import type { Catalog } from "./catalog.ts";
 import { actionId, newAction } from "../actions/schedule.ts";
 
@@ -59,13 +60,16 @@ export function timersOf(
     },
     cancel(id) {
       if (keys.lacksTimers) throw new RefusalError(REFUSALS.noTimers());
-      if (keys.hasActions && typeof id === "string" && keys.peek(ACTION_PREFIX + id) !== null) {
-        atomically(keys, () => deleteAction(keys, id));
-        return true;
-      }
-      const isPending = typeof id === "string" && keys.get(TIMER_PREFIX + id) !== null;
-      if (isPending) atomically(keys, () => keys.set(TIMER_PREFIX + id, null));
-      return isPending;
+      if (typeof id !== "string") return false;
+      let existed = false;
+      atomically(keys, () => {
+        existed = keys.hasActions === true && cancelAction(keys, id);
+        if (existed || keys.get(TIMER_PREFIX + id) === null) return;
+        keys.set(TIMER_PREFIX + id, null);
+        endRecording(keys, id);
+        existed = true;
+      });
+      return existed;
     },
   };
 }

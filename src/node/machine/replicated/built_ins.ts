@@ -82,6 +82,10 @@ export function isMigration(update: Update): boolean {
   return isUpkeep(update) && parseBuiltIn(update.value)[0] === ".migrate";
 }
 
+export function isRetry(update: Update): boolean {
+  return update.value?.includes(".timers.retry") === true && parseBuiltIn(update.value)[0] === ".timers.retry";
+}
+
 /** Returns the update that deletes expired answers; `null` if there are none. */
 export function expiryUpdate(rows: Rows, now: number): UpkeepUpdate | null {
   const isDue = expiredAnswers(new Workspace(rows, false), now, 1).length > 0;

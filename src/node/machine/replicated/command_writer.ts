@@ -23,7 +23,7 @@ import { Workspace } from "./workspace.ts";
 import { READS_PER_CHANGE, runCommand, runUpgrade, writesToEnd } from "./outputs.ts";
 import { isCommand } from "../../state/calls.ts";
 import { MACHINE_PREFIX, type Program } from "./program.ts";
-import { builtInOf, isMigration } from "./built_ins.ts";
+import { builtInOf, isMigration, isRetry } from "./built_ins.ts";
 import { type DataVersion, dataVersionReader, unavailable } from "./data_version.ts";
 import { LAYOUT_KEY, parseClosedHeader, versionIn } from "./layout.ts";
 import { countDropped, failedRow, reclaimableIn } from "./failed_timers.ts";
@@ -53,7 +53,7 @@ export class CommandWriter extends DirectWriter {
   shortage: Entry["shortage"];
   readonly dataVersion: () => DataVersion;
   readonly indexes: DerivedIndexes;
-  #origin: "client" | "restore" | "command" | "upgrade" | "upkeep" | "page" = "client";
+  #origin: "client" | "restore" | "command" | "upgrade" | "upkeep" | "page" | "retry" = "client";
   #token: string | undefined;
   #resultGrowth = 0;
   /** How many rows the current command adds to keep its result for an idempotency key. */
@@ -102,6 +102,7 @@ export class CommandWriter extends DirectWriter {
     const timer = timerKeyOf(update);
     if (hasEnded(this.store.rows, update)) return { applied: false };
     if (isUpkeep(update)) this.#origin = isMigration(update) ? "page" : "upkeep";
+    else if (this.limits.rules.hasActionLifecycle && isRetry(update)) this.#origin = "retry";
     if (this.#origin === "page") this.#layoutBytesBefore = this.#layoutBytes;
     const { writes = [], result, refusal, code, data } = given ?? this.#run(update, place);
     this.#resultGrowth = isLong(result) ? keepResult(this.store, update.session[1], result, revision) : 0;
@@ -254,10 +255,11 @@ export class CommandWriter extends DirectWriter {
 
   /**
    * Freeing space often takes a step that grows an item, such as claiming a job. An upgrade may bring the command that
-   * frees it, and so may a recurrence. Upkeep adds only one counter, and two rows for each recurrence.
+   * frees it, and so may a recurrence. Upkeep adds only one counter, and two rows for each recurrence. A retry adds
+   * a few bytes to each row, and lets the workers delete those rows.
    */
   reserveBytes(before: StoreSize): number {
-    if (this.#origin === "upgrade" || this.#origin === "upkeep") return Infinity;
+    if (this.#origin === "upgrade" || this.#origin === "upkeep" || this.#origin === "retry") return Infinity;
     if (this.#origin === "page") return COMMAND_RESERVE_BYTES + LAYOUT_BYTES;
     if (this.#origin !== "command" || this.store.rows.size - this.#answerRows > before.keys) return 0;
     // Kept answers must leave some of the reserve to commands without a key.

@@ -13,6 +13,8 @@ import type { Rules } from "../../state/rules.ts";
 import { isUpkeep } from "./upkeep_updates.ts";
 import { recordingDeploy } from "./deploy_record.ts";
 import { runBound } from "./bound_calls.ts";
+import { endRecording } from "./actions/lifecycle.ts";
+import { TIMER_PREFIX } from "./timer_rows.ts";
 
 /** Reading is this much cheaper than a change, when it comes to filling an instance. */
 export const READS_PER_CHANGE = 10;
@@ -27,6 +29,7 @@ export function runCommand(program: Program, keys: Workspace, update: Update, pl
   if (timer !== undefined) {
     if (keys.hasBuiltIns) endTimer(keys, timer, place.now);
     else keys.set(timer, null);
+    endRecording(keys, timer.slice(TIMER_PREFIX.length));
   }
   // The program refuses a command with a condition, which a built-in one would ignore.
   const mayBeBuiltIn = keys.hasBuiltIns && update.expect === undefined && update.expectInstance === undefined &&

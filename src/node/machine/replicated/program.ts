@@ -47,6 +47,7 @@ export interface Keys {
   /** See `Rules`. */
   readonly derivesIndexes?: boolean;
   readonly hasActions?: boolean;
+  readonly hasActionLifecycle?: boolean;
 }
 
 /** Selects the keys or entries from `start` up to just before `end`. */

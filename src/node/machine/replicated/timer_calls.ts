@@ -1,6 +1,6 @@
 // The built-in calls with which an operator lists, cancels and retries timers and actions, one page at a time.
 import { invalidArgument } from "../../state/refusals.ts";
-import { tryParse } from "../../state/json.ts";
+import { fromJson, tryParse } from "../../state/json.ts";
 import type { Item, Keys, Program } from "./program.ts";
 import { endTimer, recurrenceOf } from "./recurrences.ts";
 import {
@@ -14,9 +14,17 @@ import {
   withVersion,
 } from "./timer_rows.ts";
 import { LAYOUT_KEY, parseLayout } from "./layout.ts";
-import { ACTION_PREFIX, deleteAction, isRunning, parseAction, readAction, updateAction } from "./actions/rows.ts";
+import { type Action, ACTION_PREFIX, isRunning, parseAction, readAction } from "./actions/rows.ts";
+import {
+  cancelAction,
+  endRecording,
+  releaseHold,
+  renameAction,
+  resultTimerOf,
+  retryAction,
+} from "./actions/lifecycle.ts";
 
-const STATES: readonly string[] = ["pending", "waiting", "running", "failed", "all"];
+const STATES: readonly string[] = ["pending", "waiting", "running", "held", "failed", "all"];
 const NO_REASON = "its worker has died, its conversion has failed, or the store was full: see the workers' logs";
 const SELECTORS: readonly string[] = ["id", "name", "state", "after"];
 
@@ -48,9 +56,10 @@ export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<
   // The timer of a recurrence is replaced by a later one, which a later page would cancel again.
   const cancelled = timers.filter((timer) => id !== undefined || !isNextRun(keys, timer));
   for (const timer of cancelled) {
-    if (timer.action) deleteAction(keys, timer.id);
+    if (timer.action) cancelAction(keys, timer.id);
     else if (timer.state === "failed") deleteFailure(keys, timer);
     else endTimer(keys, TIMER_PREFIX + timer.id, now);
+    endRecording(keys, timer.id);
   }
   if ((id ?? name) === undefined && (state === "failed" || state === "all")) keys.set(DROPPED_KEY, null);
   return { cancelled: cancelled.length, after };
@@ -66,31 +75,42 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
   if (as !== undefined && (id ?? name) === undefined) {
     throw invalidArgument('"as" needs the "id" or "name" of the timers');
   }
-  if (as !== undefined && program.hasCommand?.(as) === false) {
-    throw invalidArgument(`${as} is no command of this machine`);
-  }
   const { timers, after } = select(keys, options, now);
-  const actions = timers.filter((timer) => timer.action && as === undefined && retryAction(keys, timer.id, now));
-  const retried = timers.filter((timer) =>
-    !timer.action && (timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)))
-  );
-  for (const timer of retried) {
-    deleteFailure(keys, timer);
-    keys.set(
-      TIMER_PREFIX + timer.id,
-      as === undefined ? JSON.stringify([timer.call[0], ...timer.call.slice(1)]) : redirected(keys, timer, as, program),
+  const isAction = keys.hasActionLifecycle && program.actions?.names.includes(as!);
+  if (as !== undefined && program.hasCommand?.(as) === false && !(isAction && timers.every(({ action }) => action))) {
+    throw invalidArgument(
+      isAction
+        ? `${as} is an action, and a timer can be retried only as a command: name a command, or select only actions`
+        : `${as} is no command of this machine`,
     );
   }
-  return { retried: retried.length + actions.length, after };
+  let retried = 0;
+  for (const timer of timers) {
+    const action = timer.action ? readAction(keys, timer.id) : null;
+    if (action !== null) {
+      // A rename would make a running worker lose its claim, and repeat the side effect.
+      if (as === undefined) retried += Number(resume(keys, action, now, options));
+      else if (isAction && timer.state !== "running") {
+        renameAction(keys, action, now, fromJson(redirected(keys, timer, as, program)));
+        retried++;
+      }
+    } else if (!timer.action && (timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)))) {
+      deleteFailure(keys, timer);
+      const sameCall = JSON.stringify([timer.call[0], ...timer.call.slice(1)]);
+      keys.set(TIMER_PREFIX + timer.id, as === undefined ? sameCall : redirected(keys, timer, as, program));
+      retried++;
+    }
+  }
+  return { retried, after };
 }
 
-/** Gives a failed action all its attempts again, or ends the pause after a failed attempt. Returns whether it has. */
-function retryAction(keys: Keys, id: string, now: number): boolean {
-  const action = readAction(keys, id);
-  if (action === null) return false;
-  const { state, at, left, attempts } = action;
-  if (state !== "failed" && !(state === "pending" && left < attempts && at > now)) return false;
-  updateAction(keys, action, { state: "pending", at: now, left: state === "failed" ? attempts : left });
+/**
+ * Returns whether it has changed the action. An operator who retries all failures of a name does not mean held ones.
+ */
+function resume(keys: Keys, action: Action, now: number, { id, state }: Options): boolean {
+  if (!action.held || !keys.hasActionLifecycle) return retryAction(keys, action, now);
+  if (id === undefined && state !== "held") return false;
+  releaseHold(keys, action, now);
   return true;
 }
 
@@ -100,11 +120,11 @@ function deleteFailure(keys: Keys, { id }: Timer): void {
 }
 
 /** The operator means today's command, so the timer gets today's version. */
-function redirected(keys: Keys, { call: [, ...rest] }: Timer, name: string, { build }: Program): string {
+function redirected(keys: Keys, { call: [, ...rest], action }: Timer, name: string, { build }: Program): string {
   const statesVersions = build !== undefined && parseLayout(keys.peek(LAYOUT_KEY)).deploy?.timerVersion !== undefined;
-  if (!statesVersions) return JSON.stringify([name, ...rest]);
+  if (!statesVersions && !action) return JSON.stringify([name, ...rest]);
   const hasArgument = rest.length > 0 && !Object(rest[1]).omitted;
-  return withVersion(JSON.stringify(hasArgument ? [name, rest[0]] : [name]), hasArgument, build.version);
+  return withVersion(JSON.stringify(hasArgument ? [name, rest[0]] : [name]), hasArgument, build!.version);
 }
 
 function isNextRun(keys: Keys, { id, state }: Timer): boolean {
@@ -112,8 +132,8 @@ function isNextRun(keys: Keys, { id, state }: Timer): boolean {
 }
 
 /** With `everyNode`, a node of 0.7 may run the same call, and must give the same refusal. */
-function statesIn({ hasActions }: Keys): readonly string[] {
-  return STATES.filter((state) => hasActions || state !== "running");
+function statesIn({ hasActions, hasActionLifecycle }: Keys): readonly string[] {
+  return STATES.filter((state) => (hasActions || state !== "running") && (hasActionLifecycle || state !== "held"));
 }
 
 /** Refuses unknown options, because a misspelled one would select more timers than were meant. */
@@ -127,7 +147,9 @@ function optionsOf(keys: Keys, argument: unknown, names: readonly string[]): Opt
   if (!statesIn(keys).includes(options.state ?? "all")) {
     throw invalidArgument(`"state" must be one of these: ${statesIn(keys).join(", ")}`);
   }
-  return options;
+  // The ID of an action stands for its result too, until that has run.
+  const id = options.id && resultTimerOf(keys, options.id);
+  return id ? { ...options, id } : options;
 }
 
 function select(keys: Keys, options: Options, now: number): Paged<{ timers: Timer[] }> {
@@ -171,7 +193,8 @@ function listedAction(id: string, value: string, now: number): Timer {
   if (action === null) return { id, state: "failed", at: 0, call: [], action: true };
   const { call, at, attempts, left, error } = action;
   const hasFailed = action.state === "failed";
-  const state = hasFailed ? "failed" : at <= now ? "waiting" : isRunning(action) ? "running" : "pending";
+  const queued = at <= now ? "waiting" : isRunning(action) ? "running" : "pending";
+  const state = action.held ? "held" : hasFailed ? "failed" : queued;
   const progress = {
     attempt: attempts - left,
     attempts,

@@ -22,6 +22,7 @@ export const RECURRING_PREFIX = `${MACHINE_PREFIX}.recurring/`;
 export const ALL_TIMERS = `${MACHINE_PREFIX}.timers`;
 
 export const TIME_DIGITS = 15;
+const RESULT_MARK = "-result-";
 
 /** The characters in a page of timers. At three bytes each, and escaped, they still fit in one transaction. */
 const PAGE_LENGTH = 200_000;
@@ -36,12 +37,17 @@ export function paddedTime(at: number): string {
 
 /** Returns the key of the timer that records the result of an action. */
 export function resultKey(now: number, actionId: string): string {
-  return `${TIMER_PREFIX}${paddedTime(now)}-result-${actionId}`;
+  return `${TIMER_PREFIX}${paddedTime(now)}${RESULT_MARK}${actionId}`;
+}
+
+/** Returns the ID of the action whose result this timer records, if it does. */
+export function actionOfResult(timerId: string): string | null {
+  return timerId.startsWith(RESULT_MARK, TIME_DIGITS) ? timerId.slice(TIME_DIGITS + RESULT_MARK.length) : null;
 }
 
 /** Returns the key that a timer has once it has failed. */
 export function failedKeyOf(id: string): string {
-  return (id.startsWith("-result-", TIME_DIGITS) ? KEPT_PREFIX : FAILED_PREFIX) + id;
+  return (actionOfResult(id) === null ? FAILED_PREFIX : KEPT_PREFIX) + id;
 }
 
 /** Returns whether the update is a timer that has run, or was cancelled. */

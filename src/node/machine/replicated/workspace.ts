@@ -50,6 +50,7 @@ export class Workspace implements Keys {
   derivesIndexes = true;
   checksDeploys = false;
   hasActions = false;
+  hasActionLifecycle = false;
   dataVersion = 1;
   /** The indexes of `rows`. A workspace for the machine's code needs them, also to count its items. */
   indexes: IndexSource | undefined;
@@ -89,6 +90,7 @@ export class Workspace implements Keys {
     this.derivesIndexes = rules.derivesIndexes ?? false;
     this.checksDeploys = rules.checksDeploys ?? false;
     this.hasActions = rules.hasActions ?? false;
+    this.hasActionLifecycle = rules.hasActionLifecycle ?? false;
     this.indexes = indexes;
     this.dataVersion = dataVersion;
     return this;

@@ -7,16 +7,8 @@ import { RefusalError } from "../../../state/refusals.ts";
 import type { Keys, Program } from "../program.ts";
 import { paddedTime } from "../timer_rows.ts";
 import { checkFields } from "./arguments.ts";
-import {
-  type Action,
-  type ActionState,
-  CLAIMABLE_STATES,
-  isRunning,
-  queueKeyOf,
-  queueOf,
-  readAction,
-  updateAction,
-} from "./rows.ts";
+import { abandon, beginAttempt, renewClaim } from "./lifecycle.ts";
+import { type Action, type ActionState, CLAIMABLE_STATES, isRunning, queueKeyOf, queueOf, readAction } from "./rows.ts";
 
 /** A batch ends after this size, which leaves room for one more action. */
 const BATCH_BYTES = MAX_KEYED_RESULT_BYTES / 2;
@@ -24,16 +16,11 @@ const BATCH_BYTES = MAX_KEYED_RESULT_BYTES / 2;
 type Failure = Readonly<{ id: string; error: string }>;
 type Request = Readonly<{ name: string; limit?: number; version?: number; suspects?: boolean }>;
 
-/** The time keeps a restored cluster from repeating the tokens of its predecessor. */
-export function nextToken({ id, token }: Pick<Action, "id" | "token">, now: number): string {
-  return (fnv1a(`${token} ${now} ${id}`) >>> 0).toString(16).padStart(8, "0");
-}
-
 /** C18 in safety.md. Returns the action and the worker's version; `null` unless this is its current claim. */
 export function findClaimed(keys: Keys, name: string, claim: string): readonly [Action, version: number] | null {
   const [, id, token, version] = /^([\w-]{36})\.(\w+)\.([1-9]\d{0,14})$/.exec(claim) ?? [];
   const action = id === undefined ? null : readAction(keys, id);
-  return action?.call[0] === name && action.token === token ? [action, Number(version)] : null;
+  return action?.call[0] === name && action.token === token && !action.held ? [action, Number(version)] : null;
 }
 
 function dueKeys(keys: Keys, name: string, state: ActionState, now: number, limit: number): string[] {
@@ -68,15 +55,14 @@ export function takeActions(keys: Keys, request: Request, now: number, { actions
   for (const key of due.slice(0, maxCount)) {
     const action = readAction(keys, key.slice(key.lastIndexOf("/") + 1));
     // Only an edited backup has such a row, and it would block the queue.
-    if (action === null || queueKeyOf(action) !== key) {
+    if (action === null || action.held || queueKeyOf(action) !== key) {
       keys.set(key, null);
       continue;
     }
     const claim = begin(keys, action, now, version, argumentOf);
     if ("claim" in claim) claims.push(claim);
     else {
-      // The token stays, for a worker that is only late. Storing the error could block the queue in a full store.
-      updateAction(keys, action, { state: "failed", at: now, error: undefined });
+      abandon(keys, action, now);
       failed.push(claim);
     }
     bytes += utf8Bytes(JSON.stringify(claim));
@@ -102,10 +88,7 @@ function begin(
   } catch (error) {
     return { id, error: `it cannot be converted: ${refusalOf(error).text}` };
   }
-  const token = nextToken(action, now);
-  // Most workers die for other reasons, so a batch is split up only after its second lapse, or for its last attempt.
-  const state = isRunning(action) || left === 1 ? "suspect" : "running";
-  updateAction(keys, action, { state, at: now + CLAIM_MS, left, token });
+  const token = beginAttempt(keys, action, now);
   const claim = { claim: `${id}.${token}.${version}`, id, argument, attempt: attempts - left, attempts };
   return action.state === "suspect" ? { ...claim, suspect: true } : claim;
 }
@@ -117,7 +100,7 @@ export function renewClaims(keys: Keys, request: { name: string; claims: string[
   for (const claim of request.claims) {
     checkFields({ claim }, ["claim"]);
     const [action] = findClaimed(keys, request.name, claim) ?? [];
-    if (action !== undefined && isRunning(action)) updateAction(keys, action, { at: now + CLAIM_MS });
+    if (action !== undefined && isRunning(action)) renewClaim(keys, action, now);
     else lost.push(claim);
   }
   return { lost };

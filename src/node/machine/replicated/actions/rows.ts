@@ -1,11 +1,13 @@
 // An action is a call that a worker runs, outside the nodes. It has a record under its ID, which never changes, and an
-// empty row in the queue for its name and state. Neither is among the timers that nodes search.
+// empty row in the queue for its name and state, unless it is held. Neither is among the timers that nodes search.
 import { tryParse } from "../../../state/json.ts";
 import { type Keys, MACHINE_PREFIX } from "../program.ts";
 import { ALL_TIMERS, paddedTime } from "../timer_rows.ts";
 
 export const ACTION_PREFIX = `${ALL_TIMERS}_actions/`;
 export const QUEUE_PREFIX = `${MACHINE_PREFIX}.actions/`;
+/** Leads from the ID of a finished action to that of the timer with its result, which starts with a time. */
+export const RESULT_PREFIX = `${MACHINE_PREFIX}.results/`;
 
 /**
  * A `suspect` is running too, but if its claim lapses, it must not share a worker with another suspect. The first three
@@ -32,6 +34,10 @@ export interface ActionRecord {
   readonly token: string;
   /** Why the last attempt has failed. */
   readonly error?: string | undefined;
+  /**
+   * Set by a restore. It is not a value of `state`, because a machine's library of 0.8 must still migrate the record.
+   */
+  readonly held?: true | undefined;
 }
 
 export interface Action extends ActionRecord {
@@ -72,7 +78,7 @@ export function readAction(keys: Keys, id: string): Action | null {
 export function addAction(keys: { set(key: string, value: string): unknown }, action: Action): void {
   const { id, ...record } = action;
   keys.set(ACTION_PREFIX + id, JSON.stringify(record));
-  keys.set(queueKeyOf(action), "");
+  if (!action.held) keys.set(queueKeyOf(action), "");
 }
 
 export function updateAction(keys: Keys, action: Action, change: Partial<ActionRecord>): void {
