@@ -128,6 +128,12 @@ export interface Rules {
    * @internal
    */
   readonly hasActionLifecycle?: boolean;
+  /**
+   * Whether an error of Deno or Node.js is recognized by its type and code, because its stack may differ between nodes.
+   *
+   * @internal
+   */
+  readonly ignoresStacks?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
@@ -213,7 +219,7 @@ const VERSION_7: Rules = {
 };
 
 /** Protocol version 8, from release 0.9. Its state is saved in format 5 too. */
-const VERSION_8: Rules = { ...VERSION_7, hasActionLifecycle: true };
+const VERSION_8: Rules = { ...VERSION_7, ignoresStacks: true, hasActionLifecycle: true };
 
 /** The rules in version order. Never change a released version; append a new one. */
 const VERSIONS: readonly Rules[] = [
