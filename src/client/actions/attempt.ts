@@ -8,15 +8,36 @@ import { fromJson } from "../../node/state/json.ts";
 
 export type Handler = (argument: unknown, attempt: RunningAttempt) => unknown;
 
-/** Returns the handler's result, or throws. One that outlasts the timeout loses its slot, even if it goes on. */
-export async function callHandler(handler: Handler, claim: HeldClaim, timeoutMs: number): Promise<unknown> {
+/** What `callHandler` returns if the handler has stopped because its signal has aborted. */
+export const INTERRUPTED: unique symbol = Symbol("interrupted");
+
+/** Returns the handler's result, or throws. After the timeout, `onTimeout` gets a promise for the handler's end. */
+export async function callHandler(
+  handler: Handler,
+  claim: HeldClaim,
+  timeoutMs: number,
+  onTimeout: (running: Promise<unknown>) => void,
+): Promise<unknown> {
   const { given: { id, argument, attempt, attempts }, signal } = claim;
-  const running = Promise.allSettled([handler(argument, { id, attempt, attempts, signal })]);
+  let hasReadSignal = false;
+  const given = Object.defineProperty({ id, attempt, attempts, signal }, "signal", {
+    get(): AbortSignal {
+      hasReadSignal = true;
+      return signal;
+    },
+    // The property must stay writable, because a wrapper of the handler may replace it.
+    set(value: AbortSignal): void {
+      Object.defineProperty(this, "signal", { value, writable: true });
+    },
+  });
+  const running = Promise.allSettled([handler(argument, given)]);
   const [outcome] = await within(timeoutMs, running) ?? [];
-  if (outcome?.status === "fulfilled") return outcome.value;
-  if (outcome !== undefined) throw outcome.reason;
+  if (outcome?.status === "rejected") throw outcome.reason;
+  // A handler that has never looked at its signal cannot have stopped early because of it.
+  if (outcome !== undefined) return outcome.value ?? (hasReadSignal && signal.aborted ? INTERRUPTED : undefined);
   const reason = `the handler has taken over ${timeoutMs} ms: raise timeoutMs of work if it needs that`;
   claim.abort(reason);
+  onTimeout(running);
   throw new Error(reason);
 }
 

@@ -1,6 +1,6 @@
-import { MAX_ACTION_BATCH } from "../../node/state/actions.ts";
+import { CLAIM_MS, MAX_ACTION_BATCH } from "../../node/state/actions.ts";
 import type { FailureKind } from "../api/outcomes.ts";
-import { type HeldClaim, RENEW_MS } from "./held_claim.ts";
+import { type HeldClaim, MARGIN_MS, RENEW_MS } from "./held_claim.ts";
 import type { Wakeup } from "./wakeup.ts";
 
 /** The pause after a call that has failed. */
@@ -13,16 +13,47 @@ export type Reply<Answer> =
 /** Sends a built-in command for the worker's action. */
 export type Send = <Answer>(command: string, fields: object, timeoutMs?: number) => Promise<Reply<Answer>>;
 
+/** A process that is blocked for this long may miss the time to renew a claim. */
+const STARVED_MS = CLAIM_MS - MARGIN_MS - RENEW_MS;
+
+/** The keepers of this process. A handler that computes blocks the timers of all of them. */
+const keepers = new Set<ClaimKeeper>();
+
 /** Renews a worker's claims, and reports their ends, in batches. Both are safe to repeat. */
 export class ClaimKeeper {
   readonly held = new Set<HeldClaim>();
   #isClosed = false;
+  /** When it has last looked for claims to renew. */
+  #checkedAtMs = -Infinity;
+  #catchingUp: Promise<unknown> | undefined;
 
-  constructor(private readonly send: Send, private readonly wakeup: Wakeup) {}
+  constructor(
+    private readonly send: Send,
+    private readonly wakeup: Wakeup,
+    private readonly onStarved: (blockedMs: number) => void,
+  ) {}
 
   /** Resolves after `close`. */
   async run(): Promise<void> {
+    keepers.add(this);
     await Promise.all([this.#keepRenewing(), this.#keepReporting()]);
+    keepers.delete(this);
+  }
+
+  add(claim: HeldClaim): void {
+    if (this.held.size === 0) this.#checkedAtMs = performance.now();
+    this.held.add(claim);
+  }
+
+  /**
+   * Sends the renewals that are late in this process, and resolves once this keeper's are answered. Call it between
+   * handlers, because several that compute can follow each other without a turn for timers.
+   */
+  async catchUp(): Promise<void> {
+    for (const keeper of keepers) {
+      if (performance.now() - keeper.#checkedAtMs >= RENEW_MS / 2) keeper.#catchingUp = keeper.#renewDue();
+    }
+    await this.#catchingUp;
   }
 
   close(): void {
@@ -38,11 +69,21 @@ export class ClaimKeeper {
 
   async #keepRenewing(): Promise<void> {
     while (!this.#isClosed) {
-      const due = [...this.held].filter(({ needsRenewal }) => needsRenewal);
-      await Promise.all(batchesOf(due).map((batch) => this.#renew(batch)));
+      await this.#renewDue();
       await this.wakeup.until(() => this.#isClosed || this.held.size > 0);
       await this.wakeup.until(() => this.#isClosed, RENEW_MS / 4);
     }
+  }
+
+  #renewDue(): Promise<unknown> {
+    const blockedMs = performance.now() - this.#checkedAtMs;
+    this.#checkedAtMs = performance.now();
+    if (blockedMs >= STARVED_MS && this.held.size > 0) {
+      for (const claim of this.held) claim.wasStarved = true;
+      this.onStarved(blockedMs);
+    }
+    const due = [...this.held].filter(({ needsRenewal }) => needsRenewal);
+    return Promise.all(batchesOf(due).map((batch) => this.#renew(batch)));
   }
 
   async #renew(batch: readonly HeldClaim[]): Promise<void> {

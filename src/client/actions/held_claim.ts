@@ -4,7 +4,7 @@ import { startSteadyTimer } from "../../system/platform/steady_timers.ts";
 /** A renewal can time out, and the next still be in time. */
 export const RENEW_MS = CLAIM_MS / 5;
 /** The time that a handler has to stop before another worker can start. */
-const MARGIN_MS = 1000;
+export const MARGIN_MS = 1000;
 
 /** An action from its claim until the cluster knows how the attempt has ended. */
 export class HeldClaim {
@@ -13,7 +13,9 @@ export class HeldClaim {
   /** Set once the cluster has refused a batch with this end. */
   isSentAlone = false;
   isLost = false;
-  #renewedAtMs = 0;
+  /** Set once this process has been too busy to renew it in time. */
+  wasStarved = false;
+  #renewedAtMs = -Infinity;
   #stopTimer = (): void => {};
   readonly #controller = new AbortController();
 
@@ -31,6 +33,7 @@ export class HeldClaim {
 
   /** The time counts from when the request was sent, because the cluster's cannot have begun earlier. */
   renewed(sentAtMs: number): void {
+    if (sentAtMs < this.#renewedAtMs) return;
     this.#renewedAtMs = sentAtMs;
     this.#stopTimer();
     const leftMs = sentAtMs + CLAIM_MS - MARGIN_MS - performance.now();

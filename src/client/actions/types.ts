@@ -17,7 +17,10 @@ export interface WorkOptions {
 
 /** What the handler of an action gets besides its argument. */
 export interface RunningAttempt extends Attempt {
-  /** Aborts if the action is cancelled or times out, the worker stops, or another worker may soon take the action. */
+  /**
+   * Aborts if the action is cancelled or times out, the worker stops, or another worker may soon take the action. If a
+   * handler that has read this returns nothing after an abort, the action runs again.
+   */
   readonly signal: AbortSignal;
 }
 

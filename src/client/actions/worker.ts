@@ -2,10 +2,11 @@
 import { endAfterError } from "../../machine/actions/attempt_end.ts";
 import type { Attempt } from "../../machine/actions/definition.ts";
 import { type AttemptEnd, CLAIM_MS, type ClaimAnswer, MAX_ACTION_BATCH } from "../../node/state/actions.ts";
-import { callHandler, endWithResult, type Handler } from "./attempt.ts";
+import { callHandler, endWithResult, type Handler, INTERRUPTED } from "./attempt.ts";
 import { ClaimKeeper, type Reply, RETRY_MS, type Send } from "./claim_keeper.ts";
 import { within } from "../../system/platform/within.ts";
-import { HeldClaim } from "./held_claim.ts";
+import { HeldClaim, MARGIN_MS } from "./held_claim.ts";
+import { SuspectGate } from "./suspect_gate.ts";
 import type { WorkOptions } from "./types.ts";
 import { Wakeup } from "./wakeup.ts";
 
@@ -16,6 +17,10 @@ const REFUSED_MS = 2000;
 /** A claim with an unknown outcome would use up attempts, so it waits as long as nodes keep a long result. */
 const CLAIM_TIMEOUT_MS = 60_000;
 const HANDLER_TIMEOUT_MS = 15 * 60_000;
+/**
+ * How long a handler keeps its slot after its timeout. Without a limit, hung handlers would stop the worker for good.
+ */
+const OVERTIME_MS = 60_000;
 
 /** The untyped calls of a proxy. */
 export interface Calls {
@@ -28,6 +33,9 @@ export class ActionWorker {
   /** The watch outlasts `#stop`, because its end shows that the client has closed. */
   readonly #watching = new AbortController();
   readonly #keeper: ClaimKeeper;
+  readonly #gate = new SuspectGate();
+  /** The claims whose handlers have timed out, and are still running. */
+  readonly #overtime = new Set<HeldClaim>();
   readonly #reportedAtMs = new Map<string, number>();
   /** The latest answer of `.actions.due`. */
   #due: unknown = null;
@@ -40,7 +48,11 @@ export class ActionWorker {
     private readonly handler: Handler,
     private readonly options: WorkOptions,
   ) {
-    this.#keeper = new ClaimKeeper(this.#send, this.#wakeup);
+    this.#keeper = new ClaimKeeper(this.#send, this.#wakeup, (blockedMs) => {
+      const text = `the process was busy or paused for ${Math.round(blockedMs / 1000)} s, and renewed no claims, so ` +
+        "other workers may repeat its actions: move long computations to a worker thread";
+      this.#reportProblem("starved", new Error(text));
+    });
   }
 
   async run(): Promise<void> {
@@ -49,6 +61,7 @@ export class ActionWorker {
     signal?.addEventListener("abort", this.#stop);
     await Promise.all([this.#keeper.run(), this.#watch(), this.#drainAfter(this.#keepClaiming())]);
     signal?.removeEventListener("abort", this.#stop);
+    this.#gate.leave(false);
   }
 
   readonly #isStopping = (): boolean => this.#wasStopped;
@@ -82,59 +95,74 @@ export class ActionWorker {
     }
   }
 
+  /** The claims that take a slot. */
+  get #active(): ReadonlySet<HeldClaim> {
+    const { held } = this.#keeper;
+    return this.#overtime.size === 0 ? held : new Set([...held, ...this.#overtime]);
+  }
+
+  readonly #hasSuspect = (): boolean => [...this.#active].some(({ given }) => given.suspect);
+
   async #keepClaiming(): Promise<void> {
     const { concurrency = 10 } = this.options;
-    const { held } = this.#keeper;
-    const holdsSuspect = (): boolean => [...held].some(({ given }) => given.suspect);
+    const mayClaim = (): boolean => this.#due !== null && this.#active.size < concurrency;
     while (true) {
-      await this.#wakeup.until(() => this.#isStopping() || (this.#due !== null && held.size < concurrency));
+      await this.#wakeup.until(() => this.#isStopping() || mayClaim());
       if (this.#isStopping()) return;
       const due = this.#due;
-      const limit = Math.min(concurrency - held.size, MAX_ACTION_BATCH);
-      const count = await this.#claim(limit, !holdsSuspect());
+      const limit = Math.min(concurrency - this.#active.size, MAX_ACTION_BATCH);
+      const count = await this.#claim(limit);
       if (count === null) await this.#wakeup.until(this.#isStopping, REFUSED_MS);
       if (count === null || count === limit) continue;
       // The answer stays the same if the proposer's clock is behind, or only suspects are due.
-      const wasLimited = holdsSuspect();
+      const wasLimited = this.#hasSuspect();
       await this.#wakeup.until(
-        () => this.#isStopping() || this.#due !== due || wasLimited !== holdsSuspect(),
+        () => this.#isStopping() || this.#due !== due || wasLimited !== this.#hasSuspect(),
         RETRY_MS,
       );
     }
   }
 
   /** Returns how many actions it has started; `null` if the call has failed. */
-  async #claim(limit: number, suspects: boolean): Promise<number | null> {
+  async #claim(limit: number): Promise<number | null> {
     const earlier = new Map([...this.#keeper.held].map((claim) => [claim.given.id, claim]));
     const sentAtMs = performance.now();
-    const request = { version: this.action.version, limit, suspects };
+    const request = { version: this.action.version, limit, suspects: this.#gate.tryEnter() };
     const reply = await this.#send<ClaimAnswer>(".actions.claim", request, CLAIM_TIMEOUT_MS);
-    if (reply.outcome !== "chosen") return null;
-    const { actions, failed = [] } = reply.answer;
+    const { actions = [], failed = [] } = reply.outcome === "chosen" ? reply.answer : {};
     for (const { id, error } of failed) this.#report(new Error(`the action ${id} has failed: ${error}`));
-    if (!this.#wasStopped) {
-      for (const given of actions) this.#attempt(new HeldClaim(given, sentAtMs), earlier.get(given.id));
-      this.#wakeup.notify();
-    } else if (actions.length > 0) {
+    const claims = this.#wasStopped ? [] : actions.map((given) => new HeldClaim(given, sentAtMs));
+    for (const claim of claims) this.#keeper.add(claim);
+    const hasTakenSuspect = this.#hasSuspect();
+    if (request.suspects) this.#wakeup.until(() => !this.#hasSuspect()).then(() => this.#gate.leave(hasTakenSuspect));
+    if (claims.length < actions.length) {
       await this.#send(".actions.finish", { results: actions.map(({ claim }) => ({ claim, release: true })) });
     }
-    return actions.length;
+    this.#wakeup.notify();
+    for (const claim of claims) {
+      this.#attempt(claim, earlier.get(claim.given.id));
+      await this.#keeper.catchUp();
+    }
+    return reply.outcome === "chosen" ? actions.length : null;
   }
 
   /** After an outage, a worker may claim an action of its own again. An `earlier` success then still counts. */
   async #attempt(claim: HeldClaim, earlier: HeldClaim | undefined): Promise<void> {
-    this.#keeper.held.add(claim);
     if (earlier !== undefined) await this.#wakeup.until(() => earlier.end !== null);
     const success = earlier?.end?.error === undefined && !earlier?.end?.release ? earlier?.end : undefined;
     claim.end = success ?? (claim.signal.aborted ? { release: true } : await this.#runHandler(claim));
     this.#wakeup.notify();
+    this.#keeper.catchUp();
   }
 
   async #runHandler(claim: HeldClaim): Promise<AttemptEnd> {
     const { given: { id, attempt, attempts }, signal } = claim;
+    const { timeoutMs = HANDLER_TIMEOUT_MS } = this.options;
     try {
-      const result = await callHandler(this.handler, claim, this.options.timeoutMs ?? HANDLER_TIMEOUT_MS);
-      const end = endWithResult(result, this.action.commands);
+      const result = await callHandler(this.handler, claim, timeoutMs, (running) => this.#keepSlot(claim, running));
+      // A handler that blocks the process would be released again and again, so its attempt must count.
+      if (result === INTERRUPTED && claim.wasStarved) throw signal.reason;
+      const end = result === INTERRUPTED ? { release: true } : endWithResult(result, this.action.commands);
       if (end.error !== undefined) this.#report(new Error(end.error), { id, attempt, attempts }, true);
       return end;
     } catch (error) {
@@ -143,6 +171,25 @@ export class ActionWorker {
       this.#report(error, { id, attempt, attempts }, !end.retry || attempt >= attempts);
       return end;
     }
+  }
+
+  /** Counts a handler that has timed out towards `concurrency`, and reports it if it does not stop. */
+  async #keepSlot(claim: HeldClaim, running: Promise<unknown>): Promise<void> {
+    const freeSlot = (): void => {
+      this.#overtime.delete(claim);
+      this.#wakeup.notify();
+    };
+    const isOver = (): boolean => this.#wasStopped || !this.#overtime.has(claim);
+    this.#overtime.add(claim);
+    running.then(freeSlot);
+    await this.#wakeup.until(isOver, MARGIN_MS);
+    if (!isOver()) {
+      const text = `the handler of the action ${claim.given.id} is still running after its timeout, so it keeps its ` +
+        "slot for up to a minute: pass its signal to whatever it waits for";
+      this.#report(new Error(text));
+    }
+    await this.#wakeup.until(isOver, OVERTIME_MS - MARGIN_MS);
+    freeSlot();
   }
 
   /** Ends the handlers once the worker stops, and then waits until the cluster has their results. */
