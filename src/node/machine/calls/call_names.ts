@@ -1,5 +1,6 @@
 import type { Update } from "../../state/entry.ts";
 import { fnv1a } from "../../state/hash.ts";
+import { tryParse } from "../../state/json.ts";
 import { unbind } from "../../state/calls.ts";
 
 export interface Call {
@@ -10,12 +11,16 @@ export interface Call {
   readonly token?: string | undefined;
 }
 
+/** This call runs the conversions of one action. If those are slow or crash, other actions must not take the blame. */
+const CLAIM = ".actions.claim";
+
 /**
  * Hashes the first name in a call without parsing it, which would be slow. Names may collide, so use the result only to
  * group calls.
  */
 export function nameHashOf({ value }: Pick<Update, "value">): number {
-  return fnv1a(/^[\s["]{0,9}([^",]{0,100})/.exec(value ?? "")![1]!);
+  const name = /^[\s["]{0,9}([^",]{0,100})/.exec(value ?? "")![1]!;
+  return fnv1a(name === CLAIM ? nameOf(value!) : name);
 }
 
 /** Returns the name in a call, or the names in a list of them. */
@@ -29,7 +34,9 @@ export function namesIn(call: string): readonly string[] {
   return [call];
 }
 
-/** Returns those names as a short text. */
+/** Returns those names as a short text, by which calls are suspended. For a claim, it includes the action. */
 export function nameOf(call: string): string {
-  return [...new Set(namesIn(call))].join(", ").slice(0, 100).toWellFormed();
+  const names = [...new Set(namesIn(call))].join(", ");
+  const action: unknown = names === CLAIM ? Object(tryParse(unbind(call)[0]))[1]?.name : undefined;
+  return (typeof action === "string" ? `${names} for ${action}` : names).slice(0, 100).toWellFormed();
 }
