@@ -204,6 +204,12 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: [],
     next: "End those of dead clients with `paxos lease revoke`.",
   },
+  later_cluster: {
+    meaning: "A cluster of the same name was [bootstrapped earlier](../guides/recovery.md#two-clusters-of-one-name), " +
+      "and is serving.",
+    fails: NOT_READY,
+    next: "Stop this cluster's nodes, rename their state files, and start them with `--join`.",
+  },
   lookup_failed: {
     meaning: "A peer's host name does not resolve.",
     fails: PROBLEM,

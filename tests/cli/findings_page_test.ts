@@ -96,6 +96,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   kept_state: about("A"),
   large_packets_dropped: null,
   lasting_locks: null,
+  later_cluster: about("A"),
   lookup_failed: about("C"),
   low_disk: low("disk"),
   low_heap: low("heap"),

@@ -1,4 +1,5 @@
 // Detects that the nodes of one configuration belong to several clusters, and infers how that came about.
+import { isLaterCluster } from "../../node/protocol/diagnostic.ts";
 import { maySpanRecovery } from "../../node/protocol/instance_numbers.ts";
 import { type Answer, answersOf, type NodeReport } from "./reports.ts";
 
@@ -37,7 +38,7 @@ export function splitOf(reports: readonly NodeReport[]): Split | null {
   };
 }
 
-/** Explains why `stray` exists beside `kept`, if their member lists show it. */
+/** Explains why `stray` exists beside `kept`, if their member lists or reports show it. */
 function causeOf(kept: Cluster, stray: Cluster): Omit<Split, "lines"> | null {
   const good = namesOf(kept);
   const bad = namesOf(stray);
@@ -64,7 +65,9 @@ function causeOf(kept: Cluster, stray: Cluster): Omit<Split, "lines"> | null {
       next: `leave ${good} running; stop ${bad}, ${keepFiles}, and start them with --join`,
     };
   }
-  return null;
+  const later = stray.flatMap(({ troubles }) => troubles).find(isLaterCluster);
+  const text = `the cluster of ${bad} was bootstrapped after that of ${good}, so it is not ready`;
+  return later?.next === undefined ? null : { text, next: later.next };
 }
 
 /** Groups the answers by cluster. Nodes that know of no admitted member belong to none yet, and are left out. */

@@ -34,6 +34,7 @@ export interface Diagnostic {
     | "index_failed"
     | "index_halted"
     | "kept_state"
+    | "later_cluster"
     | "lookup_failed"
     | "majority_unknown"
     | "migration_halted"
@@ -97,7 +98,7 @@ export type ShortageCode =
   | "edited_migration"
   | "fatal_call"
   | "missing_command"
-  | "waiting_actions"
+  | `${"held" | "waiting"}_actions`
   | `${"failed" | "waiting"}_timers`
   | `${"newer" | "older" | "other" | "no_usable"}_file`
   | "no_room"
@@ -129,6 +130,11 @@ export const DIAGNOSTIC_INTERVALS = 8;
 /** Returns whether the problem is that no majority of the members shares a state. */
 export function isDivergence({ code }: Diagnostic): boolean {
   return code === "diverged";
+}
+
+/** Returns whether the problem is that an earlier cluster of the same name is serving. */
+export function isLaterCluster({ code }: Diagnostic): boolean {
+  return code === "later_cluster";
 }
 
 /** Returns whether a rollout must stop at this problem, before it replaces the nodes that still work. */

@@ -65,6 +65,12 @@ export interface Hello {
   readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
   /** @internal */
   readonly predecessors?: readonly Predecessor[];
+  /**
+   * A node that the sender hears, and that serves an earlier cluster of the same name.
+   *
+   * @internal
+   */
+  readonly yieldsTo?: string;
   /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
   readonly timeMs?: number;
   /** The last checksum of its state. */

@@ -65,6 +65,13 @@ export interface SyncMessage extends Typed<"sync">, Place {
    */
   readonly successor?: Successor;
   /**
+   * To a cluster that was bootstrapped later: the sender's has a majority. `admittedAt` is the address at which that
+   * has admitted a member with the receiver's name. Releases before 0.9 ignore this field.
+   *
+   * @internal
+   */
+  readonly senior?: { readonly address: string; readonly admittedAt?: string };
+  /**
    * Asks for a piece of a store that has a quota.
    *
    * @internal

@@ -34,6 +34,8 @@ type OtherField =
   | (keyof ForwardedChange | "relay")
   // Flow control adds it to a `fetch` or a `heartbeat`.
   | "has"
+  // `Seniority` adds it to a `position` or a `successor`.
+  | "senior"
   // Only release 0.4 sends it. The decoder removes it, which leaves a `position`.
   | "probe"
   // `Place` declares these for the messages of Paxos.

@@ -133,7 +133,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       ...this[PARTS].room.tell(to),
       ...this.machines.code.tell(),
       ...this[PARTS].runtime.tell(known),
-      ...this.identity.succession.tell(),
+      ...this.identity.tell(),
     }),
     hear: (from, hello) => {
       this.copies.hear(from, hello);

@@ -5,6 +5,18 @@ export function randomId(env: Pick<Env, "random">): string {
   return Math.floor(env.random() * 2 ** 52).toString(36);
 }
 
+/** Returns the ID for a cluster that is bootstrapped now. It ends with the time, as far as the node knows it. */
+export function timedClusterId(env: Pick<Env, "random" | "wallNow">): string {
+  const wallMs = env.wallNow?.() ?? 0;
+  return randomId(env) + (wallMs > 0 ? `_${Math.floor(wallMs).toString(36)}` : "");
+}
+
+/** Compares the times in two cluster IDs. Those of a recovery, and of 0.8 or earlier, have none, and come first. */
+export function isEarlierCluster(id: string | undefined, other: string | undefined): boolean {
+  const timeOf = (id: string): number => parseInt(id.split("_")[1] ?? "0", 36);
+  return id !== undefined && other !== undefined && timeOf(id) < timeOf(other);
+}
+
 /**
  * Identifies this node's state file. All parts share one object, which only `Voter` changes.
  *

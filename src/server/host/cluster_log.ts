@@ -1,4 +1,10 @@
-import { type Diagnostic, isDivergence, isStall, stopsRollout } from "../../node/protocol/diagnostic.ts";
+import {
+  type Diagnostic,
+  isDivergence,
+  isLaterCluster,
+  isStall,
+  stopsRollout,
+} from "../../node/protocol/diagnostic.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { startSteadyTimer } from "../../system/platform/steady_timers.ts";
@@ -8,6 +14,8 @@ const SILENT_INTERVALS = 6;
 /** How long a node may lack its vote before the log says why. A normal admission takes less time. */
 const ADMISSION_MS = 5000;
 const CHECK_MS = 250;
+/** The problems that the node does not announce by itself. */
+const LOGGED: readonly Diagnostic["code"][] = ["later_cluster", "migration_mistake", "older_majority"];
 
 type Change =
   | "waiting"
@@ -60,7 +68,7 @@ export class ClusterLog {
     const { name: self, health, heartbeats, quorumCheck, settings, state: { members } } = this.node;
     const { peers, votes, uptimeMs, transfer, troubles, machine } = health.status(null);
     this.#checkMembers(uptimeMs);
-    this.#checkTroubles(troubles.filter(({ code }) => code === "migration_mistake" || code === "older_majority"));
+    this.#checkTroubles(troubles.filter(({ code }) => LOGGED.includes(code)));
     // A restore hides the migration, which would pass for its end.
     if (!troubles.some(({ code }) => code === "restoring")) this.#checkMachine(machine);
     // The text changes with every checksum, so only a new code is logged.
@@ -94,7 +102,8 @@ export class ClusterLog {
     const hasQuorum = quorumCheck.hasQuorum && this.node.machines.code.verdict === null &&
       members.hasQuorum((name) => voters.includes(name));
     if (this.#hasQuorum === null) {
-      if (!hasQuorum || !votes || members.isFounding || transfer !== undefined || troubles.some(stopsRollout)) return;
+      const isHindered = troubles.some((trouble) => stopsRollout(trouble) || isLaterCluster(trouble));
+      if (!hasQuorum || !votes || members.isFounding || transfer !== undefined || isHindered) return;
       this.log("ready", `node ${self} is ready: it votes and reaches a quorum of ${members.names.join(", ")}`);
     } else if (hasQuorum !== this.#hasQuorum) {
       if (hasQuorum) this.log("quorum_regained", "quorum regained");

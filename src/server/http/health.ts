@@ -2,7 +2,7 @@
 import type { PaxosClient } from "../../client/client.ts";
 import { within } from "../../system/platform/within.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
-import { isDivergence, isStall, stopsRollout } from "../../node/protocol/diagnostic.ts";
+import { isDivergence, isLaterCluster, isStall, stopsRollout } from "../../node/protocol/diagnostic.ts";
 import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
 import { hasQuorum, publicStatus } from "./findings.ts";
 
@@ -82,7 +82,7 @@ export class Health {
     const reasons = publicStatus(status).troubles.map(({ text }) => text).join("\n");
     // `majority_unknown` does not fail the check: this node's state may be right, and failing would take every node out
     // of service.
-    const isWrong = status.outvoted || status.troubles.some(isDivergence);
+    const isWrong = status.outvoted || status.troubles.some(isDivergence) || status.troubles.some(isLaterCluster);
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
     const isReady = status.votes && !status.troubles.some((trouble) => isStall(trouble) || stopsRollout(trouble));

@@ -13,7 +13,7 @@
 // - No promise or vote with another cluster's ID reaches Paxos.
 // - A storage ID that has been a member never turns to another cluster.
 // - A node that turns takes a new storage ID, unless the new cluster already lists its present one.
-// - `#foreign` serves only reports, and never decides whether a message counts.
+// - `#foreign` serves only reports and readiness, and never decides whether a message counts.
 import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Hello, PeerMessage, SnapshotHeader, SyncMessage } from "../../protocol/messages.ts";
@@ -22,11 +22,12 @@ import type { ClientRequest } from "../../protocol/requests.ts";
 import { FOREIGN_REPLY_INSTANCE, helloOf } from "../../protocol/sync.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Context } from "../context.ts";
-import { randomId, type StorageIdentity } from "../storage_id.ts";
+import { randomId, type StorageIdentity, timedClusterId } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import type { Succession } from "./succession.ts";
 import { ClusterSearch } from "./cluster_search.ts";
+import { Seniority } from "./seniority.ts";
 
 /** Maximum number of reported peers. Without a secret, senders can invent names. */
 const MAX_FOREIGN = 16;
@@ -52,6 +53,7 @@ interface ForeignPeer {
 export class Identity {
   readonly #foreign = new Map<string, ForeignPeer>();
   readonly #search: ClusterSearch;
+  readonly #seniority: Seniority;
   #intervalsAlone = 0;
 
   constructor(
@@ -63,6 +65,7 @@ export class Identity {
     readonly succession: Succession,
   ) {
     this.#search = new ClusterSearch(node, own);
+    this.#seniority = new Seniority(node, own, heartbeats, () => this.#hearsMajority);
   }
 
   /**
@@ -92,8 +95,11 @@ export class Identity {
       // A peer that is not a member would never learn of the conflict.
       const isUninformed = type === "sync" && message.instanceNumber !== FOREIGN_REPLY_INSTANCE &&
         !node.peers.includes(from);
-      if (isUninformed) node.out.send(from, this.reply);
-      if (type === "sync") this.succession.hearForeign(from, theirs, message);
+      if (isUninformed) node.out.send(from, this.replyTo(from, theirs));
+      if (type === "sync") {
+        this.succession.hearForeign(from, theirs, message);
+        this.#seniority.hearForeign(from, theirs, message);
+      }
       node.out.drop(`${type}: of a cluster with another ID`);
     }
     const hasChain = type === "sync" && (theirs !== undefined || message.instanceNumber > 0);
@@ -102,12 +108,21 @@ export class Identity {
   }
 
   /**
-   * The reply to a node of another cluster.
+   * Returns the reply to a node of the cluster with another ID.
    *
    * @internal
    */
-  get reply(): SyncMessage {
-    return this.succession.reply(this.#hearsMajority);
+  replyTo(name: string, theirs: string | undefined): SyncMessage {
+    return { ...this.succession.reply(this.#hearsMajority), ...this.#seniority.claimTo(name, theirs) };
+  }
+
+  /**
+   * Returns the fields of a heartbeat that concern other clusters.
+   *
+   * @internal
+   */
+  tell(): Partial<Hello> {
+    return { ...this.succession.tell(), ...this.#seniority.tell() };
   }
 
   /** Returns whether the snapshot makes this node turn to its cluster. */
@@ -168,6 +183,7 @@ export class Identity {
   timePasses(): void {
     this.#intervalsAlone = this.#isAlone ? this.#intervalsAlone + 1 : 0;
     if (this.isSearching) this.#search.probe();
+    for (const [name, peer] of this.#foreign) if (this.#isReported(peer)) this.#seniority.stayInTouch(name, peer.id);
   }
 
   get troubles(): Diagnostic[] {
@@ -179,6 +195,7 @@ export class Identity {
       // Without an ID, the members may be running and too old to send heartbeats.
       ...this.isSearching && clusterId !== undefined ? [diagnostic("waiting", name, text, next)] : [],
       ...this.succession.troubles,
+      ...this.#seniority.troubles,
       ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer))
         .map(([about, peer]) => this.#diagnose(about, peer)),
     ];
@@ -229,9 +246,10 @@ export class Identity {
 
   /** Adds a candidate for the cluster ID to an entry, until one is chosen. */
   addTo(entry: Entry | null): Entry | null {
-    const { env, state: { clusterId, version } } = this.node;
+    const { env, state: { clusterId, version, members } } = this.node;
     if (entry === null || clusterId !== undefined || !rulesOf(entry.version ?? version).hasClusterId) return entry;
-    return { ...entry, clusterId: randomId(env) };
+    // A cluster that gets its ID in an upgrade is older than that.
+    return { ...entry, clusterId: members.isFounding ? timedClusterId(env) : randomId(env) };
   }
 
   /** Returns whether to serve the request. One that names another cluster is refused. */
