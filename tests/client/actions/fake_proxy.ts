@@ -32,9 +32,9 @@ export class FakeProxy implements Calls {
   readonly #workers: Promise<void>[] = [];
   readonly #startedMs = performance.now();
 
-  work(handler: Handler, options: WorkOptions = {}): Promise<void> {
+  work(handler: Handler, options: WorkOptions = {}, name = "mail"): Promise<void> {
     const counted: Handler = (argument, attempt) => (this.attempts.push(attempt), handler(argument, attempt));
-    const working = work({ proxy: this, definition: Post.definition, version: 1 }, "mail", counted, {
+    const working = work({ proxy: this, definition: Post.definition, version: 1 }, name, counted, {
       signal: this.#stopping.signal,
       onError: (error, attempt) => this.errors.push({ error, attempt }),
       ...options,

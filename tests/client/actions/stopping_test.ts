@@ -30,6 +30,45 @@ for (const [graceMs, expectedMs] of [[undefined, 3000], [0, 0], [15_000, 15_000]
   );
 }
 
+workerTest(
+  "a handler that has read its signal and returns nothing after the abort releases its action",
+  async (proxy) => {
+    proxy.post.order();
+    proxy.work(async (_, { signal }) => {
+      while (!signal.aborted) await sleep(100);
+    });
+    await sleep(100);
+    await proxy.stop();
+    assertEquals(proxy.errors, []);
+    assertEquals(proxy.post.claim()[0]!.attempt, 1);
+  },
+);
+
+workerTest("after the abort, a handler succeeds if it has not read its signal, or returns a command", async (proxy) => {
+  proxy.post.order();
+  proxy.post.order({ name: "mailAll" });
+  proxy.work(() => sleep(5000));
+  proxy.work((_, { signal }) => sleep(5000).then(() => ["record", `aborted ${signal.aborted}`]), {}, "mailAll");
+  await sleep(100);
+  await proxy.stop();
+  assertEquals(proxy.post.log(), ["aborted true"]);
+  assertEquals(proxy.post.listed(), []);
+});
+
+workerTest("a wrapper of the handler can copy or replace its signal", async (proxy) => {
+  const other = new AbortController().signal;
+  proxy.post.order();
+  proxy.work((_, attempt) => {
+    const { signal } = { ...attempt };
+    return [
+      "record",
+      String([signal instanceof AbortSignal, Object.assign(attempt, { signal: other }).signal === other]),
+    ];
+  });
+  await sleep(200);
+  assertEquals(proxy.post.log(), ["true,true"]);
+});
+
 workerTest("a claim that arrives after the stop is released", async (proxy) => {
   proxy.post.order();
   proxy.work(() => {});

@@ -1,6 +1,7 @@
+import { defineMachine } from "../../../src/machine/machine.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { DeployCluster } from "../deploys/deploy_cluster.ts";
-import { MODES, NAMES } from "../machine_cluster.ts";
+import { LoopingCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
 import { ClusterPost } from "./cluster_post.ts";
 import { FINAL, Post, postWith, recording } from "./post.ts";
 
@@ -28,6 +29,29 @@ Deno.test("in a full store, workers claim, renew, release, fail and finish", () 
   assert(post.finish(finished!, recording("sent")));
   assertEquals(post.log(), ["sent"]);
   assertEquals(post.states(), ["waiting", "failed"]);
+});
+
+Deno.test("in a full store, failed actions can be retried", () => {
+  const post = new ClusterPost();
+  post.finish(post.begin(), { error: "", retry: false });
+  post.fill();
+  assertEquals(post.do(".timers.retry", { state: "failed" }), { retried: 1 });
+  assert(post.finish(post.claim()[0]!, recording("sent")));
+  assertEquals(post.log(), ["sent"]);
+});
+
+Deno.test("a conversion that keeps exceeding the time limit suspends only the claims of its action", () => {
+  const cluster = new LoopingCluster(Post);
+  const post = new ClusterPost(cluster as never);
+  post.order({ name: "mailAll" });
+  const calls = { 2: { mailAll: { argument: () => spend(5000) } } };
+  cluster.Machine = defineMachine({ ...Post.definition, version: 2, migrations: { 2: [] }, calls, timeLimitMs: 1000 });
+  cluster.restart(NAMES);
+  cluster.isArmed = true;
+  for (const limit of [1, 2, 3]) assertThrows(() => post.claim({ name: "mailAll", limit }), Error, "overlong");
+  cluster.isArmed = false;
+  assertThrows(() => post.claim({ name: "mailAll", limit: 4 }), Error, ".actions.claim for mailAll keeps exceeding");
+  assertEquals(post.begin().attempt, 1);
 });
 
 Deno.test("a result that finds no room leaves its claim valid", () => {

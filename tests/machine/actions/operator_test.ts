@@ -44,6 +44,24 @@ Deno.test(".timers.retry gives a failed action all its attempts, ends a pause, a
   assertEquals(attempts, { [paused.id]: 2, [failed]: 1, [waiting]: 1 });
 });
 
+Deno.test(".timers.retry gives actions another name, with their IDs and times, but leaves a running one alone", () => {
+  const post = standalone();
+  const { failed, running, waiting, pending } = oneOfEach(post);
+  const { at } = post.listed({ id: pending })[0]!;
+  assertEquals(post.do(".timers.retry", { name: "mail", as: "mailAll" }), { retried: 3 });
+  const claimed = post.claim({ name: "mailAll", limit: 9 }).map(({ id, argument, attempt }) => [id, argument, attempt]);
+  assertEquals(claimed, [[failed, "private", 1], [waiting, "hi", 1]]);
+  assertEquals(post.listed({ name: "mailAll", state: "pending" }).map(({ id, at }) => [id, at]), [[pending, at]]);
+  assertEquals(post.listed({ name: "mail" }).map(({ id }) => id), [running]);
+});
+
+Deno.test(".timers.retry refuses to turn a timer into an action", () => {
+  const post = standalone();
+  post.order({ name: "record", inMs: 1000 });
+  assertThrows(() => post.do(".timers.retry", { name: "record", as: "mail" }), Error, "mail is an action");
+  assertEquals(post.listed()[0]!.call[0], "record");
+});
+
 Deno.test("the pages of an operator's call reach each action, failed timer and failed result once", () => {
   const post = standalone();
   const text = "x".repeat(9000);

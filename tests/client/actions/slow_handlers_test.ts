@@ -1,0 +1,113 @@
+// Handlers that block their process, outlast their timeout, or may crash it.
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { sleep } from "../../support/until.ts";
+import { UNKNOWN, workerTest } from "./fake_proxy.ts";
+
+workerTest("a batch of handlers that each compute for seconds keeps its claims", async (proxy, runtime) => {
+  const lapsed: number[] = [];
+  proxy.post.order({ count: 6 });
+  proxy.work(() => void (runtime.nowMs += 4000));
+  proxy.intercept = (_, run) => {
+    if (proxy.attempts.length > 0) lapsed.push(proxy.post.listed({ state: "waiting" }).length);
+    return run();
+  };
+  await sleep(30_000);
+  assertEquals(new Set(lapsed), new Set([0]));
+  assertEquals([proxy.attempts.length, proxy.post.listed(), proxy.errors], [6, [], []]);
+});
+
+workerTest(
+  "handlers that resume together and compute send the renewals of all workers in between",
+  async (proxy, runtime) => {
+    const renewals: number[] = [];
+    let last = sleep(200);
+    proxy.post.order({ count: 3 });
+    proxy.post.order({ name: "mailAll" });
+    proxy.work(() => sleep(20_000), {}, "mailAll");
+    proxy.work(() => {
+      // Each resumes after the previous one has ended, but before any timer can fire.
+      return last = last.then(async () => {
+        for (let turn = 0; turn < 50; turn++) await null;
+        renewals.push(proxy.sent.filter((name) => name === ".actions.renew").length);
+        runtime.nowMs += 3000;
+      });
+    });
+    await sleep(21_000);
+    assertEquals(renewals, [0, 2, 4]);
+  },
+);
+
+workerTest(
+  "a handler that blocks for longer than a claim is reported, and its attempts run out",
+  async (proxy, runtime) => {
+    proxy.post.order();
+    proxy.work(async (_, { signal }) => {
+      runtime.nowMs += 12_000;
+      await sleep(1);
+      if (signal.aborted) return;
+    });
+    await sleep(120_000);
+    assertEquals([proxy.attempts.length, proxy.post.states()], [5, ["failed"]]);
+    assertStringIncludes(String(proxy.errors[0]!.error), "busy or paused for 12 s");
+  },
+);
+
+workerTest("a handler that returns because an outage has aborted its signal releases its action", async (proxy) => {
+  const { intercept, post } = proxy;
+  post.order();
+  proxy.work(async (_, { signal }) => {
+    if (proxy.attempts.length > 1) return ["record", "sent"];
+    while (!signal.aborted) await sleep(100);
+  });
+  await sleep(100);
+  proxy.intercept = () => UNKNOWN;
+  await sleep(15_000);
+  proxy.intercept = intercept;
+  await sleep(5000);
+  assertEquals(post.log(), ["sent"]);
+});
+
+for (const [tookMs, freedMs] of [[9000, 9000], [1e6, 61_000]] as const) {
+  workerTest(`a handler that takes ${tookMs} ms is reported, and keeps its slot for ${freedMs} ms`, async (proxy) => {
+    const [id] = proxy.post.order();
+    proxy.work((_, { attempt }) => sleep(attempt === 1 ? tookMs : 0), { concurrency: 1, timeoutMs: 1000 });
+    await sleep(freedMs - 100);
+    assertEquals(proxy.attempts.length, 1);
+    assertEquals(proxy.errors.map(({ attempt }) => attempt?.attempt), [1, undefined]);
+    assertStringIncludes(String(proxy.errors[1]!.error), `${id} is still running`);
+    await sleep(300);
+    assertEquals(proxy.attempts.length, 2);
+  });
+}
+
+workerTest("a stopping worker does not wait for a handler that has timed out", async (proxy) => {
+  proxy.post.order();
+  proxy.work(() => new Promise(() => {}), { concurrency: 1, timeoutMs: 1000 });
+  await sleep(3000);
+  assert(await proxy.stop() < 100);
+});
+
+workerTest("a process runs one suspect at a time, also beside a worker that never rests", async (proxy) => {
+  const { post } = proxy;
+  const names = ["mail", "mailAll"];
+  const suspects = names.flatMap((name) => post.order({ name }));
+  for (let death = 0; death < 2; death++) {
+    for (const name of names) post.claim({ name });
+    post.wait(10_000);
+    await sleep(10_000);
+  }
+  post.order({ count: 400 });
+  const running: string[] = [];
+  for (const name of names) {
+    proxy.work(
+      (_, { id }) => suspects.includes(id) ? (running.push(id), sleep(1000)) : sleep(1),
+      { concurrency: 2 },
+      name,
+    );
+  }
+  await sleep(900);
+  assertEquals(running, suspects.slice(0, 1));
+  await sleep(1200);
+  assertEquals(running, suspects);
+  assert(post.listed({ name: "mail" }).length > 0, "the first worker has come to rest");
+});
