@@ -27,20 +27,23 @@ const MAILING: Subject = {
   sample: () => "order",
 };
 
-/** All nodes share the table of built-in commands, so this class replaces `.actions.finish` only for its own steps. */
-export function nodeFinishingWith(finish: typeof finishActions): NodeClass {
+/** All nodes share the table of built-in commands, so this class replaces one only for its own steps. */
+export function nodeReplacing(name: string, replacement: unknown): NodeClass {
   const commands = BUILT_INS.commands as Map<unknown, unknown>;
+  const original = commands.get(name);
   return class extends FollowingNode {
     override step(input: Input): void {
-      commands.set(".actions.finish", finish);
+      commands.set(name, replacement);
       try {
         super.step(input);
       } finally {
-        commands.set(".actions.finish", finishActions);
+        commands.set(name, original);
       }
     }
   };
 }
+
+export const nodeFinishingWith = (finish: typeof finishActions): NodeClass => nodeReplacing(".actions.finish", finish);
 
 const AcceptsLateFinish = nodeFinishingWith((keys, request, now) => {
   const results = request.results.map((result) => {

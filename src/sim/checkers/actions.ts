@@ -2,21 +2,25 @@
 // actions, and reads neither their records nor their tokens.
 import type { ClientRequest } from "../../node/protocol/requests.ts";
 import type { Effect } from "../../node/replica/ports.ts";
-import type { AttemptEnd, Claim } from "../../node/state/actions.ts";
+import { type AttemptEnd, type Claim, CLAIM_MS } from "../../node/state/actions.ts";
 import { fromJson } from "../../node/state/json.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import type { TrueChain } from "./true_chain.ts";
 
-export const ACTIONS_RULE = "only the current claim finishes an action, its result takes effect once, and none is lost";
+export const ACTIONS_RULE = "every action ends, and its result takes effect once, unless it is cancelled before";
 
 const RECORD = /^_machine\/\.timers_actions\/(.+)/;
 const QUEUED = /^_machine\/\.actions\/.*\/(.+)/;
+const CLAIMABLE = /^_machine\/\.actions\/(.*)\/(pending|running|suspect)\/(\d+)\/(.+)/;
+const WORKER_CALL = /^\["\.(actions\.|timers\.cancel",\{"id")/;
 const RESULT = /^_machine\/\.timers(?:_kept)?\/\d+-result-(.+)/;
 
-type Argument = Readonly<{ claims?: string[]; results?: (AttemptEnd & { claim: string })[] }>;
-type Answer = Readonly<{ actions?: Claim[]; lost?: string[] }>;
+type Argument = Readonly<
+  { name?: string; id?: string; claims?: string[]; results?: (AttemptEnd & { claim: string })[] }
+>;
+type Answer = Readonly<{ actions?: Claim[]; failed?: unknown[]; lost?: string[] }>;
 
 /** A crash can keep an instance from being announced, so this concludes nothing from a call that it has not seen. */
 export class ActionChecker implements Checker {
@@ -27,12 +31,19 @@ export class ActionChecker implements Checker {
   readonly #currentClaims = new Map<string, string>();
   /** The actions that have succeeded. */
   readonly #results = new Map<string, "waiting" | "done">();
+  readonly #cancelled = new Set<string>();
+  /** The latest attempt of each action. */
+  readonly #attempts = new Map<string, Pick<Claim, "claim" | "attempt">>();
+  /** The claims that a worker has asked to give back. */
+  readonly #released = new Set<string>();
 
   constructor(private readonly chain: TrueChain) {}
 
   requested(request: ClientRequest): void {
-    if (request.operation !== "propose" || !request.update.value?.startsWith('[".actions.')) return;
-    this.#arguments.set(String(request.update.session), fromJson<[string, Argument]>(request.update.value)[1]);
+    if (request.operation !== "propose" || !WORKER_CALL.test(request.update.value ?? "")) return;
+    const [, argument] = fromJson<[string, Argument]>(request.update.value!);
+    this.#arguments.set(String(request.update.session), argument);
+    for (const { claim, release } of argument.results ?? []) if (release) this.#released.add(claim);
   }
 
   announced(_witness: Witness, effect: Effect): Violation | null {
@@ -45,12 +56,18 @@ export class ActionChecker implements Checker {
 
   *#faultsIn({ instanceNumber, results }: Extract<Effect, { kind: "chosen" }>): Generator<string, void> {
     let mayCancel = false;
+    const foundEmpty = new Set<string>();
     for (const { update, result = "{}" } of results.filter(({ applied, isNew }) => applied && isNew)) {
       const argument = this.#arguments.get(String(update.session));
       if (argument === undefined) mayCancel = true;
-      else yield* this.#faultsOfCall(argument, fromJson(result));
+      else {
+        const answer = fromJson<Answer>(result);
+        yield* this.#faultsOfCall(argument, answer);
+        if (answer.actions?.length === 0 && answer.failed === undefined) foundEmpty.add(argument.name!);
+      }
       const id = RESULT.exec(update.timer ?? "")?.[1];
       if (id === undefined) continue;
+      if (this.#cancelled.has(id)) yield `the result of the action ${id} takes effect after its cancellation`;
       if (this.#results.get(id) === "done") yield `the action ${id} has a second result`;
       this.#results.set(id, "done");
     }
@@ -58,16 +75,43 @@ export class ActionChecker implements Checker {
     if (!before || !after) return;
     for (const id of idsIn(after, RECORD).difference(idsIn(after, QUEUED))) yield `the action ${id} is in no queue`;
     for (const id of idsIn(before, RECORD, RESULT).difference(idsIn(after, RECORD, RESULT))) {
-      if (this.#results.get(id) === "waiting") yield `the result of the action ${id} has vanished`;
-      if (!this.#results.has(id) && !mayCancel) yield `the action ${id} has vanished`;
+      if (mayCancel || this.#cancelled.has(id) || this.#results.get(id) === "done") continue;
+      yield `the ${this.#results.has(id) ? "result of the " : ""}action ${id} has vanished`;
+    }
+    yield* this.#stuckActions(instanceNumber, foundEmpty);
+  }
+
+  /**
+   * An action ends if its claims lapse, a worker gets it whenever it is due, and its attempts run out. This checks the
+   * first two. `foundEmpty` has the names for which a worker of this instance got nothing.
+   */
+  *#stuckActions(instanceNumber: number, foundEmpty: ReadonlySet<string>): Generator<string, void> {
+    const [before, after] = [this.chain.before(instanceNumber)!, this.chain.before(instanceNumber + 1)!];
+    // A claim may have run in an earlier instance, but only after the last change of the machine's rows.
+    const claimedAtMs = this.chain.before((before.changedIn ?? 0) + 1)?.now ?? 0;
+    for (const [key] of after.machine as Row[]) {
+      const [, name, state, at, id] = CLAIMABLE.exec(key) ?? [];
+      if (id === undefined) continue;
+      if (state !== "pending" && Number(at) > after.now! + CLAIM_MS) {
+        yield `the claim of the action ${id} does not lapse`;
+      }
+      const wasDue = foundEmpty.has(name!) && Number(at) <= claimedAtMs &&
+        (before.machine as Row[]).some(([other]) => other === key);
+      if (wasDue) yield `the action ${id} is due, and no worker can get it`;
     }
   }
 
   *#faultsOfCall(
-    { claims = [], results = [] }: Argument,
+    { id: cancelled, claims = [], results = [] }: Argument,
     { actions = [], lost = [] }: Answer,
   ): Generator<string, void> {
-    for (const { id, claim } of actions) {
+    if (cancelled !== undefined) this.#cancelled.add(cancelled);
+    for (const { id, claim, attempt, attempts } of actions) {
+      if (this.#cancelled.has(id)) yield `the action ${id} is claimed after its cancellation`;
+      const last = this.#attempts.get(id);
+      const isRepeated = last !== undefined && attempt <= last.attempt && !this.#released.has(last.claim);
+      if (isRepeated || attempt > attempts) yield `the attempts of the action ${id} do not run out`;
+      this.#attempts.set(id, { claim, attempt });
       if (this.#results.has(id)) yield `the action ${id} is claimed after it has finished`;
       if (this.#actionOfClaim.has(claim)) yield `two attempts of the action ${id} have the same claim`;
       this.#actionOfClaim.set(claim, id);

@@ -24,7 +24,8 @@ export class WorkerRequests implements Checker {
     const { requestId, update: { value, session: [openedAt, ...rest] } } = request;
     const claim = this.#claims.get(requestId.split("/")[1] ?? "") ?? "none";
     const update = {
-      value: value!.replace(/(?<="claims?":\[?")[^"]*/, claim),
+      value: value!.replace(/(?<="claims?":\[?")[^"]*/, claim)
+        .replace(/(?<=^\["\.timers\.cancel",\{"id":")[^"]*/, claim.split(".")[0]!),
       session: [Math.min(openedAt, this.#newestInstance || openedAt), ...rest] as const,
     };
     return getOrInsert(this.#adapted, requestId, () => ({ ...request, update }));

@@ -14,7 +14,7 @@ import type { Subject } from "./subject.ts";
 const CLAIM_INTERVAL_MS = 700;
 /** How long a worker stays silent. After the last, another may have its action. */
 const SILENCES_MS = [5, 100, 2000, 1.2 * CLAIM_MS];
-const STEPS = ["finish", "finish", "finish", "renew", "renew", "fail", "fail", "release", "crash"] as const;
+const STEPS = ["finish", "finish", "finish", "renew", "renew", "fail", "fail", "release", "crash", "cancel"] as const;
 const SEND_DELAYS_MS = [0, 400, 1200];
 
 type Schedule = (atMs: number, item: Planned) => void;
@@ -74,12 +74,14 @@ export class ActionWorkers {
     const atMs = sinceMs + this.#random.pick(SILENCES_MS);
     this.schedule(atMs, () => {
       const random = this.#random;
-      const { claim, argument, label } = given;
+      const { claim, id, argument, label } = given;
       const end = (how: object): void => this.#send(atMs, action, "finish", { results: [{ claim, ...how }] }, label);
       const step = random.pick(STEPS);
       if (step === "crash") return;
-      if (step === "renew") this.#send(atMs, action, "renew", { claims: [claim] }, label);
-      if (step === "finish") end({ command: action.resultOf(() => random.unit(), argument) });
+      if (step === "renew" || step === "cancel") this.#send(atMs, action, "renew", { claims: [claim] }, label);
+      if (step === "finish" || step === "cancel") end({ command: action.resultOf(() => random.unit(), argument) });
+      // The renewal occupies the node, so that this can share an entry with the report, before the result has run.
+      if (step === "cancel") this.#sendCall(atMs, action, [".timers.cancel", { id }], label);
       if (step === "fail") end({ error: "simulated", retry: random.chance(0.9) });
       if (step === "release") end({ release: true });
       // A worker that is unsure of the outcome reports again, in a new session.
@@ -88,6 +90,10 @@ export class ActionWorkers {
   }
 
   #send(atMs: number, action: ActionSample, command: string, fields: object, label: string = ""): void {
+    this.#sendCall(atMs, action, [`.actions.${command}`, { name: action.name, ...fields }], label);
+  }
+
+  #sendCall(atMs: number, action: ActionSample, call: readonly [string, object], label: string): void {
     const hosts = [...this.world.hosts.values()];
     const requestId = `worker${++this.#requests}/${label}`;
     const session = [
@@ -95,12 +101,13 @@ export class ActionWorkers {
       `worker${this.#requests}`,
       1,
     ] as const;
-    const update = { value: JSON.stringify([`.actions.${command}`, { name: action.name, ...fields }]), session };
+    const update = { value: JSON.stringify(call), session };
     const request = { operation: "propose", requestId, update, timeoutMs: NODE_TIMEOUT_MS } as const;
     this.#waiting.set(requestId, action);
     for (const delayMs of SEND_DELAYS_MS) {
       this.schedule(atMs + delayMs, () => {
-        const { name } = hosts.find(({ node }) => node?.isMaster) ?? this.#random.pick(hosts);
+        // Calls that are sent together go to the same node.
+        const { name } = hosts.find(({ node }) => node?.isMaster) ?? hosts[Math.floor(atMs + delayMs) % hosts.length]!;
         if (this.#waiting.has(requestId)) this.schedule(atMs + delayMs, { kind: "request", node: name, request });
       });
     }

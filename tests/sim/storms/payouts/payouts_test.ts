@@ -2,9 +2,11 @@ import { fromFileUrl } from "@std/path";
 import { dryRun } from "../../../../src/cli/sim/dry_run.ts";
 import { loadSubject } from "../../../../src/cli/sim/job.ts";
 import { action, defineMachine } from "../../../../src/machine/machine.ts";
+import { renewClaims, takeActions } from "../../../../src/node/machine/replicated/actions/claims.ts";
+import type { Keys } from "../../../../src/node/machine/replicated/program.ts";
 import { finishActions } from "../../../../src/node/machine/replicated/actions/finish.ts";
 import type { Write } from "../../../../src/node/state/entry.ts";
-import { nodeFinishingWith } from "../../../../src/sim/bugs/actions.ts";
+import { nodeFinishingWith, nodeReplacing } from "../../../../src/sim/bugs/actions.ts";
 import { findBug } from "../../../../src/sim/bugs/index.ts";
 import type { Checker } from "../../../../src/sim/checkers/checker.ts";
 import { runStorm, type Subject } from "../../../../src/sim/storms/storm.ts";
@@ -32,6 +34,7 @@ const SITUATIONS = [
   /finish.*"error".*"lost":\[\]/,
   /finish.*"release".*"lost":\[\]/,
   /finish.*"command".*"lost":\["/,
+  /cancel.*"cancelled":1/,
   /^2 \["record".*"version":1/,
 ];
 
@@ -68,6 +71,29 @@ const dropping = (part: string): NodeClass => rewriting((key, value) => [[key, k
 
 const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
   "late-finish": [findBug("late-finish")!.subject.nodeClass!, /finishes the action .* a claim that it has lost/],
+  "a result outlives a cancellation": [dropping(".results/"), /takes effect after its cancellation/],
+  "an action never ends, because its lapsed claim is overlooked": [
+    nodeReplacing(".actions.claim", (keys: Keys, ...rest: [never, never, never]) => {
+      const scan = keys.scan.bind(keys);
+      keys.scan = (start, ...range) => start.endsWith("/running/") ? [] : scan(start, ...range);
+      return takeActions(keys, ...rest);
+    }),
+    /is due, and no worker can get it/,
+  ],
+  "an action never ends, because a failure costs no attempt": [
+    rewriting((
+      key,
+      value,
+    ) => [[key, value?.replace(/"left":\d+,"attempts":(\d+)/, '"left":$1,"attempts":$1') ?? null]]),
+    /the attempts of the action .* do not run out/,
+  ],
+  "an action never ends, because a renewal lasts for a day": [
+    nodeReplacing(
+      ".actions.renew",
+      (keys: Keys, request: never, now: number) => renewClaims(keys, request, now + 864e5),
+    ),
+    /does not lapse/,
+  ],
   "a result is not stored": [dropping("-result-"), /the result of the action .* has vanished/],
   "a failure deletes the action": [dropping("actions/"), /, the action .* has vanished/],
   "a failure is not queued again": [dropping("/pending/"), /is in no queue/],
@@ -77,12 +103,12 @@ const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
   ],
   "a success deletes nothing": [
     rewriting((key, value) => value === null ? [] : [[key, value]]),
-    /claimed after it has finished|a claim that it has lost/,
+    /claimed after it has finished|a claim that it has lost|no worker can get it/,
   ],
 };
 
 for (const [name, [nodeClass, expected]] of Object.entries(PLANTED)) {
-  const test = name === "late-finish" ? longTest : repeatedTest;
+  const test = /late-finish|cancellation|overlooked/.test(name) ? longTest : repeatedTest;
   test(`storms with workers find a planted bug without the machine's check: ${name}`, async () => {
     const { check: _, ...subject } = await deploying(false);
     for (let seed = 0; seed < MAX_SEEDS; seed++) {
