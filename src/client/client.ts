@@ -33,7 +33,7 @@ import {
   type UrlOptions,
   type WatchOptions,
 } from "./api/options.ts";
-import { ROUTER, tokenIn } from "./api/on_behalf.ts";
+import { callTimeoutOf, ROUTER, tokenIn, withTimeLeft } from "./api/on_behalf.ts";
 import { OutageMonitor } from "./calls/outages.ts";
 import {
   type GetOutcome,
@@ -248,7 +248,7 @@ export class PaxosClient extends ComposedCalls {
     const { timeoutMs = writeTimeoutMs(value) } = options;
     const untilMs = performance.now() + timeoutMs;
     const attempt = (leftMs: number) =>
-      proposeUpdate(this.#router, value, leftMs === timeoutMs ? options : { ...options, timeoutMs: leftMs });
+      proposeUpdate(this.#router, value, leftMs === timeoutMs ? options : withTimeLeft(options, timeoutMs, leftMs));
     const outcome = this.#router.withAuthFailure(await this.#router.rideOut(timeoutMs, attempt, options));
     if (!options.current || outcome.outcome !== "not_chosen") return outcome;
     const found = await this.get(readOptions(options, untilMs - performance.now()));
@@ -275,17 +275,17 @@ export class PaxosClient extends ComposedCalls {
     const { timeoutMs = DEFAULT_TIMEOUT_MS, key, local = false } = options;
     refuseIgnored("read", "get", options, "use kv.list", "revision");
     const named = key !== undefined && { key };
-    return await this.#router.rideOut(timeoutMs, (timeoutMs) => {
+    return await this.#router.rideOut(timeoutMs, (leftMs) => {
       const request: Question = {
         operation: "get",
         local,
-        timeoutMs: nodeTimeoutMs(timeoutMs),
+        timeoutMs: nodeTimeoutMs(leftMs),
         ...named,
         ...tokenIn(options),
       };
       return this.#read(
         request,
-        readOptions(options, timeoutMs),
+        readOptions(leftMs === timeoutMs ? options : withTimeLeft(options, timeoutMs, leftMs), leftMs),
         judgeValue,
         typeof first === "string" ? KEY_HINT : "",
       );
@@ -303,7 +303,7 @@ export class PaxosClient extends ComposedCalls {
     const untilMs = performance.now() + timeoutMs;
     const nodes = await this.#router.candidates(node, hint);
     const asking = this.#router.askWithinBudget(nodes, request, untilMs, judge, signal);
-    const waitedMs = () => this.#router.waitedMs(timeoutMs, untilMs);
+    const waitedMs = () => this.#router.waitedMs(callTimeoutOf(options, timeoutMs), untilMs);
     const found = await this.#rollCall.explain(asking, nodes, timeoutMs, waitedMs);
     if (typeof found !== "string") return found.value;
     if (this.#router.isStopping) return { outcome: "refused", ...await this.#router.stopRefusal() };

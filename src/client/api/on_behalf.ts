@@ -6,6 +6,22 @@ export const ON_PAUSE: unique symbol = Symbol("on pause");
 export const BEFORE_RETRY: unique symbol = Symbol("before retry");
 /** The option of a request that completes earlier work, and is therefore sent even while the client's node stops. */
 export const COMPLETES: unique symbol = Symbol("completes");
+/** The option of a request that has only the rest of its call's time: the timeout of the whole call. */
+export const CALL_TIMEOUT: unique symbol = Symbol("call timeout");
+
+/** Returns the options for a request that has `leftMs` of its call's `timeoutMs`. Calls may be nested. */
+export function withTimeLeft<Options extends object>(
+  options: Options,
+  timeoutMs: number,
+  leftMs: number,
+): Options & { readonly timeoutMs: number } {
+  return { [CALL_TIMEOUT]: timeoutMs, ...options, timeoutMs: leftMs };
+}
+
+/** Returns the timeout to report if a request with this one gets no answer. */
+export function callTimeoutOf(options: object, timeoutMs: number): number {
+  return Reflect.get(options, CALL_TIMEOUT) ?? timeoutMs;
+}
 
 /** Runs a write of several requests, each of which must get the options that `write` receives. */
 export type CompoundWrite = <Options extends object, T>(

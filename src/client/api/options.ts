@@ -2,7 +2,7 @@
 import type { NodeAddress } from "../../system/net/addresses.ts";
 import type { HttpAccess } from "../../system/config/configuration.ts";
 import type { LocalNode } from "./local_node.ts";
-import { COMPLETES } from "./on_behalf.ts";
+import { CALL_TIMEOUT, COMPLETES } from "./on_behalf.ts";
 
 export const DEFAULT_TIMEOUT_MS = 5000;
 
@@ -115,6 +115,7 @@ export function readOptions(options: GetOptions, timeoutMs: number): GetOptions 
     ...(key !== undefined && { key }),
     ...(local && { local }),
     ...(COMPLETES in options && { [COMPLETES]: true }),
+    ...(CALL_TIMEOUT in options && { [CALL_TIMEOUT]: options[CALL_TIMEOUT] }),
   };
 }
 

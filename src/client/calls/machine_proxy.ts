@@ -1,3 +1,4 @@
+import { withTimeLeft } from "../api/on_behalf.ts";
 import type { Answer, Arguments, Names } from "../../machine/definition.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, type GetOptions, type WatchOptions } from "../api/options.ts";
 import type { FailureKind, GetOutcome, ProposeOutcome } from "../api/outcomes.ts";
@@ -190,7 +191,8 @@ async function whenEncoded<T>(
   const text = await call;
   const waitedMs = Math.floor(performance.now() - startMs);
   if (options.timeoutMs === undefined && waitedMs < UNCOUNTED_WAIT_MS) return await send(text, options);
-  return await send(text, { ...options, timeoutMs: Math.max((options.timeoutMs ?? DEFAULT_TIMEOUT_MS) - waitedMs, 1) });
+  const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  return await send(text, withTimeLeft(options, timeoutMs, Math.max(timeoutMs - waitedMs, 1)));
 }
 
 /** A watch outlives the upgrade after which it can be bound, so it starts again if its key has changed. */

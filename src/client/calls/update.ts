@@ -1,4 +1,5 @@
 // Read-modify-write with compare-and-set retries.
+import { withTimeLeft } from "../api/on_behalf.ts";
 import { isRefusedByMachine } from "../transport/answers.ts";
 import { writeTimeoutMs } from "../transport/large_writes.ts";
 import { DEFAULT_TIMEOUT_MS, readOptions, type UpdateOptions } from "../api/options.ts";
@@ -41,7 +42,7 @@ async function update(
   const leftMs = () => Math.ceil(beganMs + timeoutMs - performance.now());
   if (earlier !== undefined) await within(LAST_ATTEMPT * timeoutMs, earlier);
   while (true) {
-    const old = await client.get(readOptions(options, leftMs()));
+    const old = await client.get(withTimeLeft(readOptions(options, timeoutMs), timeoutMs, leftMs()));
     if (old.outcome !== "value") {
       const failure = notTried(`the value cannot be read: ${old.reason}`, isRefusedByMachine(old) ? "refused" : "busy");
       return { ...failure, ...("denied" in old && { denied: true }) };
@@ -53,7 +54,7 @@ async function update(
     timeoutMs = options.timeoutMs ?? Math.max(timeoutMs, writeTimeoutMs(value));
     if (leftMs() <= 0) return notTried(`the new value was not ready in ${timeoutMs / 1000} s`, "busy");
     const condition = old.instanceNumber === null ? { expect: old.value } : { expectInstance: old.instanceNumber };
-    const outcome = await client.propose(value, { ...options, ...condition, timeoutMs: leftMs() });
+    const outcome = await client.propose(value, withTimeLeft({ ...options, ...condition }, timeoutMs, leftMs()));
     if (outcome.outcome === "chosen") return { ...outcome, value };
     const hasChanged = outcome.outcome === "not_chosen" && outcome.cause === "condition";
     if (!hasChanged || performance.now() - beganMs >= LAST_ATTEMPT * timeoutMs) return outcome;

@@ -7,7 +7,7 @@ import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } 
 import type { Verdict } from "../transport/failover.ts";
 import { LARGE_BYTES, largeBytesOf, writeTimeoutMs } from "../transport/large_writes.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, type ProposeOptions } from "../api/options.ts";
-import { tokenIn } from "../api/on_behalf.ts";
+import { callTimeoutOf, tokenIn } from "../api/on_behalf.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
 import { OTHER_CLUSTER } from "./same_cluster.ts";
@@ -46,6 +46,7 @@ export async function proposeUpdate(
   if (router.refuses(options)) return await notSent(router);
   const { node, timeoutMs = writeTimeoutMs(steps ?? value), key, expect, expectInstance } = options;
   const untilMs = performance.now() + timeoutMs;
+  const waitedMs = (): number => router.waitedMs(callTimeoutOf(options, timeoutMs), untilMs);
   const { epoch } = router.tracker;
   const nodes = await router.candidates(node);
   const command = {
@@ -77,7 +78,7 @@ export async function proposeUpdate(
       const open = { operation: "open", ...(isRenewal(steps) && { renews: true }) } as const;
       const opened = await router.ask(nodes, open, untilMs, judgeOpened);
       if (opened === null && router.isStopping) return await notSent(router);
-      if (opened === null) return timeoutOutcome(nodes, router.waitedMs(timeoutMs, untilMs), MAY_BE_CHOSEN);
+      if (opened === null) return timeoutOutcome(nodes, waitedMs(), MAY_BE_CHOSEN);
       const { value: tag, allRefused } = opened;
       // Unless all nodes have refused, report `busy`, because a node that has not answered may accept a retry.
       if ("outcome" in tag) return allRefused || tag.denied ? tag : { ...tag, cause: "busy" };
@@ -108,7 +109,7 @@ export async function proposeUpdate(
     const first = status?.master ?? status?.node;
     const order = first !== undefined && router.nodes.has(first) ? [...new Set([first, ...nodes])] : nodes;
     const answer = await router.ask(order, request, untilMs, judgeProposed);
-    const outcome = outcomeOf(answer, nodes, router.waitedMs(timeoutMs, untilMs), MAY_BE_CHOSEN);
+    const outcome = outcomeOf(answer, nodes, waitedMs(), MAY_BE_CHOSEN);
     if (outcome.outcome === "chosen") router.lastWriter = outcome.node;
     // Discard the session after "unknown" (it may have expired) and after overload (it may be permanently refused).
     isReusable = outcome.outcome === "chosen" ||

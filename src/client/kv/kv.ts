@@ -2,7 +2,7 @@ import { BRIEF_STATUS, type ClientResponse } from "../../node/protocol/requests.
 import type { KeyLeaseOptions } from "../../node/state/store/steps.ts";
 import { refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
-import { COMPLETES } from "../api/on_behalf.ts";
+import { COMPLETES, withTimeLeft } from "../api/on_behalf.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../api/options.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import { writeTimeoutMs } from "../transport/large_writes.ts";
@@ -228,7 +228,7 @@ export function createKvClient(transport: Transport): KvClient {
     for (let graceMs = FIRST_GRACE_MS; !isSupported; graceMs = Math.min(2 * graceMs, leftMs / 2)) {
       const failure = await transport.ask(
         BRIEF_STATUS,
-        { ...options, timeoutMs: leftMs },
+        withTimeLeft(options, timeoutMs, leftMs),
         (response) => {
           if (response.result === "status" && response.usage?.quota !== undefined) lists.hasQuota = true;
           const verdict = judgeSupport(response, options.local ?? false);
@@ -244,8 +244,7 @@ export function createKvClient(transport: Transport): KvClient {
       else await pause(RETRY_MS);
       leftMs = Math.max(Math.ceil(untilMs - performance.now()), 1);
     }
-    const remainder = { ...options, timeoutMs: leftMs, [COMPLETES]: true };
-    return await call(remainder);
+    return await call(withTimeLeft({ ...options, [COMPLETES]: true }, timeoutMs, leftMs));
   }
 
   async function txn(steps: readonly Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {

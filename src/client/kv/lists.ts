@@ -1,4 +1,5 @@
 // Reads keys, in pages if there are many.
+import { CALL_TIMEOUT, withTimeLeft } from "../api/on_behalf.ts";
 import { unknownFieldIn } from "../../node/protocol/legacy_wording.ts";
 import type { ClientResponse, LeasesResult, ListedResult } from "../../node/protocol/requests.ts";
 import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
@@ -120,7 +121,8 @@ export class Lists {
     cut: (all: Result) => Partial<Result>,
   ): Promise<Answer<Result> | ReadFailure> {
     const isPartial = Object.keys(page).length > 0;
-    const untilMs = performance.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+    const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+    const untilMs = performance.now() + timeoutMs;
     let isPaged = false;
     let hasSwitched = false;
     const question = (timeoutMs: number) => {
@@ -135,8 +137,8 @@ export class Lists {
       return isTooLarge(refusal.value) ? { kind: "final", value: TOO_LARGE } : refusal;
     };
     while (true) {
-      const timeoutMs = Math.max(Math.ceil(untilMs - performance.now()), 1);
-      const found = await this.ask(question, { ...options, timeoutMs }, judge);
+      const leftMs = Math.max(Math.ceil(untilMs - performance.now()), 1);
+      const found = await this.ask(question, withTimeLeft(options, timeoutMs, leftMs), judge);
       if (found.outcome === "value") {
         this.hasQuota = isPaged || found.more !== undefined;
         return isPartial && !isPaged ? { ...found, ...cut(found) } : found;
@@ -198,6 +200,7 @@ export function withDeadline<Given extends CallOptions>(options: Given): Given {
   if (options.timeoutMs === undefined) return options;
   const untilMs = performance.now() + options.timeoutMs;
   return {
+    [CALL_TIMEOUT]: options.timeoutMs,
     ...options,
     get timeoutMs() {
       return Math.max(untilMs - performance.now(), 0);

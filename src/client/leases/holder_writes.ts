@@ -1,5 +1,6 @@
 // Writes and reads the key of an election with its `Claim`, whose flags also let `paxos restore` tell a holder from
 // data.
+import { withTimeLeft } from "../api/on_behalf.ts";
 import { ELECTION_FLAGS } from "../../node/state/store/row.ts";
 import type { KvClient } from "../kv/kv.ts";
 import { DEFAULT_TIMEOUT_MS, type GetOptions, type ProposeOptions } from "../api/options.ts";
@@ -171,5 +172,5 @@ export class HolderWrites implements ValueCalls {
 
 function countDown({ timeoutMs = DEFAULT_TIMEOUT_MS }: GetOptions): TimeLeft {
   const untilMs = performance.now() + timeoutMs;
-  return () => ({ timeoutMs: Math.max(Math.ceil(untilMs - performance.now()), 1) });
+  return () => withTimeLeft({}, timeoutMs, Math.max(Math.ceil(untilMs - performance.now()), 1));
 }
