@@ -12,7 +12,7 @@ export const PLAIN_RUNTIME: Runtime = {
     compareAsMaster: () => 0,
     peerForCommand: () => null,
     peerForQuery: () => null,
-    refusalOfName: () => null,
+    refusalOfQuery: () => null,
     codeForClient: (code) => code,
   },
   reports: {

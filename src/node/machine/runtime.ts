@@ -95,8 +95,8 @@ export interface Routing {
   /** Returns where to send a command that this node cannot run. */
   peerForCommand(update: Update, self: { readonly isMaster: boolean }): string | null;
   peerForQuery(call: string): string | null;
-  /** Returns the refusal of a call whose name this node lacks, unless all members are known to lack it. */
-  refusalOfName(type: CallType, call: string): Refusal | null;
+  /** Returns the refusal of a query that has failed here, if the members' files explain that better than its error. */
+  refusalOfQuery(call: string): Refusal | null;
   /** Returns the code of a refusal as its client gets it. */
   codeForClient(code: string, type: CallType, call: string): string;
 }

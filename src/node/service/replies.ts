@@ -77,7 +77,7 @@ function answerFailedQuery(
   const { routing } = runtimeOf(node);
   const redirect = read === "local" ? null : redirection(node, routing.peerForQuery(key));
   if (redirect !== null) return respond(node, asker, redirect);
-  const { code, text } = routing.refusalOfName("queries", key) ?? refusalOf(error);
+  const { code, text } = routing.refusalOfQuery(key) ?? refusalOf(error);
   if (code === "unavailable") refuse(node, asker, "busy", text, code);
   else refuseUnreadable(node, asker, key, error, true);
 }

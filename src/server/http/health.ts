@@ -2,7 +2,13 @@
 import type { PaxosClient } from "../../client/client.ts";
 import { within } from "../../system/platform/within.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
-import { isDivergence, isLaterCluster, isStall, stopsRollout } from "../../node/protocol/diagnostic.ts";
+import {
+  isDivergence,
+  isLaterCluster,
+  isStall,
+  type ShortageReport,
+  stopsRollout,
+} from "../../node/protocol/diagnostic.ts";
 import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
 import { hasQuorum, publicStatus } from "./findings.ts";
 
@@ -53,7 +59,7 @@ export class Health {
     // the store.
     if (status.transfer !== undefined) return text(503, reasons.join("\n"));
     if (!hasQuorum(status)) return text(503, [noQuorum(status), ...reasons].join("\n"));
-    const unusable = status.refusals?.find(({ code }) => code === "no_usable_file");
+    const unusable = noUsableFile(status);
     if (unusable !== undefined) return text(503, [unusable.text, ...reasons].join("\n"));
     // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
     // Nor does a restore, which may need a load balancer to keep the node, a file that waits for the operator, or a
@@ -86,6 +92,8 @@ export class Health {
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
     const isReady = status.votes && !status.troubles.some((trouble) => isStall(trouble) || stopsRollout(trouble));
+    const unusable = isReady && check === "serving" && noUsableFile(status);
+    if (unusable) return text(503, `${unusable.text}: ${unusable.next}`, TRY_AGAIN);
     if (isReady && check === "serving" && status.machine?.serving === false) {
       const versions =
         `the file has version ${status.machine.file?.version}, and the data version ${status.machine.version}`;
@@ -125,6 +133,10 @@ export class Health {
     const status = await this.client.status(this.name, { timeoutMs: STATUS_TIMEOUT_MS });
     return status !== null && hasQuorum(status) ? status : await complete;
   }
+}
+
+function noUsableFile({ refusals }: StatusResult): ShortageReport | undefined {
+  return refusals?.find(({ code }) => code === "no_usable_file");
 }
 
 function noQuorum({ members, voters = [], peers }: StatusResult): string {

@@ -157,4 +157,24 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.deploy(build("c"), "A");
     assertConverted(cluster);
   });
+
+  for (const [what, first] of [["the switch", Wallet1], ["a halted migration", build("broken", halting)]] as const) {
+    Deno.test(`while ${what} waits for a majority of one build, refusals and /serving say so, ${mode}`, async () => {
+      const cluster = filled();
+      cluster.deploy(first);
+      for (const name of NAMES) cluster.deploy(build(name), name);
+      const { ready, serving, advice } = await observe(cluster);
+      assertEquals([ready, serving], ["ABC", ""]);
+      const remedy = "deploy one build to a majority, because nodes A, B, C have different ones";
+      assertStringIncludes(advice, remedy);
+      const [name = "A"] = cluster.masters;
+      const calls = [cluster.propose(name, '["visit"]@2'), cluster.get(name, { key: '["visitors"]@2' })];
+      cluster.run(1000);
+      for (const responses of calls) assertStringIncludes(JSON.stringify(responses), remedy);
+      assertEquals([cluster.do('["visit"]@2'), cluster.ask('["visitors"]@2')], ["unavailable", "unavailable"]);
+      cluster.deploy(build("C"), "A");
+      assertConverted(cluster);
+      assertStringIncludes((await observe(cluster)).serving, "C");
+    });
+  }
 }

@@ -7,12 +7,14 @@ import { fnv1a } from "../../state/hash.ts";
 import { isMigration, parseBuiltIn, REPAIR } from "../replicated/built_ins.ts";
 import { unavailable } from "../replicated/data_version.ts";
 import { isCommand } from "../../state/calls.ts";
+import type { Hindrance } from "../replicated/layout.ts";
 import type { Program } from "../replicated/program.ts";
 import { type Refusal, REFUSALS } from "../../state/refusals.ts";
 import { nameOf, namesIn } from "../calls/call_names.ts";
 import { DENO } from "../versions/machine_code.ts";
 import { indexesHash } from "./stored_index_upgrade.ts";
 import { indexRank, type Rollout } from "./rollout.ts";
+import { fileFindings } from "./rollout_report.ts";
 import type { BackgroundWork } from "./background_work.ts";
 import type { CallType } from "../../protocol/activity.ts";
 import type { KeyedNode } from "../runtime_node.ts";
@@ -185,7 +187,21 @@ export class CallRouting implements Routing {
     return Number(theirs.isSupersetOf(ours)) - Number(ours.isSupersetOf(theirs));
   }
 
-  refusalOfName(kind: CallType, call: string): Refusal | null {
+  /** If no member can run calls, waiting does not help, so a refusal has the advice of that finding. */
+  get #hindranceOfAll(): Hindrance | null {
+    const { hindrance } = this.rollout;
+    if (hindrance === null || this.rollout.isUninformed) return null;
+    const [finding] = fileFindings(this.node, this.rollout, []);
+    return finding?.code === "no_usable_file" ? { ...hindrance, next: finding.next } : null;
+  }
+
+  refusalOfQuery(call: string): Refusal | null {
+    const hindrance = this.#hindranceOfAll;
+    return hindrance === null ? this.#refusalOfName("queries", call) : unavailable(hindrance);
+  }
+
+  /** Returns the refusal of a call whose name this node lacks, unless all members are known to lack it. */
+  #refusalOfName(kind: CallType, call: string): Refusal | null {
     const { name: self, peers } = this.node;
     const { isUninformed } = this.rollout;
     if (!isUninformed && !this.isMixed) return null;
@@ -206,8 +222,9 @@ export class CallRouting implements Routing {
   /** Returns why this node must not run a command or timer now. */
   refusalOf(update: Update): Refusal | null {
     const hindrance = this.rollout.hindranceTo(update);
-    if (hindrance === null) return this.refusalOfName("commands", update.value ?? "");
+    if (hindrance === null) return this.#refusalOfName("commands", update.value ?? "");
     // Clients repeat an unavailable call, and a repair would then store the old shape in the new version.
-    return parseBuiltIn(update.value)[0] === REPAIR ? REFUSALS.untimelyRepair(hindrance) : unavailable(hindrance);
+    if (parseBuiltIn(update.value)[0] === REPAIR) return REFUSALS.untimelyRepair(hindrance);
+    return unavailable(this.#hindranceOfAll ?? hindrance);
   }
 }

@@ -13,6 +13,7 @@ import type { CallRouting } from "./call_routing.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { DataVersion } from "../replicated/data_version.ts";
 import { mayConvert } from "../replicated/deploy_record.ts";
+import { Builds } from "./builds.ts";
 
 type MigrationReport = NonNullable<NonNullable<StatusResult["machine"]>["migration"]>;
 
@@ -168,9 +169,18 @@ export function fileFindings(
   });
   const what = isServed ? "leaves calls to other nodes" : "cannot run calls, and hears no member that can";
   const deploy = rules.hasBuiltIns ? "deploy the same file to a majority" : "upgrade all nodes to protocol version 6";
+  const conflict = isServed || hindrance.kind === "older" ? null : buildConflict(node, rollout);
   return [{
     code: isServed ? `${hindrance.kind}_file` : "no_usable_file",
     text: `node ${name} ${what}: ${hindrance.text}`,
-    next: isNewer ? deploy : hindrance.next,
+    next: conflict ?? (isNewer ? deploy : hindrance.next),
   }];
+}
+
+/** Returns the remedy if members with this node's version have different builds, none of which may migrate. */
+function buildConflict(node: KeyedNode, rollout: Rollout): string | null {
+  if (!rollout.hasStepsAhead) return null;
+  const { ids, ofMajority, arePerHost } = new Builds(node, node.state.runner.program.build!.version);
+  if (ofMajority.length > 0 || arePerHost || new Set(ids.values()).size < 2) return null;
+  return `deploy one build to a majority, because nodes ${[...ids.keys()].join(", ")} have different ones`;
 }

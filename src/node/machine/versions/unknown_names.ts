@@ -11,7 +11,7 @@ export function codeDuringUpgrade(node: RuntimeNode, code: string, kind: CallTyp
   const { peers, state: { runner } } = node;
   const isOutdated = peers.some((peer) => {
     const { build, machine } = node.heartbeats.of(peer) ?? {};
-    // A file with `migrations` claims every version, and `refusalOfName` covers its names.
+    // A file with `migrations` claims every version, and `CallRouting` covers its names.
     return build === undefined && (machine?.newest ?? 0) > runner.identity.newest;
   });
   const names = namesIn(call);
