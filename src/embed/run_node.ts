@@ -40,7 +40,7 @@ import { defaultStateDir, loadConfiguration, parseConfiguration } from "../syste
 import { forNode } from "../system/config/environment.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import type { NodeEvent } from "../server/host/log.ts";
-import { withoutContext } from "../system/platform/async_context.ts";
+import { contextWarning, withoutContext } from "../system/platform/async_context.ts";
 import { escapeForTerminal } from "../system/platform/escape.ts";
 import { platform } from "../system/platform/platform.ts";
 import { Resources } from "../system/platform/resources.ts";
@@ -229,6 +229,8 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   });
   const warn = (text: string) =>
     options.log ? log({ kind: "trouble", text }) : console.error(escapeForTerminal(`Node ${name}: ${text}`));
+  const warning = machine && contextWarning();
+  if (warning) warn(warning);
   const client = resources.adopt(await openLocalClient(server, configuration, warn), (client) => {
     routerOf(client).isStopping = true;
     client.close();

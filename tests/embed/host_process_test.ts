@@ -33,4 +33,10 @@ longTest("an embedded node works on Node.js", async (t) => {
     Deno.copyFileSync(new URL(file, import.meta.url), copy);
     await t.step(title, () => assertSucceeds(findNodeJs()!, copy, "@paxos/client", directory.path));
   }
+  // This selects the implementation of Node.js 22, whose internals later releases have changed.
+  const flag = "--no-async-context-frame";
+  const args = [flag, `${directory.path}/shared_process_program.mjs`, "@paxos/client", `${directory.path}/hooks`];
+  Deno.mkdirSync(args.at(-1)!);
+  const hasFlag = new Deno.Command(findNodeJs()!, { args: [flag, "--version"] }).outputSync().success;
+  if (hasFlag) await t.step(`with ${flag}`, () => assertSucceeds(findNodeJs()!, ...args));
 }, { needs: [GIT_CHECKOUT, NODE_JS, "npm"] });

@@ -7,17 +7,22 @@ import process from "node:process";
 
 const [name, directory] = process.argv.slice(2);
 const user = new AsyncLocalStorage();
+const tenant = new AsyncLocalStorage();
+tenant.enterWith(1);
 
 console.log("the first request imports the package and starts the node");
 const { start, Machine } = await user.run("first", async () => {
   const { runNode } = await import(`${name}/server`);
   const { collection, defineMachine } = await import(`${name}/machine`);
-  const who = () => user.getStore() ?? "nobody";
+  const who = () => user.getStore() ?? tenant.getStore() ?? "nobody";
   const calls = { commands: { write: who, enter: () => user.enterWith("eve") }, queries: { read: who } };
   const Machine = defineMachine({ name: "who", migrations: {}, collections: { items: collection() }, ...calls });
-  return { Machine, start: () => runNode({ machine: Machine, stateDir: `${directory}/shared` }) };
+  const log = ({ kind, text }) => kind === "trouble" && warnings.push(text);
+  return { Machine, start: () => runNode({ machine: Machine, stateDir: `${directory}/shared`, log }) };
 });
+const warnings = [];
 const node = await user.run("first", start);
+assert.deepEqual(warnings.filter((text) => text.includes("AsyncLocalStorage")), []);
 
 console.log("calls see no request's store, and their callers keep theirs");
 const machine = node.client.machine(Machine);

@@ -17,8 +17,8 @@ const PROMISES_MS = 5000;
 const PAUSED_CPU_MS = 250;
 const ADVICE = "Look for an async function or a .then() callback that loops or calls itself without end.";
 
-/** No public API can interrupt promises. If a later Deno drops this one, they just run without a limit. */
-const runMicrotasks: () => void = Reflect.get(Deno, Reflect.get(Deno, "internal"))?.core?.runMicrotasks ?? (() => {});
+/** No public API can interrupt promises. If a later Deno drops this one, `awaitPromisesOf` warns. */
+const runMicrotasks: (() => void) | undefined = Reflect.get(Deno, Reflect.get(Deno, "internal"))?.core?.runMicrotasks;
 
 let hasTimedOut = false;
 
@@ -60,7 +60,7 @@ export function withPromiseLimit<T>(run: (finishPromises: () => void) => T): Pro
 /** Runs the queued microtasks. At the limit, it discards the rest and throws. */
 function finishPromises(limitMs: number): void {
   const before = cpuUsage();
-  const hasEnded = Number.isFinite(runWithin(limitMs, () => runMicrotasks()));
+  const hasEnded = Number.isFinite(runWithin(limitMs, () => runMicrotasks?.()));
   if (hasEnded || cpuUsage(before).user / 1000 < PAUSED_CPU_MS) return;
   const reason = `your code has left promises behind that were still running after ${Math.floor(limitMs / 1000)} s`;
   throw new ConfigurationError(`${reason}, which would block a node. ${ADVICE}`);
@@ -73,6 +73,9 @@ function finishPromises(limitMs: number): void {
 export async function awaitPromisesOf(path: string): Promise<void> {
   // A worker only loads files that have passed this test.
   if (!isMainThread) return;
+  if (runMicrotasks === undefined) {
+    console.error(`warning: this version of Deno cannot interrupt promises. If sim hangs, kill it. ${ADVICE}`);
+  }
   const reason = `sim kills itself, because loading ${path} has started promises that do not end`;
   const watchdog = new Watchdog(escapeForTerminal(`error: ${reason}. ${ADVICE}`));
   watchdog.set(PROMISES_MS);

@@ -128,6 +128,10 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const sizes = { ...DEFAULT_SIZES };
   const isApart = [...nodes.values()].some(({ host }) => !isLoopbackHost(host));
   const callGuard = createMachine && new (await import("./fatal_calls.ts")).FatalCalls(name, path);
+  // Imported lazily, so that a node without a state machine spends no memory on it.
+  const timeLimit = createMachine && await import("../../system/platform/run_within.ts");
+  const runtimeWarning = timeLimit?.interruptionWarning();
+  if (runtimeWarning) warn(runtimeWarning);
   const node = new composition.nodeClass({
     name,
     founders,
@@ -146,8 +150,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     measureRoom: () => gauge.room(),
     hasRoomForIndexes: () => gauge.hasRoomForIndexes(),
     ...(callGuard && { callGuard }),
-    // Imported lazily, so that a node without a state machine spends no memory on it.
-    ...(createMachine && { createMachine, runWithin: (await import("../../system/platform/run_within.ts")).runWithin }),
+    ...(timeLimit && { createMachine, runWithin: timeLimit.runWithin }),
   });
   const { program } = node.state.runner;
   if (program?.build !== undefined && options.sourcePath !== undefined) {

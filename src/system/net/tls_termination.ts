@@ -7,7 +7,12 @@ export const ALPN_PROTOCOLS: string[] = ["h2", "http/1.1"];
 
 /** Loads `node:tls` only now, so that plain HTTP spends no memory on it. */
 export function secureContext(cert: string, key: string): SecureContext {
-  return globalThis.process.getBuiltinModule("node:tls").createSecureContext({ cert, key });
+  const { createSecureContext, TLSSocket } = globalThis.process.getBuiltinModule("node:tls");
+  // This method emits the undocumented event that `terminateTls` needs.
+  if (!("_tlsError" in TLSSocket.prototype)) {
+    console.error("warning: this version of Deno may keep damaged TLS connections open: use --http-fixed-cert");
+  }
+  return createSecureContext({ cert, key });
 }
 
 export interface SecureStream extends ByteStream {

@@ -23,7 +23,7 @@ export const serverPlatform: ServerPlatform = "Deno" in globalThis
     // Deno itself opens these only with --allow-all.
     readKernelFiles: (paths) => serverPlatform.outputOf("cat", paths),
     residentBytes: () => Deno.memoryUsage().rss,
-    // Deno does not document that a custom inspector has this effect, so a test pins it.
+    // Deno does not document that a custom inspector has this effect, so `interruptionWarning` tests it.
     throwOnInterruption: (run) => void Deno.inspect({ [Symbol.for("Deno.customInspect")]: () => (run(), "") }),
     leaveAsyncContext() {
       const core = Object(Deno)[Object(Deno).internal]?.core;
