@@ -1,6 +1,7 @@
 // Which errors of a call are bugs, and who learns their details.
 import { strictEqual } from "node:assert";
 import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { runInNewContext } from "node:vm";
 import { gunzipSync } from "node:zlib";
 import { runNode } from "../../src/embed/run_node.ts";
@@ -12,14 +13,16 @@ import { MachineCluster, NAMES } from "./machine_cluster.ts";
 
 const readMissingFile = () => Deno.readTextFileSync(new URL("missing", import.meta.url));
 
-Deno.test("errors of the runtime are bugs, and are described with the place in the machine's code", () => {
-  const mistakes = [
-    readMissingFile,
-    () => createHash("unknown"),
-    () => gunzipSync(new Uint8Array(9)),
-    () => new WebAssembly.Module(new Uint8Array(1)),
-  ];
-  for (const mistake of mistakes) {
+const MISTAKES = [
+  readMissingFile,
+  () => readFileSync(new URL("missing", import.meta.url)),
+  () => [createHash("sha1")].map((hash) => [hash.digest(), hash.digest()]),
+  () => gunzipSync(new Uint8Array(9)),
+  () => new WebAssembly.Module(new Uint8Array(1)),
+];
+
+systemTest("errors of the runtime are bugs, and are described with the place in the machine's code", () => {
+  for (const mistake of MISTAKES) {
     const error = assertThrows(mistake, Error);
     assertEquals(refusalOf(error), {
       code: "machine_failed",
@@ -36,12 +39,37 @@ Deno.test("an application's errors are refusals, even if they resemble those of 
     new Deno.errors.NotFound("no such user"),
     Object.assign(new Error("no"), { code: "ERR_INVALID_ARG_TYPE", errno: -2, syscall: "open" }),
     Object.assign(new Error("no"), { stack: 7, constructor: null }),
+    Object.assign(new Error("no"), { code: "EXPIRED", errno: 7 }),
+    Object.assign(new Error("no"), { code: "ENOENT" }),
+    Object.assign(new Error("no"), { name: "NotFound", code: "ENOUSER" }),
+    Object.assign(new Error("no"), { stack: "Error: no\n    at open (node:fs:1:1)" }),
     new Error("no user x\n    at open (node:fs:1:1)\n"),
     new Error("no", { cause: assertThrows(readMissingFile, Error) }),
     assertThrows(() => strictEqual(1, 2), Error),
   ];
   for (const error of errors) assertEquals(refusalOf(error).code, "machine", String(error));
 });
+
+const STACK_SETTINGS: Record<string, object> = {
+  "no frames": { stackTraceLimit: 0 },
+  "structured frames": { prepareStackTrace: (_: Error, frames: unknown[]) => frames },
+  "only the runtime's frames": { prepareStackTrace: () => "Error\n    at open (node:fs:1:1)" },
+  "a hook that throws": { prepareStackTrace: () => JSON.parse("{") },
+};
+
+for (const [title, settings] of Object.entries(STACK_SETTINGS)) {
+  systemTest(`the kind of an error does not depend on its stack, with ${title}`, () => {
+    const before = Object.fromEntries(Object.keys(settings).map((key) => [key, Reflect.get(Error, key)]));
+    using _ = { [Symbol.dispose]: () => void Object.assign(Error, before) };
+    Object.assign(Error, settings);
+    for (const mistake of MISTAKES) {
+      const error = assertThrows(mistake, Error);
+      assertEquals(refusalOf(error).code, "machine_failed", String(mistake));
+      assertStringIncludes(describeThrown(error), error.message);
+    }
+    assertEquals(refusalOf(new Error("sold out")), { code: "machine", text: "sold out" });
+  });
+}
 
 const queries = {
   broken: (_: unknown, session: unknown) => Object(session).card.headline,
@@ -74,6 +102,17 @@ for (const [kind, Machine] of Object.entries(MACHINES)) {
     assertEquals(cluster.command("order").code, "machine");
     cluster.restart(NAMES);
     assertEquals(cluster.command("order").code, "machine_failed");
+  });
+
+  Deno.test(`a stack decides the kind of an error only under protocol version 7, with ${kind}`, () => {
+    const order = () => {
+      throw Object.assign(new Error("sold out"), { stack: "Error: sold out\n    at open (node:fs:1:1)" });
+    };
+    const Shop = defineMachine({ ...Machine.definition, commands: { order } } as never);
+    const cluster = new MachineCluster(Shop, {}, { newestVersion: 7 });
+    assertEquals(cluster.command("order").code, "machine_failed");
+    cluster.restart(NAMES);
+    assertEquals(cluster.command("order").code, "machine");
   });
 
   Deno.test(`a query's bug is logged once, and no failure repeats its argument, with ${kind}`, () => {

@@ -1,4 +1,5 @@
 // Converts exceptions from a state machine into refusal reasons and log messages.
+import { attempt, explain } from "./error_text.ts";
 import { isMarked, markOf, type Refusal, REFUSALS } from "./refusals.ts";
 import { NEWEST_VERSION, type Rules, rulesOf } from "./rules.ts";
 
@@ -9,13 +10,23 @@ const BUILT_IN_PROTOTYPES: readonly unknown[] = BUILT_IN.map(({ prototype }) => 
 /** A stack frame in a module of Deno or Node.js. */
 const RUNTIME_FRAME = /[ (](ext|node):\S+$/;
 
+// These three lists decide the results of commands, so they change only with a protocol version.
+/** The codes of system calls, zlib and Brotli. Applications use such codes too, but without a negative `errno`. */
+const SYSTEM_CODE = /^(E[A-Z0-9]+|Z_\w+|ERR__\w+)$/;
+/** Codes that name a module of Node.js. A general one, such as `ERR_INVALID_STATE`, may be an application's. */
+const MODULE_CODE = /^(ERR_(CRYPTO|FS|OSSL|SQLITE|ZLIB)_\w+|MODULE_NOT_FOUND)$/;
+/** The name and code of Deno's errors. If an application throws one of `Deno.errors`, that has no code. */
+const DENO_ERROR = /^(NotCapable|NotFound ENOENT|AlreadyExists EEXIST|(PermissionDenied|(Is|Not)ADirectory) E[A-Z]+)$/;
+
 /** The longest reason, in UTF-16 units. */
 const MAX_REASON = 300;
+/** The longest message in the description of a bug. */
+const MAX_DESCRIPTION = 2000;
 
 /** Returns why a call was refused. Pass the cluster's rules if that enters the chain, so that all nodes agree. */
 export function refusalOf(error: unknown, rules: Rules = rulesOf(NEWEST_VERSION)): Refusal {
   if (isBuiltIn(error)) return REFUSALS.machineFailed(error.name);
-  if (rules.detectsRuntimeErrors && isFromRuntime(error)) {
+  if (rules.detectsRuntimeErrors && isFromRuntime(error, rules)) {
     // Deno and Node.js have different names for their own types.
     return REFUSALS.machineFailed(BUILT_IN.some(({ name }) => name === error.name) ? error.name : "runtime error");
   }
@@ -33,7 +44,7 @@ function reasonOf(error: unknown): string {
 
 /** Describes an error in full. The text may differ between nodes. */
 export function describeThrown(error: unknown): string {
-  return describeBuiltInError(error) ?? refusalOf(error).text;
+  return describeBuiltInError(error) ?? (explain(error, MAX_REASON) || REFUSALS.noReason().text);
 }
 
 /**
@@ -41,9 +52,9 @@ export function describeThrown(error: unknown): string {
  * refusal.
  */
 export function describeBuiltInError(error: unknown): string | null {
-  if (!isBuiltIn(error) && !isFromRuntime(error)) return null;
+  if (!isBuiltIn(error) && !isFromRuntime(error, rulesOf(NEWEST_VERSION))) return null;
   const place = framesOf(error).find((frame) => !RUNTIME_FRAME.test(frame))?.trim();
-  return `${error.name}: ${error.message}${place === undefined ? "" : ` ${place}`}`;
+  return `${error.name}: ${explain(error, MAX_DESCRIPTION)}${place === undefined ? "" : ` ${place}`}`;
 }
 
 function isBuiltIn(error: unknown): error is Error {
@@ -53,20 +64,25 @@ function isBuiltIn(error: unknown): error is Error {
     Object.prototype.toString.call(error) === "[object DOMException]";
 }
 
-/** Many of these are a plain `Error`, and an application's own may have the same `code`, so only their origin tells. */
-function isFromRuntime(error: unknown): error is Error {
+/** An error of the runtime that has only a message looks like an application's, and counts as one. */
+function isFromRuntime(error: unknown, { ignoresStacks }: Rules): error is Error {
   // `instanceof` would miss the errors of another realm, as under Jest.
   if (Object.prototype.toString.call(error) !== "[object Error]" || isMarked(error)) return false;
-  const { code, constructor } = Object(error);
+  const { code, constructor, errno, name } = Object(error);
   // A check with node:assert is as deliberate as a `throw`.
   if (code === "ERR_ASSERTION") return false;
   const hasNativeType = typeof constructor === "function" && constructor.name !== "Error" &&
     Function.prototype.toString.call(constructor).endsWith("{ [native code] }");
-  return hasNativeType || RUNTIME_FRAME.test(framesOf(error as Error)[0] ?? "");
+  if (hasNativeType) return true;
+  if (!ignoresStacks) return RUNTIME_FRAME.test(framesOf(error as Error)[0] ?? "");
+  if (typeof code !== "string") return DENO_ERROR.test(name);
+  return (errno < 0 && SYSTEM_CODE.test(code)) || MODULE_CODE.test(code) || DENO_ERROR.test(`${name} ${code}`);
 }
 
 /** Returns the stack frames that have a position, which built-in functions such as `JSON.parse` lack. */
-function framesOf({ stack, message }: Error): string[] {
+function framesOf(error: Error): string[] {
+  // The first use of `stack` calls the application's `Error.prepareStackTrace`.
+  const [stack, message] = attempt(() => [error.stack, error.message]) ?? [];
   if (typeof stack !== "string" || typeof message !== "string") return [];
   // The message may quote another stack, or a caller's text that looks like one.
   const lines = stack.replace(message, "").split("\n").slice(1);

@@ -1,6 +1,7 @@
 import type { Entry, Output, Update } from "../../state/entry.ts";
 import { Workspace } from "../replicated/workspace.ts";
 import { READS_PER_CHANGE, runCommand, withinLimit, writesToEnd } from "../replicated/outputs.ts";
+import { describeThrown } from "../../state/machine_errors.ts";
 import { refusedOutput } from "../../state/refusals.ts";
 import type { CommandPlace } from "../../state/state_machine.ts";
 import { Overlay } from "./overlay.ts";
@@ -79,7 +80,10 @@ export class KeyedSpeculation implements Speculation {
     try {
       output = withinLimit(runCommand(runner.program, keys, value ? { ...update, value } : update, place));
     } catch (error) {
-      output = refusedOutput(runner.refusalFor(error, rules));
+      const refusal = runner.refusalFor(error, rules);
+      // A timer's error is stored for an operator. A caller must not learn what an error wraps.
+      const isExplained = timer !== undefined && refusal.code === "machine";
+      output = refusedOutput(isExplained ? { ...refusal, text: describeThrown(error) } : refusal);
     }
     if (update.idempotencyKey !== undefined) {
       const kept = this.#answers.writesFor(update, output, place.now);
