@@ -6,6 +6,7 @@ import { ConfigurationError, UsageError } from "../system/platform/errors.ts";
 import { installState, recoveredState } from "../system/storage/recovery.ts";
 import { statePath } from "../system/storage/state_store.ts";
 import { isIntact, localSurvivors, readSurvivor, segmentsOf } from "../client/backup/survivors.ts";
+import { describeActions, HOLD_ACTIONS } from "./backup/restored_actions.ts";
 import { TaskProgress } from "./backup/task_progress.ts";
 import { warnIfAheadOfClock } from "./shared/advance.ts";
 import { withClient } from "./shared/cluster.ts";
@@ -28,6 +29,7 @@ export const recover: Command = command(
       "from FILE": "a state file of any node, or a backup (default: the newest state file on this host)",
       "above INSTANCE":
         "the highest fencing token that was ever seen; it is needed only if a clock was wrong or the load was extreme",
+      ...HOLD_ACTIONS,
       "dry-run": "say what would happen, and change nothing",
       ...CONFIG,
       "state-dir DIR": "the state directory, if the nodes were started with this option",
@@ -49,7 +51,7 @@ export const recover: Command = command(
       "paxos recover A --from values.json": "continue from a backup",
     },
   },
-  ({ NODE: name, from, above = "0", "dry-run": isDryRun, config, "state-dir": directory }, terminal) =>
+  ({ NODE: name, from, above = "0", "dry-run": isDryRun, config, "state-dir": directory, ...given }, terminal) =>
     withClient(terminal, config, async (client, { configuration }) => {
       const print = (text: string) => terminal.print(escapeForTerminal(text));
       const note = (text: string) => terminal.note(escapeForTerminal(text));
@@ -63,7 +65,8 @@ export const recover: Command = command(
       const address = writeAddress(nodeAddress(configuration, name));
       const stateDir = stateDirectory(directory, configuration, terminal);
       using progress = new TaskProgress();
-      const search = { configuration, stateDir, warn: progress.around(note), onProgress: progress.report };
+      const holdActions = given["hold-actions"];
+      const search = { configuration, stateDir, holdActions, warn: progress.around(note), onProgress: progress.report };
       const local = localSurvivors(search);
       const nowMs = Date.now();
       const highest = Math.max(Number(above), local[0]?.instanceNumber ?? 0);
@@ -76,10 +79,20 @@ export const recover: Command = command(
           `${stateDir} has no data of cluster ${cluster}: run this on a host that has some, or name a state file or a backup with --from.`,
         );
       }
+      if (holdActions && source.actions === undefined) {
+        throw new UsageError(
+          "--hold-actions needs --from with a backup. With a state file, stop the workers, recover, " +
+            "and then restore a backup of the new cluster with --hold-actions --overwrite --delete",
+        );
+      }
       const state = recoveredState(source, { name, address, nowMs, above: highest, replaced: local });
       print(`${source.path} ends at instance ${source.instanceNumber}: what the old cluster chose later is lost`);
       if (named !== null && local[0] !== undefined && local[0].instanceNumber > source.instanceNumber) {
         print(`${local[0].path} is newer, at instance ${local[0].instanceNumber}: to use it, leave out --from`);
+      }
+      for (const line of describeActions(source.actions ?? [], config)) note(line);
+      if (source.actions === undefined && source.snapshot.runs !== undefined) {
+        note("if the state machine has actions, workers will run those in this copy, even if they have run since");
       }
       const earlier = local[0]?.predecessors?.[0]?.[1];
       if (earlier) note(`${local[0]!.path} stems from a recovery, which had the old cluster up to instance ${earlier}`);

@@ -8,20 +8,31 @@ import { PLACE, type StateMachine } from "../node/state/state_machine.ts";
 
 /**
  * Replaces the data of a machine without a cluster with a backup, runs its migrations, and returns it. Its clock is
- * `now`, or else the modification time of the file. No timer runs before `setTime`.
+ * `now`, or else the modification time of the file. No timer runs before `setTime`. With `holdActions`, `claimActions`
+ * gets none of the backup's actions until `.timers.retry` releases them.
  *
  * @throws {Error} If the file is invalid or does not fit the machine, or if a migration or an index fails.
  */
-export function load<M extends StateMachine>(machine: M, path: string, options: { readonly now?: number } = {}): M {
+export function load<M extends StateMachine>(
+  machine: M,
+  path: string,
+  options: { readonly now?: number; readonly holdActions?: boolean } = {},
+): M {
   const { catalog: { definition: { name, version = 1 }, build }, limits } = standaloneOf(machine);
-  const { now } = options;
   if (typeof path !== "string") throw new TypeError("load needs the path of a backup, as a string");
-  if (!Number.isSafeInteger(now ?? 0)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);
-  const { rows, savedAt, instance = 0, quota = DEFAULT_QUOTA_BYTES } = readSavedStore(path, { name, version }, build);
+  if (!Number.isSafeInteger(options.now ?? 0)) {
+    throw new Error(`the time is ${options.now}: use whole Unix milliseconds`);
+  }
+  const { rows, now, instance = 0, quota = DEFAULT_QUOTA_BYTES } = readSavedStore(
+    path,
+    { name, version },
+    build,
+    options,
+  );
   const versions = machine as StateMachine as Versions;
   limits.quota = isLimited(machine) ? quota : Infinity;
   // A command's `id` comes from the instance number, and must not repeat one that is in the data.
-  versions[PLACE] = { instanceNumber: instance, position: 0, now: now ?? savedAt };
+  versions[PLACE] = { instanceNumber: instance, position: 0, now };
   versions.restore(rows);
   runUpkeep(versions);
   return machine;

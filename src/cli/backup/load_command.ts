@@ -16,12 +16,14 @@ import { LoadReport, type Wording } from "./load_report.ts";
 import { MachineRestore } from "../../client/backup/machine_restore.ts";
 import { planWrites, WRITES } from "../../client/backup/plan.ts";
 import { ReadError } from "../../client/backup/store_contents.ts";
+import { describeActions, HOLD_ACTIONS } from "./restored_actions.ts";
 import { awaitRestoredIndexes } from "./restored_indexes.ts";
 import { TaskProgress } from "./task_progress.ts";
 
 export const LOAD_OPTIONS = {
   force: "with --delete: go on even if the deletions look like a mistake",
   overwrite: "also replace values that are different in the cluster",
+  ...HOLD_ACTIONS,
   "dry-run": "list the changes, and write nothing",
   json: "print the numbers of changed keys as one JSON object, instead of their names",
   ...QUIET,
@@ -64,7 +66,7 @@ export class LoadCommand implements ReadOptions, Disposable {
 
   /** Compares, writes and reports. Returns the exit code. */
   async run({ source, origin, success, deletion, ...wording }: Load): Promise<number> {
-    const { terminal, onProgress, warn, given: { overwrite, "dry-run": isDryRun } } = this;
+    const { terminal, onProgress, warn, given: { overwrite, "dry-run": isDryRun, "hold-actions": holdActions } } = this;
     const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletion && { deletePrefix: deletion.prefix }) };
     const report = new LoadReport(wording, isDryRun, terminal.isInteractive, this.#print, warn);
     const code = await withClient(terminal, this.given, async (client, { configuration }) => {
@@ -80,13 +82,15 @@ export class LoadCommand implements ReadOptions, Disposable {
       await using machine = new MachineRestore(client, { timeoutMs: options.timeoutMs }, isDryRun, warn, catchSignals);
       const refuse = (reason: string): number => report.stopped({ outcome: "refused", reason }, false);
       try {
-        using plan = await planWrites(client, source, options, onCompared, machine);
+        using plan = await planWrites(client, source, { ...options, holdActions }, onCompared, machine);
         if (plan.problem !== null) return refuse(plan.problem);
         if (origin.backup_machine && !plan.hasTransactions) {
           return refuse(`it needs a cluster that runs the keyed machine ${origin.backup_machine}: see paxos status`);
         }
         await deletion?.review(plan, () => isOwnBackup(origin, client, configuration.cluster));
         if (deletion === null && source.lists?.length) warnOfReplacedLists(plan, warn);
+        report.actions = machine.work?.actions ?? [];
+        for (const line of describeActions(report.actions, this.given.config)) warn(line);
         const { writes, counts: { same, expiring } } = plan;
         report.unchanged += same;
         if (isDryRun) {
@@ -122,7 +126,7 @@ export class LoadCommand implements ReadOptions, Disposable {
         for (const change of plan.select("conflict", "held")) report.settled(change);
         const option = deletion === null ? "--overwrite" : "--delete";
         if (expiring > 0) warn(`${option} keeps expiring keys, because backups omit them: ${counted(expiring, "key")}`);
-        if (plan.items < source.count) {
+        if (plan.items < (machine.work ?? source).count) {
           warn("the index rows of release 0.7 are left out, because the nodes compute their own");
         }
         if (plan.spared > 0) warn(`${option} keeps the state machine's keys, because ${wording.subject} has none`);

@@ -4,6 +4,7 @@ import { counted } from "../../system/platform/counted.ts";
 import { textField } from "../shared/listing.ts";
 import type { LoadListener, Unwritten } from "../../client/backup/load.ts";
 import type { Action, Change } from "../../client/backup/plan.ts";
+import type { ActionCounts } from "../../client/backup/restored_work.ts";
 
 export interface Wording {
   /** Such as "the backup". */
@@ -27,6 +28,7 @@ export class LoadReport implements LoadListener {
   unchanged = 0;
   /** Keys that were left as they are for a reason that is no failure. */
   kept = 0;
+  actions: readonly ActionCounts[] = [];
   #skipped = 0;
   readonly #counts: Record<string, number> = { create: 0, replace: 0, delete: 0 };
   readonly #named: string[] = [];
@@ -96,6 +98,11 @@ export class LoadReport implements LoadListener {
   }
 
   toJson(): Record<string, unknown> {
+    const actions = this.actions.map(({ name, runnable, held }) => ({
+      name,
+      runnable_count: runnable,
+      held_count: held,
+    }));
     return {
       dry_run: this.isDryRun,
       created_count: this.#counts.create,
@@ -103,6 +110,7 @@ export class LoadReport implements LoadListener {
       deleted_count: this.#counts.delete,
       unchanged_count: this.unchanged,
       skipped_count: this.#skipped + this.kept,
+      ...(actions.length > 0 && { actions }),
     };
   }
 

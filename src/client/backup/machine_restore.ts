@@ -22,6 +22,8 @@ import type { Item, Items } from "./item.ts";
 import { headerProblem, isBookkeeping, isTiedToState, layoutProblem, machineOf } from "./machine_header.ts";
 import { orThrow, pairedWith, ReadError, type StoredItem } from "./store_contents.ts";
 import { isIndexRow } from "../../node/machine/replicated/index_rows.ts";
+import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
+import { isWorkKey, type RestoredWork, restoredWork } from "./restored_work.ts";
 
 type Running = Pick<NonNullable<StatusResult["machine"]>, "name" | "version" | "file">;
 
@@ -35,6 +37,8 @@ export class MachineRestore implements AsyncDisposable {
   isClosed = false;
   /** The stored bookkeeping that the source lacks, and that must go. */
   staleRows: StoredItem[] = [];
+  /** The source as the machine gets it, after `prepare`. */
+  work: RestoredWork | undefined;
   #running: Running = { name: "", version: 0 };
   /** The source's header and layout. */
   #header = "";
@@ -59,6 +63,24 @@ export class MachineRestore implements AsyncDisposable {
     this.#layout = layout;
     const reason = headerProblem({}, first) ?? mismatch(first, layout, running);
     if (reason !== null) throw new ReadError({ outcome: "refused", cause: "refused", reason });
+  }
+
+  /** Returns the items to write instead of the source. Throws a `ReadError` if the cluster cannot hold actions. */
+  prepare(source: Items, status: Pick<StatusResult, "rules" | "timeAheadMs">, holdActions: boolean): Items {
+    const { rules: { version = 1 } = {}, timeAheadMs = 0 } = status;
+    if (holdActions && !rulesOf(Math.min(version, NEWEST_VERSION)).hasActionLifecycle) {
+      const reason = `--hold-actions needs protocol version 8, and the cluster has ${version}: upgrade all nodes`;
+      throw new ReadError({ outcome: "refused", cause: "refused", reason });
+    }
+    return this.work = restoredWork(source, { now: Date.now() + timeAheadMs, holdActions, warn: this.warn });
+  }
+
+  /**
+   * Returns whether the stored key is replaced without `--overwrite`. An unfinished restore may have written the same
+   * actions and timers with other times, or without a hold.
+   */
+  mayReplace(key: string): boolean {
+    return isBookkeeping(key) || (this.isPartial && isWorkKey(key));
   }
 
   /**
@@ -116,6 +138,7 @@ export class MachineRestore implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.work?.[Symbol.dispose]();
     if (this.isClosed && !this.isPartial) await this.#openWith(this.#formerVersion === 0 ? null : this.#formerHeader);
     if (this.isClosed) this.warn("the state machine refuses commands and queries until a restore of it has finished");
   }
@@ -132,10 +155,11 @@ export class MachineRestore implements AsyncDisposable {
     for await (const [old, item] of pairedWith(source, this.client, { ...this.call, prefix: key })) {
       const isUnused = this.#running.file?.derived && isIndexRow(old.key);
       if (isUnused) continue;
-      if (item === undefined && isTiedToState(old.key)) this.staleRows.push(old);
+      const isUnfinishedWork = this.mayReplace(old.key) && !isBookkeeping(old.key);
+      if (item === undefined && (isTiedToState(old.key) || isUnfinishedWork)) this.staleRows.push(old);
       // A migration would take the argument of this timer for one of the source's version.
       if (item === undefined && mayConvertTimers && isFailureWithArgument(old)) throw refusal;
-      if (isBookkeeping(old.key)) continue;
+      if (this.mayReplace(old.key)) continue;
       if (old.key !== key && old.value !== item?.value) throw refusal;
       stored++;
     }

@@ -14,10 +14,11 @@ import {
 import { countedUsage } from "../../node/protocol/status_reports.ts";
 import { hasOnlyElectionFlags, isFinishedJob, isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
-import { firstOfMachine, isBookkeeping } from "./machine_header.ts";
+import { firstOfMachine } from "./machine_header.ts";
 import type { MachineRestore } from "./machine_restore.ts";
 import { MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { LAYOUT_KEY } from "../../node/machine/replicated/layout.ts";
+import { actionOf, isRunnable } from "./restored_work.ts";
 import { Spool } from "./spool.ts";
 import { StoredLists } from "./stored_lists.ts";
 import {
@@ -53,6 +54,7 @@ export interface PlanOptions extends CallOptions {
   readonly overwrite: boolean;
   /** Delete the keys with this prefix that the input lacks. */
   readonly deletePrefix?: string;
+  readonly holdActions?: boolean;
 }
 
 export class Plan implements Disposable {
@@ -125,7 +127,7 @@ const UNLISTED: StorePage = { items: [], more: false, instance: 0, node: "", has
 export async function planWrites(
   client: PaxosClient,
   source: Items,
-  { overwrite, deletePrefix, ...options }: PlanOptions,
+  { overwrite, deletePrefix, holdActions = false, ...options }: PlanOptions,
   onProgress?: OnProgress,
   restore?: MachineRestore,
 ): Promise<Plan> {
@@ -134,12 +136,13 @@ export async function planWrites(
     if (failure?.outcome !== "refused" || failure.cause !== "refused" || failure.denied) throw error;
     return { first: UNLISTED, lookup: new KeyLookup(client, options, UNLISTED) };
   });
-  let { usage, machine } = await describeStore(client, first, options);
+  const status = await describeStore(client, first, options);
+  let { usage, machine } = status;
   const header = machine && firstOfMachine(source);
   if (machine && header && restore) {
     const layout = Iterator.from(source.items()).find(({ key }) => key === LAYOUT_KEY)?.value;
     restore.check(machine, header, layout);
-    source = withoutUnusedIndexRows(source, layout, machine.file?.derived);
+    source = withoutUnusedIndexRows(restore.prepare(source, status, holdActions), layout, machine.file?.derived);
     const replaces = overwrite && deletePrefix !== undefined && MACHINE_PREFIX.startsWith(deletePrefix);
     await restore.close(replaces ? undefined : source);
     // Commands or an upgrade may have run since the first read.
@@ -157,10 +160,11 @@ export async function planWrites(
   for (const item of source.items()) {
     onProgress?.("comparing", done++, source.count);
     const old = await lookup.find(item.key);
-    const mayReplace = overwrite || (header !== undefined && isBookkeeping(item.key));
+    const mayReplace = overwrite || (header !== undefined && restore?.mayReplace(item.key) === true);
     const action = item.key === header?.key ? "same" : actionFor(item, old, mayReplace);
     plan.add([action, item, old?.revision]);
     if (!WRITES.includes(action)) continue;
+    if (header && old && actionOf(old)?.held && isRunnable(actionOf(item))) plan.problem ??= RELEASES_ACTIONS;
     bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
     plan.problem ??= problemWith(item, first.hasTransactions, usage?.quota !== undefined);
   }
@@ -227,6 +231,8 @@ export async function reconsider(
   return decided;
 }
 
+const RELEASES_ACTIONS = "it would release actions that the cluster holds: add --hold-actions, " +
+  "and release them afterwards if they should run";
 const REMOVE_KEYS = "remove keys from the file or the cluster";
 
 function tooFull(bytes: number, quota: number | undefined): string {

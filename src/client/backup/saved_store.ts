@@ -11,15 +11,24 @@ import type { Backup, Origin } from "./item.ts";
 import { JsonScanner } from "./json_scanner.ts";
 import { firstOfMachine, headerProblem, layoutProblem, machineOf } from "./machine_header.ts";
 import { readBackup } from "./reader.ts";
+import { restoredWork } from "./restored_work.ts";
 
 export interface SavedStore extends Origin {
   readonly rows: readonly Row[];
-  /** The time of the file. A backup has no field for its own, which `verify` of earlier releases would call damage. */
-  readonly savedAt: number;
+  /**
+   * The given time, or else that of the file. A backup has no field for its own, which `verify` of earlier releases
+   * would call damage.
+   */
+  readonly now: number;
 }
 
 /** Throws a `ConfigurationError` if the file is invalid, or if the machine cannot use it. */
-export function readSavedStore(path: string, machine: RunningMachine, build: Build | undefined): SavedStore {
+export function readSavedStore(
+  path: string,
+  machine: RunningMachine,
+  build: Build | undefined,
+  options: { readonly now?: number; readonly holdActions?: boolean },
+): SavedStore {
   const input = fileInput(path, "the backup", "Name a file that `paxos backup` wrote");
   const text = decodeChunks({ ...input, ifCompressed: "Unpack it with gunzip first" }, () => {});
   let backup: Backup | undefined;
@@ -27,12 +36,14 @@ export function readSavedStore(path: string, machine: RunningMachine, build: Bui
     backup = readBackup(new JsonScanner(text, path), { warn: console.warn });
     const problem = mismatch(backup, machine, build);
     if (problem !== null) throw new ConfigurationError(`Cannot load ${path}: ${problem}.`);
+    const now = options.now ?? Math.floor(statSync(path).mtimeMs);
+    using work = restoredWork(backup, { ...options, now, warn: console.warn });
     const revision = revisionAt(0);
     const rows = Array.from(
-      backup.items(),
+      work.items(),
       (item) => createRow(item.key, item.value, revision, revision, pickContent(item)),
     );
-    return { ...backup.origin, rows, savedAt: Math.floor(statSync(path).mtimeMs) };
+    return { ...backup.origin, rows, now };
   } finally {
     text.return();
     backup?.[Symbol.dispose]();

@@ -90,7 +90,7 @@ export async function describeStore(
   client: PaxosClient,
   { node, hasTransactions }: StorePage,
   options: CallOptions,
-): Promise<Pick<StatusResult, "usage" | "machine">> {
+): Promise<Pick<StatusResult, "usage" | "machine" | "rules" | "timeAheadMs">> {
   if (!hasTransactions) return {};
   const brief = await client.status(node, { ...options, ...BRIEF_STATUS });
   const found = brief?.machine === undefined ? brief : await client.status(node, options);

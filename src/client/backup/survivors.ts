@@ -13,13 +13,16 @@ import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
 import { readAs } from "./import/formats.ts";
 import { fileInput } from "./input.ts";
 import type { OnProgress } from "./item.ts";
+import { type ActionCounts, restoredWork } from "./restored_work.ts";
 import { survivorOfBackup } from "./survivor_of_backup.ts";
 
-export type Found = Survivor & { readonly path: string };
+/** Only a backup has `actions`. Those of a state file are not known before its log is applied. */
+export type Found = Survivor & { readonly path: string; readonly actions?: readonly ActionCounts[] };
 
 export interface Search {
   readonly configuration: ClusterConfiguration;
   readonly stateDir: string;
+  readonly holdActions?: boolean;
   warn(text: string): void;
   readonly onProgress: OnProgress;
 }
@@ -96,9 +99,15 @@ export function readSurvivor(
     try {
       const input = fileInput(path, "the backup", "Name a state file or a backup");
       const backup = owned.use(readAs(input, "paxos", search));
-      const survivor = survivorOfBackup(backup, writtenAt(backup.origin.instance ?? 0), search);
+      const { source, origin } = backup;
+      const work = origin.backup_machine ? owned.use(restoredWork(backup, { ...search, now: Date.now() })) : null;
+      const survivor = survivorOfBackup(
+        work ? { ...work, source, origin } : backup,
+        writtenAt(origin.instance ?? 0),
+        search,
+      );
       const kept = owned.move();
-      return { path, ...survivor, [Symbol.dispose]: () => kept.dispose() };
+      return { path, ...survivor, actions: work?.actions ?? [], [Symbol.dispose]: () => kept.dispose() };
     } catch (error) {
       if (!(error instanceof ConfigurationError)) throw error;
       if (typeof (state ??= asState()) === "string") {

@@ -378,6 +378,8 @@ export interface TimerReport {
   readonly failed: number;
   /** The number of failed timers that were dropped to save room. */
   readonly dropped: number;
+  /** The number of actions that a restore has held back, if there are any. */
+  readonly held?: number;
   /** The commands of the oldest failed timers. */
   readonly names: readonly string[];
   /** Some commands whose timers cannot run. Later releases may add reasons. */

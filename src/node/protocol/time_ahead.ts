@@ -16,13 +16,14 @@ export function timeAheadNotice(aheadMs: number): ShortageReport<TimeAheadCode> 
     text: `the cluster time is ${roughly(aheadMs)} ahead of the members' clocks, which will catch up in about ` +
       `${roughly(aheadMs / lag)}. Until then, a timer for a fixed date runs up to ${roughly(aheadMs)} early, ` +
       `and a delay that is added to \`now\` takes ${Math.round(100 * lag)} % longer`,
-    next: "check the clocks; if they are right, wait, because the cluster time never goes back",
+    next: "check the clocks; if they are right, wait, because the cluster time never goes back. " +
+      "To start again from the right time, restore a backup into a new cluster",
   };
 }
 
 const UNITS = [["days", 86_400_000], ["hours", 3_600_000], ["minutes", 60_000]] as const;
 
-function roughly(ms: number): string {
+export function roughly(ms: number): string {
   const [unit, unitMs] = UNITS.find(([, unitMs]) => ms >= 2 * unitMs) ?? ["seconds", 1000];
   return `${Math.round(ms / unitMs)} ${unit}`;
 }

@@ -24,7 +24,7 @@ interface TimerFinding {
 }
 
 /** Failures are only a notice, because a machine may let its timers fail on purpose. */
-export function timerFindings({ failed, dropped, names, waiting }: TimerReport): TimerFinding[] {
+export function timerFindings({ failed, dropped, names, waiting, held }: TimerReport): TimerFinding[] {
   const findings = waiting.map(({ name, reason }): TimerFinding => {
     if (reason === "no_worker") {
       const text = `the action ${name} has waited for a worker for over a minute`;
@@ -37,12 +37,19 @@ export function timerFindings({ failed, dropped, names, waiting }: TimerReport):
       ? { code: "missing_command", level: "warning", text, next }
       : { code: "waiting_timers", level: "notice", text, next };
   });
+  if (held) {
+    const text = `${held} ${held === 1 ? "action is" : "actions are"} held since a restore`;
+    findings.push({ code: "held_actions", level: "warning", text, next: adviceOn("held") });
+  }
   const total = failed + dropped;
   if (total === 0) return findings;
   const text = `${total} ${total === 1 ? "timer has" : "timers have"} failed` +
     (failed > 0 ? `, including calls of ${names.join(", ")}` : "") +
     (dropped > 0 ? ` (${dropped} dropped to save room)` : "");
-  const next = `list them with \`paxos get --key '[".timers",{"state":"failed"}]'\`, ` +
+  return [...findings, { code: "failed_timers", level: "notice", text, next: adviceOn("failed") }];
+}
+
+function adviceOn(state: "failed" | "held"): string {
+  return `list them with \`paxos get --key '[".timers",{"state":"${state}"}]'\`, ` +
     "then propose .timers.retry or .timers.cancel with the same argument";
-  return [...findings, { code: "failed_timers", level: "notice", text, next }];
 }

@@ -223,7 +223,7 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
         dropped: whole(),
         names: listOf(text()),
         waiting: listOf(openRecord({ name: text(), reason: text() })),
-      }),
+      }, { held: whole() }),
       timeAheadMs: typed("number"),
       reachesQuorum: flag,
       capacity,

@@ -7,6 +7,7 @@ import type { KeyedNode } from "../runtime_node.ts";
 import type { TimerReport } from "../../protocol/responses.ts";
 import { droppedIn } from "../replicated/failed_timers.ts";
 import { timerOf } from "../replicated/timer_calls.ts";
+import { ACTION_PREFIX, QUEUE_PREFIX } from "../replicated/actions/rows.ts";
 import { actionBacklogs, backlogOf, countWithPrefix, sumOfBacklogs } from "./backlogs.ts";
 
 /** How many failed timers are read for the names of their commands. */
@@ -34,7 +35,10 @@ export function timerReport({ state, time }: KeyedNode, waiting: ReadonlyMap<str
   ];
   const unscheduled = rules.hasBuiltIns ? [] : program.recurring ?? [];
   const unclaimed = actions.filter(({ overdueMs }) => overdueMs >= UNCLAIMED_MS);
+  // Every action has a queue row unless it is held.
+  const held = countWithPrefix(store, ACTION_PREFIX) - countWithPrefix(store, QUEUE_PREFIX);
   return {
+    ...(held > 0 && { held }),
     failed: countFailures(store, actions),
     dropped: droppedIn(store.rows.get(DROPPED_KEY)?.[1]),
     names: [...new Set(names.map(shortened))].slice(0, MAX_NAMES),

@@ -17,6 +17,11 @@ export function recurrenceOf(keys: Keys, id: string): readonly [name: string, ev
   return match && keys.get(RECURRING_PREFIX + match[2]) === id ? [match[2]!, Number(match[1])] : null;
 }
 
+/** Returns the period in the ID of a recurring command's timer; `null` for any other ID. */
+export function periodOf(id: string): number | null {
+  return Number(RECURRING_ID.exec(id)?.[1]) || null;
+}
+
 /** Deletes a timer. If its command recurs, schedules the next run. */
 export function endTimer(keys: Keys, key: string, now: number): void {
   keys.set(key, null);
@@ -46,7 +51,7 @@ export function setRecurrences(keys: Keys, periods: Periods, now: number): void 
   }
 }
 
-function nextMultiple(everyMs: number, after: number): number {
+export function nextMultiple(everyMs: number, after: number): number {
   return (Math.floor(after / everyMs) + 1) * everyMs;
 }
 

@@ -1,0 +1,24 @@
+// Tells the operator about the actions that `restore`, `kv import` and `recover` bring back.
+import type { ActionCounts } from "../../client/backup/restored_work.ts";
+import { commandLine } from "../../client/diagnosis/findings.ts";
+import { asTyped, quoted } from "../shared/self.ts";
+
+export const HOLD_ACTIONS = { "hold-actions": "let no worker run the file's actions until you release them" } as const;
+
+export function describeActions(actions: readonly ActionCounts[], config: string | undefined): string[] {
+  const [runnable, held] = (["runnable", "held"] as const).map((kind) =>
+    actions.filter((counts) => counts[kind] > 0).map((counts) => `${counts[kind]} ${counts.name}`).join(", ")
+  );
+  const line = (command: string, call: string): string =>
+    asTyped(`${commandLine(command, { config })} ${command === "get" ? "--key " : ""}`) +
+    quoted(JSON.stringify([call, { state: "held" }]));
+  const lines = held === "" ? [] : [
+    `these actions are held, so no worker will get them: ${held}`,
+    `to list them: ${line("get", ".timers")}`,
+    `to release them: ${line("propose", ".timers.retry")}`,
+    `to cancel them: ${line("propose", ".timers.cancel")}`,
+  ];
+  const warning = `warning: workers will run these actions, even if they have run since the backup: ${runnable}. ` +
+    "The option --hold-actions prevents that";
+  return runnable === "" ? lines : [warning, ...lines];
+}

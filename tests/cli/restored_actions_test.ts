@@ -1,0 +1,214 @@
+import { load } from "../../src/embed/run_node.ts";
+import { defineMachine, setTime, type StateMachine } from "../../src/machine/machine.ts";
+import type { Row } from "../../src/node/state/store/steps.ts";
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { FINAL, Post, recording, StandalonePost, START_MS } from "../machine/actions/post.ts";
+import { systemTest } from "../permissions.ts";
+import { fileOf, start } from "./backup_cluster.ts";
+
+const HOUR_MS = 3_600_000;
+const YEAR_MS = 365 * 24 * HOUR_MS;
+const HOLD = "--hold-actions";
+const REPLACE = ["--overwrite", "--delete"];
+const HEADER = { key: "_machine/", value: '{"name":"post","version":1}' };
+
+const Sweeper = defineMachine({
+  ...Post.definition,
+  commands: { ...Post.definition.commands, sweep: ({ log }) => log.set(log.count(), "swept") },
+  recurring: { sweep: { everyMs: HOUR_MS } },
+});
+
+function postAt(now: number, machine: StateMachine = new Post()): StandalonePost {
+  const post = new StandalonePost(machine);
+  post.wait(now - post.now);
+  return post;
+}
+
+function valuesOf({ machine }: StandalonePost): Record<string, string> {
+  const rows = (machine.save() as Row[]).map(([key, value]) => [key, value]);
+  return { [HEADER.key]: HEADER.value, ...Object.fromEntries(rows) };
+}
+
+const backupOf = (post: StandalonePost): string => fileOf(valuesOf(post), { backup_machine: "post" });
+
+/** Loads a backup of the machine at `START_MS`. */
+function reloaded(old: StandalonePost, holdActions = false): { post: StandalonePost; warnings: string } {
+  using directory = temporaryDirectory("paxos-test-");
+  const path = `${directory.path}/backup.json`;
+  Deno.writeTextFileSync(path, backupOf(old));
+  const { warn } = console;
+  using _ = { [Symbol.dispose]: () => void (console.warn = warn) };
+  let warnings = "";
+  console.warn = (text) => warnings += text;
+  const machine = load(new (Object(old.machine).constructor)(), path, { now: START_MS, holdActions });
+  return { post: new StandalonePost(machine), warnings };
+}
+
+/** Returns a machine with a failed, a running and two waiting actions, and one of another name. */
+function busyAt(now: number): StandalonePost {
+  const post = new StandalonePost();
+  // The clock of a machine cannot go back, and the test may run before `START_MS`.
+  setTime(post.machine = new Post(), post.now = now);
+  post.finish(post.begin(), FINAL);
+  post.begin();
+  post.order({ count: 2 });
+  post.order({ name: "ping" });
+  return post;
+}
+
+async function startPost(from?: string) {
+  const cluster = await start(Post, from, 2);
+  const send = async (name: string, argument: object) =>
+    Object(await cluster.client.machine(Post).do(name as "order", argument));
+  const claim = async (): Promise<number | undefined> =>
+    (await send(".actions.claim", { name: "mail", limit: 9 })).answer?.actions.length;
+  return { ...cluster, send, claim };
+}
+
+systemTest("a restore counts the actions that will run, and can hold them until they are released", async (t) => {
+  await using cluster = await startPost();
+  const { restore, run, claim, send } = cluster;
+  const old = busyAt(Date.now() - HOUR_MS);
+  const backup = backupOf(old);
+
+  await t.step("a dry run and an import name them", async () => {
+    assertStringIncludes(await restore(0, backup, "--dry-run"), "have run since the backup: 3 mail, 1 ping.");
+    const [json] = (await run(0, ["kv", "import", "-", "--dry-run", "--json", HOLD], backup)).split("\n");
+    const counts = (name: string, held: number) => ({ name, runnable_count: 0, held_count: held });
+    assertEquals(JSON.parse(json!).actions, [counts("mail", 3), counts("ping", 1)]);
+  });
+
+  await t.step("the option is refused before protocol version 8", () => {
+    const status = { rules: { version: 7, next: 8, lacking: ["B"] } };
+    const prepare = () => cluster.restorer().prepare({ count: 0, items: () => [] }, status, true);
+    assertThrows(prepare, Error, "needs protocol version 8");
+  });
+
+  await t.step("a restore that was killed without the option gives workers nothing, and goes on with it", async () => {
+    const killed = cluster.restorer();
+    killed.check({ name: "post", version: 1 }, HEADER);
+    await killed.close();
+    const written = Object.entries(valuesOf(old)).filter(([key]) => key.includes("actions/"));
+    await killed.txn(written.map(([key, value]) => ({ op: "set", key, value })));
+    assertEquals(await claim(), undefined);
+    const text = await restore(0, backup, HOLD);
+    assertStringIncludes(text, "no worker will get them: 3 mail, 1 ping");
+    assertStringIncludes(text, `'[".timers.retry",{"state":"held"}]'`);
+    assert(!text.includes("index rows"), text);
+    assertEquals(await claim(), 0);
+    assertStringIncludes(await run(1, ["doctor"]), "4 actions are held");
+    assertStringIncludes(await run(0, ["status"]), "4 actions are held");
+  });
+
+  await t.step("neither a repeat nor a later backup releases them", async () => {
+    assertStringIncludes(await restore(0, backup, HOLD), "wrote 0 keys");
+    assertStringIncludes(await restore(1, backup, ...REPLACE), "it would release actions");
+    assertStringIncludes(await restore(0, await cluster.backup(), ...REPLACE), "no worker will get them");
+    assertEquals(await claim(), 0);
+  });
+
+  await t.step("an operator releases and cancels them, and a rollback holds them again", async () => {
+    await send(".timers.retry", { state: "held", name: "mail" });
+    assertEquals(await claim(), 3);
+    await send(".timers.cancel", { state: "held" });
+    assert(!(await run(0, ["status"])).includes("held"));
+    await restore(0, backup, HOLD, ...REPLACE);
+    assertEquals(await claim(), 0);
+  });
+});
+
+systemTest("recover holds the actions of a backup, and refuses to hold those of a state file", async () => {
+  await using cluster = await startPost();
+  const path = `${cluster.servers.directory}/backup.json`;
+  Deno.writeTextFileSync(path, backupOf(busyAt(Date.now() - HOUR_MS)));
+  assertStringIncludes(await cluster.run(0, ["recover", "A", "--from", path, "--dry-run"]), "3 mail, 1 ping");
+  await cluster.recover("--from", path, HOLD);
+  assertEquals(await cluster.claim(), 0);
+  await cluster.send(".timers.retry", { state: "held" });
+  assertEquals(await cluster.claim(), 3);
+  await Promise.all([...cluster.servers.running.keys()].map((name) => cluster.servers.stop(name)));
+  assertStringIncludes(await cluster.run(2, ["recover", "A", HOLD]), "needs --from with a backup");
+  assertStringIncludes(await cluster.run(0, ["recover", "A", "--dry-run"]), "workers will run those in this copy");
+});
+
+systemTest("load holds actions, and a released one keeps its date", () => {
+  const old = busyAt(START_MS);
+  old.order({ inMs: HOUR_MS });
+  const { post } = reloaded(old, true);
+  assertEquals(post.states().sort(), ["failed", "held", "held", "held", "held", "held"]);
+  assertEquals(post.claim(), []);
+  post.do(".timers.retry", { state: "held" });
+  assertEquals(post.claim({ limit: 9 }).length, 3);
+});
+
+systemTest("restore and recover do not wait for the old cluster's wrong clock", async () => {
+  const backup = backupOf(busyAt(Date.now() + YEAR_MS));
+  await using cluster = await startPost(backup);
+  assertEquals(await cluster.claim(), 3);
+  assertStringIncludes(await cluster.restore(0, backup, ...REPLACE), "about 365 days ahead");
+  assertEquals(await cluster.claim(), 3);
+});
+
+systemTest("what was due by a wrong clock runs soon, and later dates stay", () => {
+  const old = postAt(START_MS + YEAR_MS);
+  const claims = ["paused", "released", "failed", "kept", "result"].map((text) => old.begin({ text }));
+  const [paused, released, failed, kept, result] = claims;
+  old.order({ text: "delayed", inMs: 5 });
+  old.order({ text: "later", inMs: HOUR_MS });
+  old.order({ name: "record", text: "later timer", inMs: HOUR_MS });
+  old.order({ name: "record", text: "failed timer" });
+  old.do("setBroken", true);
+  old.finish(kept!, recording("kept"));
+  assertThrows(() => old.wait(10), Error, "broken");
+  old.do("setBroken", false);
+  old.finish(paused!, { error: "again" });
+  old.finish(failed!, FINAL);
+  old.finish(released!, { release: true });
+  old.finish(result!, recording("result"));
+  const later = old.listed().filter(({ call }) => String(call[1]).startsWith("later"));
+
+  const { post } = reloaded(old);
+  assertEquals(post.log(), ["result"]);
+  post.do(".timers.retry", { state: "failed" });
+  assertEquals(post.log().slice(1).sort(), ["failed timer", "kept"]);
+  const claimed = post.claim({ limit: 9 }).map(({ argument }) => argument);
+  assertEquals(claimed.sort(), ["delayed", "failed", "paused", "released"]);
+  assertEquals(post.listed({ state: "pending" }), later);
+});
+
+systemTest("a result that was moved can still be cancelled by the ID of its action", () => {
+  const old = postAt(START_MS + YEAR_MS);
+  const claim = old.begin();
+  old.do("setBroken", true);
+  old.finish(claim, recording("kept"));
+  assertThrows(() => old.wait(1), Error, "broken");
+  const { post } = reloaded(old);
+  assertEquals(post.do("cancel", claim.id), true);
+  assertEquals(post.listed(), []);
+});
+
+systemTest("an ID from an earlier cluster's wrong clock moves no later action or skipped run", () => {
+  const first = postAt(START_MS + YEAR_MS, new Sweeper());
+  first.order({ inMs: HOUR_MS });
+  const { post: second } = reloaded(first);
+  second.order({ inMs: HOUR_MS });
+  second.do(".timers.cancel", { id: second.listed({ name: "sweep" })[0]!.id });
+  assertEquals(reloaded(second).post.listed(), second.listed());
+});
+
+systemTest("a recurring command follows the new clock, unless its runs may have been skipped", () => {
+  const hoursToNextRun = (post: StandalonePost) => (post.listed({ name: "sweep" })[0]!.at - START_MS) / HOUR_MS;
+  const { post } = reloaded(postAt(START_MS + YEAR_MS, new Sweeper()));
+  assertEquals(hoursToNextRun(post), 1);
+  const runs = post.log().length;
+  post.wait(HOUR_MS);
+  assertEquals([post.log().length, hoursToNextRun(post)], [runs + 1, 2]);
+
+  const old = postAt(START_MS + 5 * HOUR_MS, new Sweeper());
+  const doubtful = reloaded(old);
+  assertEquals(hoursToNextRun(doubtful.post), 6);
+  assertStringIncludes(doubtful.warnings, "the next run of sweep is more than one period ahead");
+  old.order();
+  assertEquals(hoursToNextRun(reloaded(old).post), 1);
+});
