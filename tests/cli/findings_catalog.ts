@@ -269,9 +269,10 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Delete keys, or give the named hosts what they lack.",
   },
   no_usable_file: {
-    meaning: "Neither the node nor any member in contact with it has a file that can run the state machine's calls.",
+    meaning: "Neither the node nor any member in contact with it has a file that can run the state machine's calls. " +
+      "It fails `/serving` too.",
     fails: ["/healthz", ...WARNING],
-    next: "Start a node with the data's version, or deploy one newer file to a majority.",
+    next: "Start a node with the data's version, or deploy one build to a majority.",
   },
   not_a_member: {
     meaning: "The node was removed or replaced, or was never a member.",

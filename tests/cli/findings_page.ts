@@ -24,7 +24,7 @@ const SECTIONS: Readonly<Record<string, readonly Check[]>> = {
   "A node is not ready": NOT_READY,
   "A node is unhealthy": UNHEALTHY,
   "Problems that the probes miss": PROBLEM,
-  "Shortages": WARNING,
+  "Shortages and other warnings": WARNING,
   "Notices": [],
 };
 

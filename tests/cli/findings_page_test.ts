@@ -192,6 +192,9 @@ systemTest("each finding fails exactly the checks that its row names", async () 
     const ofDoctor = findingsOf(reports, {}, () => diagnoseUnresponsive(probe as NodeProbe, evidence));
     const ofNode = nodeFindings("A", status).filter((one) => (one.detail ?? one.code) === code);
     const isShown = [...ofDoctor, ...noticesOf(reports)].map(codeOf).includes(code);
+    for (const finding of ofDoctor.filter((one) => codeOf(one) === code)) {
+      assertEquals(findingLines(finding, false)[0].split(":")[0], code.replaceAll("_", " "));
+    }
     assert(code === "no_quorum" ? ofNode.length > 0 : isShown, `${code} is not reported`);
     const passes = {
       "/livez": (await health.livez()).status === 200,

@@ -150,7 +150,8 @@ export const doctor: Command = command({
 
 /** Returns what is wrong, what to do, and where to look it up. */
 export function findingLines(finding: Notice, isNotice: boolean): [heading: string, ...details: string[]] {
-  const label = isNotice ? "notice" : finding.kind === "other" ? codeOf(finding) : finding.kind;
+  // A kind may group unrelated findings, because released JSON has fixed it.
+  const label = isNotice ? "notice" : codeOf(finding);
   return [
     `${label.replaceAll("_", " ")}: ${descriptionOf(finding)}`,
     `  next: ${asTyped(finding.next)}`,
