@@ -2,7 +2,7 @@
 // chose it.
 import type { ProposeOptions } from "../../client/client.ts";
 import { type Body, type HttpResponse, notModified, text, withBody } from "./responses.ts";
-import { RequestError, type RequestHeaders } from "./requests.ts";
+import { originalTag, RequestError, type RequestHeaders } from "./requests.ts";
 
 export function tagOf(instanceNumber: number): string {
   return `"${instanceNumber}"`;
@@ -18,7 +18,7 @@ export function tagOfWrite({ instanceNumber, replaced }: { instanceNumber: numbe
 
 /** Returns the instance after which a client with this tag wants changes; `null` if the tag is malformed. */
 export function instanceSeen(tag: string): number | null {
-  const [, , instance, replaced] = /^("?)(\d{1,15})(-replaced)?\1$/.exec(tag) ?? [];
+  const [, , instance, replaced] = /^("?)(\d{1,15})(-replaced)?\1$/.exec(originalTag(tag)) ?? [];
   return instance === undefined ? null : Number(instance) - (replaced ? 1 : 0);
 }
 
@@ -38,14 +38,13 @@ const TAG = String.raw`(?:W/)?"[\x21\x23-\x7e\x80-\xff]*"`;
 const LIST = new RegExp(String.raw`^[ \t,]*${TAG}(?:[ \t]*,[ \t,]*${TAG})*[ \t,]*$`);
 
 /**
- * Parses `If-Match` or `If-None-Match`. Returns `null` if the header is absent and `undefined` if it is malformed. Weak
- * tags count as strong ones: compressing proxies weaken tags, and a value has only one representation.
+ * Parses `If-Match` or `If-None-Match`. Returns `null` if the header is absent and `undefined` if it is malformed.
  */
 export function parseTags(header: string | null): Tags | null | undefined {
   if (header === null) return null;
   if (header.trim() === "*") return "*";
   if (!LIST.test(header)) return undefined;
-  return new Set(Array.from(header.matchAll(/"[^"]*"/g), ([tag]) => tag));
+  return new Set(Array.from(header.matchAll(/"[^"]*"/g), ([tag]) => originalTag(tag)));
 }
 
 /** Returns whether the header's tags match. `tag` is `null` if the key has no value. */

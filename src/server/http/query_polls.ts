@@ -2,7 +2,7 @@
 import { type AnswerCursor, type LiveAnswer, LiveAnswers } from "../../client/calls/live_answers.ts";
 import { routerOf } from "../../client/calls/drain.ts";
 import type { Access } from "./access/access.ts";
-import { type Requester, RequestError } from "./requests.ts";
+import { originalTag, type Requester, RequestError } from "./requests.ts";
 import { type HttpResponse, notModified, text, TRY_AGAIN } from "./responses.ts";
 import { CUT_OFF, LONG_POLL_MS, type ReadFailure, TIMEOUT_MS, TOO_MANY_POLLS } from "./store.ts";
 
@@ -50,9 +50,8 @@ function formatTag({ ranAt, hash, clusterId = "" }: AnswerCursor): string {
   return `"${[...ranAt, hash, clusterId].join("-")}"`;
 }
 
-/** A proxy that compresses the answer makes its ETag weak. */
 function parseTag(tag: string): AnswerCursor {
-  const [, ...parts] = /^(?:W\/)?"?(\d{1,16})-(\d{1,16})-(\d{1,16})-([\w.-]{0,64})"?$/.exec(tag) ?? [];
+  const [, ...parts] = /^"?(\d{1,16})-(\d{1,16})-(\d{1,16})-([\w.-]{0,64})"?$/.exec(originalTag(tag)) ?? [];
   const [instanceNumber = NaN, now = NaN, hash = NaN] = parts.map(Number);
   if (![instanceNumber, now, hash].every(Number.isSafeInteger)) {
     throw new RequestError(

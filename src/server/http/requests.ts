@@ -84,9 +84,17 @@ export function validate<T>(name: string, shape: Shape, data: unknown): T {
   return data as T;
 }
 
-/** Parses a revision or index, which may be quoted like an ETag. */
+/**
+ * Returns an ETag as the node has sent it. A proxy that compresses an answer alters its tag: nginx makes it weak, while
+ * Apache and Caddy append the encoding. The content is the same, so every tag that comes back must pass through here.
+ */
+export function originalTag(tag: string): string {
+  return tag.replace(/^W\/|-(?:gzip|deflate|br|zstd)(?="?$)/g, "");
+}
+
+/** Parses a revision or index, which may be given as an ETag. */
 export function parseNumber(name: string, text: string): number {
-  const digits = /^("?)(\d{1,20})\1$/.exec(text)?.[2];
+  const digits = /^("?)(\d{1,20})\1$/.exec(originalTag(text))?.[2];
   if (digits === undefined) throw new RequestError(`${name} must be a whole number from an earlier answer`);
   return Math.min(Number(digits), Number.MAX_SAFE_INTEGER);
 }
