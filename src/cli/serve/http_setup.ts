@@ -1,5 +1,6 @@
 // Sets up the HTTP service that the flags of `paxos serve` describe.
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";
+import { ipv6OnlyWarning } from "../../system/net/addresses.ts";
 import { EventFeed } from "../../server/http/event_feed.ts";
 import { logLine } from "../../server/http/event_json.ts";
 import type { HttpService } from "../../server/http/http_service.ts";
@@ -43,6 +44,10 @@ export async function prepareHttp(
   const { orphanReaper } = await import("../../server/consul/orphans.ts");
   const { uiFiles } = await import("./ui_files.ts");
   const warn = (text: string) => log.event({ kind: "trouble", text });
+  for (const [option, listened] of [["--http", address], ["--metrics", metricsAddress]] as const) {
+    const warning = listened && ipv6OnlyWarning(option, listened.host);
+    if (warning !== null) warn(warning);
+  }
   const credentials = (given["http-token"] ?? given["http-tokens"] ?? given["http-cert"]) === undefined
     ? null
     : new (await import("./credentials.ts")).Credentials(given, {

@@ -38,7 +38,7 @@ const DESCRIPTION = {
     join: "wait until a running cluster admits this node, even under a new name; never start a new cluster",
     ...HTTP_OPTIONS,
     "listen ADDRESS":
-      "listen on HOST or HOST:PORT instead of the address in the configuration, as in containers and behind NAT; 0.0.0.0 is every IPv4 address of the host, and :: adds IPv6",
+      "listen on HOST or HOST:PORT instead of the address in the configuration, as in containers and behind NAT; 0.0.0.0 is every IPv4 address of the host, and :: adds IPv6 (on Windows, it is IPv6 only)",
     insecure:
       "without a secret, listen on an address that other hosts can reach; all of them may then write, and with --dev also over HTTP",
     "node FILE.ts": "run your own state machine or node class, which this file exports",

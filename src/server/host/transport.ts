@@ -48,7 +48,8 @@ export type Receive = (bytes: Uint8Array, from: Deno.NetAddr, connection: Connec
 /** Each client name and secret on a connection has its own reply address. */
 const MAX_CLIENTS_PER_CONNECTION = 64;
 const OTHER_FAMILY = new Error(
-  "one of them uses only IPv4 and the other only IPv6. To use both, start them with --listen ::",
+  "one of them uses only IPv4 and the other only IPv6. To use both, start them with --listen ::. " +
+    "A node on Windows can use only one of the two, so give its peers addresses of that kind",
 );
 
 export class Transport {

@@ -1,4 +1,5 @@
 import { formatAddress, isIpv6, literal, type Lookup, parseAddress, resolveAddresses } from "./addresses.ts";
+import { platform } from "../platform/platform.ts";
 import { within } from "../platform/within.ts";
 
 const DNS_TTL_MS = 5000;
@@ -69,7 +70,7 @@ export class AddressBook {
     if (recent.length > 1 && isOverIpv4(recent[0]!) !== isOverIpv4(recent[1]!)) return [recent[0]!.address];
     if (recent.length > 0) return recent.map(({ address }) => address);
     return this.allAddressesOf(name).filter(({ hostname }) =>
-      this.from === "::" || isIpv6(this.from) === isIpv6(hostname)
+      (this.from === "::" && platform.hasDualStack) || isIpv6(this.from) === isIpv6(hostname)
     );
   }
 

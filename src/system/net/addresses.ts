@@ -51,6 +51,12 @@ export function lacksIpv6(hostname: string, error: unknown): boolean {
   return hostname === "::" && osCode(error) === "EAFNOSUPPORT";
 }
 
+/** Returns a warning if `option` asks for every address, but gets only those of IPv6; otherwise `null`. */
+export function ipv6OnlyWarning(option: string, host: string): string | null {
+  if (platform.hasDualStack || literal(host)?.[0] !== "::") return null;
+  return `on Windows, :: accepts only IPv6: if any node or client connects over IPv4, give ${option} the address 0.0.0.0`;
+}
+
 /** Resolves all IP addresses of a node, IPv4 first. Throws a `ConfigurationError` on failure. */
 export async function resolveAddresses(
   { host, port }: NodeAddress,

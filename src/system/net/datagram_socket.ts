@@ -1,5 +1,5 @@
 // UDP helpers that hide differences between runtimes and operating systems.
-import { formatAddress, isLoopback } from "./addresses.ts";
+import { formatAddress, isIpv6, isLoopback } from "./addresses.ts";
 import { isNamed, NetworkError, osCode, osReason } from "../platform/errors.ts";
 import { type DatagramSocket, platform } from "../platform/platform.ts";
 
@@ -37,10 +37,21 @@ function isTransient(error: unknown): boolean {
 /** Opens a UDP socket. Port 0 means any free port. Throws a `ReportedError` that says what to do if it fails. */
 export function openSocket(address: Pick<Deno.NetAddr, "hostname" | "port">): DatagramSocket {
   try {
-    return platform.listen(address);
+    const socket = platform.listen(address);
+    if (isIpv6(address.hostname)) mapIpv4Destinations(socket);
+    return socket;
   } catch (error) {
     throw listenError(address, error);
   }
+}
+
+/** An IPv6 socket reaches an IPv4 host by its mapped address. Only Deno on Linux also accepts the plain one. */
+function mapIpv4Destinations(socket: DatagramSocket): void {
+  const send = socket.send.bind(socket);
+  socket.send = (bytes, to) => {
+    const { hostname, port } = to as Deno.NetAddr;
+    return send(bytes, isIpv6(hostname) ? to : { transport: "udp", hostname: `::ffff:${hostname}`, port });
+  };
 }
 
 /** Like `openSocket`, but also reports a failure on runtimes that bind asynchronously. */

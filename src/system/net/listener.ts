@@ -1,5 +1,6 @@
 import {
   formatAddress,
+  ipv6OnlyWarning,
   isLoopback,
   isLoopbackHost,
   lacksIpv6,
@@ -65,6 +66,8 @@ export class Listener {
         const socket = await this.options.open(address);
         this.#hostname = address.hostname;
         this.#warnIfLoopback(address);
+        const warning = ipv6OnlyWarning("--listen", address.hostname);
+        if (warning !== null) this.#warnOnce(warning);
         return socket;
       } catch (error) {
         if (lacksIpv6(address.hostname, Object(error).cause)) return this.open([{ ...address, hostname: "0.0.0.0" }]);

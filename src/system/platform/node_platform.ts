@@ -23,6 +23,7 @@ const lookup: LookupFunction = (host, { all }, done) => {
 
 export const platform: Platform = {
   os: process.platform === "win32" ? "windows" : process.platform,
+  hasDualStack: true,
   env: (name) => process.env[name],
   readFileSync: (path) => fs.readFileSync(path),
   openSync(path) {
@@ -133,11 +134,9 @@ class NodeSocket implements DatagramSocket {
 
   send(bytes: Uint8Array, to: Deno.Addr): Promise<number> {
     const { hostname, port } = to as Deno.NetAddr;
-    // An IPv6 socket reaches IPv4 hosts only by their mapped address.
-    const host = this.addr.hostname.includes(":") && !hostname.includes(":") ? `::ffff:${hostname}` : hostname;
     return new Promise((resolve, reject) => {
       if (this.#inbox.closeReason !== null) return reject(this.#inbox.closeReason);
-      this.#socket.send(bytes, port, host, (error, sent) => error ? reject(error) : resolve(sent));
+      this.#socket.send(bytes, port, hostname, (error, sent) => error ? reject(error) : resolve(sent));
     });
   }
 

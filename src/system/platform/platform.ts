@@ -22,6 +22,8 @@ async function denoPlatform(): Promise<Platform> {
   let timers = 0;
   return {
     os: Deno.build.os,
+    // Windows sets IPV6_V6ONLY by default. Node.js clears it, but Deno has no way to, not even in its `node:` modules.
+    hasDualStack: Deno.build.os !== "windows",
     env: (name) => isHidden(name) ? undefined : Deno.env.get(name),
     readFileSync: (path) => Deno.readFileSync(path),
     openSync: (path) => Deno.openSync(path),

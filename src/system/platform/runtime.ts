@@ -23,6 +23,8 @@ export interface ByteStream {
 export interface Platform {
   /** The name of the operating system, as in `Deno.build.os`. */
   readonly os: string;
+  /** Whether a socket on `::` also carries IPv4. */
+  readonly hasDualStack: boolean;
   env(name: string): string | undefined;
   readFileSync(path: string): Uint8Array;
   /** Opens a file for reading. */
