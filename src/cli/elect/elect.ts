@@ -1,3 +1,4 @@
+import type { PaxosClient } from "../../client/client.ts";
 import type { ClaimRead } from "../../client/leases/claim.ts";
 import { TTL_MS } from "../../client/leases/election.ts";
 import { HolderWrites } from "../../client/leases/holder_writes.ts";
@@ -8,13 +9,13 @@ import { quoted } from "../../system/platform/shell.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
 import { duration, refuseGarbled } from "../shared/arguments.ts";
-import { checkSmallStore, withClient } from "../shared/cluster.ts";
-import { type Command, command, CONNECTION, connectionOf } from "../shared/command.ts";
+import { checkSmallStore, type ClientContext, withClient } from "../shared/cluster.ts";
+import { type Command, command, CONNECTION, connectionOf, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { commandLine, type StartOptions } from "../../client/diagnosis/findings.ts";
-import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
+import { MAX_OUTAGE, noteOutages, outageLimit, withLastingClient } from "../shared/outages.ts";
 import { missingConfiguration } from "../../client/diagnosis/summary.ts";
-import { onStopSignal } from "../shared/signals.ts";
+import { abortOnStopSignal, onStopSignal } from "../shared/signals.ts";
 import { Candidacy } from "./candidacy.ts";
 import type { Contender, Log } from "../../client/jobs/contender.ts";
 import { GuardedCommand } from "./guarded.ts";
@@ -110,8 +111,11 @@ export const elect: Command = command({
     if (text !== last && (isWarning || isVerbose)) terminal.note(escapeForTerminal(text));
     last = text;
   };
-  return await withClient(terminal, given, async (client, { configuration }) => {
+  // Only a service without --wait waits for DNS, because the other limits count from when the client is open.
+  using stop = waitMs === Infinity ? abortOnStopSignal() : null;
+  const contend = async (client: PaxosClient, { configuration }: ClientContext): Promise<number> => {
     await checkSmallStore(client, { key, bytes });
+    if (stop?.signal.aborted) return EXIT.done;
     const configHint = missingConfiguration([], configuration) ?? `asked the nodes of ${configuration.source}`;
     const deleteCommand = commandLine(`propose ${client.nodes[0]} --delete`, { key, ...connectionOf(given) });
     const keyAdvice = adviceOnKey(key, given.NAME);
@@ -153,7 +157,9 @@ export const elect: Command = command({
     // Cron would mail the notes of a job that succeeds, and a job reports an outage itself when --wait ends.
     using _notes = isJob ? null : noteOutages(client, terminal);
     return await candidacy.run().finally(client.outages.limit(undefined, giveUp));
-  }, limit);
+  };
+  if (stop === null) return await withClient(terminal, given, contend, limit);
+  return await withLastingClient(terminal, given, contend, { ...limit, signal: stop.signal });
 });
 
 /**

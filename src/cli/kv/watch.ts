@@ -3,11 +3,11 @@ import { entryToJson, updateToJson } from "../../server/http/store_json.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { instanceOf } from "../../node/state/store/steps.ts";
 import { warnIfInit } from "../shared/child.ts";
-import { checkSmallStore, withClient } from "../shared/cluster.ts";
+import { checkSmallStore } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, NODE, nodeOf } from "../shared/command.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { entryLine, keyField } from "../shared/listing.ts";
-import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
+import { MAX_OUTAGE, noteOutages, outageLimit, withLastingClient } from "../shared/outages.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import { handlerOf } from "../watch/handler.ts";
 import { PROCESS_OPTIONS } from "../watch/scope.ts";
@@ -92,7 +92,7 @@ export const watch: Command = command({
     return await handlerOf(given, signal, terminal)(env, input);
   }
 
-  return await withClient(terminal, given, async (client, { explained }) => {
+  return await withLastingClient(terminal, given, async (client, { explained }) => {
     await checkSmallStore(client, { key });
     using _ = noteOutages(client, terminal, given.node);
     if (after !== null) {
@@ -116,7 +116,7 @@ export const watch: Command = command({
       if (code !== EXIT.done && !signal.aborted) return code;
     }
     return EXIT.done;
-  }, limit);
+  }, { ...limit, signal });
 });
 
 function parseRevision(text: string): number {

@@ -6,11 +6,10 @@ import { ReportedError } from "../../system/platform/errors.ts";
 import { FALLBACK_GAP } from "../../node/protocol/instance_numbers.ts";
 import { isQuery } from "../../node/state/calls.ts";
 import { integerInRange, refuseSeveral } from "../shared/arguments.ts";
-import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";
 import { hintIfKeyedMachine, hintKey, hintPrefix } from "../shared/hints.ts";
 import { textField } from "../shared/listing.ts";
-import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
+import { MAX_OUTAGE, noteOutages, outageLimit, withLastingClient } from "../shared/outages.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { handlerOf } from "./handler.ts";
@@ -64,7 +63,7 @@ export const watch: Command = command({
   hintPrefix("watch", key, terminal);
   using end = abortOnStopSignal();
   const { signal } = end;
-  return await withClient(terminal, given, async (client, { explained }) => {
+  return await withLastingClient(terminal, given, async (client, { explained }) => {
     using _ = noteOutages(client, terminal, node);
     const target = { ...(node && { node }), signal };
     if (key !== undefined && isQuery(key)) {
@@ -92,7 +91,7 @@ export const watch: Command = command({
     let next = await explained(watched.next());
     while (!next.done && printEvent(next.value, json, terminal)) next = await watched.next();
     return EXIT.done;
-  }, limit).catch(hintKey("watch", node, given.key));
+  }, { ...limit, signal }).catch(hintKey("watch", node, given.key));
 });
 
 /**
