@@ -300,13 +300,13 @@ function checkToken(path: string, layer: string, { text }: Token, before?: Token
   const owner = before?.text === "." ? beforeThat?.text : undefined;
   if (bypassesRuntime(path, text, owner)) return `it uses ${text}: ask the Runtime`;
   if (PURE.includes(layer)) {
-    if (["async", "await", "Date"].includes(text)) return `${text} in a pure layer`;
+    if (["async", "await", "Date", "Temporal"].includes(text)) return `${text} in a pure layer`;
     if (text === "random" && before?.text === "." && beforeThat?.text === "Math") return "Math.random in a pure layer";
     if (text === "globalThis") return "globalThis in a pure layer";
   }
   if (["learn/lab", "server/ui"].includes(layer) && text === "Deno") return "Deno in code that runs in a browser";
   if (path.startsWith("src/learn/lab/model/")) {
-    if (["Date", "document", "window"].includes(text)) return `${text} in the lab's model`;
+    if (["Date", "Temporal", "document", "window"].includes(text)) return `${text} in the lab's model`;
     if (text === "random" && before?.text === "." && beforeThat?.text === "Math") {
       return "Math.random in the lab's model";
     }

@@ -123,6 +123,7 @@ Deno.test("the layer check rejects randomness, clocks and await only in pure lay
     "Math\n  .random()",
     "Date.now()",
     "new Date()",
+    "Temporal.Now.instant()",
     "await x",
     "async () => {}",
     "globalThis.x",
@@ -150,7 +151,7 @@ Deno.test("the layer check rejects Deno in pages, and the DOM in the lab's model
       assertEquals(violations(planted(path, source)).length, 1, `${source} in ${path}`);
     }
   }
-  for (const word of ["Math.random()", "Date.now()", "document.title", "window.x"]) {
+  for (const word of ["Math.random()", "Date.now()", "Temporal.Now.instant()", "document.title", "window.x"]) {
     assertEquals(violations(planted("src/learn/lab/model/a.ts", `${word};`)).length, 1, word);
     assertEquals(violations(planted("src/learn/lab/page/a.ts", `${word};`)), [], word);
   }

@@ -1,3 +1,5 @@
+import process from "node:process";
+import { withStubbedGlobals, withWatchedGlobals } from "../../../src/server/user_code/stubbed_globals.ts";
 import { BaseOutbox } from "../../../src/paxos/chain/outbox.ts";
 import { readLoadMessage } from "../../../src/server/user_code/load_messages.ts";
 import {
@@ -178,6 +180,38 @@ Deno.test("withoutRealTime forbids timers, on request also clocks and random num
   assertThrows(() => strictly(() => Math.random()), Error, "this.env.random()");
   assertEquals(strictly(() => new Date(5).getTime()), 5);
   assertEquals([setTimeout, Date, Math.random], real);
+});
+
+Deno.test("each global clock is reported, differs between stubbed nodes, and is real while it is watched", () => {
+  const formatter = new Intl.DateTimeFormat("en", { dateStyle: "short", timeStyle: "long" });
+  // The runtime's own list, so that a new function of Temporal.Now fails this test.
+  const ofTemporal = Object.getOwnPropertyNames(Temporal.Now) as (keyof typeof Temporal.Now)[];
+  const clocks: (() => unknown)[] = [
+    ...ofTemporal.map((name) => () => Temporal.Now[name]()),
+    () => Temporal.Now.plainTimeISO("UTC"),
+    () => formatter.format(),
+    () => formatter.formatToParts(),
+    () => process.hrtime(),
+    () => String(process.hrtime.bigint()),
+    () => process.uptime(),
+    () => performance.now(),
+    () => new Date(),
+  ];
+  for (const clock of clocks) {
+    const uses: string[] = [];
+    const onUse = (what: string) => uses.push(what);
+    const stubbed = [0, 1].map((node) => JSON.stringify(withStubbedGlobals(node, onUse, clock)));
+    assert(stubbed[0] !== stubbed[1], `${clock}`);
+    assertEquals(uses.splice(0).length, 2, `${clock}`);
+    clock();
+    assertEquals(uses, []);
+    withWatchedGlobals(onUse, clock);
+    assert(uses.length > 0, `${clock}`);
+  }
+  const yearIn = (zone: string) => Temporal.Now.zonedDateTimeISO(zone).year;
+  assert(withWatchedGlobals(() => {}, () => yearIn("UTC")) > withStubbedGlobals(0, () => {}, () => yearIn("UTC")));
+  const withDate = () => [formatter.format(0), formatter.formatToParts(0)];
+  assertEquals(withoutRealTime(withDate, { clocksAndRandom: true }), withDate());
 });
 
 Deno.test("an invalid delay throws in the standalone chain, and is reported once by a server's node", () => {
