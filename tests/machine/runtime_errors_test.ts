@@ -1,6 +1,7 @@
 // Which errors of a call are bugs, and who learns their details.
 import { strictEqual } from "node:assert";
 import { createHash } from "node:crypto";
+import { EventEmitter } from "node:events";
 import { readFileSync } from "node:fs";
 import { runInNewContext } from "node:vm";
 import { gunzipSync } from "node:zlib";
@@ -17,6 +18,8 @@ const MISTAKES = [
   readMissingFile,
   () => readFileSync(new URL("missing", import.meta.url)),
   () => [createHash("sha1")].map((hash) => [hash.digest(), hash.digest()]),
+  () => new EventEmitter().emit("error", 1),
+  () => [Deno.openSync(new URL(import.meta.url))].map((file) => [file.close(), file.statSync()]),
   () => gunzipSync(new Uint8Array(9)),
   () => new WebAssembly.Module(new Uint8Array(1)),
 ];

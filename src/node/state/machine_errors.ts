@@ -13,10 +13,11 @@ const RUNTIME_FRAME = /[ (](ext|node):\S+$/;
 // These three lists decide the results of commands, so they change only with a protocol version.
 /** The codes of system calls, zlib and Brotli. Applications use such codes too, but without a negative `errno`. */
 const SYSTEM_CODE = /^(E[A-Z0-9]+|Z_\w+|ERR__\w+)$/;
-/** Codes that name a module of Node.js. A general one, such as `ERR_INVALID_STATE`, may be an application's. */
-const MODULE_CODE = /^(ERR_(CRYPTO|FS|OSSL|SQLITE|ZLIB)_\w+|MODULE_NOT_FOUND)$/;
+/** Codes that only Node.js uses. A general one, such as `ERR_INVALID_STATE`, may be an application's. */
+const MODULE_CODE = /^(ERR_(CRYPTO|FS|OSSL|SQLITE|ZLIB)_\w+|ERR_UNHANDLED_ERROR|MODULE_NOT_FOUND)$/;
 /** The name and code of Deno's errors. If an application throws one of `Deno.errors`, that has no code. */
-const DENO_ERROR = /^(NotCapable|NotFound ENOENT|AlreadyExists EEXIST|(PermissionDenied|(Is|Not)ADirectory) E[A-Z]+)$/;
+const DENO_ERROR =
+  /^(NotCapable|BadResource|NotFound ENOENT|AlreadyExists EEXIST|(PermissionDenied|(Is|Not)ADirectory) E[A-Z]+)$/;
 
 /** The longest reason, in UTF-16 units. */
 const MAX_REASON = 300;
