@@ -9,7 +9,6 @@ import { MACHINE_PREFIX } from "../replicated/program.ts";
 import { ALL_TIMERS } from "../replicated/timer_rows.ts";
 import { causeOfCode } from "../../state/refusals.ts";
 import type { Store } from "../../state/store/store.ts";
-import type { CallRouting } from "./call_routing.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { DataVersion } from "../replicated/data_version.ts";
 import { mayConvert } from "../replicated/deploy_record.ts";
@@ -140,7 +139,10 @@ function otherRemedy(error: string): string {
 }
 
 /** Only a notice, because every deploy without a version causes it, and so can another bundler. */
-export function sourceFindings(node: KeyedNode, routing: CallRouting): ShortageReport<ShortageCode>[] {
+export function sourceFindings(
+  node: KeyedNode,
+  routing: { hasOtherSource(peer: string): boolean },
+): ShortageReport<ShortageCode>[] {
   const others = node.peers.filter((peer) => routing.hasOtherSource(peer));
   if (others.length === 0) return [];
   const text = `the commands, queries or indexes of node ${node.name} differ from those of ${others.join(", ")}`;
