@@ -462,6 +462,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: [],
     next: "Delete it, unless you still want to recover from that file.",
   },
+  unversioned_timers: {
+    meaning: "Timers that 0.8 or 0.7 has stored without a version may be older than their command's entry in `calls`.",
+    fails: WARNING,
+    next: "[State their version](upgrades.md#timers-without-a-version) before they are due, or cancel them.",
+  },
   unwritable_directory: {
     meaning: "The local state directory cannot be written, or a state in it cannot be read.",
     fails: ["doctor"],

@@ -17,7 +17,7 @@ import {
   versionIn,
 } from "../../node/machine/replicated/layout.ts";
 import { timerOf } from "../../node/machine/replicated/timer_calls.ts";
-import { FAILED_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
+import { FAILED_PREFIX, withoutVersion } from "../../node/machine/replicated/timer_rows.ts";
 import type { Item, Items } from "./item.ts";
 import { headerProblem, isBookkeeping, isTiedToState, layoutProblem, machineOf } from "./machine_header.ts";
 import { orThrow, pairedWith, ReadError, type StoredItem } from "./store_contents.ts";
@@ -188,7 +188,7 @@ export class MachineRestore implements AsyncDisposable {
 }
 
 function isFailureWithArgument({ key, value }: Item): boolean {
-  return key.startsWith(FAILED_PREFIX) && timerOf([key, value], 0).call.length > 1;
+  return key.startsWith(FAILED_PREFIX) && withoutVersion(timerOf([key, value], 0).call).length > 1;
 }
 
 function mismatch(

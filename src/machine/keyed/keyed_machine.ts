@@ -35,7 +35,7 @@ import { describeIndexFailure } from "../../node/machine/replicated/indexes/deri
 import { hasIndexRows } from "../../node/machine/replicated/index_rows.ts";
 import { isUpkeep, upkeepUpdate } from "../../node/machine/replicated/upkeep_updates.ts";
 import { storesIndexes } from "../../node/machine/replicated/layout.ts";
-import { TimerCall } from "../migrations/timer_versions.ts";
+import { changesOlderTimers, TimerCall } from "../migrations/timer_versions.ts";
 import { declaredBuildId } from "../../node/machine/replicated/build_id.ts";
 import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
 import { unchangedSince } from "../migrations/call_changes.ts";
@@ -73,6 +73,8 @@ function createProgram(catalog: Catalog): Program {
         const name = new TimerCall(calls, deploy, tryParse(value)).nameAfter(steps);
         return name !== null && calls.isCurrent("commands", name);
       },
+      changesOlderTimers: (name, version) =>
+        calls.isCurrent("commands", name) && changesOlderTimers(calls, catalog.build!, name, version),
     },
     actions: catalog.build && declaredActions(catalog, catalog.build),
     code: {

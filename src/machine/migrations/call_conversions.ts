@@ -19,7 +19,7 @@ export interface ConversionPath {
 
 const PARTS: Readonly<Record<string, string>> = { as: "string", argument: "function", answer: "function" };
 
-function isConvertible(change: CallConversion | null | undefined): change is CallConversion {
+export function isConvertible(change: CallConversion | null | undefined): change is CallConversion {
   return (change?.as ?? change?.argument ?? change?.answer) !== undefined;
 }
 

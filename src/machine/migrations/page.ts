@@ -13,7 +13,7 @@ import {
 import { headerOf, type Item, type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
 import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
 import { timerOf } from "../../node/machine/replicated/timer_calls.ts";
-import { ALL_TIMERS, TIMER_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
+import { ALL_TIMERS, withCall } from "../../node/machine/replicated/timer_rows.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
 import type { Moment } from "../definition.ts";
@@ -190,10 +190,7 @@ export class Page {
       [name],
       statesVersion ? step.version : undefined,
     );
-    this.keys.set(
-      key,
-      key.startsWith(TIMER_PREFIX) ? call : JSON.stringify({ ...fromJson<object>(text), call: fromJson(call) }),
-    );
+    this.keys.set(key, withCall([key, text], call));
   }
 
   #declared({ id }: PendingStep): DeclaredStep {

@@ -1,23 +1,41 @@
-// A timer is converted when it runs, so `calls` adds no step to a migration. Once a version has changed a
-// call, a timer's row states the version of its call: `[NAME, ARGUMENT, { version }]`. A version without a list
-// leaves timers as they are, because a file of 0.7 has none.
+// A timer is converted when it runs, so `calls` adds no step to a migration. From the first switch on, a timer's row
+// states the version of its call: `[NAME, ARGUMENT, { version }]`. Before protocol version 8, only a switch that
+// changes a call starts that. A version without a list leaves timers as they are, because a file of 0.7 has none.
 import type { Call } from "../calls.ts";
-import { callAfter, type CallConversions, type ConversionPath } from "./call_conversions.ts";
+import { callAfter, type CallConversions, type ConversionPath, isConvertible } from "./call_conversions.ts";
 import type { DeployRecord, PlannedStep } from "../../node/machine/replicated/program.ts";
 import { changeIn } from "./call_changes.ts";
 import { RECORDED_VERSIONS } from "../../node/machine/replicated/deploy_record.ts";
-import type { DeclaredStep } from "./build.ts";
+import type { DeclaredBuild, DeclaredStep } from "./build.ts";
 import { synchronous } from "../handlers.ts";
 
 /** Returns the record with which a file takes over the timers of a version. */
 export function withTimerVersions(calls: CallConversions, from: number, deploy: DeployRecord = {}): DeployRecord {
-  const changed = calls.changed.filter((version) => version > from);
+  const { timerVersion = from, changedCalls = [] } = deploy;
+  // This includes a list that was corrected after its version had taken effect.
+  const changed = calls.changed.filter((version) => version > timerVersion);
   if (changed.length === 0) return deploy;
-  return {
-    timerVersion: from,
-    ...deploy,
-    changedCalls: [...deploy.changedCalls ?? [], ...changed].slice(-RECORDED_VERSIONS),
-  };
+  const all = [...new Set([...changedCalls, ...changed])].sort((a, b) => a - b);
+  return { timerVersion, ...deploy, changedCalls: all.slice(-RECORDED_VERSIONS) };
+}
+
+/**
+ * See `CallHistory`. An `eachTimer` has brought the older timers up to its version, and a deleted migration may have.
+ */
+export function changesOlderTimers(
+  calls: CallConversions,
+  build: DeclaredBuild,
+  name: string,
+  version: number,
+): boolean {
+  const step = build.steps.findLast((step) =>
+    step.kind === "eachTimer" && step.target === name && step.version <= version
+  );
+  return calls.changed.some((other) => {
+    const change = changeIn(calls.changes[other], "commands", name);
+    if (change === undefined || other > version || other <= (step?.version ?? build.oldest)) return false;
+    return !isConvertible(change) || change.argument !== undefined || (change.as ?? name) !== name;
+  });
 }
 
 /** Runs the function of an `eachTimer`. */

@@ -99,7 +99,7 @@ export type ShortageCode =
   | "fatal_call"
   | "missing_command"
   | `${"held" | "waiting"}_actions`
-  | `${"failed" | "waiting"}_timers`
+  | `${"failed" | "unversioned" | "waiting"}_timers`
   | `${"newer" | "older" | "other" | "no_usable"}_file`
   | "no_room"
   | "other_source"

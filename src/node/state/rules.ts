@@ -129,6 +129,12 @@ export interface Rules {
    */
   readonly hasActionLifecycle?: boolean;
   /**
+   * Whether timers state their version after every switch, and not only after one that lists a changed call.
+   *
+   * @internal
+   */
+  readonly versionsTimers?: boolean;
+  /**
    * Whether an error of Deno or Node.js is recognized by its type and code, because its stack may differ between nodes.
    *
    * @internal
@@ -219,7 +225,7 @@ const VERSION_7: Rules = {
 };
 
 /** Protocol version 8, from release 0.9. Its state is saved in format 5 too. */
-const VERSION_8: Rules = { ...VERSION_7, ignoresStacks: true, hasActionLifecycle: true };
+const VERSION_8: Rules = { ...VERSION_7, ignoresStacks: true, hasActionLifecycle: true, versionsTimers: true };
 
 /** The rules in version order. Never change a released version; append a new one. */
 const VERSIONS: readonly Rules[] = [

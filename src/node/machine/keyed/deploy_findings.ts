@@ -46,9 +46,21 @@ export function strandedTimerFindings({ name }: KeyedNode, commands: readonly st
   if (commands.length === 0) return [];
   return [{
     code: "missing_command",
-    text: `the file of node ${name} cannot run the waiting timers of ${
-      commands.slice(0, MAX_NAMES).map(nameOf).join(", ")
-    }`,
+    text: `the file of node ${name} cannot run the waiting timers of ${listOf(commands)}`,
     next: "keep the command, give it a conversion in calls, or cancel the timers with .timers.cancel",
   }];
+}
+
+export function unversionedTimerFindings({ name }: KeyedNode, commands: readonly string[]): Finding[] {
+  if (commands.length === 0) return [];
+  return [{
+    code: "unversioned_timers",
+    text: `timers of ${listOf(commands)} have no stored version, so node ${name} runs them unconverted, ` +
+      "although they may be older than their entry in calls",
+    next: 'list them with .timers, and give .timers.retry their "id" or "name", and the "version" that scheduled them',
+  }];
+}
+
+function listOf(commands: readonly string[]): string {
+  return commands.slice(0, MAX_NAMES).map(nameOf).join(", ");
 }

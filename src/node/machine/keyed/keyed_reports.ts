@@ -13,7 +13,7 @@ import { timerActivity, timerReport } from "./timer_report.ts";
 import { INDEXES } from "../../state/chain_state.ts";
 import { indexTroubles } from "./index_report.ts";
 import type { TimerAudit } from "./timer_audit.ts";
-import { buildFindings, editFindings, strandedTimerFindings } from "./deploy_findings.ts";
+import { buildFindings, editFindings, strandedTimerFindings, unversionedTimerFindings } from "./deploy_findings.ts";
 
 export function keyedReports(
   node: KeyedNode,
@@ -32,6 +32,7 @@ export function keyedReports(
     ...editFindings(node),
     // The report on timers has those that are due.
     ...strandedTimerFindings(node, [...audit.commands].filter((name) => background.waiting.get(name) !== "missing")),
+    ...unversionedTimerFindings(node, [...audit.unversioned]),
   ];
   const common = callReports(node, calls, deployFindings);
   return {

@@ -1,11 +1,14 @@
 import type { KeyedNode } from "../runtime_node.ts";
 import { DATA_VERSION } from "../../state/chain_state.ts";
-import { TIMER_PREFIX } from "../replicated/timer_rows.ts";
+import { ALL_TIMERS, TIMER_PREFIX } from "../replicated/timer_rows.ts";
 import { commandOf } from "./timer_queue.ts";
 import { isRecurrenceKey } from "../replicated/recurrences.ts";
 import { stepsAhead } from "../replicated/layout.ts";
 import type { DataVersion } from "../replicated/data_version.ts";
 import { ACTION_PREFIX, parseAction } from "../replicated/actions/rows.ts";
+import { MACHINE_PREFIX } from "../replicated/program.ts";
+import { timerOf } from "../replicated/timer_calls.ts";
+import { firstKnownRevision, mayPredate } from "../replicated/unversioned_timers.ts";
 
 /** How many characters of timers one step reads. That takes about 20 ms. */
 const STEP_LENGTH = 2_000_000;
@@ -14,7 +17,8 @@ const PAUSE_MS = 30_000;
 
 /**
  * Finds the waiting timers that this node's file cannot run, so that the deploy reports them, and not their due date.
- * It repeats that, because peers with another file go on scheduling theirs.
+ * It also finds those that may be older than a conversion. It repeats that, because peers with another file go on
+ * scheduling theirs.
  *
  * @internal
  */
@@ -28,11 +32,18 @@ export class TimerAudit {
   /** The commands that the current pass and the last one have found. */
   #found = new Set<string>();
   #foundLast = new Set<string>();
+  /** The same for the timers whose version is unknown, and matters. */
+  #doubted = new Set<string>();
+  #doubtedLast = new Set<string>();
 
   constructor(private readonly node: KeyedNode) {}
 
   get commands(): ReadonlySet<string> {
     return this.#found.union(this.#foundLast);
+  }
+
+  get unversioned(): ReadonlySet<string> {
+    return this.#doubted.union(this.#doubtedLast);
   }
 
   /** Call this periodically. */
@@ -43,16 +54,23 @@ export class TimerAudit {
     if (store === null || data.isRestoring || env.now() < this.#nextPassAtMs) return;
     const { actions, build, calls } = program;
     const steps = build === undefined ? [] : stepsAhead(data.layout, data.version, build);
-    const deploy = { timerVersion: data.version, ...data.layout.deploy };
+    const deploy = { ...data.layout.deploy, timerVersion: data.layout.deploy?.timerVersion ?? data.version };
+    const header = store.rows.get(MACHINE_PREFIX);
+    const firstKnown = header && calls?.changesOlderTimers ? firstKnownRevision(header, data.layout.deploy) : 0;
     let length = 0;
     // An older file will never run a timer again.
-    for (const [key, value] of data.hindrance?.kind === "older" ? [] : store.rows.from(this.#cursor)) {
-      // The actions directly follow the timers.
-      const isAction = key.startsWith(ACTION_PREFIX);
-      if (!isAction && !key.startsWith(TIMER_PREFIX)) break;
+    for (const row of data.hindrance?.kind === "older" ? [] : store.rows.from(this.#cursor)) {
+      const [key, value] = row;
+      if (!key.startsWith(ALL_TIMERS)) break;
       this.#cursor = key;
       if (length >= STEP_LENGTH) return;
       length += key.length + value.length;
+      const [command, , stated] = mayPredate(row, firstKnown) ? timerOf(row, 0).call : [];
+      if (typeof command === "string" && !stated && calls!.changesOlderTimers!(command, deploy.timerVersion)) {
+        this.#doubted.add(command);
+      }
+      const isAction = key.startsWith(ACTION_PREFIX);
+      if (!isAction && !key.startsWith(TIMER_PREFIX)) continue;
       const call = isAction ? parseAction("", value)?.call : undefined;
       const canRun = isAction
         ? call && actions?.canRun(call, deploy, steps)
@@ -64,10 +82,11 @@ export class TimerAudit {
       if (isStranded) this.#found.add(name);
     }
     this.#isFirstPass = false;
-    if (this.#found.size === 0 && data.hindrance?.kind !== "newer") {
+    if (this.#found.size + this.#doubted.size === 0 && data.hindrance?.kind !== "newer") {
       this.#nextPassAtMs = env.now() + this.#pauseMs;
       this.#pauseMs *= 10;
     }
     [this.#foundLast, this.#found, this.#cursor] = [this.#found, new Set(), TIMER_PREFIX];
+    [this.#doubtedLast, this.#doubted] = [this.#doubted, new Set()];
   }
 }

@@ -80,7 +80,7 @@ export function dataVersionReader(
     const layout = parseLayout(row);
     const file = build ?? plainBuild(chosen);
     const stores = storesIndexes(layout, rules);
-    const outdated = layout.deploy?.timerVersion !== undefined && program.calls === undefined && file.version >= version
+    const outdated = layout.deploy?.changedCalls !== undefined && program.calls === undefined && file.version >= version
       ? OLD_LIBRARY
       : null;
     const changesCalls = (program.calls?.lastChange ?? 0) > version;

@@ -5,6 +5,7 @@ import { type Layout, LAYOUT_KEY, NO_LAYOUT, parseLayout, versionIn } from "./la
 import { fnv1a } from "../../state/hash.ts";
 import { fromJson } from "../../state/json.ts";
 import { isSameBuild, NO_BUILD_ID } from "./build_id.ts";
+import { firstKnownRevision, rowIn } from "./unversioned_timers.ts";
 
 /** Every page writes the layout, and a full store has only a small reserve for it. */
 export const RECORDED_VERSIONS = 32;
@@ -26,6 +27,28 @@ export function hasUserSteps(steps: readonly PlannedStep[]): boolean {
   return steps.some(({ kind }) => kind !== "index");
 }
 
+/** Makes the library state the version of each timer from this switch on, because `calls` may be corrected later. */
+function startTimerVersions(keys: Keys, from: number | null, version: number): void {
+  const text = keys.peek(LAYOUT_KEY);
+  const layout = parseLayout(text);
+  if (layout.deploy?.timerVersion !== undefined) return;
+  const revision = from === null ? 0 : firstKnownRevision(rowIn(keys, MACHINE_PREFIX)!, layout.deploy);
+  const deploy = {
+    ...layout.deploy,
+    timerVersion: from ?? undefined,
+    timersSince: { version: from ?? version, revision },
+  };
+  keys.set(LAYOUT_KEY, JSON.stringify({ ...layout === NO_LAYOUT ? layout : fromJson<object>(text!), deploy }));
+}
+
+/**
+ * Call this before running a file without `migrations`, or with the library of 0.7. Its timers will state no version,
+ * so such timers must count as the data's again.
+ */
+export function endTimerVersions(keys: Keys): void {
+  if (parseLayout(keys.peek(LAYOUT_KEY)).deploy?.timerVersion !== undefined) amend(keys, { timerVersion: undefined });
+}
+
 /** Calls `runPage`, and records the build if that has switched the version. */
 export function recordingDeploy(
   { build, buildId = NO_BUILD_ID, calls }: Program,
@@ -33,10 +56,12 @@ export function recordingDeploy(
   runPage: () => void,
 ): void {
   const from = versionIn(keys.peek(MACHINE_PREFIX));
+  const { oldest, version } = build!;
+  if (keys.versionsTimers && calls === undefined) endTimerVersions(keys);
+  else if (keys.versionsTimers && from !== version) startTimerVersions(keys, from, version);
   const { deploy = {} } = parseLayout(keys.peek(LAYOUT_KEY));
   runPage();
   if (!keys.checksDeploys) return;
-  const { oldest, version } = build!;
   if (from === version) return amend(keys, deploy);
   const applied: Record<number, number> = {};
   for (let number = Math.max(oldest, version - RECORDED_VERSIONS) + 1; number <= version; number++) {

@@ -11,10 +11,11 @@ import { builtInOf, isMigration, isWorkerCall, parseBuiltIn } from "./built_ins.
 import { endTimer } from "./recurrences.ts";
 import type { Rules } from "../../state/rules.ts";
 import { isUpkeep } from "./upkeep_updates.ts";
-import { recordingDeploy } from "./deploy_record.ts";
+import { endTimerVersions, recordingDeploy } from "./deploy_record.ts";
 import { runBound } from "./bound_calls.ts";
 import { endRecording } from "./actions/lifecycle.ts";
-import { TIMER_PREFIX } from "./timer_rows.ts";
+import { TIMER_PREFIX, withoutVersion } from "./timer_rows.ts";
+import { tryParse } from "../../state/json.ts";
 
 /** Reading is this much cheaper than a change, when it comes to filling an instance. */
 export const READS_PER_CHANGE = 10;
@@ -35,8 +36,15 @@ export function runCommand(program: Program, keys: Workspace, update: Update, pl
   const mayBeBuiltIn = keys.hasBuiltIns && update.expect === undefined && update.expectInstance === undefined &&
     (keys.hasActions || !isWorkerCall(parseBuiltIn(value)[0]));
   const builtIn = mayBeBuiltIn ? builtInOf(isUpkeep(update) ? "upkeep" : "commands", value) : null;
-  const run = (call: string) =>
-    program.command(keys, call === (value ?? "") ? update : { ...update, value: call }, place);
+  const run = (call: string): string | undefined => {
+    if (keys.versionsTimers && program.calls === undefined) {
+      endTimerVersions(keys);
+      // Such a file would take the version for a second argument.
+      const stored = timer && tryParse(call);
+      if (Array.isArray(stored) && stored.length > 2) call = JSON.stringify(withoutVersion(stored));
+    }
+    return program.command(keys, call === (value ?? "") ? update : { ...update, value: call }, place);
+  };
   const result = keys.run(() =>
     builtIn === null ? runBound(program, keys, "commands", value ?? "", run) : builtIn(keys, place.now, program)
   );

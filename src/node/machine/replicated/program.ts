@@ -48,6 +48,7 @@ export interface Keys {
   readonly derivesIndexes?: boolean;
   readonly hasActions?: boolean;
   readonly hasActionLifecycle?: boolean;
+  readonly versionsTimers?: boolean;
 }
 
 /** Selects the keys or entries from `start` up to just before `end`. */
@@ -102,8 +103,10 @@ export interface DeployRecord {
   readonly applied?: Readonly<Record<number, number>>;
   /** The oldest version whose calls the switching build could all run. */
   readonly oldestCaller?: number;
-  /** The version of the timers that do not state one. While it is absent, none does, and all have the data's. */
-  readonly timerVersion?: number;
+  /** The version of the timers that do not state one. While it is absent, that is the data's, and new ones omit it. */
+  readonly timerVersion?: number | undefined;
+  /** If that is this version, it is certain for the timers from this revision on. Older ones may predate it. */
+  readonly timersSince?: Readonly<{ version: number; revision: number }>;
   /** The latest versions that have changed calls. An older timer must not run in a file that has lost their lists. */
   readonly changedCalls?: readonly number[];
 }
@@ -125,6 +128,8 @@ export interface CallHistory {
   ): string | undefined;
   /** Returns whether the file can run a timer once these steps have finished. */
   canRunTimer(value: string, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
+  /** Returns whether a timer that is taken for this version would run differently if it were older. Since 0.9. */
+  changesOlderTimers?(command: string, version: number): boolean;
 }
 
 /** What a file declares about its actions. */

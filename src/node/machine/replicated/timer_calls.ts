@@ -11,9 +11,11 @@ import {
   pageOf,
   timeOf,
   TIMER_PREFIX,
+  withoutVersion,
   withVersion,
 } from "./timer_rows.ts";
 import { LAYOUT_KEY, parseLayout } from "./layout.ts";
+import { stateVersion } from "./unversioned_timers.ts";
 import { type Action, ACTION_PREFIX, isRunning, parseAction, readAction } from "./actions/rows.ts";
 import {
   cancelAction,
@@ -28,7 +30,7 @@ const STATES: readonly string[] = ["pending", "waiting", "running", "held", "fai
 const NO_REASON = "its worker has died, its conversion has failed, or the store was full: see the workers' logs";
 const SELECTORS: readonly string[] = ["id", "name", "state", "after"];
 
-type Options = Readonly<Partial<Record<"id" | "name" | "state" | "after" | "as", string>>>;
+type Options = Readonly<Partial<Record<"id" | "name" | "state" | "after" | "as" | "version", string>>>;
 
 interface Timer {
   readonly id: string;
@@ -42,7 +44,13 @@ interface Timer {
 type Paged<Result> = Result & { readonly after: string | undefined };
 
 export function listTimers(keys: Keys, argument: unknown, now: number): Paged<{ timers: Timer[] }> {
-  return select(keys, optionsOf(keys, argument, SELECTORS), now);
+  const page = select(keys, optionsOf(keys, argument, SELECTORS), now);
+  // As in 0.8, the version of a timer is listed only once a switch has changed a call.
+  if (!keys.versionsTimers || parseLayout(keys.peek(LAYOUT_KEY)).deploy?.changedCalls !== undefined) return page;
+  return {
+    ...page,
+    timers: page.timers.map((timer) => timer.action ? timer : { ...timer, call: withoutVersion(timer.call) }),
+  };
 }
 
 export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<{ cancelled: number }> {
@@ -67,8 +75,10 @@ export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<
 
 /** A timer keeps its ID, so the machine can still cancel it, and none runs before its time. */
 export function retryTimers(keys: Keys, argument: unknown, now: number, program: Program): Paged<{ retried: number }> {
-  const options = optionsOf(keys, argument, [...SELECTORS, "as"]);
-  const { id, name, state, as } = options;
+  // Neither a node nor a library of 0.7 could run a timer that states its version.
+  const takesVersion = keys.hasActions && program.calls !== undefined;
+  const options = optionsOf(keys, argument, [...SELECTORS, "as", ...takesVersion ? ["version"] : []]);
+  const { id, name, state, as, version } = options;
   if ((id ?? name ?? state) === undefined) {
     throw invalidArgument('give the "id", "name" or "state" of the timers to retry');
   }
@@ -76,6 +86,10 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
     throw invalidArgument('"as" needs the "id" or "name" of the timers');
   }
   const { timers, after } = select(keys, options, now);
+  if (version !== undefined) {
+    if (as !== undefined) throw invalidArgument('"as" gives timers the current version: leave out "version"');
+    return { retried: stateVersion(keys, timers, version), after };
+  }
   const isAction = keys.hasActionLifecycle && program.actions?.names.includes(as!);
   if (as !== undefined && program.hasCommand?.(as) === false && !(isAction && timers.every(({ action }) => action))) {
     throw invalidArgument(
@@ -120,8 +134,9 @@ function deleteFailure(keys: Keys, { id }: Timer): void {
 }
 
 /** The operator means today's command, so the timer gets today's version. */
-function redirected(keys: Keys, { call: [, ...rest], action }: Timer, name: string, { build }: Program): string {
-  const statesVersions = build !== undefined && parseLayout(keys.peek(LAYOUT_KEY)).deploy?.timerVersion !== undefined;
+function redirected(keys: Keys, { call: [, ...rest], action }: Timer, name: string, { build, calls }: Program): string {
+  const statesVersions = calls !== undefined &&
+    (keys.versionsTimers || parseLayout(keys.peek(LAYOUT_KEY)).deploy?.timerVersion !== undefined);
   if (!statesVersions && !action) return JSON.stringify([name, ...rest]);
   const hasArgument = rest.length > 0 && !Object(rest[1]).omitted;
   return withVersion(JSON.stringify(hasArgument ? [name, rest[0]] : [name]), hasArgument, build!.version);

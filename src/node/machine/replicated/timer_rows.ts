@@ -1,6 +1,7 @@
 // A timer is an item of a keyed machine, so logs, transfers and backups carry it. Its value is the command, and its ID
 // starts with its time.
 import type { Update } from "../../state/entry.ts";
+import { fromJson } from "../../state/json.ts";
 import { type Item, MACHINE_PREFIX } from "./program.ts";
 import type { Rows } from "./workspace.ts";
 import { timerKeyOf } from "./upkeep_updates.ts";
@@ -85,4 +86,15 @@ export function withVersion(call: string, hasArgument: boolean, version: number 
   if (version === undefined) return call;
   const rest = hasArgument ? [{ version }] : [null, { version, omitted: true }];
   return `${call.slice(0, -1)},${JSON.stringify(rest).slice(1)}`;
+}
+
+/** Returns a timer's call as it was scheduled. The result of an action has always stated its version, and keeps it. */
+export function withoutVersion(call: readonly unknown[]): readonly unknown[] {
+  const { version, omitted, result } = Object(call[2]);
+  return version === undefined || result ? call : call.slice(0, omitted ? 1 : 2);
+}
+
+/** Returns the value of a timer's or action's row with another call, which is given as JSON. */
+export function withCall([key, value]: Item, call: string): string {
+  return key.startsWith(TIMER_PREFIX) ? call : JSON.stringify({ ...fromJson<object>(value), call: fromJson(call) });
 }

@@ -51,6 +51,7 @@ export class Workspace implements Keys {
   checksDeploys = false;
   hasActions = false;
   hasActionLifecycle = false;
+  versionsTimers = false;
   dataVersion = 1;
   /** The indexes of `rows`. A workspace for the machine's code needs them, also to count its items. */
   indexes: IndexSource | undefined;
@@ -91,6 +92,7 @@ export class Workspace implements Keys {
     this.checksDeploys = rules.checksDeploys ?? false;
     this.hasActions = rules.hasActions ?? false;
     this.hasActionLifecycle = rules.hasActionLifecycle ?? false;
+    this.versionsTimers = rules.versionsTimers ?? false;
     this.indexes = indexes;
     this.dataVersion = dataVersion;
     return this;
