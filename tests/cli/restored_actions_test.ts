@@ -177,6 +177,14 @@ systemTest("what was due by a wrong clock runs soon, and later dates stay", () =
   assertEquals(post.listed({ state: "pending" }), later);
 });
 
+systemTest("an action that a worker gave back after the last sign of the wrong clock runs soon", () => {
+  const old = postAt(START_MS + YEAR_MS);
+  const claim = old.begin();
+  old.wait(1000);
+  old.finish(claim, { release: true });
+  assertEquals(reloaded(old).post.claim().map(({ id }) => id), [claim.id]);
+});
+
 systemTest("a result that was moved can still be cancelled by the ID of its action", () => {
   const old = postAt(START_MS + YEAR_MS);
   const claim = old.begin();

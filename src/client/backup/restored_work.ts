@@ -78,16 +78,14 @@ export function restoredWork(source: Items, { now, holdActions = false, warn }: 
   const actions = [...counts.values()];
   const isChanged = clock.leadMs > 0 || (holdActions && actions.length > 0);
   if (!isChanged) return { ...source, items: () => source.items(), actions, [Symbol.dispose]() {} };
-  using owned = new DisposableStack();
   // A new time gives a row another place in the order of keys.
-  const sorted = owned.use(new Spool<readonly [key: string, value: string, rest: Omit<Item, "key" | "value">]>());
+  const sorted = new Spool<readonly [key: string, value: string, rest: Omit<Item, "key" | "value">]>();
   for (const item of source.items()) {
     rewrite(item, clock, holdActions, ({ key, value, ...rest }) => sorted.add([key, value, rest]));
   }
   const items = () => sorted.latest().map(([key, value, rest]) => ({ key, value, ...rest }));
   const count = items().reduce((count) => count + 1, 0);
-  const kept = owned.move();
-  return { ...source, count, items, actions, [Symbol.dispose]: () => kept.dispose() };
+  return { ...source, count, items, actions, [Symbol.dispose]: () => sorted[Symbol.dispose]() };
 }
 
 /** Drops the queue rows, because each action's record adds its own again. */

@@ -11,7 +11,7 @@ import type { Backup, Origin } from "./item.ts";
 import { JsonScanner } from "./json_scanner.ts";
 import { firstOfMachine, headerProblem, layoutProblem, machineOf } from "./machine_header.ts";
 import { readBackup } from "./reader.ts";
-import { restoredWork } from "./restored_work.ts";
+import { type RestoredWork, restoredWork } from "./restored_work.ts";
 
 export interface SavedStore extends Origin {
   readonly rows: readonly Row[];
@@ -32,12 +32,13 @@ export function readSavedStore(
   const input = fileInput(path, "the backup", "Name a file that `paxos backup` wrote");
   const text = decodeChunks({ ...input, ifCompressed: "Unpack it with gunzip first" }, () => {});
   let backup: Backup | undefined;
+  let work: RestoredWork | undefined;
   try {
     backup = readBackup(new JsonScanner(text, path), { warn: console.warn });
     const problem = mismatch(backup, machine, build);
     if (problem !== null) throw new ConfigurationError(`Cannot load ${path}: ${problem}.`);
     const now = options.now ?? Math.floor(statSync(path).mtimeMs);
-    using work = restoredWork(backup, { ...options, now, warn: console.warn });
+    work = restoredWork(backup, { ...options, now, warn: console.warn });
     const revision = revisionAt(0);
     const rows = Array.from(
       work.items(),
@@ -47,6 +48,7 @@ export function readSavedStore(
   } finally {
     text.return();
     backup?.[Symbol.dispose]();
+    work?.[Symbol.dispose]();
   }
 }
 
