@@ -169,6 +169,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: ["doctor", "status"],
     next: "If that lasts, look at its log and its disk, then restart it.",
   },
+  held_actions: {
+    meaning: "A restore has [held actions back](backups.md#actions-and-timers), so no worker gets them.",
+    fails: WARNING,
+    next: "List them, then release or cancel them.",
+  },
   index_building: {
     meaning: "The node is computing its [indexes](machines.md#indexes), as after each start.",
     fails: NOT_READY,
@@ -438,7 +443,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
       "The [cluster time](machines-operation.md#wrong-clocks) is more than five seconds ahead of a majority's clocks, " +
       "so timers for a fixed date run early.",
     fails: [],
-    next: "Check the clocks. If they are right, wait as long as the notice says.",
+    next: "Check the clocks. If they are right, wait, or restore a backup into a new cluster.",
   },
   token_bytes: TOKEN_LIMIT,
   token_leases: TOKEN_LIMIT,

@@ -90,6 +90,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   full_leases: having({ usage: { ...USAGE, leaseBytes: 800 } }),
   full_store: having({ usage: { ...USAGE, bytes: 900 } }),
   hangs: down({ isLocked: true, process: null }),
+  held_actions: having({ timers: { ...TIMERS, held: 1 } }),
   index_building: about("A"),
   index_failed: about("A"),
   index_halted: about("A"),
