@@ -1,6 +1,7 @@
 import { CLAIM_MS, MAX_ACTION_BATCH } from "../../node/state/actions.ts";
 import type { FailureKind } from "../api/outcomes.ts";
-import { type HeldClaim, MARGIN_MS, RENEW_MS } from "./held_claim.ts";
+import { BLOCK_MS, BlockMeter } from "./block_meter.ts";
+import { type HeldClaim, RENEW_MS } from "./held_claim.ts";
 import type { Wakeup } from "./wakeup.ts";
 
 /** The pause after a call that has failed. */
@@ -13,18 +14,16 @@ export type Reply<Answer> =
 /** Sends a built-in command for the worker's action. */
 export type Send = <Answer>(command: string, fields: object, timeoutMs?: number) => Promise<Reply<Answer>>;
 
-/** A process that is blocked for this long may miss the time to renew a claim. */
-const STARVED_MS = CLAIM_MS - MARGIN_MS - RENEW_MS;
-
 /** The keepers of this process. A handler that computes blocks the timers of all of them. */
 const keepers = new Set<ClaimKeeper>();
 
 /** Renews a worker's claims, and reports their ends, in batches. Both are safe to repeat. */
 export class ClaimKeeper {
   readonly held = new Set<HeldClaim>();
+  /** Whether the cluster lets a renewal choose its length, which needs protocol version 8. */
+  mayExtend = false;
   #isClosed = false;
-  /** When it has last looked for claims to renew. */
-  #checkedAtMs = -Infinity;
+  readonly #blocks = new BlockMeter();
   #catchingUp: Promise<unknown> | undefined;
 
   constructor(
@@ -40,19 +39,19 @@ export class ClaimKeeper {
     keepers.delete(this);
   }
 
-  add(claim: HeldClaim): void {
-    if (this.held.size === 0) this.#checkedAtMs = performance.now();
-    this.held.add(claim);
+  /** Holds new claims. Call `catchUp` before their handlers start, because they may need a longer term first. */
+  add(claims: readonly HeldClaim[]): void {
+    if (this.held.size === 0) this.#blocks.restart();
+    for (const claim of claims) this.held.add(claim);
+    if (this.#claimMs > CLAIM_MS) this.#catchingUp = this.#renewDue();
   }
 
   /**
-   * Sends the renewals that are late in this process, and resolves once this keeper's are answered. Call it between
-   * handlers, because several that compute can follow each other without a turn for timers.
+   * Sends the renewals that a block has delayed in this process, and resolves once this keeper's are answered. Call it
+   * between handlers, because several that compute can follow each other without a turn for timers.
    */
   async catchUp(): Promise<void> {
-    for (const keeper of keepers) {
-      if (performance.now() - keeper.#checkedAtMs >= RENEW_MS / 2) keeper.#catchingUp = keeper.#renewDue();
-    }
+    for (const keeper of keepers) if (keeper.#blocks.elapsedMs >= BLOCK_MS) keeper.#catchingUp = keeper.#renewDue();
     await this.#catchingUp;
   }
 
@@ -69,31 +68,37 @@ export class ClaimKeeper {
 
   async #keepRenewing(): Promise<void> {
     while (!this.#isClosed) {
-      await this.#renewDue();
+      this.#renewDue();
       await this.wakeup.until(() => this.#isClosed || this.held.size > 0);
       await this.wakeup.until(() => this.#isClosed, RENEW_MS / 4);
     }
   }
 
-  #renewDue(): Promise<unknown> {
-    const blockedMs = performance.now() - this.#checkedAtMs;
-    this.#checkedAtMs = performance.now();
-    if (blockedMs >= STARVED_MS && this.held.size > 0) {
-      for (const claim of this.held) claim.wasStarved = true;
-      this.onStarved(blockedMs);
-    }
-    const due = [...this.held].filter(({ needsRenewal }) => needsRenewal);
-    return Promise.all(batchesOf(due).map((batch) => this.#renew(batch)));
+  get #claimMs(): number {
+    return this.mayExtend ? this.#blocks.claimMsFor(this.held.size) : CLAIM_MS;
   }
 
-  async #renew(batch: readonly HeldClaim[]): Promise<void> {
-    const sentAtMs = performance.now();
+  async #renewDue(): Promise<void> {
+    if (this.held.size === 0) return;
+    const blockedMs = this.#blocks.check();
+    // A claim that had run out before the block began has lapsed for another reason, such as an outage.
+    const starved = [...this.held].filter(({ leftMs }) => leftMs <= 0 && leftMs + blockedMs > 0);
+    for (const claim of starved) claim.wasStarved = true;
+    if (starved.length > 0) this.onStarved(blockedMs);
+    const claimMs = this.#claimMs;
+    const untilMs = performance.now() + claimMs;
+    const due = [...this.held].filter((claim) => claim.startsRenewal(untilMs));
+    await Promise.all(batchesOf(due).map((batch) => this.#renew(batch, claimMs, untilMs)));
+  }
+
+  async #renew(batch: readonly HeldClaim[], claimMs: number, untilMs: number): Promise<void> {
     const reply = await this.send<{ lost: string[] }>(".actions.renew", {
       claims: batch.map(({ given }) => given.claim),
+      ...(claimMs > CLAIM_MS && { lease_ms: claimMs }),
     });
-    if (reply.outcome !== "chosen") return;
+    if (reply.outcome !== "chosen") return batch.forEach((claim) => claim.renewalFailed());
     for (const claim of batch.filter((claim) => this.held.has(claim))) {
-      claim.renewed(sentAtMs);
+      claim.renewed(untilMs);
       // It stays held, because it takes a slot, and a late result still counts after the last attempt.
       claim.isLost = reply.answer.lost.includes(claim.given.claim);
       if (claim.isLost) claim.abort("the action was cancelled, or its claim is lost");

@@ -15,31 +15,45 @@ export class HeldClaim {
   isLost = false;
   /** Set once this process has been too busy to renew it in time. */
   wasStarved = false;
-  #renewedAtMs = -Infinity;
+  /** When it lapses, and when it would if the latest renewal took effect. */
+  #lapsesAtMs = -Infinity;
+  #askedUntilMs: number;
   #stopTimer = (): void => {};
   readonly #controller = new AbortController();
 
   constructor(readonly given: Claim, sentAtMs: number) {
-    this.renewed(sentAtMs);
+    this.#askedUntilMs = sentAtMs + CLAIM_MS;
+    this.renewed(this.#askedUntilMs);
   }
 
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
-  get needsRenewal(): boolean {
-    return performance.now() - this.#renewedAtMs >= RENEW_MS;
+  /** The time until its signal aborts, unless it is renewed. */
+  get leftMs(): number {
+    return this.#lapsesAtMs - MARGIN_MS - performance.now();
   }
 
-  /** The time counts from when the request was sent, because the cluster's cannot have begun earlier. */
-  renewed(sentAtMs: number): void {
-    if (sentAtMs < this.#renewedAtMs) return;
-    this.#renewedAtMs = sentAtMs;
+  /** Returns whether a renewal until this time is worth sending, and if so, expects it. */
+  startsRenewal(untilMs: number): boolean {
+    if (untilMs - this.#askedUntilMs < RENEW_MS) return false;
+    this.#askedUntilMs = untilMs;
+    return true;
+  }
+
+  /** `untilMs` counts from when the request was sent, because the cluster's time cannot have begun earlier. */
+  renewed(untilMs: number): void {
+    this.#lapsesAtMs = Math.max(this.#lapsesAtMs, untilMs);
     this.#stopTimer();
-    const leftMs = sentAtMs + CLAIM_MS - MARGIN_MS - performance.now();
     const lapse = (): void => this.abort("the claim of the action could not be renewed");
-    if (leftMs <= 0) lapse();
-    else this.#stopTimer = startSteadyTimer(leftMs, lapse);
+    if (this.leftMs <= 0) lapse();
+    else this.#stopTimer = startSteadyTimer(this.leftMs, lapse);
+  }
+
+  /** Lets the next look at the claims send another renewal. */
+  renewalFailed(): void {
+    this.#askedUntilMs = this.#lapsesAtMs;
   }
 
   abort(reason: string): void {

@@ -129,10 +129,11 @@ export class ActionWorker {
     const sentAtMs = performance.now();
     const request = { version: this.action.version, limit, suspects: this.#gate.tryEnter() };
     const reply = await this.#send<ClaimAnswer>(".actions.claim", request, CLAIM_TIMEOUT_MS);
-    const { actions = [], failed = [] } = reply.outcome === "chosen" ? reply.answer : {};
+    const { actions = [], failed = [], max_lease_ms } = reply.outcome === "chosen" ? reply.answer : {};
+    if (actions.length > 0) this.#keeper.mayExtend = max_lease_ms !== undefined;
     for (const { id, error } of failed) this.#report(new Error(`the action ${id} has failed: ${error}`));
     const claims = this.#wasStopped ? [] : actions.map((given) => new HeldClaim(given, sentAtMs));
-    for (const claim of claims) this.#keeper.add(claim);
+    this.#keeper.add(claims);
     const hasTakenSuspect = this.#hasSuspect();
     if (request.suspects) this.#wakeup.until(() => !this.#hasSuspect()).then(() => this.#gate.leave(hasTakenSuspect));
     if (claims.length < actions.length) {
@@ -140,8 +141,8 @@ export class ActionWorker {
     }
     this.#wakeup.notify();
     for (const claim of claims) {
-      this.#attempt(claim, earlier.get(claim.given.id));
       await this.#keeper.catchUp();
+      this.#attempt(claim, earlier.get(claim.given.id));
     }
     return reply.outcome === "chosen" ? actions.length : null;
   }
@@ -150,7 +151,8 @@ export class ActionWorker {
   async #attempt(claim: HeldClaim, earlier: HeldClaim | undefined): Promise<void> {
     if (earlier !== undefined) await this.#wakeup.until(() => earlier.end !== null);
     const success = earlier?.end?.error === undefined && !earlier?.end?.release ? earlier?.end : undefined;
-    claim.end = success ?? (claim.signal.aborted ? { release: true } : await this.#runHandler(claim));
+    const mayStart = !claim.signal.aborted && !this.#wasStopped;
+    claim.end = success ?? (mayStart ? await this.#runHandler(claim) : { release: true });
     this.#wakeup.notify();
     this.#keeper.catchUp();
   }

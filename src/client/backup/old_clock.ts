@@ -3,19 +3,17 @@
 // A backup does not record its time, but some rows show a time that the cluster had reached. Only what must have been
 // due by then is moved. A pending timer of the machine's own never is, because its time is part of the ID by which a
 // command cancels it. Kept answers stay too, because an early expiry could run a command twice.
-import { nextToken } from "../../node/machine/replicated/actions/lifecycle.ts";
+import { MAX_BACKOFF_MS, nextToken } from "../../node/machine/replicated/actions/lifecycle.ts";
 import { type Action, isRunning } from "../../node/machine/replicated/actions/rows.ts";
 import { nextMultiple, periodOf } from "../../node/machine/replicated/recurrences.ts";
 import { actionOfResult, paddedTime, TIME_DIGITS, timeOf } from "../../node/machine/replicated/timer_rows.ts";
-import { CLAIM_MS } from "../../node/state/actions.ts";
+import { MAX_CLAIM_MS } from "../../node/state/actions.ts";
 
 /** A smaller lead may be the error of this host's clock, and is soon over. */
 const MIN_LEAD_MS = 60_000;
 /** An operator skips one run with each cancel. A recurrence that is more periods ahead shows a wrong clock. */
 const MAX_SKIPPED_RUNS = 100;
 const DAY_MS = 86_400_000;
-/** The longest pause before a retry, unless `retryMs` is longer. */
-const MAX_BACKOFF_MS = 3_600_000;
 
 /** Call the `observe` methods for all rows before the others. */
 export class OldClock {
@@ -32,7 +30,7 @@ export class OldClock {
 
   observeAction(action: Action): void {
     const { at, state, retryMs } = action;
-    const maxWaitMs = state === "failed" ? 0 : isRunning(action) ? CLAIM_MS : Math.max(MAX_BACKOFF_MS, retryMs);
+    const maxWaitMs = state === "failed" ? 0 : isRunning(action) ? MAX_CLAIM_MS : Math.max(MAX_BACKOFF_MS, retryMs);
     this.#reached = Math.max(this.#reached, scheduledAt(action), hasBegun(action) ? at - maxWaitMs : 0);
   }
 
@@ -48,8 +46,8 @@ export class OldClock {
 
   correctAction(action: Action): Action {
     const { id, at, token } = action;
-    // An action that a worker has given back has a new token, and is due even if no row proves it. A renamed action has
-    // a new token too, and the limit keeps its date.
+    // An action that a worker has given back has a new token, and is due even if no row proves it. So has one whose
+    // date an earlier restore has moved, and the limit keeps a later date.
     const dueBy = this.#reached + (token === nextToken({ id, token: "" }, at) ? 0 : DAY_MS);
     // IDs outlive a restore, so they may show the clock of an earlier cluster. That must not move later actions.
     const wasDue = hasBegun(action) || (scheduledAt(action) > this.now && at <= dueBy);

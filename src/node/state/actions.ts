@@ -2,6 +2,8 @@
 
 /** How long a claim lasts unless it is renewed. It outlasts an election, and a command with the default time limit. */
 export const CLAIM_MS = 10_000;
+/** The longest term that a renewal can ask for. It is also the longest delay by a dead worker. */
+export const MAX_CLAIM_MS = 300_000;
 
 /** Maximum number of actions in one call. So many of the largest records still fit in a transaction. */
 export const MAX_ACTION_BATCH = 64;
@@ -24,6 +26,8 @@ export interface Claim {
 export interface ClaimAnswer {
   readonly actions: readonly Claim[];
   readonly lease_ms: number;
+  /** Present with actions, if a renewal may have a `lease_ms` of its own. */
+  readonly max_lease_ms?: number;
   /** The actions that have no attempt left, or cannot be converted. */
   readonly failed?: readonly Readonly<{ id: string; error: string }>[];
 }

@@ -37,9 +37,14 @@ workerTest(
   },
 );
 
-workerTest(
-  "a handler that blocks for longer than a claim is reported, and its attempts run out",
-  async (proxy, runtime) => {
+for (const mayExtend of [true, false]) {
+  const effect = mayExtend ? "gets longer claims" : "runs out of attempts if the cluster has no longer claims";
+  workerTest(`a handler that blocks for longer than a claim is reported, and ${effect}`, async (proxy, runtime) => {
+    proxy.intercept = (_, run) => {
+      const reply = run();
+      if (!mayExtend) delete Object(reply).answer.max_lease_ms;
+      return reply;
+    };
     proxy.post.order();
     proxy.work(async (_, { signal }) => {
       runtime.nowMs += 12_000;
@@ -47,10 +52,21 @@ workerTest(
       if (signal.aborted) return;
     });
     await sleep(120_000);
-    assertEquals([proxy.attempts.length, proxy.post.states()], [5, ["failed"]]);
+    assertEquals([proxy.attempts.length, proxy.post.states()], mayExtend ? [2, []] : [5, ["failed"]]);
     assertStringIncludes(String(proxy.errors[0]!.error), "busy or paused for 12 s");
-  },
-);
+  });
+}
+
+workerTest("claims are ordinary again after ten minutes of work without a block", async (proxy, runtime) => {
+  const leftMs = (): number => proxy.post.listed()[0]!.at - proxy.post.now;
+  proxy.post.order();
+  proxy.work(() => sleep(100).then(() => runtime.nowMs += 5000).then(() => sleep(700_000)));
+  await sleep(300_000);
+  assert(leftMs() > 12_000, `${leftMs()} ms`);
+  await sleep(330_000);
+  assert(leftMs() <= 10_000, `${leftMs()} ms`);
+  assertEquals(proxy.errors, []);
+});
 
 workerTest("a handler that returns because an outage has aborted its signal releases its action", async (proxy) => {
   const { intercept, post } = proxy;

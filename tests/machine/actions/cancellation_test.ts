@@ -35,7 +35,8 @@ for (const [who, cancel] of Object.entries(CANCELLERS)) {
 
   Deno.test(`no row of an action remains once its result has run, or ${who} has cancelled that by its own ID`, () => {
     const post = standalone();
-    const [ran, cancelled] = [post.begin(), post.begin()];
+    const ran = post.begin();
+    const cancelled = post.begin();
     post.finish(cancelled, recording("cancelled"));
     assert(cancel(post, post.listed({ name: "record" })[0]!.id));
     post.finish(ran, recording("ran"));
@@ -60,6 +61,7 @@ Deno.test("a result from protocol version 7 has the rows of 0.8, and runs after 
   post.wait(0);
   assertEquals([...post.cluster.node("A").state.store!.rows.withPrefix("_machine/.results/")], []);
   assertThrows(() => post.do(".timers.cancel", { state: "held" }), Error, "must be one of");
+  assertThrows(() => post.do(".actions.renew", { name: "mail", claims: [], lease_ms: 20_000 }), Error, "only these");
   post.cluster.restart(NAMES, { newestVersion: 8 });
   post.do("setBroken", false);
   post.do(".timers.retry", { state: "failed" });

@@ -183,3 +183,16 @@ longTest("a whole batch of the largest actions can be renewed and finished, even
   const results = claims.map((claim) => ({ claim, error: "timeout" }));
   assertEquals(post.do(".actions.finish", { name: "mail", results }), { lost: [] });
 });
+
+Deno.test("a renewal can ask for a longer term within the limit, and a later one does not shorten it", () => {
+  const post = standalone();
+  const mail = post.begin();
+  const renewFor = (lease_ms: unknown) => post.do(".actions.renew", { name: "mail", claims: [mail.claim], lease_ms });
+  for (const wrong of [9999, 300_001, 20_000.5, "20000"]) assertThrows(() => renewFor(wrong), Error, "lease_ms");
+  renewFor(60_000);
+  post.renew(mail);
+  post.wait(59_999);
+  assertEquals(post.claim(), []);
+  post.wait(1);
+  assertEquals(post.claim()[0]!.attempt, 2);
+});

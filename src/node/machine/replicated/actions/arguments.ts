@@ -1,5 +1,5 @@
 // Validates the arguments of the workers' built-in calls.
-import { isResultCall, MAX_ACTION_BATCH } from "../../../state/actions.ts";
+import { CLAIM_MS, isResultCall, MAX_ACTION_BATCH, MAX_CLAIM_MS } from "../../../state/actions.ts";
 import { invalidArgument } from "../../../state/refusals.ts";
 import { isActionName } from "./rows.ts";
 
@@ -18,6 +18,10 @@ const FIELDS = {
   limit: COUNT,
   version: COUNT,
   suspects: BOOLEAN,
+  lease_ms: [
+    `a whole number from ${CLAIM_MS} to ${MAX_CLAIM_MS}`,
+    (value) => Number.isInteger(value) && Number(value) >= CLAIM_MS && Number(value) <= MAX_CLAIM_MS,
+  ],
   claims: BATCH,
   results: BATCH,
   claim: ["the text that .actions.claim has returned", (value) => typeof value === "string" && value.length <= 100],

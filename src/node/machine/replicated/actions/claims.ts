@@ -1,5 +1,5 @@
 // The built-in calls with which a worker waits for actions, takes them, and keeps them.
-import { type Claim, CLAIM_MS, type ClaimAnswer, MAX_ACTION_BATCH } from "../../../state/actions.ts";
+import { type Claim, CLAIM_MS, type ClaimAnswer, MAX_ACTION_BATCH, MAX_CLAIM_MS } from "../../../state/actions.ts";
 import { fnv1a } from "../../../state/hash.ts";
 import { MAX_KEYED_RESULT_BYTES, utf8Bytes } from "../../../state/limits.ts";
 import { refusalOf } from "../../../state/machine_errors.ts";
@@ -15,6 +15,7 @@ const BATCH_BYTES = MAX_KEYED_RESULT_BYTES / 2;
 
 type Failure = Readonly<{ id: string; error: string }>;
 type Request = Readonly<{ name: string; limit?: number; version?: number; suspects?: boolean }>;
+type Renewal = Readonly<{ name: string; claims: readonly string[]; lease_ms?: number }>;
 
 /** C18 in safety.md. Returns the action and the worker's version; `null` unless this is its current claim. */
 export function findClaimed(keys: Keys, name: string, claim: string): readonly [Action, version: number] | null {
@@ -68,7 +69,8 @@ export function takeActions(keys: Keys, request: Request, now: number, { actions
     bytes += utf8Bytes(JSON.stringify(claim));
     if (bytes >= BATCH_BYTES) break;
   }
-  return { actions: claims, lease_ms: CLAIM_MS, ...(failed.length > 0 && { failed }) };
+  const extension = keys.hasActionLifecycle && claims.length > 0 && { max_lease_ms: MAX_CLAIM_MS };
+  return { actions: claims, lease_ms: CLAIM_MS, ...extension, ...(failed.length > 0 && { failed }) };
 }
 
 /** Begins an attempt, or returns why none can begin. */
@@ -94,13 +96,13 @@ function begin(
 }
 
 /** A claim that has lapsed can be renewed until another worker takes the action. */
-export function renewClaims(keys: Keys, request: { name: string; claims: string[] }, now: number): object {
-  checkFields(request, ["name", "claims"]);
+export function renewClaims(keys: Keys, request: Renewal, now: number): object {
+  checkFields(request, ["name", "claims"], keys.hasActionLifecycle ? ["lease_ms"] : []);
   const lost: string[] = [];
   for (const claim of request.claims) {
     checkFields({ claim }, ["claim"]);
     const [action] = findClaimed(keys, request.name, claim) ?? [];
-    if (action !== undefined && isRunning(action)) renewClaim(keys, action, now);
+    if (action !== undefined && isRunning(action)) renewClaim(keys, action, now + (request.lease_ms ?? CLAIM_MS));
     else lost.push(claim);
   }
   return { lost };

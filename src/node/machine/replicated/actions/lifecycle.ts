@@ -27,7 +27,8 @@ import type { Keys } from "../program.ts";
 import { actionOfResult, KEPT_PREFIX, resultKey, TIMER_PREFIX } from "../timer_rows.ts";
 import { type Action, ACTION_PREFIX, deleteAction, isRunning, RESULT_PREFIX, updateAction } from "./rows.ts";
 
-const MAX_BACKOFF_MS = 3_600_000;
+/** The longest pause before a retry, unless `retryMs` is longer. */
+export const MAX_BACKOFF_MS = 3_600_000;
 
 /** The time keeps a restored cluster from repeating the tokens of its predecessor. */
 export function nextToken({ id, token }: Pick<Action, "id" | "token">, now: number): string {
@@ -49,8 +50,9 @@ export function abandon(keys: Keys, action: Action, now: number): void {
   updateAction(keys, action, { state: "failed", at: now, error: undefined });
 }
 
-export function renewClaim(keys: Keys, action: Action, now: number): void {
-  updateAction(keys, action, { at: now + CLAIM_MS });
+/** A renewal that was delayed must not shorten the term on which its worker already relies. */
+export function renewClaim(keys: Keys, action: Action, until: number): void {
+  updateAction(keys, action, { at: keys.hasActionLifecycle ? Math.max(until, action.at) : until });
 }
 
 export function release(keys: Keys, action: Action, now: number): void {
@@ -103,10 +105,11 @@ export function releaseHold(keys: Keys, action: Action, now: number): void {
   else updateAction(keys, unheld, {});
 }
 
-/** The action starts afresh, but keeps its ID, and its time unless that has passed. */
+/** The action keeps its ID. If an attempt has begun, it starts afresh, and otherwise it keeps its time. */
 export function renameAction(keys: Keys, action: Action, now: number, call: Action["call"]): void {
-  const at = action.state === "pending" && action.left === action.attempts ? action.at : now;
-  updateAction(keys, action, { call, state: "pending", at, left: action.attempts, token: nextToken(action, now) });
+  const hasBegun = action.state !== "pending" || action.left < action.attempts;
+  const restart = { state: "pending", at: now, left: action.attempts, token: nextToken(action, now) } as const;
+  updateAction(keys, action, { call, ...(hasBegun && restart) });
 }
 
 /** Returns whether the action existed. */
