@@ -24,6 +24,7 @@ export class ClaimKeeper {
   mayExtend = false;
   #isClosed = false;
   readonly #blocks = new BlockMeter();
+  /** The latest renewal that must be answered before another handler starts. */
   #catchingUp: Promise<unknown> | undefined;
 
   constructor(
@@ -51,7 +52,7 @@ export class ClaimKeeper {
    * between handlers, because several that compute can follow each other without a turn for timers.
    */
   async catchUp(): Promise<void> {
-    for (const keeper of keepers) if (keeper.#blocks.elapsedMs >= BLOCK_MS) keeper.#catchingUp = keeper.#renewDue();
+    for (const keeper of keepers) if (keeper.#blocks.elapsedMs >= BLOCK_MS) keeper.#renewDue();
     await this.#catchingUp;
   }
 
@@ -78,17 +79,19 @@ export class ClaimKeeper {
     return this.mayExtend ? this.#blocks.claimMsFor(this.held.size) : CLAIM_MS;
   }
 
-  async #renewDue(): Promise<void> {
-    if (this.held.size === 0) return;
+  #renewDue(): Promise<unknown> | undefined {
+    if (this.held.size === 0) return undefined;
     const blockedMs = this.#blocks.check();
     // A claim that had run out before the block began has lapsed for another reason, such as an outage.
-    const starved = [...this.held].filter(({ leftMs }) => leftMs <= 0 && leftMs + blockedMs > 0);
+    const starved = [...this.held].filter((claim) => claim.hasMissedRenewal(blockedMs));
     for (const claim of starved) claim.wasStarved = true;
     if (starved.length > 0) this.onStarved(blockedMs);
     const claimMs = this.#claimMs;
     const untilMs = performance.now() + claimMs;
     const due = [...this.held].filter((claim) => claim.startsRenewal(untilMs));
-    await Promise.all(batchesOf(due).map((batch) => this.#renew(batch, claimMs, untilMs)));
+    const renewing = Promise.all(batchesOf(due).map((batch) => this.#renew(batch, claimMs, untilMs)));
+    if (blockedMs > 0) this.#catchingUp = renewing;
+    return renewing;
   }
 
   async #renew(batch: readonly HeldClaim[], claimMs: number, untilMs: number): Promise<void> {

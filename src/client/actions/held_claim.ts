@@ -30,9 +30,10 @@ export class HeldClaim {
     return this.#controller.signal;
   }
 
-  /** The time until its signal aborts, unless it is renewed. */
-  get leftMs(): number {
-    return this.#lapsesAtMs - MARGIN_MS - performance.now();
+  /** Returns whether the time for its next renewal has run out within the last `ms`. */
+  hasMissedRenewal(ms: number): boolean {
+    const lateMs = performance.now() - (this.#askedUntilMs - MARGIN_MS);
+    return lateMs >= 0 && lateMs < ms;
   }
 
   /** Returns whether a renewal until this time is worth sending, and if so, expects it. */
@@ -47,8 +48,9 @@ export class HeldClaim {
     this.#lapsesAtMs = Math.max(this.#lapsesAtMs, untilMs);
     this.#stopTimer();
     const lapse = (): void => this.abort("the claim of the action could not be renewed");
-    if (this.leftMs <= 0) lapse();
-    else this.#stopTimer = startSteadyTimer(this.leftMs, lapse);
+    const leftMs = this.#lapsesAtMs - MARGIN_MS - performance.now();
+    if (leftMs <= 0) lapse();
+    else this.#stopTimer = startSteadyTimer(leftMs, lapse);
   }
 
   /** Lets the next look at the claims send another renewal. */

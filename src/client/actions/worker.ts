@@ -17,6 +17,8 @@ const REFUSED_MS = 2000;
 /** A claim with an unknown outcome would use up attempts, so it waits as long as nodes keep a long result. */
 const CLAIM_TIMEOUT_MS = 60_000;
 const HANDLER_TIMEOUT_MS = 15 * 60_000;
+/** The head start of a worker's first handler. If that loads its data and computes, the others get longer claims. */
+const HEAD_START_MS = 200;
 /**
  * How long a handler keeps its slot after its timeout. Without a limit, hung handlers would stop the worker for good.
  */
@@ -41,6 +43,7 @@ export class ActionWorker {
   #due: unknown = null;
   #isClientClosed = false;
   #wasStopped = false;
+  #hasStartedOne = false;
 
   constructor(
     private readonly calls: Calls,
@@ -142,7 +145,9 @@ export class ActionWorker {
     this.#wakeup.notify();
     for (const claim of claims) {
       await this.#keeper.catchUp();
-      this.#attempt(claim, earlier.get(claim.given.id));
+      const attempt = this.#attempt(claim, earlier.get(claim.given.id));
+      if (!this.#hasStartedOne && claims.length > 1) await within(HEAD_START_MS, attempt);
+      this.#hasStartedOne = true;
     }
     return reply.outcome === "chosen" ? actions.length : null;
   }

@@ -86,7 +86,8 @@ export class ActionChecker implements Checker {
    * first two. `foundEmpty` has the names for which a worker of this instance got nothing.
    */
   *#stuckActions(instanceNumber: number, foundEmpty: ReadonlySet<string>): Generator<string, void> {
-    const [before, after] = [this.chain.before(instanceNumber)!, this.chain.before(instanceNumber + 1)!];
+    const before = this.chain.before(instanceNumber)!;
+    const after = this.chain.before(instanceNumber + 1)!;
     // A claim may have run in an earlier instance, but only after the last change of the machine's rows.
     const claimedAtMs = this.chain.before((before.changedIn ?? 0) + 1)?.now ?? 0;
     for (const [key] of after.machine as Row[]) {

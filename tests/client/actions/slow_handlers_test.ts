@@ -37,6 +37,22 @@ workerTest(
   },
 );
 
+workerTest(
+  "a new worker learns from its first handler that the others may compute in one turn",
+  async (proxy, runtime) => {
+    let loading: Promise<void> | undefined;
+    proxy.post.order({ count: 6 });
+    proxy.work(async () => {
+      await (loading ??= sleep(50));
+      loading = undefined;
+      runtime.nowMs += 4000;
+      await sleep(50);
+    });
+    await sleep(30_000);
+    assertEquals([proxy.attempts.length, proxy.post.listed(), proxy.errors], [6, [], []]);
+  },
+);
+
 for (const mayExtend of [true, false]) {
   const effect = mayExtend ? "gets longer claims" : "runs out of attempts if the cluster has no longer claims";
   workerTest(`a handler that blocks for longer than a claim is reported, and ${effect}`, async (proxy, runtime) => {
