@@ -188,7 +188,7 @@ export type {
   Voter,
 } from "./node/replica/compat/released_types.ts";
 export type { Chain };
-export type { ChainState, Snapshot } from "./node/state/chain_state.ts";
+export type { ChainState, Snapshot } from "./node/apply/chain_state.ts";
 export type { IdleSessions } from "./node/replica/idle_sessions.ts";
 export type { DecidingNode, Decisions, /** @deprecated */ MAX_DECISIONS } from "./node/replica/decisions.ts";
 export type { Decision, PromiseRecord } from "./node/protocol/decision.ts";

@@ -1,6 +1,6 @@
 import { readSavedStore } from "../client/backup/saved_store.ts";
 import { standaloneOf } from "../machine/keyed/standalone.ts";
-import { runUpkeep } from "../machine/migrations/migrate.ts";
+import { runMaintenance } from "../machine/migrations/migrate.ts";
 import { isLimited } from "../machine/node_limits.ts";
 import type { Versions } from "../machine/versions.ts";
 import { DEFAULT_QUOTA_BYTES } from "../node/state/limits.ts";
@@ -34,6 +34,6 @@ export function load<M extends StateMachine>(
   // A command's `id` comes from the instance number, and must not repeat one that is in the data.
   versions[PLACE] = { instanceNumber: instance, position: 0, now };
   versions.restore(rows);
-  runUpkeep(versions);
+  runMaintenance(versions);
   return machine;
 }

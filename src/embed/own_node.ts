@@ -1,7 +1,7 @@
 // Connects a program to the node that it runs.
 import { PaxosClient } from "../client/client.ts";
 import type { LocalNode } from "../client/api/local_node.ts";
-import { DATA_VERSION } from "../node/state/chain_state.ts";
+import { DATA_VERSION } from "../node/apply/chain_state.ts";
 import { fromJson } from "../node/state/json.ts";
 import type { ClusterConfiguration } from "../system/config/configuration.ts";
 import { parseAddress } from "../system/net/addresses.ts";
@@ -10,7 +10,7 @@ import type { NodeEvent } from "../server/host/log.ts";
 import type { Server } from "../server/host/server.ts";
 import { sleep } from "../system/platform/steady_timers.ts";
 import { keyedRuntimeOf } from "../node/machine/keyed/keyed_runtime.ts";
-import { isExclusive } from "../node/machine/replicated/layout.ts";
+import { isExclusive } from "../node/machine/deploys/replicated/layout.ts";
 import { loadBinding } from "../client/calls/machine_proxy.ts";
 
 /**
@@ -87,7 +87,7 @@ export function catchingErrors(log?: (event: NodeEvent) => unknown): (event: Nod
 export async function untilReady({ node, finished }: Server): Promise<void> {
   let untilMs = performance.now() + node.settings.leaseWindowMs + READY_TIMEOUT_MS;
   finished.then(() => untilMs = 0);
-  const awaitsProtocol = () => !node.state.rules.derivesIndexes && !!keyedRuntimeOf(node)?.rollout.hindrance;
+  const awaitsProtocol = () => !node.state.rules.derivesIndexes && !!keyedRuntimeOf(node)?.rollout.blocker;
   const isReady = () =>
     node.peers.length > 0 ||
     (!node.state.members.isFounding && node.mayVoteFor(node.name) && !node.machines.isDueAtOnce && !awaitsProtocol());
@@ -104,7 +104,7 @@ export async function untilReady({ node, finished }: Server): Promise<void> {
 export async function untilIndexed({ node, finished }: Server): Promise<void> {
   let hasEnded = false;
   finished.then(() => hasEnded = true);
-  while (!hasEnded && keyedRuntimeOf(node)?.rollout.indexState === "building") await sleep(1);
+  while (!hasEnded && keyedRuntimeOf(node)?.rollout.indexes.indexState === "building") await sleep(1);
 }
 
 /**
@@ -118,15 +118,15 @@ async function untilMigrated({ node, finished }: Pick<Server, "node" | "finished
   finished.then(() => hasEnded = true);
   const isUnavailable = () => {
     const { unfilled, steps } = node.state[DATA_VERSION]!.layout;
-    return rollout.hindrance !== null || unfilled.length > 0 || steps.some(isExclusive);
+    return rollout.blocker !== null || unfilled.length > 0 || steps.some(isExclusive);
   };
   const hasWork = () =>
-    rollout.endsStoredIndexes || rollout.hindrance?.kind === "other" ||
-    (rollout.work !== null && rollout.failure === null);
-  while (!hasEnded && (rollout.indexState === "building" || (hasWork() && isUnavailable()))) await sleep(1);
-  const { failure, hindrance } = rollout;
-  if (hindrance?.kind === "older" || hindrance?.kind === "mistake") {
-    throw new ConfigurationError(`The node cannot start, because ${hindrance.text}: ${hindrance.next}.`);
+    rollout.storedIndexes.isDue || rollout.blocker?.kind === "other" ||
+    (rollout.work !== null && rollout.failures.current === null);
+  while (!hasEnded && (rollout.indexes.indexState === "building" || (hasWork() && isUnavailable()))) await sleep(1);
+  const { failures: { current: failure }, blocker } = rollout;
+  if (blocker?.kind === "older" || blocker?.kind === "mistake") {
+    throw new ConfigurationError(`The node cannot start, because ${blocker.text}: ${blocker.next}.`);
   }
   if (failure === null || rollout.work !== "switch") return;
   throw new ConfigurationError(

@@ -6,7 +6,7 @@ import { type Call, parseCommands, parseQuery } from "./calls.ts";
 import type { Moment } from "./definition.ts";
 import type { Timers } from "./keyed/definition.ts";
 import { Random } from "./random.ts";
-import { timersArgument } from "./timers_argument.ts";
+import { timersArgument } from "./timers/timers_argument.ts";
 import { isPromise } from "../node/state/realm.ts";
 
 type Table = Readonly<Record<string, (state: unknown, argument: unknown, moment: Moment, timers?: Timers) => unknown>>;

@@ -100,13 +100,13 @@
  */
 import { type CommandPlace, PLACE, type StateMachine } from "../node/state/state_machine.ts";
 import type { Commands, Definition, Edition, MachineClass, Queries } from "./definition.ts";
-import { FunctionMachine, type Functions } from "./functions.ts";
+import { FunctionMachine, type Functions } from "./older/functions.ts";
 import type * as keyed from "./keyed/definition.ts";
 import { Declaration } from "./keyed/declaration.ts";
-import { runUpkeep } from "./migrations/migrate.ts";
+import { runMaintenance } from "./migrations/migrate.ts";
 import { type KeyedFunctions, KeyedMachine } from "./keyed/keyed_machine.ts";
-import { tieUpgradeToVersion, withOwnUpgrade } from "./own_upgrade.ts";
-import { DUE } from "./due.ts";
+import { tieUpgradeToVersion, withOwnUpgrade } from "./older/own_upgrade.ts";
+import { DUE } from "./timers/due.ts";
 import { Versions } from "./versions.ts";
 import { applyWithinLimits, readWithinLimits } from "./node_limits.ts";
 import { fromJson } from "../node/state/json.ts";
@@ -238,7 +238,7 @@ export function setTime(machine: StateMachine, now: number): void {
   if (!Number.isSafeInteger(now)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);
   if (!(PLACE in machine)) throw new Error("this has no clock: pass an instance of a class from defineMachine");
   // Recurrences begin before the clock moves, as they would in a cluster that has been running.
-  if (DUE in machine) runUpkeep(machine as Versions);
+  if (DUE in machine) runMaintenance(machine as Versions);
   machine[PLACE] = { ...machine[PLACE] as CommandPlace, now };
   const failures = ((machine as Partial<Versions>)[DUE]?.(now) ?? []).flatMap((timer) => {
     const { instanceNumber } = machine[PLACE] as CommandPlace;

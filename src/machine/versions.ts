@@ -14,10 +14,10 @@ import {
 } from "../node/state/state_machine.ts";
 import { PROGRAM, type Program, programOf } from "../node/machine/replicated/program.ts";
 import type { Edition, RunPolicy } from "./definition.ts";
-import { FunctionMachine } from "./functions.ts";
+import { FunctionMachine } from "./older/functions.ts";
 import { KeyedMachine } from "./keyed/keyed_machine.ts";
 import { fromJson } from "../node/state/json.ts";
-import { DUE } from "./due.ts";
+import { DUE } from "./timers/due.ts";
 
 /** The highest allowed `timeLimitMs`, one day. The runtime's timeout must fit in 32 bits. */
 const MAX_TIME_LIMIT_MS = 86_400_000;

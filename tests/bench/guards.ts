@@ -1,4 +1,4 @@
-// Measures the overhead of MachineRunner's safeguards by running the stock example with and without them:
+// Measures the overhead of the checkpoints by running the stock example with and without them:
 //
 //   deno task bench guards [ROUNDS]
 import { fromFileUrl } from "@std/path";

@@ -1,16 +1,16 @@
-// The stock example with MachineRunner's safeguards patched out, except for the size check after each entry.
-import { MachineRunner } from "../../src/node/machine/replicated/machine_runner.ts";
+// The stock example with the safeguards of `Checkpoints` patched out, except for the size check after each entry.
+import { Checkpoints } from "../../src/node/machine/older/replicated/checkpoints.ts";
 
-const { keep } = MachineRunner.prototype;
-MachineRunner.prototype.begin = () => {};
-MachineRunner.prototype.apply = function (command, { instanceNumber }) {
-  return this.machine.apply(command, instanceNumber);
+const { keep } = Checkpoints.prototype;
+Checkpoints.prototype.begin = () => {};
+Checkpoints.prototype.apply = function (command, { instanceNumber }) {
+  return this.runner.machine.apply(command, instanceNumber);
 };
-MachineRunner.prototype.keep = function (rules) {
+Checkpoints.prototype.keep = function (rules) {
   return keep.call(this, { ...rules, restoresState: false });
 };
-MachineRunner.prototype.save = function () {
-  return this.machine.save();
+Checkpoints.prototype.save = function () {
+  return this.runner.machine.save();
 };
 
 export { default } from "../machine/examples/stock.ts";

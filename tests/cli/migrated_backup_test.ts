@@ -1,6 +1,6 @@
 import { defineMachine } from "@paxos/paxos/machine";
 import { RESTORES } from "../../src/client/calls/writes.ts";
-import { DATA_VERSION } from "../../src/node/state/chain_state.ts";
+import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
 import { boardWith } from "../machine/indexes/boards.ts";
 import { ByPrice, Euros } from "../machine/shops.ts";

@@ -1,5 +1,6 @@
 import { IDEMPOTENCY_PREFIX } from "../../src/node/machine/replicated/kept_answers.ts";
-import { TIME_DIGITS, TIMER_PREFIX } from "../../src/node/machine/replicated/timer_rows.ts";
+import { TIME_DIGITS } from "../../src/node/machine/timers/replicated/timer_rows.ts";
+import { TIMER_PREFIX } from "../../src/node/state/machine_keys.ts";
 import type { Step } from "../../src/node/state/store/steps.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES, START_MS } from "./machine_cluster.ts";

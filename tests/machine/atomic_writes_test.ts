@@ -1,6 +1,6 @@
 // A command may catch the error of a write, and then commits whatever that has left behind.
 import { collection, defineMachine, each } from "../../src/machine/machine.ts";
-import { LAYOUT_KEY } from "../../src/node/machine/replicated/layout.ts";
+import { LAYOUT_KEY } from "../../src/node/state/machine_keys.ts";
 import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";

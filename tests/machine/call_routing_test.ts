@@ -3,7 +3,7 @@ import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { ClientResponse } from "../../src/node/protocol/requests.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
-import { DATA_VERSION } from "../../src/node/state/chain_state.ts";
+import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
@@ -130,7 +130,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     const cluster = new Deployment(First, options);
     const [first, second] = cluster.order;
     cluster.deploy(Failing, first, second);
-    assert(keyedRuntimeOf(cluster.node(first))!.rollout.failure !== null);
+    assert(keyedRuntimeOf(cluster.node(first))!.rollout.failures.current !== null);
     const { handovers } = cluster;
     cluster.run(15_000);
     cluster.expect("ok");

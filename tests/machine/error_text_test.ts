@@ -1,7 +1,7 @@
 // The errors that are stored for failed actions, timers and migrations.
 import { endAfterError } from "../../src/machine/actions/attempt_end.ts";
 import { collection, defineMachine, Refusal } from "../../src/machine/machine.ts";
-import { MAX_ACTION_ERROR } from "../../src/node/state/actions.ts";
+import { MAX_ACTION_ERROR } from "../../src/node/machine/actions/replicated/worker_protocol.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 

@@ -35,7 +35,7 @@ function pages(cluster: MachineCluster, ...call: unknown[]): number[] {
     const { text } = cluster.write({ value });
     const { retried, cancelled } = JSON.parse(text!);
     counts.push(retried ?? cancelled);
-    value = nextPageCall("commands", value, text);
+    value = nextPageCall(value, text);
   }
   return counts;
 }

@@ -1,8 +1,8 @@
 // The store and indexes of one node, for tests that decide when each call, page and slice runs.
 import type { StateMachine } from "../../src/machine/machine.ts";
-import { type DataVersion, dataVersionReader } from "../../src/node/machine/replicated/data_version.ts";
-import { DerivedIndexes } from "../../src/node/machine/replicated/indexes/derived_indexes.ts";
-import { watchedKey } from "../../src/node/machine/replicated/indexes/reader.ts";
+import { type DataVersion, dataVersionReader } from "../../src/node/machine/deploys/replicated/data_version.ts";
+import { DerivedIndexes } from "../../src/node/machine/indexes/derived/derived_indexes.ts";
+import { watchedKey } from "../../src/node/machine/indexes/derived/reader.ts";
 import { headerOf, type Program, programOf } from "../../src/node/machine/replicated/program.ts";
 import type { ReadSet } from "../../src/node/machine/replicated/read_set.ts";
 import { type Rows, Workspace } from "../../src/node/machine/replicated/workspace.ts";

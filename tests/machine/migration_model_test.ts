@@ -1,7 +1,7 @@
 // Runs commands, pages of migrations and deploys in random order, beside a model that converts everything at once.
 import { collection, defineMachine, each, type MigrationStep, walk } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
-import { closesMachine, isClosedBy } from "../../src/node/machine/replicated/layout.ts";
+import { closesMachine, isClosedBy } from "../../src/node/machine/deploys/replicated/layout.ts";
 import { Overlay } from "../../src/node/machine/keyed/overlay.ts";
 import { markOf } from "../../src/node/state/refusals.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";

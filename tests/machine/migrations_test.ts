@@ -1,5 +1,5 @@
 import { collection, defineMachine, each, eachTimer, migrate, setTime, walk } from "../../src/machine/machine.ts";
-import { migrationUpdate } from "../../src/node/machine/replicated/built_ins.ts";
+import { migrationUpdate } from "../../src/node/machine/replicated/maintenance_updates.ts";
 import type { Row } from "../../src/node/state/store/steps.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { RowReadingReplica } from "./keyed_replica.ts";

@@ -3,7 +3,7 @@ import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { decodeState, encodeState } from "../../src/node/replica/node_state.ts";
 import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/node/state/limits.ts";
 import { Bandwidth } from "../../src/sim/world/bandwidth.ts";
-import { ObjectSpeculation } from "../../src/node/machine/classic/speculation.ts";
+import { ObjectSpeculation } from "../../src/node/machine/older/speculation.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { recoveredState } from "../../src/system/storage/recovery.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";

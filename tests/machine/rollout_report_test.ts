@@ -1,6 +1,7 @@
 import { collection, defineMachine, each, eachTimer } from "../../src/machine/machine.ts";
-import { migrationUpdate } from "../../src/node/machine/replicated/built_ins.ts";
-import { LAYOUT_KEY, NO_LAYOUT } from "../../src/node/machine/replicated/layout.ts";
+import { migrationUpdate } from "../../src/node/machine/replicated/maintenance_updates.ts";
+import { LAYOUT_KEY } from "../../src/node/state/machine_keys.ts";
+import { NO_LAYOUT } from "../../src/node/machine/deploys/replicated/layout.ts";
 import { ClusterLog } from "../../src/server/host/cluster_log.ts";
 import { writeResponse } from "../../src/server/http/store.ts";
 import { IdleFilter } from "../../src/server/logs/idle_filter.ts";
@@ -10,6 +11,7 @@ import { assertSeen, observe } from "./operator_view.ts";
 import { ByPrice, Cents, Euros } from "./shops.ts";
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
 import type { Update } from "../../src/node/state/entry.ts";
+import { Call } from "../../src/node/state/calls.ts";
 
 function deploy(cluster: MachineCluster, Machine: MachineCluster["Machine"], ...names: string[]) {
   cluster.Machine = Machine;
@@ -106,7 +108,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     }
     await assertSeen(cluster, "C ready, status fails: switch_failed", "_machine/orders/", "negative", "--repair");
     assert((await observe(cluster)).text.includes("version 1; a majority has a new file, but the switch"));
-    assert(keyedRuntimeOf(nodeOf(cluster, "B"))!.rollout.hindrance!.next.includes("has failed"));
+    assert(keyedRuntimeOf(nodeOf(cluster, "B"))!.rollout.blocker!.next.includes("has failed"));
     assertEquals(changesLoggedBy(cluster, "B"), []);
     deploy(cluster, Euros, "B");
     await assertSeen(cluster, "ABC ready, nothing fails: newer_file");
@@ -219,7 +221,7 @@ Deno.test("pages count neither towards a busy machine nor towards a suspension",
   const node = nodeOf(cluster, "A");
   const { scheduler, timeLimit } = keyedRuntimeOf(node)!.calls;
   const { value, timer } = migrationUpdate(1);
-  scheduler.usage.add("pages", { kind: "upkeep", text: value! }, 9000);
+  scheduler.usage.add("pages", new Call("maintenance", value!), 9000);
   for (const laterMs of [0, 60_000, 180_000]) {
     timeLimit.remember({ id: timer!, name: "the command .migrate", text: "stopped" }, node.env.now() + laterMs);
   }

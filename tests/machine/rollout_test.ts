@@ -1,7 +1,7 @@
 import { collection, defineMachine, each, eachTimer, type MigrationStep } from "../../src/machine/machine.ts";
 import { DEFAULT_SIZES } from "../../src/node/replica/sizes.ts";
-import { OUTPUTS_REFUSAL } from "../../src/node/machine/versions/machine_versions.ts";
-import { DATA_VERSION } from "../../src/node/state/chain_state.ts";
+import { OUTPUTS_REFUSAL } from "../../src/node/machine/deploys/machine_versions.ts";
+import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { ByPrice, Cents, Euros } from "./shops.ts";

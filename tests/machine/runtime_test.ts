@@ -1,10 +1,10 @@
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { FollowingNode, Values } from "../../src/mod.ts";
 import { assertComplete, assertCurrent, assertNoEffect } from "../../src/node/machine/calls/invariants.ts";
-import { ClassicRuntime } from "../../src/node/machine/classic/classic_runtime.ts";
+import { OlderRuntime } from "../../src/node/machine/older/older_runtime.ts";
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
 import { PLAIN_RUNTIME } from "../../src/node/machine/plain_runtime.ts";
-import { migrationUpdate } from "../../src/node/machine/replicated/built_ins.ts";
+import { migrationUpdate } from "../../src/node/machine/replicated/maintenance_updates.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import { InvariantViolation } from "../../src/paxos/chain/invariant.ts";
@@ -12,8 +12,9 @@ import { withParts } from "../../src/sim/world/with_parts.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { MachineCluster } from "./machine_cluster.ts";
-import { ObjectSpeculation } from "../../src/node/machine/classic/speculation.ts";
-import { Rollout } from "../../src/node/machine/keyed/rollout.ts";
+import { ObjectSpeculation } from "../../src/node/machine/older/speculation.ts";
+import { Rollout } from "../../src/node/machine/deploys/rollout.ts";
+import { Call } from "../../src/node/state/calls.ts";
 
 const Single = defineMachine({
   name: "counter",
@@ -40,7 +41,7 @@ const ADD: Update = { value: '["add"]', session: [0, "direct", 1] };
 Deno.test("the built-in store has the plain runtime, and a subclass of Values the classic one", () => {
   assert(new VirtualCluster().node("A")[PARTS].runtime === PLAIN_RUNTIME);
   const custom = new VirtualCluster({ createMachine: () => new class extends Values {}() });
-  assert(custom.node("A")[PARTS].runtime instanceof ClassicRuntime);
+  assert(custom.node("A")[PARTS].runtime instanceof OlderRuntime);
 });
 
 Deno.test("a running node changes its runtime at an upgrade to collections, and keeps its counts of calls", () => {
@@ -57,7 +58,7 @@ Deno.test("a running node changes its runtime at an upgrade to collections, and 
   assertEquals(parts.runtime.reports.activity(() => true, true)!.commands[0]!.ok, 2);
 });
 
-Deno.test("upkeep has the bytes that nodes of 0.7 expect", () => {
+Deno.test("maintenance has the bytes that nodes of 0.7 expect", () => {
   const expected = String.raw`{"value":"[\".migrate\",2]","session":[0,"",0],"timer":"_machine/.upkeep"}`;
   assertEquals(JSON.stringify(migrationUpdate(2)), expected);
 });
@@ -115,7 +116,7 @@ Deno.test("a run without the output of a new command violates an invariant", () 
 
 Deno.test("a query that bypasses the scheduler after a full slice violates an invariant", () => {
   const { scheduler } = keyedRuntimeOf(new MachineCluster(Keyed).node("A"))!.calls;
-  const call = { kind: "query", text: '["count"]' } as const;
+  const call = new Call("query", '["count"]');
   scheduler.charge(call, 100);
   assertThrows(() => scheduler.charge(call, 1), InvariantViolation);
 });

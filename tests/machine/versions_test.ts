@@ -3,7 +3,7 @@ import { summaryOf } from "../../src/client/diagnosis/summary.ts";
 import { dryRun } from "../../src/cli/sim/dry_run.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
 import { PlainNode } from "../../src/mod.ts";
-import { MachineVersions } from "../../src/node/machine/versions/machine_versions.ts";
+import { MachineVersions } from "../../src/node/machine/deploys/machine_versions.ts";
 import type { Input, Outside } from "../../src/node/replica/ports.ts";
 import { CHECKSUM_INSTANCES } from "../../src/node/replica/peers/state_checksums.ts";
 import { Host, type HostOptions } from "../../src/sim/world/host.ts";

@@ -1,6 +1,6 @@
 // Structural rules for the source tree: layering, purity and import cycles.
 import { importsOf, type Token, tokensOf } from "../support/source.ts";
-import { bypassesRuntime, checkMachineImport, REPLICATED } from "./runtime_boundary.ts";
+import { bypassesRuntime, checkMachineImport, isReplicated } from "./runtime_boundary.ts";
 
 /** File contents by path from the repository root. */
 export type Files = ReadonlyMap<string, string>;
@@ -17,6 +17,9 @@ const INSTANCE = "paxos/instance";
 const CHAIN = "paxos/chain";
 const STRATEGIES = "paxos/strategies";
 const STATE = "node/state";
+/** It stands for all the folders that `isReplicated` selects. */
+const REPLICATED = "node/machine/replicated";
+const APPLY = "node/apply";
 const PROTOCOL = "node/protocol";
 const REPLICA = "node/replica";
 const MACHINE = "node/machine";
@@ -31,7 +34,7 @@ const HOST = "server/host";
 const HTTP = "server/http";
 
 /** The node and the layers whose types appear in its interface. */
-const NODE = [CHAIN, STATE, PROTOCOL, REPLICA];
+const NODE = [CHAIN, STATE, REPLICATED, APPLY, PROTOCOL, REPLICA];
 const COMPOSED = [INSTANCE, STRATEGIES, ...NODE, "node/service", "node/strategies"];
 const CONSENSUS = [...COMPOSED, "mod.ts", WIRE, "node/flow"];
 /** The layers that use the operating system and that servers and clients share. */
@@ -46,8 +49,10 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "paxos/example.ts": [INSTANCE, CHAIN, STRATEGIES],
   // For `invariant`.
   [STATE]: [CHAIN],
+  [REPLICATED]: [CHAIN, STATE],
+  [APPLY]: [STATE, REPLICATED],
   [PROTOCOL]: [INSTANCE, CHAIN, STATE],
-  [REPLICA]: [INSTANCE, CHAIN, STATE, PROTOCOL],
+  [REPLICA]: [INSTANCE, CHAIN, STATE, APPLY, PROTOCOL],
   [MACHINE]: NODE,
   "node/service": [INSTANCE, ...NODE],
   "node/strategies": [INSTANCE, STRATEGIES, ...NODE],
@@ -62,18 +67,18 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   [CONFIG]: [...NODE, PLATFORM, NET],
   [STORAGE]: [INSTANCE, ...NODE, PLATFORM],
   "system/processes": [PLATFORM],
-  "client": [INSTANCE, STATE, PROTOCOL, WIRE, "machine", "deprecated.ts", ...SYSTEM],
+  "client": [INSTANCE, STATE, REPLICATED, PROTOCOL, WIRE, "machine", "deprecated.ts", ...SYSTEM],
   [JOBS]: [PLATFORM, "client"],
   "client/backup": [...NODE, WIRE, PLATFORM, CONFIG, STORAGE, "client", JOBS],
   "client/diagnosis": [STATE, PROTOCOL, "node/service", ...SYSTEM, "client"],
   [HOST]: [...CONSENSUS, ...SYSTEM, STORAGE, "version.ts"],
   "server/user_code": [STATE, "mod.ts", "machine", PLATFORM, CONFIG, HOST],
-  [HTTP]: [INSTANCE, STATE, PROTOCOL, REPLICA, "node/service", WIRE, ...SYSTEM, HOST, "client", JOBS, "version.ts"],
+  [HTTP]: [INSTANCE, ...NODE, "node/service", WIRE, ...SYSTEM, HOST, "client", JOBS, "version.ts"],
   "server/consul": [STATE, PROTOCOL, WIRE, NET, SECURITY, "client", HTTP, "version.ts"],
-  "server/logs": [STATE, PROTOCOL, REPLICA, "node/service", PLATFORM, HOST, HTTP],
+  "server/logs": [...NODE, "node/service", PLATFORM, HOST, HTTP],
   "server/ui": [STATE, JOBS],
   // Of HTTP, it uses only health and metrics. The server itself would fail the check for Node.js.
-  "embed": [STATE, REPLICA, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "machine", "client", "client/backup"],
+  "embed": [...NODE, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "machine", "client", "client/backup"],
   "sim": [...CONSENSUS, MACHINE, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
   "sim/model_checker": [...CONSENSUS, "machine", "sim"],
@@ -169,7 +174,7 @@ const PROCESS_CONTROL = /^(exit|exitCode|abort|kill|on|once|addListener|prependL
 
 /** `src/paxos/instance/learner.ts` is in layer `paxos/instance`, `src/cli/kv/put.ts` in `cli`. */
 export function layerOf(path: string): string {
-  if (path.startsWith(REPLICATED)) return STATE;
+  if (isReplicated(path)) return REPLICATED;
   const [group, part] = path.replace(/^src\//, "").split("/");
   return `${group}/${part}` in LAYERS ? `${group}/${part}` : group!;
 }

@@ -1,16 +1,36 @@
 // The chain, the strategies and the service know users' code only as a `Runtime`.
 
 const MACHINE = "src/node/machine/";
-const KEYED = `${MACHINE}keyed/`;
-/** Every replica applies this part of `node/machine`, so it follows the rules of `node/state`. */
-export const REPLICATED = `${MACHINE}replicated/`;
+const OLDER = `${MACHINE}older/`;
+/** The folders of the keyed runtime. What the runtimes share must not depend on them. */
+const KEYED = /^src\/node\/machine\/(keyed|actions|timers|indexes|deploys)\//;
+
+/**
+ * Returns whether a file is in the part of `node/machine` that every replica applies. That cannot use the node or a
+ * runtime. The `derived` indexes are a cache, but commands read them, so they follow the same rules.
+ */
+export function isReplicated(path: string): boolean {
+  return /^src\/node\/machine\/(\w+\/)?(replicated|derived)\//.test(path);
+}
+
+/** The only imports that lead into `older`, apart from those of the simulator. */
+const OLDER_ENTRANCES: Readonly<Record<string, RegExp>> = {
+  "replicated/older_kinds.ts": /^src\/node\/apply\/chain_state\.ts$/,
+  "older_runtime.ts": /^src\/node\/machine\/runtimes\.ts$/,
+  // A keyed machine can have `previous` too, so these three hooks are not in that runtime.
+  "version_upgrades.ts": /^src\/node\/machine\/deploys\/machine_versions\.ts$/,
+  "upgrade_output.ts": /^src\/node\/machine\/calls\/execution\.ts$/,
+  "unknown_names.ts": /^src\/node\/machine\/deploys\/call_routing\.ts$/,
+  // The dry run of `sim` saves and restores every machine as a whole.
+  "replicated/checkpoints.ts": /^src\/cli\/sim\/replica\.ts$/,
+};
 
 /** The files that may be imported from outside, and by whom. The simulator, which plants bugs, may import any. */
 const ENTRANCES: Readonly<Record<string, RegExp>> = {
   "runtime.ts": /^src\/node\/(replica|service|strategies)\//,
   "runtimes.ts": /^src\/node\/replica\/(internal_parts|part_classes)\.ts$/,
   // The released part `node.machines`, which negotiates versions and runs no code.
-  "versions/machine_versions.ts": /^src\/(node\/replica|server\/host)\//,
+  "deploys/machine_versions.ts": /^src\/(node\/replica|server\/host)\//,
   "calls/call_names.ts": /^src\/(server\/host|cli)\//,
   // A node without peers starts only once it has migrated.
   "keyed/keyed_runtime.ts": /^src\/embed\//,
@@ -32,15 +52,18 @@ const RUNTIME_ONLY = /^(policyOf|DATA_VERSION|DEFERS_COMMANDS|DEFERS_UPGRADE|CHA
 const HIDDEN_FROM_STRATEGIES = /^(timer|outputs|machine|createMachine|runWithin)$/;
 
 function isBesideRuntime(path: string): boolean {
-  return /^src\/node\/(?!machine\/|state\/)/.test(path);
+  return /^src\/node\/(?!machine\/|state\/|apply\/)/.test(path);
 }
 
 /** Returns the violation, or `null` for a permitted import; `undefined` if the rules of the layers decide. */
 export function checkMachineImport(path: string, target: string): string | null | undefined {
-  if (!target.startsWith(MACHINE) || path.startsWith("src/sim/") || path.startsWith(REPLICATED)) return undefined;
-  if (target.startsWith(REPLICATED) && !isBesideRuntime(path)) return undefined;
+  if (!target.startsWith(MACHINE) || path.startsWith("src/sim/")) return undefined;
+  if (target.startsWith(OLDER) && !path.startsWith(OLDER)) {
+    return OLDER_ENTRANCES[target.slice(OLDER.length)]?.test(path) ? null : `it imports ${target}: use OlderKinds`;
+  }
+  if (isReplicated(path) || (isReplicated(target) && !isBesideRuntime(path))) return undefined;
   const isAllowed = path.startsWith(MACHINE)
-    ? !target.startsWith(KEYED) || path.startsWith(KEYED) || path === `${MACHINE}runtimes.ts`
+    ? !KEYED.test(target) || KEYED.test(path) || /machine\/runtime(s|_node)\.ts$/.test(path)
     : ENTRANCES[target.slice(MACHINE.length)]?.test(path);
   return isAllowed ? null : `it imports ${target}: use the Runtime`;
 }

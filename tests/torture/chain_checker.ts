@@ -1,5 +1,5 @@
 // Checks agreement and exactly-once application from the nodes' logs and the clients' outcomes.
-import { ChainState } from "../../src/node/state/chain_state.ts";
+import { ChainState } from "../../src/node/apply/chain_state.ts";
 import type { Entry, Update } from "../../src/node/state/entry.ts";
 import { Members } from "../../src/node/state/members.ts";
 import type { NodeState } from "../../src/node/replica/node_state.ts";

@@ -7,7 +7,7 @@ import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
 import { type DatagramSocket, receiveAll } from "../../system/net/datagram_socket.ts";
 import { StateStore } from "../../system/storage/state_store.ts";
 import { decodeDatagram, encodePeerMessage, encodeResponses } from "../../node/wire/datagram.ts";
-import { ChainState } from "../../node/state/chain_state.ts";
+import { ChainState } from "../../node/apply/chain_state.ts";
 import { Members } from "../../node/state/members.ts";
 
 /** Each level includes the guarantees of the previous ones. `fair` adds the complete state file. */

@@ -1,14 +1,8 @@
 // Says how to change a key that belongs to a state machine.
-import { ACTION_PREFIX, QUEUE_PREFIX } from "../../node/machine/replicated/actions/rows.ts";
-import { MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
-import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
-import {
-  ALL_TIMERS,
-  DROPPED_KEY,
-  FAILED_PREFIX,
-  KEPT_PREFIX,
-  TIMER_PREFIX,
-} from "../../node/machine/replicated/timer_rows.ts";
+import { ACTION_PREFIX, QUEUE_PREFIX } from "../../node/machine/actions/replicated/rows.ts";
+import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../../node/state/machine_keys.ts";
+import { isRecurrenceKey } from "../../node/machine/timers/replicated/recurrences.ts";
+import { ALL_TIMERS, DROPPED_KEY, KEPT_PREFIX } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { quoted } from "../../system/platform/shell.ts";
 
 const cancel = (selection: object): string => `paxos propose ${quoted(JSON.stringify([".timers.cancel", selection]))}`;

@@ -1,8 +1,8 @@
 // `kv put --repair` and `kv del --repair`, which send a keyed machine's built-in command.
 import type { CallOptions, PaxosClient } from "../../client/client.ts";
 import { tryParse } from "../../node/state/json.ts";
-import { REPAIR } from "../../node/machine/replicated/built_ins.ts";
-import { MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
+import { REPAIR } from "../../node/machine/replicated/repair.ts";
+import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";

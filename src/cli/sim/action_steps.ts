@@ -1,6 +1,6 @@
 // The steps of a dry run that finish some due actions.
 import { Random } from "../../machine/random.ts";
-import type { ClaimAnswer } from "../../node/state/actions.ts";
+import type { ClaimAnswer } from "../../node/machine/actions/replicated/worker_protocol.ts";
 import { fromJson } from "../../node/state/json.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { actionSamples } from "../../sim/storms/action_samples.ts";

@@ -1,11 +1,11 @@
 // Finds results that a caller would not get as they were returned, because they travel as JSON.
 import { findNonJson } from "../../machine/keyed/plain_json.ts";
-import { tryParse } from "../../node/state/json.ts";
 import { markOf } from "../../node/state/refusals.ts";
-import type { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { runWithin } from "../../system/platform/run_within.ts";
+import type { Replica } from "./replica.ts";
+import { Call } from "../../node/state/calls.ts";
 
 const MAX_GUESSES = 30;
 /** The time for all guesses of one query. A guessed argument may cause an endless loop. */
@@ -26,9 +26,9 @@ export class AlteredResults {
   }
 
   /** `sample` makes no queries, so each is tried without an argument, and with parts of the latest commands' ones. */
-  tryQueries(runner: MachineRunner, names: readonly string[], commands: readonly string[], place: CommandPlace): void {
+  tryQueries(replica: Replica, names: readonly string[], commands: readonly string[], place: CommandPlace): void {
     const parts = commands.slice(-MAX_GUESSES).flatMap((command) => {
-      const argument = Object(tryParse(command))[1] ?? null;
+      const argument = new Call("command", command).argument ?? null;
       return argument instanceof Object ? [argument, ...Object.values(argument)] : [argument];
     });
     const guesses = [[], ...[...new Set([1, ...parts])].slice(0, MAX_GUESSES).map((part) => [part])];
@@ -37,7 +37,7 @@ export class AlteredResults {
       runWithin(GUESSING_MS, () => {
         for (const guess of guesses) {
           try {
-            runner.read(JSON.stringify([name, ...guess]), { ...place, onResult });
+            replica.read(JSON.stringify([name, ...guess]), { ...place, onResult });
           } catch (error) {
             this.check(`a Refusal of the query ${name}`, markOf(error).original, true);
           }

@@ -1,7 +1,6 @@
 // In a deploy of a file with `calls`, the samples of both files stand for bound clients.
-import { namesIn } from "../../node/machine/calls/call_names.ts";
 import { programOf } from "../../node/machine/replicated/program.ts";
-import { bind } from "../../node/state/calls.ts";
+import { bind, Call } from "../../node/state/calls.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 
@@ -12,6 +11,6 @@ export function sampleInDeploy(machine: StateMachine, newest: StateMachine): Tes
   const sinceOf = (name: string) => programOf(machine)!.calls?.unchangedSince("commands", name, version) ?? version;
   return (...given) => {
     const call = sample(...given);
-    return bind(call, { since: Math.max(1, ...namesIn(call).map(sinceOf)), version });
+    return bind(call, { since: Math.max(1, ...new Call("command", call).names.map(sinceOf)), version });
   };
 }

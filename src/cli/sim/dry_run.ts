@@ -3,7 +3,6 @@ import { formatCommand } from "../../node/state/entry_text.ts";
 import { Random } from "../../machine/random.ts";
 import { excerpt } from "../../node/protocol/describe_messages.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
-import { unbind } from "../../node/state/calls.ts";
 import { actionSamples } from "../../sim/storms/action_samples.ts";
 import type { View } from "../../sim/storms/machine_view.ts";
 import { WORKERS } from "./action_steps.ts";
@@ -12,9 +11,11 @@ import { sampleInDeploy } from "./bound_samples.ts";
 import type { Diagnosis, Failure } from "./diagnosis.ts";
 import type { FailedWrites } from "./failed_writes.ts";
 import { definitionOf } from "./machine_definition.ts";
-import { MIN_ROUND, PAUSES, ReplicaPair, UPGRADE, UPGRADE_RULE, upgraded } from "./replica_pair.ts";
+import { MIN_ROUND, PAUSES, ReplicaPair, UPGRADE, UPGRADE_RULE } from "./replica_pair.ts";
+import { upgraded } from "./replica.ts";
 import { newTally, type Tally } from "./tallies.ts";
 import { resetTimeLimit } from "./time_limit.ts";
+import { Call } from "../../node/state/calls.ts";
 
 export type { Failure };
 
@@ -44,10 +45,10 @@ export function dryRun(
   const definition = definitionOf(createMachine());
   const random = new Random(1, 6);
   const tallies = new Map<string, Tally>(Object.keys(definition?.commands ?? {}).map((name) => [name, newTally()]));
-  const runner = upgraded(createMachine());
-  if (runner.upgradeFailure !== null) {
+  const replica = upgraded(createMachine());
+  if (replica.runner.upgradeFailure !== null) {
     const why = `upgrade(old) ${UPGRADE_RULE}`;
-    return { mistake: { commands: [UPGRADE], what: runner.upgradeFailure, why }, isGuessed: false, tallies };
+    return { mistake: { commands: [UPGRADE], what: replica.runner.upgradeFailure, why }, isGuessed: false, tallies };
   }
   const createPair = (): ReplicaPair => new ReplicaPair(createMachine, createDeployed, altered, writes);
   const deployed = createDeployed && definitionOf(createDeployed());
@@ -62,7 +63,7 @@ export function dryRun(
     let oldView: View | undefined;
     while ((pair.count < length && !pair.isLarge) || (deployed && pair.isOld)) {
       const isGuessed = definition === null ? round === ROUNDS.length - 1 : !definition.hasSample;
-      if (runner.isKeyed() && random.chance(0.3)) {
+      if (replica.runner.isKeyed() && random.chance(0.3)) {
         commands.push(random.pick(interludes));
         const mistake = pair.run(commands.at(-1)!, tallies);
         if (mistake !== null) return { mistake: shrink(createPair, commands, mistake), isGuessed, tallies };
@@ -116,6 +117,6 @@ function firstFailure(createPair: () => ReplicaPair, commands: readonly string[]
 export function failureLines({ commands, what, why }: Failure): string[] {
   const words = commands.map((command) => excerpt(formatCommand(command), 100));
   const last = words.pop()!;
-  const hint = commands.some((command) => unbind(command)[1] !== null) ? [OLD_CALL_HINT] : [];
+  const hint = commands.some((command) => new Call("command", command).binding !== null) ? [OLD_CALL_HINT] : [];
   return [...words.map((text) => `  ${text}`), `  ${last}    ${excerpt(what, 300)}`, `${why}.`, ...hint];
 }

@@ -2,7 +2,8 @@
 import { encodeKey } from "../../machine/keyed/key_encoding.ts";
 import { toJson } from "../../machine/keyed/plain_json.ts";
 import type { Key } from "../../machine/machine.ts";
-import { MACHINE_PREFIX, programOf } from "../../node/machine/replicated/program.ts";
+import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
+import { programOf } from "../../node/machine/replicated/program.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";

@@ -1,7 +1,7 @@
 // Finds commands that change a value of a collection and do not store it afterwards.
 import { type Collection, defineMachine, type Key, type Moment, type Timers } from "../../machine/machine.ts";
 import type { KeyedFunctions } from "../../machine/keyed/keyed_machine.ts";
-import { timersArgument } from "../../machine/timers_argument.ts";
+import { timersArgument } from "../../machine/timers/timers_argument.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { formatPlace, userFrame } from "../../server/user_code/user_sources.ts";
 import { FailedWrites } from "./failed_writes.ts";

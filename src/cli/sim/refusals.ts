@@ -1,8 +1,8 @@
 // Tells the refusals that are bugs from the deliberate ones.
 import { RETURNED_PROMISE } from "../../machine/handlers.ts";
-import { unbind } from "../../node/state/calls.ts";
 import { markOf } from "../../node/state/refusals.ts";
 import type { Replica } from "./replica.ts";
+import { Call } from "../../node/state/calls.ts";
 
 const ASYNC_RULE = "Remove async and await: do the waiting in the client, and pass the result as the argument";
 const TIMER_RULE = "A timer has no client to refuse, so it stays for an operator: return instead, or cancel the timer";
@@ -21,10 +21,13 @@ export function accidentalRefusal(
   { response, mistakes: [fault] }: Readonly<{ response: string; mistakes: readonly string[] }>,
   hasSample: boolean,
 ): Readonly<{ what: string; why: string; failsForAnyArgument?: true }> | null {
-  if (Object(replica.thrown).code === RETURNED_PROMISE && replica.isKeyed()) {
+  if (Object(replica.runner.thrown).code === RETURNED_PROMISE && replica.runner.isKeyed()) {
     return { what: response, why: ASYNC_RULE, failsForAnyArgument: true };
   }
-  if (unbind(command)[1] !== null && (fault !== undefined || markOf(replica.thrown).code === "machine_failed")) {
+  if (
+    new Call("command", command).binding !== null &&
+    (fault !== undefined || markOf(replica.runner.thrown).code === "machine_failed")
+  ) {
     return { what: fault ?? response, why: OLD_CALL_RULE };
   }
   if (fault === undefined || !hasSample) return null;

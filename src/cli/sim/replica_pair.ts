@@ -1,14 +1,13 @@
 import { formatCommand } from "../../node/state/entry_text.ts";
-import { DUE } from "../../machine/due.ts";
+import { DUE } from "../../machine/timers/due.ts";
 import type { Versions } from "../../machine/versions.ts";
-import { runUpkeep } from "../../machine/migrations/migrate.ts";
+import { runMaintenance } from "../../machine/migrations/migrate.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { describeItems, type MachineView, machineView, type View } from "../../sim/storms/machine_view.ts";
 import { type Outcome, runWorker, WORKERS } from "./action_steps.ts";
 import type { Update } from "../../node/state/entry.ts";
-import type { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
 import { markOf, OVERLONG_ADVICE } from "../../node/state/refusals.ts";
-import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/state/rules.ts";
+import type { Rules } from "../../node/state/rules.ts";
 import { type Applied, PLACE, type StateMachine } from "../../node/state/state_machine.ts";
 import { APPLIED } from "../../node/state/store/transactions.ts";
 import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
@@ -19,17 +18,16 @@ import { type Diagnosis, divergenceAdvice } from "./diagnosis.ts";
 import { FailedWrites } from "./failed_writes.ts";
 import { indexFunctionCheck, OLD_ITEM_RULE } from "./index_functions.ts";
 import { accidentalRefusal, timerRule } from "./refusals.ts";
-import { Replica } from "./replica.ts";
+import { NO_RESTORE, Replica, upgraded } from "./replica.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
 import { bulkLimitMs, endsInTime } from "./time_limit.ts";
 import { fromJson } from "../../node/state/json.ts";
+import { Call } from "../../node/state/calls.ts";
 
 /** The number of commands in a short round. */
 export const MIN_ROUND = 20;
 /** How often a command is repeated on one state, to find out whether it is random. */
 const REPETITIONS = 20;
-/** Disables the runner's own restore, so that only the second replica's state round-trips through JSON. */
-const NO_RESTORE: Rules = { ...rulesOf(NEWEST_VERSION), restoresState: false };
 const UNLIMITED: Rules = { ...NO_RESTORE, maxStateBytes: Infinity };
 /** A keyed machine's round ends at this size, because each step compares whole states. */
 const MAX_KEYED_BYTES = 50_000;
@@ -43,15 +41,7 @@ export const PAUSES: ReadonlyMap<string, number> = new Map<string, number>(
     .flatMap(([unit, ms]) => [1, 5, 50].map((count) => [`(${count} ${unit} later)`, count * ms] as const)),
 );
 
-/** Applies every upgrade in order, as a new cluster does. Those of a keyed machine are steps of each round instead. */
-export function upgraded(machine: StateMachine): MachineRunner {
-  const runner = new Replica(machine);
-  if (runner.isKeyed()) return runner;
-  while (runner.version < runner.identity.newest && runner.upgradeFailure === null) runner.upgrade(NO_RESTORE);
-  return runner;
-}
-
-type Call = Pick<Update, "value" | "timer">;
+type Step = Pick<Update, "value" | "timer">;
 
 /** Two replicas of a state machine. The second is restored from JSON before each command, as after a restart. */
 export class ReplicaPair {
@@ -60,8 +50,8 @@ export class ReplicaPair {
   /** Creates the running build. */
   #create: () => StateMachine;
   #view: MachineView;
-  #first: MachineRunner;
-  #second: MachineRunner;
+  #first: Replica;
+  #second: Replica;
   #count = 0;
   #lastOutcome: Outcome = { response: "", refusal: null };
   #now = 1_700_000_000_000;
@@ -84,15 +74,16 @@ export class ReplicaPair {
   }
 
   get view(): View {
-    return this.#view(this.#second.save(NO_RESTORE), this.#second.version)!;
+    return this.#view(this.#second.save(NO_RESTORE), this.#second.runner.version)!;
   }
 
   get isOld(): boolean {
-    return this.#create !== this.createMachine || this.#first.version < this.#first.identity.newest;
+    return this.#create !== this.createMachine || this.#first.runner.version < this.#first.runner.identity.newest;
   }
 
   get isLarge(): boolean {
-    return !this.isOld && this.#first.isKeyed() && this.#first.bytes > MAX_KEYED_BYTES && this.#count >= MIN_ROUND;
+    return !this.isOld && this.#first.runner.isKeyed() && this.#first.bytes > MAX_KEYED_BYTES &&
+      this.#count >= MIN_ROUND;
   }
 
   /** Returns whether the deployed build has had its half of a round of this length. */
@@ -116,7 +107,7 @@ export class ReplicaPair {
 
   #runTimers(tallies: Map<string, Tally>): Diagnosis | null {
     for (;;) {
-      const [timer] = (this.#first.machine as Partial<Versions>)[DUE]?.(this.#now) ?? [];
+      const [timer] = (this.#first.runner.machine as Partial<Versions>)[DUE]?.(this.#now) ?? [];
       if (timer === undefined) return null;
       const failure = this.#step(timer, tallies);
       if (failure !== null) return { ...failure, what: `the timer ${formatCommand(timer.value!)}: ${failure.what}` };
@@ -132,12 +123,12 @@ export class ReplicaPair {
   tryQueries(commands: readonly string[]): void {
     const names = Object.keys(this.#definition?.queries ?? {});
     if (this.isOld || names.length === 0) return;
-    const copy = this.#restarted(JSON.stringify(this.#second.save(NO_RESTORE)), this.#second.version);
+    const copy = this.#restarted(JSON.stringify(this.#second.save(NO_RESTORE)), this.#second.runner.version);
     this.altered?.tryQueries(copy, names, commands, { instanceNumber: this.#count + 1, position: 0, now: this.#now });
   }
 
   /** Nobody gets the result of a timer. */
-  #checkResult({ timer }: Call, subject: string, value: unknown): void {
+  #checkResult({ timer }: Step, subject: string, value: unknown): void {
     if (timer === undefined && !this.isOld) this.altered?.check(subject, value, !this.#definition?.hasSample);
   }
 
@@ -148,7 +139,7 @@ export class ReplicaPair {
     machine[PLACE] = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
     try {
       const limitMs = bulkLimitMs(machine);
-      if (!endsInTime(limitMs, () => runUpkeep(machine))) throw new Error(`it was stopped after ${limitMs} ms`);
+      if (!endsInTime(limitMs, () => runMaintenance(machine))) throw new Error(`it was stopped after ${limitMs} ms`);
     } catch (error) {
       const ofIndex = this.#checkIndexes(JSON.stringify(machine.save()), OLD_ITEM_RULE);
       return { what: (error as Error).message, why: DEPLOY_RULE, ...ofIndex, failsForAnyArgument: true };
@@ -163,19 +154,19 @@ export class ReplicaPair {
   }
 
   #restarted(state: string, version: number): Replica {
-    const runner = new Replica(this.#create());
-    runner.restore(fromJson(state), version);
-    return runner;
+    const replica = new Replica(this.#create());
+    replica.restore(fromJson(state), version);
+    return replica;
   }
 
-  #step(call: Call, tallies: Map<string, Tally>): Diagnosis | null {
+  #step(call: Step, tallies: Map<string, Tally>): Diagnosis | null {
     this.#nondeterministicCalls.clear();
     const command = call.value!;
     const before = JSON.stringify(this.#second.save(NO_RESTORE));
-    const { version } = this.#first;
+    const { version } = this.#first.runner;
     const restarted = this.#second = this.#restarted(before, version);
     const wasOld = this.isOld;
-    const policy = restarted.policyOf(command === UPGRADE && wasOld ? version + 1 : version);
+    const policy = restarted.runner.policyOf(command === UPGRADE && wasOld ? version + 1 : version);
     // A command that runs only on the proposer may use any clock or random source, so both replicas get the same
     // readings from them.
     const limitMs = policy?.everyNode === false ? policy.timeLimitMs : null;
@@ -195,16 +186,18 @@ export class ReplicaPair {
       if (!differs(this.#apply(this.#restarted(before, version), call, 1, limitMs))) continue;
       // The output varies even without a restore, as with node:crypto. That is no bug, because replicas apply whatever
       // the proposer's output is.
-      this.#first.restore(fromJson(other.state), restarted.version);
+      this.#first.restore(fromJson(other.state), restarted.runner.version);
       one = other;
       Object.assign(tallyOf(tallies, command) ?? {}, { varies: true });
     }
     this.#count++;
     this.#lastOutcome = other;
-    if (!restarted.isKeyed()) this.#now += 1_000;
-    if (restarted.upgradeFailure !== null) return { what: restarted.upgradeFailure, why: `upgrade ${UPGRADE_RULE}` };
+    if (!restarted.runner.isKeyed()) this.#now += 1_000;
+    if (restarted.runner.upgradeFailure !== null) {
+      return { what: restarted.runner.upgradeFailure, why: `upgrade ${UPGRADE_RULE}` };
+    }
     if (!wasOld) count(tallies, command, other.refusal, before !== other.state);
-    const where = this.#nondeterministicCalls.size > 0 || restarted.isKeyed()
+    const where = this.#nondeterministicCalls.size > 0 || restarted.runner.isKeyed()
       ? "on another node"
       : "once the state was saved and restored";
     const [cause] = this.#nondeterministicCalls.values();
@@ -217,42 +210,42 @@ export class ReplicaPair {
       return { what: `leaves ${mine}, but ${theirs} ${where}`, why: this.#divergenceAdvice, cause };
     }
     if (this.isOld) return null;
-    const subject = this.#definition === null ? "a Refusal" : `a Refusal of ${nameOf(command)}`;
-    this.#checkResult(call, subject, markOf(restarted.thrown).original);
+    const subject = this.#definition === null ? "a Refusal" : `a Refusal of ${nameOf(new Call("command", command))}`;
+    this.#checkResult(call, subject, markOf(restarted.runner.thrown).original);
     if (call.timer !== undefined && other.refusal !== null) {
       return ofWrite ?? { what: other.response, why: timerRule(other.state !== before) };
     }
     // The command may have caught the error of `set`, and thrown another.
-    const ofSet = String(ofWrite?.cause) === String(restarted.thrown) ? ofWrite : null;
+    const ofSet = String(ofWrite?.cause) === String(restarted.runner.thrown) ? ofWrite : null;
     const hasSample = this.#definition?.hasSample ?? false;
     const accident = accidentalRefusal(command, restarted, other, hasSample);
     if (accident !== null) return { ...accident, ...ofSet };
-    if (ofSet !== null && hasSample) this.writes.refusals.getOrInsert(nameOf(command), ofSet);
+    if (ofSet !== null && hasSample) this.writes.refusals.getOrInsert(nameOf(new Call("command", command)), ofSet);
     return this.#checkState(other.state);
   }
 
   /** Returns `null` if the call has exceeded the limit. */
-  #apply(runner: MachineRunner, call: Call, node: number, limitMs: number | null) {
+  #apply(replica: Replica, call: Step, node: number, limitMs: number | null) {
     const onResult = (name: string, result: unknown) => this.#checkResult(call, `the result of ${name}`, result);
     const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now, onResult };
     const calls = this.#nondeterministicCalls;
     this.writes.unfinished = null;
     return withStubbedGlobals(2 * this.#count + node, (what) => calls.has(what) || calls.set(what, new Error()), () => {
-      const upgrades = call.value === UPGRADE && runner.version < runner.identity.newest;
-      if (upgrades) Object.assign(runner.machine, { [PLACE]: place });
+      const upgrades = call.value === UPGRADE && replica.runner.version < replica.runner.identity.newest;
+      if (upgrades) Object.assign(replica.runner.machine, { [PLACE]: place });
       let outcome: Applied = APPLIED;
-      const run = () => upgrades ? runner.upgrade(UNLIMITED) : outcome = runner.apply(call, place, NO_RESTORE);
+      const run = () => upgrades ? replica.upgrade(UNLIMITED) : outcome = replica.apply(call, place, NO_RESTORE);
       if (limitMs === null) run();
       else if (!endsInTime(limitMs, run)) return null;
       const { applied, result } = outcome;
-      const stateError = runner.keep(runner.isKeyed(runner.version) ? UNLIMITED : NO_RESTORE);
-      if (stateError !== null) runner.drop();
+      const stateError = replica.keep(replica.runner.isKeyed(replica.runner.version) ? UNLIMITED : NO_RESTORE);
+      if (stateError !== null) replica.drop();
       const response = stateError?.text ?? (applied ? result ?? "nothing" : `refused: ${result}`);
-      const mistakes = runner.takeMistakes();
+      const mistakes = replica.runner.takeMistakes();
       return {
         response,
         refusal: stateError?.text ?? (applied ? null : String(result)),
-        state: JSON.stringify(runner.save(NO_RESTORE)),
+        state: JSON.stringify(replica.save(NO_RESTORE)),
         mistakes,
       };
     });
@@ -262,7 +255,7 @@ export class ReplicaPair {
   #checkState(state: string): Diagnosis | null {
     const place = this.#count + 1;
     // Skip a keyed machine's queries, which get read-only collections and so cannot change the state.
-    for (const key of this.#first.isKeyed() ? [] : ["", ...Object.keys(this.#definition?.queries ?? {})]) {
+    for (const key of this.#first.runner.isKeyed() ? [] : ["", ...Object.keys(this.#definition?.queries ?? {})]) {
       // Ignore errors, because the query may need an argument.
       ignoreErrors(() => this.#first.read(key, { instanceNumber: place, position: 0, now: 0 }));
       if (JSON.stringify(this.#first.save(NO_RESTORE)) === state) continue;
@@ -286,10 +279,14 @@ export class ReplicaPair {
   }
 
   #describe(state: string): string {
-    return this.#first.isKeyed(this.#first.version) ? describeItems(fromJson(state)) : state;
+    return this.#first.runner.isKeyed(this.#first.runner.version) ? describeItems(fromJson(state)) : state;
   }
 
   get #divergenceAdvice(): string {
-    return divergenceAdvice([...this.#nondeterministicCalls.keys()], this.#first.isKeyed(), this.#definition === null);
+    return divergenceAdvice(
+      [...this.#nondeterministicCalls.keys()],
+      this.#first.runner.isKeyed(),
+      this.#definition === null,
+    );
   }
 }

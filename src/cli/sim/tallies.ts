@@ -1,5 +1,4 @@
-import { namesIn } from "../../node/machine/calls/call_names.ts";
-import { unbind } from "../../node/state/calls.ts";
+import { Call } from "../../node/state/calls.ts";
 
 export interface Tally {
   chosen: number;
@@ -17,8 +16,7 @@ export function newTally(): Tally {
 
 /** The calls of an earlier version get their own tally, such as `buy@1`. */
 export function tallyOf(tallies: Map<string, Tally>, command: string): Tally | undefined {
-  const [name = ""] = namesIn(command);
-  const [, binding] = unbind(command);
+  const { name, binding } = new Call("command", command);
   return binding === null ? tallies.get(name) : tallies.getOrInsertComputed(`${name}@${binding.version}`, newTally);
 }
 

@@ -2,7 +2,7 @@ import { ReportedError, UsageError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { newSecret } from "../../system/security/secret.ts";
 import type { Token } from "../../system/security/token.ts";
-import { MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
+import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import { formatBytes } from "../../node/state/byte_sizes.ts";
 import type { Draft } from "../../node/state/draft.ts";
 import { type Given, integerInRange, refuseGarbled } from "../shared/arguments.ts";
@@ -14,7 +14,7 @@ import { group } from "../shared/group.ts";
 import { asTyped } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { editTokens } from "./edit.ts";
-import { ALL_TIMERS } from "../../node/machine/replicated/timer_rows.ts";
+import { ALL_TIMERS } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { hashOf, NAME_ADVICE, parseTokens, readTokensText, TOKEN_NAME, type TokenEntry } from "./token_file.ts";
 import { applicationWriter } from "./application_files.ts";
 

@@ -2,7 +2,7 @@
 import type { WorkOptions } from "./types.ts";
 import { ActionWorker, type Calls } from "./worker.ts";
 import type { Handler } from "./attempt.ts";
-import { isActionName } from "../../node/machine/replicated/actions/rows.ts";
+import { isActionName } from "../../node/machine/actions/replicated/rows.ts";
 
 const OPTIONS: Readonly<Record<string, readonly [expected: string, isValid: (value: never) => boolean]>> = {
   concurrency: [

@@ -1,7 +1,12 @@
 // Runs the actions of one name.
 import { endAfterError } from "../../machine/actions/attempt_end.ts";
 import type { Attempt } from "../../machine/actions/definition.ts";
-import { type AttemptEnd, CLAIM_MS, type ClaimAnswer, MAX_ACTION_BATCH } from "../../node/state/actions.ts";
+import {
+  type AttemptEnd,
+  CLAIM_MS,
+  type ClaimAnswer,
+  MAX_ACTION_BATCH,
+} from "../../node/machine/actions/replicated/worker_protocol.ts";
 import { callHandler, endWithResult, type Handler, INTERRUPTED } from "./attempt.ts";
 import { ClaimKeeper, type Reply, RETRY_MS, type Send } from "./claim_keeper.ts";
 import { within } from "../../system/platform/within.ts";

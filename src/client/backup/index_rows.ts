@@ -1,6 +1,7 @@
 import type { Item, Items } from "./item.ts";
-import { LAYOUT_KEY, parseLayout, storesIndexes } from "../../node/machine/replicated/layout.ts";
-import { isIndexRow, withoutStoredIndexes } from "../../node/machine/replicated/index_rows.ts";
+import { LAYOUT_KEY } from "../../node/state/machine_keys.ts";
+import { parseLayout, storesIndexes } from "../../node/machine/deploys/replicated/layout.ts";
+import { isIndexRow, withoutStoredIndexes } from "../../node/machine/indexes/replicated/index_rows.ts";
 
 /** Leaves out the stored indexes of 0.7 if the nodes compute their own, or if the source's nodes were deleting them. */
 export function withoutUnusedIndexRows(source: Items, layoutText: string | undefined, derivesIndexes = false): Items {

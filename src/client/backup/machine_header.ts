@@ -1,17 +1,12 @@
 // The header of a keyed machine's items names the machine, unless a restore has closed it.
-import { headerOf, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
-import {
-  hindranceOf,
-  LAYOUT_KEY,
-  NO_LAYOUT,
-  parseClosedHeader,
-  parseLayout,
-} from "../../node/machine/replicated/layout.ts";
+import { headerOf } from "../../node/machine/replicated/program.ts";
+import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
+import { blockerOf, NO_LAYOUT, parseClosedHeader, parseLayout } from "../../node/machine/deploys/replicated/layout.ts";
 import type { RunningMachine } from "../../node/state/state_machine.ts";
 import { tryParse } from "../../node/state/json.ts";
 import type { Backup, Item, Items } from "./item.ts";
-import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
-import { DROPPED_KEY, FAILED_PREFIX } from "../../node/machine/replicated/timer_rows.ts";
+import { isRecurrenceKey } from "../../node/machine/timers/replicated/recurrences.ts";
+import { DROPPED_KEY } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { IDEMPOTENCY_PREFIX } from "../../node/machine/replicated/kept_answers.ts";
 
 /** Returns the first item under the machine's prefix. That is the header, if there is one. */
@@ -54,12 +49,12 @@ export function headerProblem({ backup_machine: name }: Backup["origin"], first:
 /** Returns why `user`, with this build, cannot take over data of the same or an earlier version, if so. */
 export function layoutProblem(
   user: string,
-  build: Parameters<typeof hindranceOf>[0] & { readonly derived?: boolean | undefined },
+  build: Parameters<typeof blockerOf>[0] & { readonly derived?: boolean | undefined },
   version: number,
   layoutText: string | undefined,
 ): string | null {
   const layout = parseLayout(layoutText);
   if (layoutText !== undefined && layout === NO_LAYOUT) return `its key ${LAYOUT_KEY} is damaged: use another backup`;
-  const found = hindranceOf(build, version, layout, build.derived);
+  const found = blockerOf(build, version, layout, build.derived);
   return found?.kind === "mistake" ? `${user} could not use it, because ${found.text}: ${found.next}` : null;
 }

@@ -6,7 +6,8 @@
 // header to have its ID, so a later restore stops an earlier one.
 import type { CallOptions, KvStep, KvWriteOutcome, PaxosClient } from "../client.ts";
 import { RESTORES } from "../calls/writes.ts";
-import { headerOf, MACHINE_PREFIX as key, TIMERS } from "../../node/machine/replicated/program.ts";
+import { headerOf, TIMERS } from "../../node/machine/replicated/program.ts";
+import { FAILED_PREFIX, MACHINE_PREFIX as key } from "../../node/state/machine_keys.ts";
 import { valueBytes } from "../../node/state/sizes.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import {
@@ -15,13 +16,13 @@ import {
   parseLayout,
   plainBuild,
   versionIn,
-} from "../../node/machine/replicated/layout.ts";
-import { timerOf } from "../../node/machine/replicated/timer_calls.ts";
-import { FAILED_PREFIX, withoutVersion } from "../../node/machine/replicated/timer_rows.ts";
+} from "../../node/machine/deploys/replicated/layout.ts";
+import { timerOf } from "../../node/machine/timers/replicated/timer_calls.ts";
+import { withoutVersion } from "../../node/machine/timers/replicated/timer_rows.ts";
 import type { Item, Items } from "./item.ts";
 import { headerProblem, isBookkeeping, isTiedToState, layoutProblem, machineOf } from "./machine_header.ts";
 import { orThrow, pairedWith, ReadError, type StoredItem } from "./store_contents.ts";
-import { isIndexRow } from "../../node/machine/replicated/index_rows.ts";
+import { isIndexRow } from "../../node/machine/indexes/replicated/index_rows.ts";
 import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
 import { isWorkKey, type RestoredWork, restoredWork } from "./restored_work.ts";
 

@@ -3,11 +3,11 @@
 // A backup does not record its time, but some rows show a time that the cluster had reached. Only what must have been
 // due by then is moved. A pending timer of the machine's own never is, because its time is part of the ID by which a
 // command cancels it. Kept answers stay too, because an early expiry could run a command twice.
-import { MAX_BACKOFF_MS, nextToken } from "../../node/machine/replicated/actions/lifecycle.ts";
-import { type Action, isRunning } from "../../node/machine/replicated/actions/rows.ts";
-import { nextMultiple, periodOf } from "../../node/machine/replicated/recurrences.ts";
-import { actionOfResult, paddedTime, TIME_DIGITS, timeOf } from "../../node/machine/replicated/timer_rows.ts";
-import { MAX_CLAIM_MS } from "../../node/state/actions.ts";
+import { MAX_BACKOFF_MS, nextToken } from "../../node/machine/actions/replicated/lifecycle.ts";
+import { type Action, isRunning } from "../../node/machine/actions/replicated/rows.ts";
+import { nextMultiple, periodOf } from "../../node/machine/timers/replicated/recurrences.ts";
+import { actionOfResult, paddedTime, TIME_DIGITS, timeOf } from "../../node/machine/timers/replicated/timer_rows.ts";
+import { MAX_CLAIM_MS } from "../../node/machine/actions/replicated/worker_protocol.ts";
 
 /** A smaller lead may be the error of this host's clock, and is soon over. */
 const MIN_LEAD_MS = 60_000;

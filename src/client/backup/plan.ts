@@ -16,8 +16,7 @@ import { hasOnlyElectionFlags, isFinishedJob, isHeld, namesHolder } from "./hold
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { firstOfMachine } from "./machine_header.ts";
 import type { MachineRestore } from "./machine_restore.ts";
-import { MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
-import { LAYOUT_KEY } from "../../node/machine/replicated/layout.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import { actionOf, isRunnable } from "./restored_work.ts";
 import { Spool } from "./spool.ts";
 import { StoredLists } from "./stored_lists.ts";

@@ -6,14 +6,9 @@ import {
   parseAction,
   QUEUE_PREFIX,
   RESULT_PREFIX,
-} from "../../node/machine/replicated/actions/rows.ts";
-import {
-  ALL_TIMERS,
-  FAILED_PREFIX,
-  KEPT_PREFIX,
-  RECURRING_PREFIX,
-  TIMER_PREFIX,
-} from "../../node/machine/replicated/timer_rows.ts";
+} from "../../node/machine/actions/replicated/rows.ts";
+import { ALL_TIMERS, KEPT_PREFIX, RECURRING_PREFIX } from "../../node/machine/timers/replicated/timer_rows.ts";
+import { FAILED_PREFIX, TIMER_PREFIX } from "../../node/state/machine_keys.ts";
 import { roughly } from "../../node/protocol/time_ahead.ts";
 import type { Item, Items } from "./item.ts";
 import { OldClock } from "./old_clock.ts";

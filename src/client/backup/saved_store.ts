@@ -1,7 +1,8 @@
 // Reads a whole backup into memory, for a machine without a cluster.
 import { statSync } from "node:fs";
-import { LAYOUT_KEY, plainBuild } from "../../node/machine/replicated/layout.ts";
-import { type Build, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
+import { plainBuild } from "../../node/machine/deploys/replicated/layout.ts";
+import type { Build } from "../../node/machine/replicated/program.ts";
 import type { RunningMachine } from "../../node/state/state_machine.ts";
 import { createRow, pickContent } from "../../node/state/store/row.ts";
 import { revisionAt, type Row } from "../../node/state/store/steps.ts";

@@ -1,7 +1,7 @@
 import type { Segment } from "../../node/replica/log/segment.ts";
 import { DEFAULT_SIZES } from "../../node/replica/sizes.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
-import { ChainState } from "../../node/state/chain_state.ts";
+import { ChainState } from "../../node/apply/chain_state.ts";
 import { type Cursor, OVERHEAD_BYTES } from "../../node/state/store/changes.ts";
 import {
   DEFAULT_QUOTA_BYTES,

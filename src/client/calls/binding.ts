@@ -4,7 +4,8 @@ import { within } from "../../system/platform/within.ts";
 import type { LocalNode } from "../api/local_node.ts";
 import { type CallChanges, unchangedSince } from "../../machine/migrations/call_changes.ts";
 import type { CallTable } from "../../node/machine/replicated/program.ts";
-import { bind, refusesBindings } from "../../node/state/calls.ts";
+import { bind } from "../../node/state/calls.ts";
+import { refusesBindings } from "../../node/state/rules.ts";
 
 /** How long a cluster that may have members of 0.7 is not asked again. */
 const RECHECK_MS = 5000;

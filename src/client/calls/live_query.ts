@@ -1,7 +1,6 @@
 // Live queries as streams. The client loads this module with the first of them.
 import { BRIEF_STATUS, type ClientResponse } from "../../node/protocol/requests.ts";
-import { tryParse } from "../../node/state/json.ts";
-import { isQuery, unbind } from "../../node/state/calls.ts";
+import { Call, isQuery } from "../../node/state/calls.ts";
 import { queryTooLong } from "../../node/state/limits.ts";
 import type { WatchOptions } from "../api/options.ts";
 import { WatchRefusedError } from "../api/outcomes.ts";
@@ -34,8 +33,7 @@ function failure(reason: string, details: Pick<WatchRefusedError, "kind" | "data
 
 /** Returns whether a key that looks like a query is one. The store allows such keys too, even beside a machine. */
 export async function namesQuery(router: Router, key: string, options: WatchOptions): Promise<boolean> {
-  const call = isQuery(key) && tryParse(unbind(key)[0]);
-  if (!Array.isArray(call) || call.length > 2) return false;
+  if (!isQuery(key) || !new Call("query", key).isSingle) return false;
   const { node, signal } = options;
   const judge = (value: ClientResponse) => ({ kind: "final", value }) as const;
   let status: ClientResponse | undefined;

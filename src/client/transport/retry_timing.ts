@@ -1,5 +1,6 @@
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
 import type { Pending } from "./link.ts";
+import { Call, isQuery } from "../../node/state/calls.ts";
 
 /**
  * Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has
@@ -54,7 +55,7 @@ export function isLiveQuery(request: Parameters<typeof isLongPoll>[0]): boolean 
 /** Returns the name of the query that a request runs, unless it is a long poll. */
 export function queryNameOf(request: ClientRequest): string | undefined {
   if (request.operation !== "get" || isLongPoll(request)) return undefined;
-  return /^\[\s*"([^"]*)/.exec(request.key ?? "")?.[1];
+  return isQuery(request.key ?? "") ? new Call("query", request.key!).name : undefined;
 }
 
 /** Smoothed latency and its variation for one kind of request. Source: RFC 6298, section 2. */

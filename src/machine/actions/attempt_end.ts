@@ -1,4 +1,4 @@
-import { type AttemptEnd, MAX_ACTION_ERROR } from "../../node/state/actions.ts";
+import { type AttemptEnd, MAX_ACTION_ERROR } from "../../node/machine/actions/replicated/worker_protocol.ts";
 import { explain } from "../../node/state/error_text.ts";
 import { markOf } from "../../node/state/refusals.ts";
 

@@ -4,8 +4,8 @@ import { type DeclaredActions, TIMERS } from "../../node/machine/replicated/prog
 import type { DeclaredBuild } from "../migrations/build.ts";
 import { RefusalError } from "../../node/state/refusals.ts";
 import { TimerCall } from "../migrations/timer_versions.ts";
-import { isClosedBy } from "../../node/machine/replicated/layout.ts";
-import { timerCall } from "../keyed/timers.ts";
+import { isClosedBy } from "../../node/machine/deploys/replicated/layout.ts";
+import { timerCall } from "../timers/timers.ts";
 import { unchangedSince } from "../migrations/call_changes.ts";
 
 export function declaredActions(catalog: Catalog, build: DeclaredBuild): DeclaredActions {

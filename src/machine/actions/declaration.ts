@@ -1,4 +1,4 @@
-import { isActionName } from "../../node/machine/replicated/actions/rows.ts";
+import { isActionName } from "../../node/machine/actions/replicated/rows.ts";
 import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
 import type { ActionDeclaration, ActionOptions } from "./definition.ts";
 

@@ -1,10 +1,10 @@
-import { nextToken } from "../../node/machine/replicated/actions/lifecycle.ts";
+import { nextToken } from "../../node/machine/actions/replicated/lifecycle.ts";
 import type { RetryPolicy } from "./declaration.ts";
 import { Random } from "../random.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
 import { fnv1a } from "../../node/state/hash.ts";
 import { fromJson } from "../../node/state/json.ts";
-import type { Action } from "../../node/machine/replicated/actions/rows.ts";
+import type { Action } from "../../node/machine/actions/replicated/rows.ts";
 
 const hex = (number: number, digits: number): string => (number % 16 ** digits).toString(16).padStart(digits, "0");
 

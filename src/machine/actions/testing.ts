@@ -1,4 +1,8 @@
-import { type AttemptEnd, type Claim, MAX_ACTION_BATCH } from "../../node/state/actions.ts";
+import {
+  type AttemptEnd,
+  type Claim,
+  MAX_ACTION_BATCH,
+} from "../../node/machine/actions/replicated/worker_protocol.ts";
 import type { Commands, Names, Queries } from "../definition.ts";
 import type { KeyedInstance, Schema } from "../keyed/definition.ts";
 import type { ActionArgument, ClaimedAction } from "./definition.ts";
@@ -7,7 +11,7 @@ import type { Versions } from "../versions.ts";
 import { applyOrThrow } from "../migrations/migrate.ts";
 import { endAfterError } from "./attempt_end.ts";
 import { programOf } from "../../node/machine/replicated/program.ts";
-import { resultKey, timerUpdate } from "../../node/machine/replicated/timer_rows.ts";
+import { resultKey, timerUpdate } from "../../node/machine/timers/replicated/timer_rows.ts";
 
 /**
  * Takes the due actions of a machine without a cluster, as a worker would. One that the test does not end is due again

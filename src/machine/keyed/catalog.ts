@@ -1,11 +1,11 @@
 import {
   isClosedBy,
   type Layout,
-  LAYOUT_KEY,
   parseLayout,
   stepsAhead,
   versionIn,
-} from "../../node/machine/replicated/layout.ts";
+} from "../../node/machine/deploys/replicated/layout.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import {
   CONVERSION_FAILED,
   type DeployRecord,
@@ -13,7 +13,6 @@ import {
   type IndexOutage,
   type IndexReader,
   type Keys,
-  MACHINE_PREFIX,
 } from "../../node/machine/replicated/program.ts";
 import { buildOf, type DeclaredBuild } from "../migrations/build.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
@@ -21,9 +20,9 @@ import { StoredCollection } from "./collection.ts";
 import { indexesOf } from "./declaration.ts";
 import type { KeyedDefinition, Schema } from "./definition.ts";
 import { Items } from "./items.ts";
-import { type DeclaredIndex, entryOf } from "./index_entry.ts";
-import { indexView } from "./indexes.ts";
-import { storedIndexesOf } from "../stored_indexes/rows.ts";
+import { type DeclaredIndex, entryOf } from "../indexes/index_entry.ts";
+import { indexView } from "../indexes/indexes.ts";
+import { storedIndexesOf } from "../indexes/stored/rows.ts";
 import { CallConversions } from "../migrations/call_conversions.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 

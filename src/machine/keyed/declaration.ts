@@ -1,6 +1,6 @@
 import { fnv1a } from "../../node/state/hash.ts";
 import type { Schema } from "./definition.ts";
-import type { DeclaredIndex } from "./index_entry.ts";
+import type { DeclaredIndex } from "../indexes/index_entry.ts";
 
 const INDEXES: unique symbol = Symbol.for("paxos.indexes") as never;
 const NAME = /^[a-zA-Z][\w-]*$/;

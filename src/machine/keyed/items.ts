@@ -1,4 +1,5 @@
-import { type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
+import type { Keys } from "../../node/machine/replicated/program.ts";
+import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 
 /** The rows of one collection. An item's `id` is its encoded key, and its `text` is JSON. */
 export class Items {

@@ -1,8 +1,8 @@
 import type { Update } from "../../node/state/entry.ts";
 import { CommandWriter } from "../../node/machine/replicated/command_writer.ts";
 import { headerOf, PROGRAM, type Program } from "../../node/machine/replicated/program.ts";
-import { isQuery } from "../../node/state/calls.ts";
-import { timersIn } from "../../node/machine/replicated/timer_rows.ts";
+import { Call, isQuery } from "../../node/state/calls.ts";
+import { timersIn } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { Workspace } from "../../node/machine/replicated/workspace.ts";
 import { DEFAULT_QUOTA_BYTES, MAX_KEYED_RESULT_BYTES } from "../../node/state/limits.ts";
 import { describeThrown, refusalOf } from "../../node/state/machine_errors.ts";
@@ -18,26 +18,29 @@ import { Contents } from "../../node/state/store/contents.ts";
 import { revisionAt, type Row } from "../../node/state/store/steps.ts";
 import { Store } from "../../node/state/store/store.ts";
 import { Handlers, momentAt, synchronous } from "../handlers.ts";
-import { timersArgument } from "../timers_argument.ts";
+import { timersArgument } from "../timers/timers_argument.ts";
 import { Page } from "../migrations/page.ts";
 import { Catalog } from "./catalog.ts";
 import { repair } from "./repair.ts";
 import type { KeyedDefinition, Schema, Timers } from "./definition.ts";
-import { timersOf } from "./timers.ts";
-import { periodsOf } from "./recurring.ts";
-import { dueWork, unavailable } from "../../node/machine/replicated/data_version.ts";
-import { migrationUpdate, recurrenceUpdate } from "../../node/machine/replicated/built_ins.ts";
-import { IndexLayer } from "../../node/machine/replicated/indexes/layer.ts";
-import { IndexOverlay } from "../../node/machine/replicated/indexes/overlay.ts";
-import { StoredIndexPage } from "../stored_indexes/page.ts";
-import { changedIndex } from "../stored_indexes/rows.ts";
-import { describeIndexFailure } from "../../node/machine/replicated/indexes/derived_index.ts";
-import { hasIndexRows } from "../../node/machine/replicated/index_rows.ts";
-import { isUpkeep, upkeepUpdate } from "../../node/machine/replicated/upkeep_updates.ts";
-import { storesIndexes } from "../../node/machine/replicated/layout.ts";
+import { timersOf } from "../timers/timers.ts";
+import { periodsOf } from "../timers/recurring.ts";
+import { dueWork, unavailable } from "../../node/machine/deploys/replicated/data_version.ts";
+import {
+  isMaintenance,
+  maintenanceUpdate,
+  migrationUpdate,
+} from "../../node/machine/replicated/maintenance_updates.ts";
+import { isRecurrenceKey, recurrenceUpdate } from "../../node/machine/timers/replicated/recurrences.ts";
+import { IndexLayer } from "../../node/machine/indexes/derived/layer.ts";
+import { IndexOverlay } from "../../node/machine/indexes/derived/overlay.ts";
+import { StoredIndexPage } from "../indexes/stored/page.ts";
+import { changedIndex } from "../indexes/stored/rows.ts";
+import { describeIndexFailure } from "../../node/machine/indexes/derived/derived_index.ts";
+import { hasIndexRows } from "../../node/machine/indexes/replicated/index_rows.ts";
+import { storesIndexes } from "../../node/machine/deploys/replicated/layout.ts";
 import { changesOlderTimers, TimerCall } from "../migrations/timer_versions.ts";
-import { declaredBuildId } from "../../node/machine/replicated/build_id.ts";
-import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
+import { declaredBuildId } from "../../node/machine/deploys/replicated/build_id.ts";
 import { unchangedSince } from "../migrations/call_changes.ts";
 import { tryParse } from "../../node/state/json.ts";
 import { declaredActions } from "../actions/conversions.ts";
@@ -163,17 +166,17 @@ export class KeyedMachine implements PlacedMachine {
   /** A page of a migration, or else the update that schedules the recurrences, comes first, whatever the time. */
   dueTimers(now: number): Update[] {
     const { build, buildId, readAtNode, recurring } = this[PROGRAM];
-    const data = this.#writer.dataVersion();
-    if (data.storesIndexes || hasIndexRows(this.#store.rows)) return [upkeepUpdate(".indexes.drop", null)];
-    if (data.hindrance?.kind === "other") return [upkeepUpdate(".migrate.handOver", buildId ?? null)];
+    const data = this.#writer.keyed.dataVersion();
+    if (data.storesIndexes || hasIndexRows(this.#store.rows)) return [maintenanceUpdate(".indexes.drop", null)];
+    if (data.blocker?.kind === "other") return [maintenanceUpdate(".migrate.handOver", buildId ?? null)];
     if (build !== undefined && dueWork(data) !== null) return [migrationUpdate(build.version)];
-    if (data.hindrance !== null) throw new Error(unavailable(data.hindrance).text);
-    this.#writer.indexes.finish();
-    for (const { definition, failure } of this.#writer.indexes.all) {
+    if (data.blocker !== null) throw new Error(unavailable(data.blocker).text);
+    this.#writer.keyed.indexes.finish();
+    for (const { definition, failure } of this.#writer.keyed.indexes.all) {
       if (failure !== null) throw new Error(describeIndexFailure(definition.name, failure));
     }
-    const upkeep = readAtNode ? null : recurrenceUpdate(this.#store.rows, recurring);
-    const due: Update[] = upkeep === null ? [] : [upkeep];
+    const maintenance = readAtNode ? null : recurrenceUpdate(this.#store.rows, recurring);
+    const due: Update[] = maintenance === null ? [] : [maintenance];
     for (const [at, update] of timersIn(this.#store.rows)) {
       if (at > now) break;
       due.push(update);
@@ -183,7 +186,7 @@ export class KeyedMachine implements PlacedMachine {
 
   apply(command: Command, instanceNumber: number): Applied {
     if (this[PROGRAM].readAtNode) throw new Error("a node runs this machine: send the command through a client");
-    if (!isUpkeep(command as Update)) this.#writer.indexes.finish();
+    if (!isMaintenance(command as Update)) this.#writer.keyed.indexes.finish();
     this.#store.beginEntry();
     const revision = revisionAt(instanceNumber, this[PLACE].position);
     const { code: _, ...outcome } = this.#writer.apply({ ...command, session: [0, "", 0] }, this[PLACE], revision);
@@ -192,18 +195,18 @@ export class KeyedMachine implements PlacedMachine {
 
   read(key: string): string | null {
     if (this[PROGRAM].readAtNode) return this[PROGRAM].readAtNode(key);
-    this.#writer.indexes.finish();
-    return isQuery(key) ? this.#writer.query(key, this[PLACE]) : this.#writer.row(key)?.[1] ?? null;
+    this.#writer.keyed.indexes.finish();
+    if (isQuery(key)) return this.#writer.keyed.query(new Call("query", key), this[PLACE]);
+    return this.#writer.row(key)?.[1] ?? null;
   }
 
   /** Returns the collections as a query gets them, but without a limit on what it reads. */
   openCollections(): Record<string, object> {
-    const { indexes } = this.#writer;
-    const { version, hindrance } = this.#writer.dataVersion();
-    if (hindrance !== null) throw new Error(unavailable(hindrance).text);
-    indexes.finish();
-    const keys = new Workspace(this.#store.rows, false, Infinity);
-    return this.catalog.open(keys.prepare(this.limits.rules, indexes, version));
+    const { keyed } = this.#writer;
+    const { blocker } = keyed.dataVersion();
+    if (blocker !== null) throw new Error(unavailable(blocker).text);
+    keyed.indexes.finish();
+    return this.catalog.open(keyed.open(false, Infinity));
   }
 
   save(): readonly Row[] {

@@ -1,16 +1,17 @@
 import { fromJson } from "../../node/state/json.ts";
-import { hindranceOf, isClosedBy, LAYOUT_KEY, storesIndexes, versionIn } from "../../node/machine/replicated/layout.ts";
-import { type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
+import { blockerOf, isClosedBy, storesIndexes, versionIn } from "../../node/machine/deploys/replicated/layout.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
+import type { Keys } from "../../node/machine/replicated/program.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import { invalidArgument, quote } from "../../node/state/refusals.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
-import { withUnfilled } from "../stored_indexes/plan.ts";
+import { withUnfilled } from "../indexes/stored/plan.ts";
 import type { Catalog } from "./catalog.ts";
 import { Items } from "./items.ts";
 import { decodeKey, encodeKey } from "./key_encoding.ts";
 import { toJson } from "./plain_json.ts";
-import { StoredIndexes } from "../stored_indexes/rows.ts";
-import { entryOf } from "./index_entry.ts";
+import { StoredIndexes } from "../indexes/stored/rows.ts";
+import { entryOf } from "../indexes/index_entry.ts";
 
 /** Replaces or deletes an item. The value has the shape of the stored one, so a halted migration still converts it. */
 export function repair(catalog: Catalog, keys: Keys, key: string, value: string | null): void {
@@ -35,7 +36,7 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
     );
   }
   const version = versionIn(keys.get(MACHINE_PREFIX)) ?? build.version;
-  if (hindranceOf(build, version, layout, stored === null) !== null || isClosedBy(layout.steps, name)) {
+  if (blockerOf(build, version, layout, stored === null) !== null || isClosedBy(layout.steps, name)) {
     // This build's index functions do not fit the item yet.
     const next = withUnfilled(layout, version, name);
     if (next.unfilled.length > 0) keys.set(LAYOUT_KEY, JSON.stringify(next));

@@ -1,7 +1,7 @@
 // Validates the `migrations` of a definition.
 import { type Build, type PlannedStep, TIMERS } from "../../node/machine/replicated/program.ts";
 import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
-import type { DeclaredIndex } from "../keyed/index_entry.ts";
+import type { DeclaredIndex } from "../indexes/index_entry.ts";
 import { changeIn, isNewName } from "./call_changes.ts";
 
 type Definition = KeyedDefinition<Schema, object, object>;

@@ -3,7 +3,7 @@
 // Revisions could not tell the two apart, because a restore changes them.
 import { machineFailure } from "../../node/state/refusals.ts";
 import { fromJson } from "../../node/state/json.ts";
-import { MARKER_PREFIX, type PendingStep } from "../../node/machine/replicated/layout.ts";
+import { MARKER_PREFIX, type PendingStep } from "../../node/machine/deploys/replicated/layout.ts";
 import type { Keys } from "../../node/machine/replicated/program.ts";
 import { keyError } from "../../node/state/limits.ts";
 import { isBefore } from "../../node/state/store/key_order.ts";

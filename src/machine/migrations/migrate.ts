@@ -1,14 +1,15 @@
-import { headerOf, MACHINE_PREFIX, programOf } from "../../node/machine/replicated/program.ts";
-import { TIME_DIGITS, TIMER_PREFIX, withVersion } from "../../node/machine/replicated/timer_rows.ts";
+import { headerOf, programOf } from "../../node/machine/replicated/program.ts";
+import { MACHINE_PREFIX, TIMER_PREFIX } from "../../node/state/machine_keys.ts";
+import { TIME_DIGITS, withVersion } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { PLACE, type StateMachine, VERSIONS } from "../../node/state/state_machine.ts";
 import type { Key, KeyedDefinition, Schema } from "../keyed/definition.ts";
 import { encodeKey } from "../keyed/key_encoding.ts";
 import { toJson } from "../keyed/plain_json.ts";
-import { DUE } from "../due.ts";
+import { DUE } from "../timers/due.ts";
 import type { Versions } from "../versions.ts";
 import type { Update } from "../../node/state/entry.ts";
 import { actionId, newAction } from "../actions/schedule.ts";
-import { addAction } from "../../node/machine/replicated/actions/rows.ts";
+import { addAction } from "../../node/machine/actions/replicated/rows.ts";
 import { policiesOf } from "../actions/declaration.ts";
 
 /** The data of an earlier version, for {@link migrate}. */
@@ -52,12 +53,12 @@ export function migrate<M extends StateMachine>(machine: M, { version, items = {
     );
   }
   machine.restore([...rows].map(([key, value]) => [key, value, 0]));
-  runUpkeep(versions);
+  runMaintenance(versions);
   return machine;
 }
 
 /** Runs what nodes propose by themselves: the pages of migrations, and the start of recurrences. */
-export function runUpkeep(machine: Versions): void {
+export function runMaintenance(machine: Versions): void {
   for (let [update] = machine[DUE](-Infinity); update !== undefined; [update] = machine[DUE](-Infinity)) {
     applyOrThrow(machine, update);
   }

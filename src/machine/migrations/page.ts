@@ -4,16 +4,16 @@ import {
   isClosedBy,
   isExclusive,
   type Layout,
-  LAYOUT_KEY,
   NO_LAYOUT,
   type PendingStep,
   stepsAhead,
   versionIn,
-} from "../../node/machine/replicated/layout.ts";
-import { headerOf, type Item, type Keys, MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
-import { isRecurrenceKey } from "../../node/machine/replicated/recurrences.ts";
-import { timerOf } from "../../node/machine/replicated/timer_calls.ts";
-import { ALL_TIMERS, withCall } from "../../node/machine/replicated/timer_rows.ts";
+} from "../../node/machine/deploys/replicated/layout.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
+import { headerOf, type Item, type Keys } from "../../node/machine/replicated/program.ts";
+import { isRecurrenceKey } from "../../node/machine/timers/replicated/recurrences.ts";
+import { timerOf } from "../../node/machine/timers/replicated/timer_calls.ts";
+import { ALL_TIMERS, withCall } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
 import type { Moment } from "../definition.ts";
@@ -24,10 +24,10 @@ import type { Timers } from "../keyed/definition.ts";
 import { Items } from "../keyed/items.ts";
 import { decodeKey } from "../keyed/key_encoding.ts";
 import { scanRange } from "../keyed/range.ts";
-import { timerCall, timersOf } from "../keyed/timers.ts";
+import { timerCall, timersOf } from "../timers/timers.ts";
 import type { DeclaredBuild, DeclaredStep } from "./build.ts";
 import { ConvertingItems, covers } from "./converting_items.ts";
-import { entryOf } from "../keyed/index_entry.ts";
+import { entryOf } from "../indexes/index_entry.ts";
 import { onlyUsed, withDeclaredUses } from "./uses.ts";
 import { convertedBy, TimerCall, withTimerVersions } from "./timer_versions.ts";
 

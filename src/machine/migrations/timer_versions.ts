@@ -5,7 +5,7 @@ import type { Call } from "../calls.ts";
 import { callAfter, type CallConversions, type ConversionPath, isConvertible } from "./call_conversions.ts";
 import type { DeployRecord, PlannedStep } from "../../node/machine/replicated/program.ts";
 import { changeIn } from "./call_changes.ts";
-import { RECORDED_VERSIONS } from "../../node/machine/replicated/deploy_record.ts";
+import { RECORDED_VERSIONS } from "../../node/machine/deploys/replicated/deploy_record.ts";
 import type { DeclaredBuild, DeclaredStep } from "./build.ts";
 import { synchronous } from "../handlers.ts";
 

@@ -2,7 +2,7 @@
 // command may already have read it half filled.
 import type { Timers } from "../keyed/definition.ts";
 import { type Build, TIMERS } from "../../node/machine/replicated/program.ts";
-import { isClosedBy, type PendingStep } from "../../node/machine/replicated/layout.ts";
+import { isClosedBy, type PendingStep } from "../../node/machine/deploys/replicated/layout.ts";
 
 /** Returns the collections and timers for a step. Those that it has not declared throw. */
 export function onlyUsed({ uses }: PendingStep, collections: object, timers: Timers): readonly [object, Timers] {

@@ -2,7 +2,7 @@
 // implementation, and "State machines" in architecture.md maps this folder.
 import type { Activity, CallType } from "../protocol/activity.ts";
 import type { Asker } from "../replica/pending_updates.ts";
-import type { Call } from "./calls/call_names.ts";
+import type { Call } from "../state/calls.ts";
 import type { CommandRun, Overlong } from "../protocol/messages.ts";
 import type { Diagnostic, ShortageCode, ShortageReport } from "../protocol/diagnostic.ts";
 import type { Entry, Update } from "../state/entry.ts";

@@ -1,11 +1,11 @@
 import type { ClusterTime } from "../replica/cluster_time.ts";
 import type { Context } from "../replica/context.ts";
-import type { DATA_VERSION, INDEXES } from "../state/chain_state.ts";
-import type { DataVersion } from "./replicated/data_version.ts";
+import type { DATA_VERSION, INDEXES } from "../apply/chain_state.ts";
+import type { DataVersion } from "./deploys/replicated/data_version.ts";
 import type { Heartbeats } from "../replica/peers/heartbeats.ts";
-import type { MachineVersions } from "./versions/machine_versions.ts";
+import type { MachineVersions } from "./deploys/machine_versions.ts";
 import type { Program } from "./replicated/program.ts";
-import type { DerivedIndexes } from "./replicated/indexes/derived_indexes.ts";
+import type { DerivedIndexes } from "./indexes/derived/derived_indexes.ts";
 
 /**
  * What a runtime may ask of its node.

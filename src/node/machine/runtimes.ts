@@ -1,10 +1,10 @@
 import { buildCallParts, type CallParts } from "./calls/base_runtime.ts";
-import { ClassicRuntime } from "./classic/classic_runtime.ts";
+import { OlderRuntime } from "./older/older_runtime.ts";
 import { Execution } from "./calls/execution.ts";
 import type { KeyedNode, RuntimeNode } from "./runtime_node.ts";
 import { KeyedRuntime } from "./keyed/keyed_runtime.ts";
 import { PLAIN_RUNTIME } from "./plain_runtime.ts";
-import { Rollout } from "./keyed/rollout.ts";
+import { Rollout } from "./deploys/rollout.ts";
 import type { Room } from "../replica/room/room.ts";
 import type { Runtime } from "./runtime.ts";
 import { Scheduler } from "./calls/scheduler.ts";
@@ -28,7 +28,7 @@ export function runtimeSelector(node: RuntimeNode, classes: typeof RUNTIME_CLASS
     const { runner } = node.state;
     if (node.options.createMachine === undefined && !runner.hasOwnState && !runner.wantsTime) return PLAIN_RUNTIME;
     calls ??= buildCallParts(node, classes, room);
-    if (runner.program === null) return classic ??= new ClassicRuntime(node, calls);
+    if (runner.program === null) return classic ??= new OlderRuntime(node, calls);
     return keyed ??= new KeyedRuntime(node as KeyedNode, calls, time, new classes.Rollout(node as KeyedNode));
   };
 }

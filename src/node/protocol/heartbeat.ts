@@ -136,3 +136,6 @@ export interface PeerProgress {
   /** A lower bound on the progress of that storage ID. */
   readonly progress: Progress;
 }
+
+/** The `runtime` of a node whose heartbeat names none. */
+export const DENO = "deno";

@@ -1,6 +1,6 @@
 // The messages between nodes, as plain data.
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";
-import type { Snapshot } from "../state/chain_state.ts";
+import type { Snapshot } from "../state/snapshot.ts";
 import type { Cursor, Digest, InstanceChanges, Page } from "../state/store/changes.ts";
 import type { Entry, Holder, Output, Update } from "../state/entry.ts";
 import type { BasePosition, Typed } from "../../paxos/chain/messages.ts";

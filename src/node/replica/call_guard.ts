@@ -1,7 +1,8 @@
 import type { Refusal } from "../state/refusals.ts";
+import type { Call } from "../state/calls.ts";
 
 /** A timer is a command. The call of a migration is `to version N`. An index has one call for each item. */
-export type CallKind = "command" | "query" | "migration" | "index";
+export type CallKind = Exclude<Call["kind"], "timer" | "maintenance">;
 
 /**
  * The host's record of the calls in which its process has died. It differs between nodes, so ask it only about code

@@ -1,5 +1,5 @@
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
-import type { Snapshot } from "../state/chain_state.ts";
+import type { Snapshot } from "../apply/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
 import type { LogState } from "./log/segment.ts";
 import type { PeerProgress } from "../protocol/messages.ts";

@@ -1,5 +1,5 @@
 import type { PaxosInstance } from "../../paxos/instance/instance.ts";
-import type { ChainState } from "../state/chain_state.ts";
+import type { ChainState } from "../apply/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Env, NodeOptions, Settings } from "./ports.ts";

@@ -13,7 +13,7 @@ import { QuorumCheck } from "./peers/quorum_check.ts";
 import { StateChecksums } from "./peers/state_checksums.ts";
 import { Donor } from "./transfer/donor.ts";
 import { Transfer } from "./transfer/transfer.ts";
-import { MachineVersions } from "../machine/versions/machine_versions.ts";
+import { MachineVersions } from "../machine/deploys/machine_versions.ts";
 import { Upgrade } from "./versions/upgrade.ts";
 import { Room } from "./room/room.ts";
 import { V1Peers } from "./compat/protocol_v1.ts";

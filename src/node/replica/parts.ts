@@ -1,5 +1,5 @@
 import { BaseChain } from "../../paxos/chain/chain.ts";
-import { ChainState, type Snapshot } from "../state/chain_state.ts";
+import { ChainState, type Snapshot } from "../apply/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
 import { Members } from "../state/members.ts";
 import type { ClusterTime } from "./cluster_time.ts";
@@ -32,7 +32,7 @@ import { randomId, type StorageIdentity } from "./storage_id.ts";
 import type { Donor } from "./transfer/donor.ts";
 import type { Transfer } from "./transfer/transfer.ts";
 import { FirstQuota } from "./versions/first_quota.ts";
-import type { MachineVersions } from "../machine/versions/machine_versions.ts";
+import type { MachineVersions } from "../machine/deploys/machine_versions.ts";
 import type { Upgrade } from "./versions/upgrade.ts";
 import { PaxosInstance } from "../../paxos/instance/instance.ts";
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";

@@ -23,6 +23,7 @@ import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
 import { RecentWrites, updatesOf } from "./watch/recent_writes.ts";
 import { REPORTED_AGE, Subscriptions, type Target } from "./watch/subscriptions.ts";
 import { runtimeOf } from "./service_parts.ts";
+import { Call } from "../state/calls.ts";
 
 /**
  * The number of instances that nodes before 0.4 remember. A watcher that is half as far behind gets its new position.
@@ -139,7 +140,7 @@ export class Watchers {
       asker,
       timeoutMs,
       (wake) =>
-        queries.live!.subscribe({ kind: "query", text: key, token: asker.token }, {
+        queries.live!.subscribe(new Call("query", key, asker.token), {
           seen,
           wake: (news) => {
             if (news === "no_room") noteLack(node, "watchers");

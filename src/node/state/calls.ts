@@ -1,7 +1,8 @@
-// How the calls of a keyed machine are told from other writes and reads.
+// A call travels and is stored as text: `["add",{"item":"chair"}]`, a list of those, or a bare name. This file tells
+// calls from other writes and reads, and is the only one in which a node or a client takes their text apart.
 import type { Update } from "./entry.ts";
 import { tryParse } from "./json.ts";
-import { NEWEST_VERSION, rulesOf } from "./rules.ts";
+import { MAINTENANCE_KEY } from "./machine_keys.ts";
 
 /** Returns whether a keyed machine takes this update as a command. */
 export function isCommand({ key, steps }: Pick<Update, "key" | "steps">): boolean {
@@ -13,10 +14,87 @@ export function isQuery(key: string): boolean {
   return /^\[\s*"/.test(key);
 }
 
+/** A `timer` and `maintenance` are commands without a client. An `index` or `migration` is only timed like a call. */
+export type CallKind = "command" | "timer" | "maintenance" | "query" | "migration" | "index";
+
+/** The brackets of a list, and the first name with its quotes. */
+const HEAD = /^\s*\[\s*(\[\s*)?("[^"\\]*(?:\\.[^"\\]*)*")/;
+
+/**
+ * A command or query. Its name and version are read at once. Its argument may be long, so that is parsed on demand. The
+ * text may be anything, because only the machine decides whether a call is valid.
+ *
+ * @internal
+ */
+export class Call {
+  /** The first name, or the whole text if that begins with none. */
+  readonly name: string;
+  /** A `reserved` call is a single one whose name starts with a dot, as that of a built-in call does. */
+  readonly form: "single" | "reserved" | "list" | "bare";
+  /** The versions of the machine for which the call is meant; `null` if it is meant for any. */
+  readonly binding: Binding | null = null;
+  /** The text without the binding. */
+  readonly unbound: string;
+  #json: unknown;
+
+  /** `token` is the name of the HTTP token that has sent the call. */
+  constructor(
+    readonly kind: CallKind,
+    readonly text: string,
+    readonly token?: string,
+    readonly idempotencyKey?: string,
+  ) {
+    const [suffix, since, version] = text.endsWith("]") ? [] : BINDING.exec(text.slice(-MAX_BINDING_LENGTH)) ?? [];
+    if (suffix !== undefined) this.binding = { since: Number(since ?? version), version: Number(version) };
+    this.unbound = suffix === undefined ? text : text.slice(0, 1 - suffix.length);
+    const head = HEAD.exec(text);
+    const quoted = head?.[2];
+    this.name = quoted === undefined ? text : quoted.includes("\\") ? String(tryParse(quoted)) : quoted.slice(1, -1);
+    this.form = quoted === undefined ? "bare" : head![1] ? "list" : quoted[1] === "." ? "reserved" : "single";
+  }
+
+  /** The parsed text; `null` if it is not JSON. It is shared, so it must not be changed or reach the user's code. */
+  get json(): unknown {
+    return this.#json === undefined ? this.#json = tryParse(this.unbound) : this.#json;
+  }
+
+  /** Whether the text is well-formed, and has one name with at most one argument. */
+  get isSingle(): boolean {
+    return (this.form === "single" || this.form === "reserved") && (this.json as unknown[] | null)?.length! <= 2;
+  }
+
+  get argument(): unknown {
+    return this.parts[0]![1];
+  }
+
+  /** The name and argument of each call in the text. Text that is no JSON array counts as a bare name. */
+  get parts(): readonly (readonly unknown[])[] {
+    const { json } = this;
+    if (!Array.isArray(json)) return [[this.text]];
+    return json.length > 0 && json.every(Array.isArray) ? json : [json];
+  }
+
+  get names(): readonly string[] {
+    return this.parts.map(([name]) => typeof name === "string" ? name : "(invalid)");
+  }
+}
+
+const CALLS = new WeakMap<Update, Call>();
+
+/** Returns the call in a command. It is parsed once, however many parts of the node ask. */
+export function callOf(update: Update): Call {
+  let call = CALLS.get(update);
+  if (call !== undefined) return call;
+  const { timer, value, token, idempotencyKey } = update;
+  const kind = timer === undefined ? "command" : timer === MAINTENANCE_KEY ? "maintenance" : "timer";
+  CALLS.set(update, call = new Call(kind, value ?? "", token, idempotencyKey));
+  return call;
+}
+
 /** Returns a query as errors quote it. Text that is not JSON stays as it is, to show the mistake. */
 export function withoutArgument(query: string): string {
-  const call = tryParse(unbind(query)[0]);
-  return Array.isArray(call) && typeof call[0] === "string" ? JSON.stringify([call[0]]) : query;
+  const { json } = new Call("query", query);
+  return Array.isArray(json) && typeof json[0] === "string" ? JSON.stringify([json[0]]) : query;
 }
 
 /** The `version` for which a call was written, and the version `since` which it has meant the same. */
@@ -29,19 +107,4 @@ const MAX_BINDING_LENGTH = 40;
 /** The binding is part of the text, as in `["add",1]@2-3`, so it passes through every relay, queue and cache. */
 export function bind(call: string, { since, version }: Binding): string {
   return `${call}@${since === version ? "" : `${since}-`}${version}`;
-}
-
-export function unbind(text: string): readonly [call: string, binding: Binding | null] {
-  const match = text.endsWith("]") ? null : BINDING.exec(text.slice(-MAX_BINDING_LENGTH));
-  if (match === null) return [text, null];
-  const [suffix, since, version] = match;
-  return [text.slice(0, 1 - suffix.length), { since: Number(since ?? version), version: Number(version) }];
-}
-
-/**
- * Returns whether a cluster may have members that refuse a bound call. A new node reports version 1 until it has
- * joined.
- */
-export function refusesBindings(protocolVersion: number): boolean {
-  return protocolVersion > 1 && !rulesOf(Math.min(protocolVersion, NEWEST_VERSION)).checksDeploys;
 }

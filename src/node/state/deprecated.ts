@@ -2,10 +2,9 @@
 // A `Sessions` that a program constructs itself works only inside a `ChainState`, which never asks it about the
 // machine.
 import type { Update } from "./entry.ts";
-import type { MachineRunner } from "../machine/replicated/machine_runner.ts";
 import type { Rules } from "./rules.ts";
 import type { SessionsState, UpdateResult } from "./session_records.ts";
-import type { MachineIdentity, RunningMachine, StateMachine } from "./state_machine.ts";
+import { type MachineIdentity, OLDER_KINDS, type RunningMachine, type StateMachine } from "./state_machine.ts";
 import type { Store } from "./store/store.ts";
 import { revisionAt } from "./store/steps.ts";
 import { watchedTextOf } from "./store/row.ts";
@@ -20,7 +19,12 @@ export interface SessionOwner extends
     DeprecatedSessionMembers,
     "rules" | "now" | "machine" | "store" | "hasCustomValues" | "stateBytes" | "read"
   > {
-  readonly runner: MachineRunner;
+  readonly runner: Pick<DeprecatedSessionMembers, "identity" | "upgradeFailure" | "wantsTime" | "takeMistakes"> & {
+    readonly version: number;
+    readonly program: object | null;
+    running(rules: Rules): RunningMachine | undefined;
+  };
+  readonly [OLDER_KINDS]: { upgrade(): void };
   applyUpdates(updates: readonly Update[], instanceNumber: number, before?: SessionsState): UpdateResult[];
   saveContent(): SessionsState;
   restoreContent(content: SessionsState, machineVersion?: number): void;
@@ -151,7 +155,7 @@ export class DeprecatedSessionMembers {
 
   /** @deprecated Use `state.apply`, with `machineVersion` in the entry. */
   upgradeMachine(): void {
-    this.state.runner.upgrade(this.rules);
+    this.state[OLDER_KINDS].upgrade();
   }
 
   /** @deprecated The node logs these errors. */

@@ -1,13 +1,16 @@
-import type { ChainState } from "./chain_state.ts";
 import type { Update } from "./entry.ts";
 import type { Footprint } from "./footprint.ts";
 import { isCommand } from "./calls.ts";
-import { MACHINE_PREFIX } from "../machine/replicated/program.ts";
+import { MACHINE_PREFIX } from "./machine_keys.ts";
 import { commandRefusal, lockFailure, unmetCondition } from "./store/conditions.ts";
 import { attributesOf, pickContent, rowBytes, storedBytes } from "./store/row.ts";
 import { revisionOf, type Step } from "./store/steps.ts";
 import type { Store } from "./store/store.ts";
 import { isPlain } from "./values.ts";
+import type { StateMachine } from "./state_machine.ts";
+
+/** The part of `ChainState` that a forecast needs. */
+type ForecastState = Readonly<{ store: Store | null; machine: StateMachine; runner: { program: object | null } }>;
 
 /**
  * Tells a proposer which conditional updates of its entry are sure to fail (C5 in safety.md). The replicas still check
@@ -28,7 +31,7 @@ export class Forecast {
   constructor(private readonly store: Store, private readonly hasCommands: boolean) {}
 
   /** Returns `null` if a state machine has a say in the conditions. */
-  static of({ store, machine, runner }: ChainState): Forecast | null {
+  static of({ store, machine, runner }: ForecastState): Forecast | null {
     return store !== null && isPlain(machine) ? new this(store, runner.program !== null) : null;
   }
 

@@ -250,3 +250,11 @@ export function rulesOf(version: number): Rules {
   }
   return rules;
 }
+
+/**
+ * Returns whether a cluster may have members that refuse a bound call. A new node reports version 1 until it has
+ * joined.
+ */
+export function refusesBindings(protocolVersion: number): boolean {
+  return protocolVersion > 1 && !rulesOf(Math.min(protocolVersion, NEWEST_VERSION)).checksDeploys;
+}

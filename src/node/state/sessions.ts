@@ -2,7 +2,7 @@ import { invariant } from "../../paxos/chain/invariant.ts";
 import { DeprecatedSessionMembers, type SessionOwner } from "./deprecated.ts";
 import type { Draft } from "./draft.ts";
 import type { Update } from "./entry.ts";
-import { keptResult, LONG_RESULT } from "../machine/replicated/long_results.ts";
+import { keptResult, LONG_RESULT } from "./long_results.ts";
 import { MAX_CACHED_REFUSAL_BYTES, RENEWAL_RESERVE } from "./limits.ts";
 import { truncatedResult } from "./results.ts";
 import type { SessionState, SessionTable, UpdateResult } from "./session_records.ts";

@@ -114,6 +114,13 @@ export function isOther(one: string, other: string): boolean {
   return names.includes(USUAL_MACHINE.name) || !names.includes(NAMELESS_MACHINE.name);
 }
 
+/**
+ * The property of `ChainState` that applies updates to the older kinds of machine.
+ *
+ * @internal
+ */
+export const OLDER_KINDS: unique symbol = Symbol("older kinds");
+
 /** The property through which a named machine exposes its versions. */
 export const VERSIONS: unique symbol = Symbol.for("paxos.versions") as never;
 

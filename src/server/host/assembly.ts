@@ -1,5 +1,5 @@
 // Builds a server's parts from its configuration.
-import { OUTPUTS_REFUSAL } from "../../node/machine/versions/machine_versions.ts";
+import { OUTPUTS_REFUSAL } from "../../node/machine/deploys/machine_versions.ts";
 import { blameNameClash } from "../../node/replica/compat/name_clashes.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { Owner } from "../../node/replica/node_state.ts";
@@ -39,7 +39,7 @@ import { HealthMonitor } from "./health_monitor.ts";
 import { HostGauge, volatileFileSystemOf } from "./host_gauge.ts";
 import { DEFAULT_SIZES } from "../../node/replica/sizes.ts";
 import { sleep } from "../../system/platform/steady_timers.ts";
-import { sourceBuildId } from "../../node/machine/replicated/build_id.ts";
+import { sourceBuildId } from "../../node/machine/deploys/replicated/build_id.ts";
 import { sourceHash } from "./source_hash.ts";
 import process from "node:process";
 

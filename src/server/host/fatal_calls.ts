@@ -15,6 +15,7 @@ import { CallMarker } from "../../system/storage/call_marker.ts";
 import { sourceHash } from "./source_hash.ts";
 import type { Watchdog } from "./watchdog.ts";
 import { nextTurn } from "../../system/platform/steady_timers.ts";
+import { Call } from "../../node/state/calls.ts";
 
 /** How long a call is refused after each failed trial. The first is short, because a kill may have hit the trial. */
 const REFUSED_MINUTES = [1, 10, 60, 360];
@@ -174,6 +175,6 @@ export class FatalCalls implements CallGuard {
 }
 
 const idOf = (kind: CallKind, call: string): number => fnv1a(call) ^ SALTS[kind];
-const nameIdOf = (kind: CallKind, call: string): number => nameHashOf({ value: call }) ^ SALTS[kind];
-const titleOf = (kind: CallKind, call: string): string => `the ${kind} ${nameOf(call)}`;
+const nameIdOf = (kind: CallKind, call: string): number => nameHashOf(new Call(kind, call)) ^ SALTS[kind];
+const titleOf = (kind: CallKind, call: string): string => `the ${kind} ${nameOf(new Call(kind, call))}`;
 const periodMs = (minutes: number[], count: number): number => 60_000 * minutes[Math.min(count, minutes.length) - 1]!;

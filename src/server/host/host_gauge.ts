@@ -18,7 +18,7 @@ import {
   spareOnDisk,
   WORKING_BYTES,
 } from "../../node/service/headroom.ts";
-import { type ChainState, INDEXES } from "../../node/state/chain_state.ts";
+import { type ChainState, INDEXES } from "../../node/apply/chain_state.ts";
 import type { Draft } from "../../node/state/draft.ts";
 import { COPIES } from "../../node/replica/state_copies.ts";
 import { slotBytesFor } from "../../system/storage/state_log.ts";

@@ -1,7 +1,7 @@
 // The state that readers of events see. Under a quota, the state that a node saves (the head) lacks the keys and
 // leases.
 import type { NodeState } from "../../node/replica/node_state.ts";
-import type { ChainState } from "../../node/state/chain_state.ts";
+import type { ChainState } from "../../node/apply/chain_state.ts";
 import { MAX_READ_BYTES } from "../../node/state/limits.ts";
 import type { NodeEvent } from "./log.ts";
 

@@ -11,9 +11,10 @@ import { type ReadFailure, readFailureResponse, writeResponse } from "./store.ts
 import { refuseConditions } from "./store_routes.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { idempotencyOf } from "./idempotency_header.ts";
-import { takesCalls } from "../../node/machine/replicated/active_version.ts";
-import { bind, refusesBindings } from "../../node/state/calls.ts";
-import { isWorkerCall, parseBuiltIn } from "../../node/machine/replicated/built_ins.ts";
+import { takesCalls } from "../../node/machine/replicated/machine_runner.ts";
+import { bind, Call } from "../../node/state/calls.ts";
+import { refusesBindings } from "../../node/state/rules.ts";
+import { looksBuiltIn } from "../../node/machine/replicated/built_ins.ts";
 
 export const commandRoute: Route = async (access, request, { pathname, searchParams: query }) => {
   if (request.method !== "POST") return notAllowed("POST");
@@ -21,7 +22,8 @@ export const commandRoute: Route = async (access, request, { pathname, searchPar
   refuseConditions(request.headers, "check the condition in the command");
   const name = nameOf(access, pathname);
   // The rights that a worker needs depend on the body.
-  access.expectWrite(...isWorkerCall(name) ? [] : [{ key: keyOfCall("commands", name) }]);
+  const key = keyOfCall("commands", name);
+  access.expectWrite(...key === null ? [] : [{ key }]);
   const options = access.cluster();
   const value = bound(access, request, encodeCall(name, await bodyOf(request), "the body"));
   const idempotency = idempotencyOf(access, request);
@@ -53,9 +55,8 @@ export const queryRoute: Route = async (access, request, { pathname, searchParam
 function bound(access: Access, { headers }: HttpRequest, call: string): string {
   const header = headers.get("machine-version");
   const { runner, version: protocol } = access.cluster().node.state;
-  if (header === null || runner.program === null || refusesBindings(protocol) || parseBuiltIn(call).length > 0) {
-    return call;
-  }
+  if (header === null || runner.program === null || refusesBindings(protocol)) return call;
+  if (looksBuiltIn(new Call("command", call))) return call;
   if (!/^[1-9]\d{0,14}$/.test(header)) {
     throw new RequestError("Machine-Version is invalid: send it once, with a whole number from 1");
   }

@@ -5,7 +5,7 @@ import { classifyPoll, UNTRACKED_POLL } from "../../node/protocol/positions.ts";
 import { type ClientRequest, type ClientResponse, isLiveCheck, PING } from "../../node/protocol/requests.ts";
 import { classifySync, isSync } from "../../node/protocol/sync.ts";
 import { setBounded } from "../../node/replica/bounded_map.ts";
-import { isMigration } from "../../node/machine/replicated/built_ins.ts";
+import { isMigration } from "../../node/machine/replicated/maintenance_updates.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
 import { MAX_READS } from "../../node/service/reads.ts";
 

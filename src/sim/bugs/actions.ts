@@ -1,8 +1,8 @@
 // Planted bugs in actions.
 import { action, defineMachine } from "../../machine/machine.ts";
 import { FollowingNode } from "../../mod.ts";
-import { finishActions } from "../../node/machine/replicated/actions/finish.ts";
-import { readAction } from "../../node/machine/replicated/actions/rows.ts";
+import { finishActions } from "../../node/machine/actions/replicated/finish.ts";
+import { readAction } from "../../node/machine/actions/replicated/rows.ts";
 import { BUILT_INS } from "../../node/machine/replicated/built_ins.ts";
 import type { Input } from "../../node/replica/ports.ts";
 import { ACTIONS_RULE } from "../checkers/actions.ts";
@@ -29,11 +29,11 @@ const MAILING: Subject = {
 
 /** All nodes share the table of built-in commands, so this class replaces one only for its own steps. */
 export function nodeReplacing(name: string, replacement: unknown): NodeClass {
-  const commands = BUILT_INS.commands as Map<unknown, unknown>;
-  const original = commands.get(name);
+  const commands = BUILT_INS as Map<unknown, unknown>;
+  const original = BUILT_INS.get(name);
   return class extends FollowingNode {
     override step(input: Input): void {
-      commands.set(name, replacement);
+      commands.set(name, { ...original, run: replacement });
       try {
         super.step(input);
       } finally {

@@ -11,7 +11,7 @@ import type { Subject } from "../storms/subject.ts";
 import { BRIEF_STORM_MS, LEASE_STORM_MS } from "../faults/fault_profile.ts";
 import type { PartClasses } from "../../node/replica/part_classes.ts";
 import { withParts } from "../world/with_parts.ts";
-import type { ChainState } from "../../node/state/chain_state.ts";
+import type { ChainState } from "../../node/apply/chain_state.ts";
 import { Members } from "../../node/state/members.ts";
 import { Values } from "../../node/state/values.ts";
 import type { NodeClass } from "../world/host.ts";

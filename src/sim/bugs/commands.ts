@@ -2,7 +2,7 @@
 import { collection, defineMachine } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
 import { Execution } from "../../node/machine/calls/execution.ts";
-import type { Call } from "../../node/machine/calls/call_names.ts";
+import type { Call } from "../../node/state/calls.ts";
 import { Scheduler } from "../../node/machine/calls/scheduler.ts";
 import { SLOW_MS } from "../../node/machine/calls/time_limit.ts";
 import { TURNS_RULE } from "../drills/turns.ts";

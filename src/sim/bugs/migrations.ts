@@ -1,10 +1,10 @@
 // Planted bugs in deploys and migrations.
 import { collection, defineMachine, each } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
-import { Rollout } from "../../node/machine/keyed/rollout.ts";
-import { DerivedIndex } from "../../node/machine/replicated/indexes/derived_index.ts";
+import { Rollout } from "../../node/machine/deploys/rollout.ts";
+import { DerivedIndex } from "../../node/machine/indexes/derived/derived_index.ts";
 import type { Input } from "../../node/replica/ports.ts";
-import { INDEXES } from "../../node/state/chain_state.ts";
+import { INDEXES } from "../../node/apply/chain_state.ts";
 import type { Program } from "../../node/machine/replicated/program.ts";
 import type { Build, Subject } from "../storms/subject.ts";
 import type { NodeClass } from "../world/host.ts";
@@ -55,8 +55,8 @@ function withProgram(change: (program: Program) => void): Pick<BugDefinition, "s
 }
 
 class IgnoresNewerData extends Rollout {
-  override get hindrance(): Rollout["hindrance"] {
-    return super.hindrance?.kind === "older" ? null : super.hindrance;
+  override get blocker(): Rollout["blocker"] {
+    return super.blocker?.kind === "older" ? null : super.blocker;
   }
 }
 

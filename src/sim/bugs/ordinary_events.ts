@@ -5,7 +5,7 @@ import { InstanceSkip } from "../../node/replica/instance_skip.ts";
 import type { ChainMessage, PeerMessage } from "../../node/protocol/messages.ts";
 import { isSync } from "../../node/protocol/sync.ts";
 import { LeaseExpiry } from "../../node/service/lease_expiry.ts";
-import { ChainState } from "../../node/state/chain_state.ts";
+import { ChainState } from "../../node/apply/chain_state.ts";
 import type { Update } from "../../node/state/entry.ts";
 import { Sessions, type UpdateResult } from "../../node/state/sessions.ts";
 import { storeOf } from "../../node/state/values.ts";

@@ -1,5 +1,5 @@
 // Planted bugs in deduplicating updates and reporting their outcomes.
-import { ChainState } from "../../node/state/chain_state.ts";
+import { ChainState } from "../../node/apply/chain_state.ts";
 import type { Update } from "../../node/state/entry.ts";
 import { Members } from "../../node/state/members.ts";
 import type { SnapshotMessage } from "../../node/protocol/messages.ts";

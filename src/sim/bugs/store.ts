@@ -4,7 +4,7 @@ import { FollowingNode, MasterNode } from "../../mod.ts";
 import { FORECAST } from "../../node/replica/pending_updates.ts";
 import { Forecast } from "../../node/state/forecast.ts";
 import type { Entry } from "../../node/state/entry.ts";
-import { ChainState } from "../../node/state/chain_state.ts";
+import { ChainState } from "../../node/apply/chain_state.ts";
 import type { UpdateResult } from "../../node/state/sessions.ts";
 import { revisionAt } from "../../node/state/store/steps.ts";
 import type { StoredLease } from "../../node/state/store/store.ts";

@@ -1,6 +1,6 @@
 // Planted bugs in protocol upgrades.
 import { Upgrade } from "../../node/replica/versions/upgrade.ts";
-import { ChainState } from "../../node/state/chain_state.ts";
+import { ChainState } from "../../node/apply/chain_state.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import type { UpdateResult } from "../../node/state/sessions.ts";
 import { type BugDefinition, nodeWithState, PLAIN, withBuggyParts, withChange } from "./bug.ts";

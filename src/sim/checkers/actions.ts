@@ -2,7 +2,7 @@
 // actions, and reads neither their records nor their tokens.
 import type { ClientRequest } from "../../node/protocol/requests.ts";
 import type { Effect } from "../../node/replica/ports.ts";
-import { type AttemptEnd, type Claim, CLAIM_MS } from "../../node/state/actions.ts";
+import { type AttemptEnd, type Claim, CLAIM_MS } from "../../node/machine/actions/replicated/worker_protocol.ts";
 import { fromJson } from "../../node/state/json.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import type { Violation } from "../world/events.ts";

@@ -1,4 +1,4 @@
-import type { Snapshot } from "../../node/state/chain_state.ts";
+import type { Snapshot } from "../../node/apply/chain_state.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { Effect } from "../../node/replica/ports.ts";

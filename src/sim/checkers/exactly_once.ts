@@ -1,7 +1,7 @@
 import type { Effect } from "../../node/replica/ports.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
-import { UPKEEP_KEY } from "../../node/machine/replicated/upkeep_updates.ts";
+import { MAINTENANCE_KEY } from "../../node/state/machine_keys.ts";
 
 /**
  * No write is applied in two instances. Writes are identified by their values, which the default workload keeps unique.
@@ -17,7 +17,7 @@ export class ExactlyOnceChecker implements Checker {
     if (effect.kind !== "chosen") return null;
     const { instanceNumber, results } = effect;
     for (const { update: { value, session, timer }, applied, isNew } of results) {
-      if (!applied || !isNew || value === null || timer === UPKEEP_KEY) continue;
+      if (!applied || !isNew || value === null || timer === MAINTENANCE_KEY) continue;
       const write = timer ?? (this.repeats ? String(session) : value);
       const before = this.#instanceOfWrite.get(write) ?? instanceNumber;
       this.#instanceOfWrite.set(write, before);

@@ -1,9 +1,9 @@
-import { type DerivedIndex, describeIndexFailure } from "../../node/machine/replicated/indexes/derived_index.ts";
-import { type ChainState, INDEXES } from "../../node/state/chain_state.ts";
+import { type DerivedIndex, describeIndexFailure } from "../../node/machine/indexes/derived/derived_index.ts";
+import { type ChainState, INDEXES } from "../../node/apply/chain_state.ts";
 import { DEFAULT_TIME_LIMIT_MS } from "../../node/state/limits.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import { compareKeys, endOfPrefix } from "../../node/state/store/key_order.ts";
-import { ENTRY_START } from "../../machine/keyed/index_entry.ts";
+import { ENTRY_START } from "../../machine/indexes/index_entry.ts";
 import type { Subject } from "../storms/subject.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running } from "./checker.ts";

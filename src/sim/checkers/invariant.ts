@@ -1,5 +1,5 @@
 import type { Effect } from "../../node/replica/ports.ts";
-import { isMigration } from "../../node/machine/replicated/built_ins.ts";
+import { isMigration } from "../../node/machine/replicated/maintenance_updates.ts";
 import { causeOfCode } from "../../node/state/refusals.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { describeItems, type MachineView } from "../storms/machine_view.ts";

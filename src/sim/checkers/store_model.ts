@@ -1,6 +1,6 @@
 // A sequential specification of the built-in store. It shares no logic with the real one, and ignores size limits.
 import type { Update } from "../../node/state/entry.ts";
-import { MACHINE_PREFIX } from "../../node/machine/replicated/program.ts";
+import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import type { SessionsState } from "../../node/state/sessions.ts";
 import { instanceOf, type KeyValue, type Row, type Step } from "../../node/state/store/steps.ts";
 import type { StoredLease } from "../../node/state/store/store.ts";

@@ -1,4 +1,4 @@
-import type { ChainState, Snapshot } from "../../node/state/chain_state.ts";
+import type { ChainState, Snapshot } from "../../node/apply/chain_state.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import { instanceAfter } from "../../node/protocol/instance_numbers.ts";
 

@@ -1,6 +1,6 @@
 import { SLICE_MS } from "../../node/machine/calls/scheduler.ts";
 import { HOLDS } from "../../node/replica/pending_updates.ts";
-import { timersIn } from "../../node/machine/replicated/timer_rows.ts";
+import { timersIn } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { CALL_MS } from "../world/host.ts";
 import type { Drill } from "./drill.ts";
 import { keyedRuntimeOf } from "../../node/machine/keyed/keyed_runtime.ts";

@@ -1,6 +1,6 @@
 // Restarts hosts with other builds of the state machine.
 import type { Random } from "../../machine/random.ts";
-import { DATA_VERSION } from "../../node/state/chain_state.ts";
+import { DATA_VERSION } from "../../node/apply/chain_state.ts";
 import { causeOfCode } from "../../node/state/refusals.ts";
 import type { WorldEvent } from "../world/events.ts";
 import { BUILD, type Host } from "../world/host.ts";
@@ -59,8 +59,8 @@ export function finalDeploys(world: World, isHealed: boolean): WorldEvent[] {
 /** Returns what keeps the hosts with the newest build from having fully migrated data, if anything does. */
 export function unfinishedMigration(hosts: readonly Host[]): string | null {
   for (const { node } of hosts.filter(hasNewestBuild)) {
-    const { hindrance, layout } = node?.state[DATA_VERSION] ?? {};
-    if (hindrance) return hindrance.text;
+    const { blocker, layout } = node?.state[DATA_VERSION] ?? {};
+    if (blocker) return blocker.text;
     if (layout?.steps[0]) return `migration ${layout.steps[0].version} has not finished`;
   }
   return null;
@@ -68,5 +68,5 @@ export function unfinishedMigration(hosts: readonly Host[]): string | null {
 
 /** Returns whether a migration has halted at the quota, as it should. Only an operator can then make room. */
 export function lacksRoomToMigrate({ node }: Host): boolean {
-  return causeOfCode(keyedRuntimeOf(node)?.rollout.failure?.code) === "no_room";
+  return causeOfCode(keyedRuntimeOf(node)?.rollout.failures.current?.code) === "no_room";
 }

@@ -1,7 +1,7 @@
 // A host's state as plain data, normalized so that equivalent states compare equal.
 import type { LeaseState } from "../../node/strategies/lease/lease.ts";
 import type { Leasing } from "../../node/strategies/lease/master_lease.ts";
-import { ChainState } from "../../node/state/chain_state.ts";
+import { ChainState } from "../../node/apply/chain_state.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import { type MemberChange, Members, OPEN_SEAT } from "../../node/state/members.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";

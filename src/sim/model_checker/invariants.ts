@@ -1,7 +1,7 @@
 // The invariants and their checker. Each check returns a violation, or `null` if its invariant holds.
 import type { NodeState } from "../../node/replica/node_state.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
-import { ChainState, type Snapshot } from "../../node/state/chain_state.ts";
+import { ChainState, type Snapshot } from "../../node/apply/chain_state.ts";
 import { describeEntry, type Entry } from "../../node/state/entry.ts";
 import { type Member, Members } from "../../node/state/members.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";

@@ -1,5 +1,5 @@
 import { Random } from "../../machine/random.ts";
-import { type Claim, CLAIM_MS } from "../../node/state/actions.ts";
+import { type Claim, CLAIM_MS } from "../../node/machine/actions/replicated/worker_protocol.ts";
 import type { ClientResponse } from "../../node/protocol/requests.ts";
 import { fnv1a } from "../../node/state/hash.ts";
 import { fromJson } from "../../node/state/json.ts";

@@ -1,13 +1,13 @@
 import { fromJson } from "../../node/state/json.ts";
 import {
-  hindranceOf,
+  blockerOf,
   isExclusive,
   type Layout,
-  LAYOUT_KEY,
   parseLayout,
   versionIn,
-} from "../../node/machine/replicated/layout.ts";
-import { type Build, MACHINE_PREFIX, programOf } from "../../node/machine/replicated/program.ts";
+} from "../../node/machine/deploys/replicated/layout.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
+import { type Build, programOf } from "../../node/machine/replicated/program.ts";
 import { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { Values } from "../../node/state/values.ts";
@@ -60,7 +60,7 @@ function isReadable(rows: readonly Row[], build: Build, derives: boolean): boole
   const { version, layout } = shapeOf(rows);
   return version === null ||
     (layout.unfilled.length === 0 && !layout.steps.some(isExclusive) &&
-      hindranceOf(build, version, layout, derives) === null);
+      blockerOf(build, version, layout, derives) === null);
 }
 
 /** Leaves the saved state of a machine that is not keyed as it is. */

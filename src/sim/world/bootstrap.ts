@@ -3,7 +3,7 @@ import { Members } from "../../node/state/members.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import { rulesOf } from "../../node/state/rules.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
-import { ChainState } from "../../node/state/chain_state.ts";
+import { ChainState } from "../../node/apply/chain_state.ts";
 
 /** Returns each initial member's state after instance 0 has admitted them all and chosen the protocol version. */
 export function bootstrappedStates(

@@ -1,7 +1,7 @@
 // The hosts of a simulated cluster.
 import { SLOW_MS } from "../../node/machine/calls/time_limit.ts";
 import type { NodeOptions } from "../../node/replica/ports.ts";
-import { ChainState } from "../../node/state/chain_state.ts";
+import { ChainState } from "../../node/apply/chain_state.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../node/state/limits.ts";
 import { Members } from "../../node/state/members.ts";
 import { NEWEST_VERSION } from "../../node/state/rules.ts";

@@ -3,7 +3,7 @@ import type { NodeOptions } from "../../node/replica/ports.ts";
 import { DEFAULT_SIZES, type Sizes } from "../../node/replica/sizes.ts";
 import type { Draft } from "../../node/state/draft.ts";
 import { keptOnDisk, spareOnDisk } from "../../node/service/headroom.ts";
-import type { ChainState } from "../../node/state/chain_state.ts";
+import type { ChainState } from "../../node/apply/chain_state.ts";
 import type { SimSegments } from "./segments.ts";
 
 interface Host {

@@ -1,6 +1,6 @@
 // Shrinks limits that a storm could not reach otherwise.
 import type { NodeOptions } from "../../node/replica/ports.ts";
-import { ChainState } from "../../node/state/chain_state.ts";
+import { ChainState } from "../../node/apply/chain_state.ts";
 import type { Rules } from "../../node/state/rules.ts";
 import type { NodeClass } from "./host.ts";
 

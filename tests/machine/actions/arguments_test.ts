@@ -1,5 +1,5 @@
 import { Random } from "../../../src/machine/random.ts";
-import type { Claim } from "../../../src/node/state/actions.ts";
+import type { Claim } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
 import { refusalOf } from "../../../src/node/state/machine_errors.ts";
 import type { Row } from "../../../src/node/state/store/steps.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";

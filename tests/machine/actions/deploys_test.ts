@@ -7,7 +7,7 @@ import {
   type StateMachine,
   walk,
 } from "../../../src/machine/machine.ts";
-import type { ClaimAnswer } from "../../../src/node/state/actions.ts";
+import type { ClaimAnswer } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { ClusterPost } from "./cluster_post.ts";
 import { FINAL, Post, recording, standalone } from "./post.ts";

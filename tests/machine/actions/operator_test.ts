@@ -1,5 +1,5 @@
 import { nextPageCall } from "../../../src/cli/shared/pages.ts";
-import { timerActivity } from "../../../src/node/machine/keyed/timer_report.ts";
+import { timerActivity } from "../../../src/node/machine/timers/timer_report.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { start } from "../../cli/backup_cluster.ts";
 import { systemTest } from "../../permissions.ts";
@@ -70,7 +70,7 @@ Deno.test("the pages of an operator's call reach each action, failed timer and f
     for (let value: string | null = JSON.stringify(call); value !== null;) {
       const answer: { retried?: number; cancelled?: number } = post.do(...JSON.parse(value));
       counts.push(answer.retried ?? answer.cancelled!);
-      value = nextPageCall("commands", value, JSON.stringify(answer));
+      value = nextPageCall(value, JSON.stringify(answer));
     }
     assert(counts.length > 2, `${counts.length} pages`);
     return counts.reduce((a, b) => a + b);

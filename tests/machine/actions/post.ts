@@ -7,7 +7,7 @@ import {
   setTime,
   type StateMachine,
 } from "../../../src/machine/machine.ts";
-import type { AttemptEnd, Claim } from "../../../src/node/state/actions.ts";
+import type { AttemptEnd, Claim } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
 
 export const START_MS = 1.8e12;
 

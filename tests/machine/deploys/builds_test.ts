@@ -1,6 +1,6 @@
 // Which of several files with one version converts the data.
 import { defineMachine, each, setTime } from "../../../src/machine/machine.ts";
-import { sourceBuildId } from "../../../src/node/machine/replicated/build_id.ts";
+import { sourceBuildId } from "../../../src/node/machine/deploys/replicated/build_id.ts";
 import { programOf } from "../../../src/node/machine/replicated/program.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { MODES, NAMES, START_MS } from "../machine_cluster.ts";

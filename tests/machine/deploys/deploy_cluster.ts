@@ -1,6 +1,6 @@
 import type { ClientRequest } from "../../../src/node/protocol/requests.ts";
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
-import { DATA_VERSION } from "../../../src/node/state/chain_state.ts";
+import { DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
 import { assert } from "../../assert.ts";
 import type { ClusterOptions } from "../../support/virtual_cluster.ts";
 import { MachineCluster, NAMES } from "../machine_cluster.ts";

@@ -1,7 +1,7 @@
 // Indexes across restarts and deploys, on virtual time.
 import { each, walk } from "../../../src/machine/machine.ts";
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
-import { DATA_VERSION, INDEXES } from "../../../src/node/state/chain_state.ts";
+import { DATA_VERSION, INDEXES } from "../../../src/node/apply/chain_state.ts";
 import { assert, assertEquals, assertNotEquals, assertThrows } from "../../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
 import { assertSeen } from "../operator_view.ts";
@@ -91,8 +91,8 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, "ABC ready, nothing fails: newer_file");
     cluster.reboot(["B"], SMALL_PAGES);
     const { state } = cluster.node("A");
-    assert(cluster.runUntil(() => state[DATA_VERSION]!.hindrance?.kind === "closed"));
-    assert(cluster.runUntil(() => state[DATA_VERSION]!.hindrance === null));
+    assert(cluster.runUntil(() => state[DATA_VERSION]!.blocker?.kind === "closed"));
+    assert(cluster.runUntil(() => state[DATA_VERSION]!.blocker === null));
     assertEquals(state[INDEXES]!.outage, null);
     assertEquals(readAt(cluster, "A", "count", "todo"), 20);
     assertEquals(cluster.logged("the index"), []);

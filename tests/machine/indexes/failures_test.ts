@@ -2,7 +2,7 @@
 import { each, walk } from "../../../src/machine/machine.ts";
 import { stopsRollout } from "../../../src/node/protocol/diagnostic.ts";
 import type { CallGuard } from "../../../src/node/replica/call_guard.ts";
-import { DATA_VERSION } from "../../../src/node/state/chain_state.ts";
+import { DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
 import { REFUSALS } from "../../../src/node/state/refusals.ts";
 import { assert, assertEquals, assertNotEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { LoopingCluster, MachineCluster, MODES, NAMES, spend } from "../machine_cluster.ts";

@@ -1,5 +1,5 @@
 // What an index key may be, and how it sorts.
-import { entryOf, itemIn } from "../../../src/machine/keyed/index_entry.ts";
+import { entryOf, itemIn } from "../../../src/machine/indexes/index_entry.ts";
 import { encodeKey } from "../../../src/machine/keyed/key_encoding.ts";
 import { collection, defineMachine, type IndexKey, type Key, type Range } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";

@@ -2,9 +2,8 @@
 import { collection, defineMachine, each, type MigrationStep, walk } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { Overlay } from "../../../src/node/machine/keyed/overlay.ts";
-import { IndexOverlay } from "../../../src/node/machine/replicated/indexes/overlay.ts";
-import { LAYOUT_KEY } from "../../../src/node/machine/replicated/layout.ts";
-import { MACHINE_PREFIX } from "../../../src/node/machine/replicated/program.ts";
+import { IndexOverlay } from "../../../src/node/machine/indexes/derived/overlay.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/node/state/machine_keys.ts";
 import { ReadSet } from "../../../src/node/machine/replicated/read_set.ts";
 import type { Write } from "../../../src/node/state/entry.ts";
 import { Contents } from "../../../src/node/state/store/contents.ts";
@@ -85,11 +84,11 @@ class Model {
     if (random.chance(0.01)) this.#transfer();
     if (random.chance(0.05)) this.#backup = this.#serving.rows;
     if (random.chance(0.02)) this.#restore();
-    const { hindrance, layout } = this.#serving.data();
-    if (hindrance?.kind === "closed") this.seen.add("walk");
-    if (hindrance !== null || (layout.steps.length > 0 && random.chance(0.2))) this.#page();
+    const { blocker, layout } = this.#serving.data();
+    if (blocker?.kind === "closed") this.seen.add("walk");
+    if (blocker !== null || (layout.steps.length > 0 && random.chance(0.2))) this.#page();
     if (random.chance(0.4)) this.#invalidate(this.#serving.slice(1 + random.below(15)));
-    if (this.#serving.data().hindrance !== null) return;
+    if (this.#serving.data().blocker !== null) return;
     if (this.#serving.indexes.outage === "building") {
       assertThrows(() => this.#serving.ask(["entries", this.#selection()]), Error, "is being filled");
       this.#apply(this.#serving.run(["act", [this.#write()]]));
@@ -152,7 +151,7 @@ class Model {
   /** The serving node misses a write, and gets it with a copy of the store. */
   #transfer(): void {
     const { store, rows } = this.#serving;
-    const writes = this.#serving.data().hindrance === null ? this.#serving.run(["act", [this.#write()]]) : [];
+    const writes = this.#serving.data().blocker === null ? this.#serving.run(["act", [this.#write()]]) : [];
     store.contents = new Contents();
     store.rows.load(rows);
     this.#apply(writes);

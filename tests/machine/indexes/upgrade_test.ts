@@ -1,9 +1,9 @@
 // From the stored indexes of protocol version 6 to derived ones.
 import { each } from "../../../src/machine/machine.ts";
-import { ALL_KEYS } from "../../../src/node/machine/replicated/indexes/all_keys.ts";
+import { ALL_KEYS } from "../../../src/node/machine/indexes/derived/all_keys.ts";
 import { type Keys, programOf } from "../../../src/node/machine/replicated/program.ts";
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
-import { DATA_VERSION } from "../../../src/node/state/chain_state.ts";
+import { DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { RowReadingReplica } from "../keyed_replica.ts";
 import { MachineCluster, MODES, NAMES } from "../machine_cluster.ts";

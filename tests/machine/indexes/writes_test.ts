@@ -1,6 +1,6 @@
 // How the writes of a cluster reach its indexes and their live queries, and what that costs.
 import { ReadSet } from "../../../src/node/machine/replicated/read_set.ts";
-import { INDEXES } from "../../../src/node/state/chain_state.ts";
+import { INDEXES } from "../../../src/node/apply/chain_state.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { KeyedReplica } from "../keyed_replica.ts";
 import { MachineCluster, MODES } from "../machine_cluster.ts";

@@ -1,7 +1,7 @@
 // Where a rebuilt cluster continues.
 import { Random } from "../../../src/machine/random.ts";
 import { instanceAfterRecovery, MAX_SKIP_TO, maySpanRecovery } from "../../../src/node/protocol/instance_numbers.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { Members } from "../../../src/node/state/members.ts";
 import { POSITIONS, revisionAt } from "../../../src/node/state/store/steps.ts";
 import { recoveredState } from "../../../src/system/storage/recovery.ts";

@@ -10,7 +10,7 @@ import { Random } from "../../../src/machine/random.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest, repeatedTest } from "../../permissions.ts";
 import { type Answers, VirtualCluster } from "../../support/virtual_cluster.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { Members } from "../../../src/node/state/members.ts";
 
 function tally(all: readonly Answers[]): Record<string, number> {

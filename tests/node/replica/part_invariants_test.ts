@@ -1,7 +1,7 @@
 // The assertions of transfers, leases and sessions stop a node when one of its parts is broken.
 import { Stage } from "../../../src/node/replica/transfer/stage.ts";
 import { Heap } from "../../../src/node/service/heap.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { Members } from "../../../src/node/state/members.ts";
 import { Sessions, type SessionState } from "../../../src/node/state/sessions.ts";
 import type { InstanceChanges } from "../../../src/node/state/store/changes.ts";

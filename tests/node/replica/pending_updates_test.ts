@@ -1,5 +1,5 @@
 // Batching of updates into entries, and the size limits.
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import type { Update } from "../../../src/node/state/entry.ts";
 import { jsonBytes, MAX_COMMAND_BYTES, MAX_DATAGRAM_BYTES, tooLarge } from "../../../src/node/state/limits.ts";
 import { Members, NO_SEAT } from "../../../src/node/state/members.ts";

@@ -1,7 +1,7 @@
 // `LeaseExpiry` on a lone state, without messages or saves, so that tests can afford many leases.
 import type { ChainView } from "../../../src/node/service/chain_view.ts";
 import { LeaseExpiry } from "../../../src/node/service/lease_expiry.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import type { Entry, Update } from "../../../src/node/state/entry.ts";
 import { Members } from "../../../src/node/state/members.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";

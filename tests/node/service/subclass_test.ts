@@ -1,5 +1,5 @@
 // Subclasses of `Values` keep the whole store, and every write passes through them.
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import type { Update } from "../../../src/node/state/entry.ts";
 import { Members } from "../../../src/node/state/members.ts";
 import type { Applied, Command } from "../../../src/node/state/state_machine.ts";

@@ -1,12 +1,17 @@
 import { Random } from "../../../src/machine/random.ts";
-import { namesIn } from "../../../src/node/machine/calls/call_names.ts";
-import { bind, refusesBindings, unbind, withoutArgument } from "../../../src/node/state/calls.ts";
+import { bind, Call, unbind, withoutArgument } from "../../../src/node/state/calls.ts";
+import { refusesBindings } from "../../../src/node/state/rules.ts";
 import { assertEquals } from "../../assert.ts";
 
 const PIECES = ["]", "]@", "]@1", "@", "-", "0", "2", "2-3", '"', "\\", "\n", " ", "[", "😀"];
 const VERSIONS = [1, 2, 10, 999, Number.MAX_SAFE_INTEGER];
 
-Deno.test("unbind returns what bind was given, and takes no argument for a binding", () => {
+function unbind(text: string) {
+  const { unbound, binding } = new Call("command", text);
+  return [unbound, binding];
+}
+
+Deno.test("a call has the binding that bind was given, and takes no argument for a binding", () => {
   const random = new Random(1);
   for (let turn = 0; turn < 3000; turn++) {
     const text = Array.from({ length: random.below(30) }, () => random.pick(PIECES)).join("");
@@ -32,7 +37,7 @@ Deno.test("a malformed suffix stays part of the call", () => {
 
 Deno.test("errors and metrics name a bound call without its argument", () => {
   assertEquals(withoutArgument('["find","private"]@1-2'), '["find"]');
-  assertEquals(namesIn('[["add","private"],["take"]]@2'), ["add", "take"]);
+  assertEquals(new Call("command", '[["add","private"],["take"]]@2').names, ["add", "take"]);
 });
 
 Deno.test("only the protocol versions 2 to 6 refuse bindings", () => {

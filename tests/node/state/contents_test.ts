@@ -1,5 +1,4 @@
-import { LAYOUT_KEY } from "../../../src/node/machine/replicated/layout.ts";
-import { MACHINE_PREFIX } from "../../../src/node/machine/replicated/program.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/node/state/machine_keys.ts";
 import { Contents } from "../../../src/node/state/store/contents.ts";
 import { assertEquals } from "../../assert.ts";
 

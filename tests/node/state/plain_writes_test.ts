@@ -1,12 +1,12 @@
 // Earlier releases apply every command as a transaction, so the direct commit must leave exactly the same state.
 import { collection, defineMachine } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
-import { migrationUpdate } from "../../../src/node/machine/replicated/built_ins.ts";
+import { maintenanceUpdate, migrationUpdate } from "../../../src/node/machine/replicated/maintenance_updates.ts";
 import { CommandWriter } from "../../../src/node/machine/replicated/command_writer.ts";
 import { IDEMPOTENCY_PREFIX } from "../../../src/node/machine/replicated/kept_answers.ts";
 import { headerOf, programOf } from "../../../src/node/machine/replicated/program.ts";
-import { FAILED_PREFIX, TIMER_PREFIX, timerUpdate } from "../../../src/node/machine/replicated/timer_rows.ts";
-import { upkeepUpdate } from "../../../src/node/machine/replicated/upkeep_updates.ts";
+import { FAILED_PREFIX, TIMER_PREFIX } from "../../../src/node/state/machine_keys.ts";
+import { timerUpdate } from "../../../src/node/machine/timers/replicated/timer_rows.ts";
 import type { Output, Update, Write } from "../../../src/node/state/entry.ts";
 import {
   COMMAND_RESERVE_BYTES,
@@ -56,7 +56,7 @@ class CountingStore extends Store {
 
 /** Applies an entry, and returns all that it may have changed. */
 function applyEntry(writer: CommandWriter, calls: readonly Call[], instanceNumber: number) {
-  const { store, store: { contents }, indexes } = writer;
+  const { store, store: { contents }, keyed: { indexes } } = writer;
   const addedTimers: string[] = [];
   contents.onTimerAdded = ([key]) => addedTimers.push(key);
   indexes.finish();
@@ -152,7 +152,7 @@ function randomCall(random: Random): Call {
     [command, { writes, result: "1".repeat(random.pick([1, 2000])) }],
     [{ ...command, idempotencyKey: "key" }, { writes, ...random.pick([{ result: "1" }, { refusal: "no" }]) }],
     [timer, random.pick([{ writes }, { refusal: text() }, { refusal: "full", lacksRoom: true }])],
-    [random.pick([migrationUpdate(1), upkeepUpdate(".timers.drop", 1)]), { writes }],
+    [random.pick([migrationUpdate(1), maintenanceUpdate(".timers.drop", 1)]), { writes }],
     [{ ...COMMAND, value: null, restores: true, steps }],
   ]);
 }

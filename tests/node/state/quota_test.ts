@@ -1,6 +1,6 @@
 // The store under a quota: its limits, its digest and its history.
 import { Random } from "../../../src/machine/random.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import type { Cursor } from "../../../src/node/state/store/changes.ts";
 import { Contents } from "../../../src/node/state/store/contents.ts";
 import { leaseHash } from "../../../src/node/state/store/digest.ts";

@@ -3,7 +3,7 @@ import type { Random } from "../../../src/machine/random.ts";
 import type { Entry, Update } from "../../../src/node/state/entry.ts";
 import { Members } from "../../../src/node/state/members.ts";
 import { storeOf, Values } from "../../../src/node/state/values.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { causeOfCode } from "../../../src/node/state/refusals.ts";
 import { failedStepOf } from "../../../src/node/protocol/legacy_wording.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";

@@ -3,7 +3,7 @@ import { utf8Bytes } from "../../../src/node/state/limits.ts";
 import { rulesOf } from "../../../src/node/state/rules.ts";
 import type { Applied, StateMachine } from "../../../src/node/state/state_machine.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { Members } from "../../../src/node/state/members.ts";
 
 /** Counts commands and returns whatever `answer` produces, valid or not. */

@@ -4,7 +4,7 @@ import { Values } from "../../../src/node/state/values.ts";
 import { rulesOf } from "../../../src/node/state/rules.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { copy } from "../../paxos/instance/ids.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { Members } from "../../../src/node/state/members.ts";
 
 function update(value: string, sequence: number, openedAt = 0, id = "s"): Update {

@@ -3,13 +3,12 @@ import { Random } from "../../../src/machine/random.ts";
 import type { Entry } from "../../../src/node/state/entry.ts";
 import { MIN_QUOTA_BYTES } from "../../../src/node/state/limits.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
-import { DirectWriter } from "../../../src/node/state/store/direct_writer.ts";
-import { storeRunnerFor } from "../../../src/node/state/store/store_runner.ts";
-import { SubclassWriter } from "../../../src/node/state/store/subclass_writer.ts";
+import { SubclassWriter } from "../../../src/node/machine/older/replicated/subclass_writer.ts";
 import { type NamedValue, Values } from "../../../src/node/state/values.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
 import { type Command, randomCommand, Replica, set } from "./replica.ts";
+import { OlderKinds } from "../../../src/node/machine/older/replicated/older_kinds.ts";
 
 class Unchanged extends Values {}
 
@@ -73,10 +72,24 @@ for (let version = 1; version <= NEWEST_VERSION; version++) {
   });
 }
 
-Deno.test("only a plain Values gets the direct writer", () => {
-  const writerOf = (machine: Values) => storeRunnerFor(new Replica(NEWEST_VERSION, machine).state, null);
-  assert(writerOf(new Values()) instanceof DirectWriter);
-  assert(writerOf(new Unchanged()) instanceof SubclassWriter);
+Deno.test("only a subclass of Values gets the slower writer", () => {
+  const countWriters = (machine: Values) => {
+    const { writerFor } = OlderKinds.prototype;
+    let count = 0;
+    OlderKinds.prototype.writerFor = function (current) {
+      const writer = writerFor.call(this, current);
+      if (writer instanceof SubclassWriter) count++;
+      return writer;
+    };
+    try {
+      assertEquals(new Replica(NEWEST_VERSION, machine).run(set("k")), "ok");
+    } finally {
+      OlderKinds.prototype.writerFor = writerFor;
+    }
+    return count;
+  };
+  assertEquals(countWriters(new Values()), 0);
+  assert(countWriters(new Unchanged()) > 0);
 });
 
 Deno.test("a method that a program replaces on a running Values is not bypassed", () => {

@@ -9,7 +9,7 @@ import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
 import { FollowingNode, MasterNode, PlainNode } from "../../../src/mod.ts";
 import { LIVE_CHECK, PING } from "../../../src/node/protocol/requests.ts";
 import { describeApplied } from "../../../src/node/state/entry_text.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { describeEntry, type Entry, type Update } from "../../../src/node/state/entry.ts";
 import { Members } from "../../../src/node/state/members.ts";
 import { withoutLaterKeys } from "../../../src/node/wire/protocol_v1.ts";

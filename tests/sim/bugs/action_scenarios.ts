@@ -1,6 +1,6 @@
 // A lapsed claim takes more events than a story may have.
-import { CLAIM_MS } from "../../../src/node/state/actions.ts";
-import { DATA_VERSION } from "../../../src/node/state/chain_state.ts";
+import { CLAIM_MS } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
+import { DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
 import type { World } from "../../../src/sim/world/world.ts";
 import type { Scenario, Step } from "./scenario.ts";
 import { drives, isAnswered, writes } from "./steps.ts";

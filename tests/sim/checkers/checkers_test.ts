@@ -1,5 +1,5 @@
 // Feeds each checker violating runs and similar valid ones.
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import type { Entry } from "../../../src/node/state/entry.ts";
 import { Members } from "../../../src/node/state/members.ts";
 import type { ChainMessage } from "../../../src/node/protocol/messages.ts";

@@ -2,7 +2,7 @@
 import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { defineMachine, type StateMachine } from "../../../src/machine/machine.ts";
 import { MasterNode } from "../../../src/mod.ts";
-import type { Call } from "../../../src/node/machine/calls/call_names.ts";
+import type { Call } from "../../../src/node/state/calls.ts";
 import { Scheduler } from "../../../src/node/machine/calls/scheduler.ts";
 import { SLOW_MS } from "../../../src/node/machine/calls/time_limit.ts";
 import { Storm } from "../../../src/sim/storms/storm.ts";

@@ -10,8 +10,8 @@ import { MASTER_STORM_MS, STORM_MS } from "../../../src/sim/faults/fault_profile
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import type { HostOptions } from "../../../src/sim/world/host.ts";
-import { type ChainState, DATA_VERSION, INDEXES } from "../../../src/node/state/chain_state.ts";
-import { hasIndexRows } from "../../../src/node/machine/replicated/index_rows.ts";
+import { type ChainState, DATA_VERSION, INDEXES } from "../../../src/node/apply/chain_state.ts";
+import { hasIndexRows } from "../../../src/node/machine/indexes/replicated/index_rows.ts";
 
 type Balances = ReadonlyMap<string, number>;
 type Options = Partial<Record<"isFixed" | "canClose" | "hasMigrations" | "reindexed", boolean>>;
@@ -130,7 +130,7 @@ export class BankChecker implements Checker {
     for (const { isBuilding, backlog } of indexes!.all) {
       if (backlog === 0) continue;
       if (isBuilding) this.seen.add("a write behind a build");
-      else if (data!.hindrance?.kind === "newer") this.seen.add("marked items before a switch");
+      else if (data!.blocker?.kind === "newer") this.seen.add("marked items before a switch");
       else if (data!.layout.steps[0]?.kind === "each") this.seen.add("marked items in a conversion");
     }
   }

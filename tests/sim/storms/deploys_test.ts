@@ -1,12 +1,13 @@
 import { FollowingNode } from "../../../src/mod.ts";
-import { LAYOUT_KEY, parseLayout } from "../../../src/node/machine/replicated/layout.ts";
+import { LAYOUT_KEY } from "../../../src/node/state/machine_keys.ts";
+import { parseLayout } from "../../../src/node/machine/deploys/replicated/layout.ts";
 import type { Keys } from "../../../src/node/machine/replicated/program.ts";
 import { findBug } from "../../../src/sim/bugs/index.ts";
 import { nodeWithProgram } from "../../../src/sim/bugs/migrations.ts";
 import { runStorm, type Subject } from "../../../src/sim/storms/storm.ts";
 import type { NodeClass } from "../../../src/sim/world/host.ts";
 import { withParts } from "../../../src/sim/world/with_parts.ts";
-import { Rollout } from "../../../src/node/machine/keyed/rollout.ts";
+import { Rollout } from "../../../src/node/machine/deploys/rollout.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 import { longTest, repeatedTest } from "../../permissions.ts";
 import { BankChecker, DEPLOY_SUBJECTS, DEPLOYS, upgrading } from "./deploy_subjects.ts";

@@ -2,7 +2,7 @@ import { FollowingNode } from "../../../src/mod.ts";
 import type { NodeOptions } from "../../../src/node/replica/ports.ts";
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import { Storm, type Subject } from "../../../src/sim/storms/storm.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { Members } from "../../../src/node/state/members.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import { storeOf } from "../../../src/node/state/values.ts";
@@ -16,6 +16,7 @@ import {
   MIGRATED_EVERYWHERE,
   ResultChecker,
 } from "./keyed_subjects.ts";
+import { OLDER_KINDS } from "../../../src/node/state/state_machine.ts";
 
 const MAX_SEEDS = 60;
 
@@ -60,17 +61,22 @@ const PLANTED: Readonly<Record<string, readonly [Subject, RegExp, plant: (state:
       return known?.applied && Number(known.result?.length) > 256 ? { ...known, result: "(long)" } : known;
     };
   }],
-  "an upgrade's writes miss the change log": [FROM_KEYED, /other keys|digest|instead of/, ({ runner }) => {
-    const upgrade = runner.upgrade.bind(runner);
-    runner.upgrade = (...all) => {
+  "an upgrade's writes miss the change log": [FROM_KEYED, /other keys|digest|instead of/, (state) => {
+    const older = state[OLDER_KINDS];
+    const upgrade = older.upgrade.bind(older);
+    older.upgrade = (...all) => {
       upgrade(...all);
-      storeOf(runner.machine)!.beginEntry();
+      storeOf(state.runner.machine)!.beginEntry();
     };
   }],
-  "an upgrade gets an empty old state": [MIGRATED_EVERYWHERE, /but the chain amounts to/, ({ runner }) => {
-    const upgrade = runner.upgrade.bind(runner);
-    runner.upgrade = (rules, migrate) => upgrade(rules, () => migrate!({ prices: [] }));
-  }],
+  "an upgrade gets an empty old state": [
+    MIGRATED_EVERYWHERE,
+    /but the chain amounts to/,
+    ({ [OLDER_KINDS]: older }) => {
+      const upgrade = older.upgrade.bind(older);
+      older.upgrade = (migrate) => upgrade(() => migrate!({ prices: [] }));
+    },
+  ],
 };
 
 for (const [name, [subject, expected, plant]] of Object.entries(PLANTED)) {

@@ -1,10 +1,9 @@
 // Compares the ledger of caller_subjects.ts with a model without versions, in which every payment is one euro.
-import { TIMER_PREFIX } from "../../../src/node/machine/replicated/timer_rows.ts";
-import { isMigration } from "../../../src/node/machine/replicated/built_ins.ts";
-import { isUpkeep } from "../../../src/node/machine/replicated/upkeep_updates.ts";
+import { TIMER_PREFIX } from "../../../src/node/state/machine_keys.ts";
+import { isMaintenance, isMigration } from "../../../src/node/machine/replicated/maintenance_updates.ts";
 import type { Effect } from "../../../src/node/replica/ports.ts";
-import { isCommand, unbind } from "../../../src/node/state/calls.ts";
-import { type ChainState, DATA_VERSION } from "../../../src/node/state/chain_state.ts";
+import { callOf, isCommand } from "../../../src/node/state/calls.ts";
+import { type ChainState, DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
 import type { UpdateResult } from "../../../src/node/state/sessions.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
@@ -46,8 +45,8 @@ export class LedgerChecker implements Checker {
   #apply(model: Model, { update, applied, code, result }: UpdateResult, data: Data | undefined): Violation | null {
     if (isMigration(update) && result?.includes("unexpected name") && data?.version === 2) this.seen.add("a halt");
     if (applied && update.value?.includes(".migrate.handOver")) this.seen.add("a takeover");
-    const [call, binding] = unbind(update.value ?? "");
-    if (isUpkeep(update) || (binding === null && update.timer === undefined)) return null;
+    const { unbound: call, binding } = callOf(update);
+    if (isMaintenance(update) || (binding === null && update.timer === undefined)) return null;
     if (!applied) {
       const isMisread = code === "unknown_name" || code === "outdated_call" || code === "machine_failed";
       return isMisread ? compare(`the result of ${update.value}`, result, "an answer") : null;

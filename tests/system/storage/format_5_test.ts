@@ -1,6 +1,6 @@
 // The directory format_5 has the files of a node of commit d26cd3b that was killed. Never write them again.
 import { withContents } from "../../../src/node/replica/log/change_log.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { Members } from "../../../src/node/state/members.ts";
 import { readState } from "../../../src/system/storage/saved_state.ts";
 import { SegmentStore } from "../../../src/system/storage/segment_files.ts";

@@ -5,7 +5,7 @@ import { DEFAULT_SIZES, type Sizes } from "../../../src/node/replica/sizes.ts";
 import { Stage } from "../../../src/node/replica/transfer/stage.ts";
 import { StateSaver } from "../../../src/server/host/state_saver.ts";
 import { bootstrappedStates } from "../../../src/sim/world/bootstrap.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import type { Draft } from "../../../src/node/state/draft.ts";
 import type { Entry } from "../../../src/node/state/entry.ts";
 import { Members } from "../../../src/node/state/members.ts";

@@ -1,17 +1,17 @@
 // Three real nodes with default settings. Each has one machine file, which a deploy overwrites.
 import assert from "node:assert/strict";
 import { freePorts } from "../../../src/cli/shared/local_cluster.ts";
-import { type Layout, LAYOUT_KEY, parseLayout, versionIn } from "../../../src/node/machine/replicated/layout.ts";
-import { MACHINE_PREFIX } from "../../../src/node/machine/replicated/program.ts";
+import { type Layout, parseLayout, versionIn } from "../../../src/node/machine/deploys/replicated/layout.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/node/state/machine_keys.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../../src/node/state/limits.ts";
 import { join } from "../../../src/system/platform/paths.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { PaxosProcess, type Program } from "../../support/paxos_process.ts";
 import { sleep, until } from "../../support/until.ts";
-import * as builds from "./builds.ts";
 import type { Span } from "./load.ts";
 import { INDEX_COLUMNS, type IndexName, type Model, PATIENT } from "./model.ts";
 import { original, withPrevious } from "./shop.ts";
+import * as builds from "./builds.ts";
 
 const BUILDS = { original, withPrevious, ...builds };
 export type Build = keyof typeof BUILDS;

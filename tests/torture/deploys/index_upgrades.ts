@@ -1,7 +1,7 @@
 // The scenarios of indexes.ts with the nodes, the command line or the library of 0.7, which stores indexes as rows.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { MACHINE_PREFIX } from "../../../src/node/machine/replicated/program.ts";
+import { MACHINE_PREFIX } from "../../../src/node/state/machine_keys.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import { fromFileUrl, join } from "../../../src/system/platform/paths.ts";
 import type { Program } from "../../support/paxos_process.ts";

@@ -12,7 +12,7 @@
  */
 import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
-import { ALL_TIMERS } from "../../../src/node/machine/replicated/timer_rows.ts";
+import { ALL_TIMERS } from "../../../src/node/machine/timers/replicated/timer_rows.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import { join } from "../../../src/system/platform/paths.ts";
 import { serverOf } from "../../bench/versions.ts";

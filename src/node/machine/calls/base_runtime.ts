@@ -11,7 +11,7 @@ import { TimeLimit } from "./time_limit.ts";
 import type { TimerName } from "../../replica/outbox.ts";
 import type { UpdateResult } from "../../state/session_records.ts";
 import { isQuery } from "../../state/calls.ts";
-import { takesCalls } from "../replicated/active_version.ts";
+import { takesCalls } from "../replicated/machine_runner.ts";
 import { QueryRunner } from "./query_runner.ts";
 
 /** The parts that the runtimes of a node share, so that waiting calls outlast an upgrade to a keyed version. */

@@ -1,18 +1,13 @@
-import { tryParse } from "../../state/json.ts";
-import { isCommand } from "../../state/calls.ts";
+import { type Call, callOf, isCommand } from "../../state/calls.ts";
 import { refusalOf } from "../../state/machine_errors.ts";
 import { kindOfCode } from "../../state/refusals.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import type { NodeView } from "../../replica/node_view.ts";
-import type { Call } from "./call_names.ts";
 import { type CallReport, type CallType, OUTCOMES, type Tally } from "../../protocol/activity.ts";
-import { isUpkeep } from "../replicated/upkeep_updates.ts";
+import { isMaintenance } from "../replicated/maintenance_updates.ts";
 
 /** Stands for lists of commands, built-in calls, and names that the machine lacks or the viewer may not see. */
 const OTHER = "(other)";
-/** Matches only the name, because the argument may be long. A call without an argument may be a bare name. */
-const NAME = /^\s*\[\s*"((?:[^"\\]|\\.){0,200})"|^.{0,200}$/;
-
 const FIELDS = [...OUTCOMES, "runs", "run_ms"] as const;
 
 /**
@@ -38,30 +33,30 @@ export class CallCounts {
   applied(results: readonly UpdateResult[]): void {
     if (this.#tallies === null) return;
     for (const { update, applied, code, isNew, expired } of results) {
-      if (!isNew || expired || !isCommand(update) || isUpkeep(update)) continue;
-      this.#count("commands", update.value ?? "", applied ? null : code ?? "machine");
+      if (!isNew || expired || !isCommand(update) || isMaintenance(update)) continue;
+      this.#count(callOf(update), applied ? null : code ?? "machine");
     }
   }
 
   /** `answer` returns or throws the stored result of the query's run. */
-  queried(text: string, answer: () => unknown): void {
+  queried(call: Call, answer: () => unknown): void {
     try {
       answer();
-      this.#count("queries", text, null);
+      this.#count(call, null);
     } catch (error) {
-      this.#count("queries", text, refusalOf(error).code);
+      this.#count(call, refusalOf(error).code);
     }
   }
 
   /** `code` is that of the refusal, or `null` for a success. */
-  #count(type: CallType, text: string, code: string | null): void {
-    const tally = this.#tallyOf(type, text);
+  #count(call: Call, code: string | null): void {
+    const tally = this.#tallyOf(call);
     if (tally !== undefined) tally[code === null ? "ok" : kindOfCode(code) ?? "refusal"]++;
   }
 
   /** Counts a run on this node, even if its entry is never chosen. */
-  ran({ kind, text }: Call, tookMs: number): void {
-    const tally = this.#tallyOf(kind === "query" ? "queries" : "commands", text);
+  ran(call: Call, tookMs: number): void {
+    const tally = this.#tallyOf(call);
     if (tally === undefined) return;
     tally.runs++;
     tally.run_ms += tookMs;
@@ -78,11 +73,9 @@ export class CallCounts {
     return [...named, other];
   }
 
-  #tallyOf(type: CallType, text: string): Tally | undefined {
-    const tallies = this.#tallies?.[type];
-    const match = tallies && NAME.exec(text);
-    const name = match?.[1] ?? match?.[0] ?? OTHER;
-    return tallies?.get(name.includes("\\") ? String(tryParse(`"${name}"`)) : name) ?? tallies?.get(OTHER);
+  #tallyOf({ kind, form, name }: Call): Tally | undefined {
+    const tallies = this.#tallies?.[kind === "query" ? "queries" : "commands"];
+    return tallies?.get(form === "list" ? OTHER : name) ?? tallies?.get(OTHER);
   }
 }
 

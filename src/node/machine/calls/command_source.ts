@@ -8,8 +8,9 @@ export interface CommandSource {
   due(now: number, maxBytes: number, others: number): readonly Update[];
   /** Returns why this node's file must not run a command now. */
   refusalOf(update: Update): Refusal | null;
-  /** Call `runner.revert` when it has ended. */
   speculate(entry: Entry, limitMs: number): Speculation;
+  /** Undoes a speculation that has changed the machine itself. Call it when one has ended or was interrupted. */
+  revert?(): void;
 }
 
 /**

@@ -2,7 +2,8 @@ import type { Update } from "../../state/entry.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import type { Context } from "../../replica/context.ts";
 import { SORT } from "../../replica/pending_updates.ts";
-import { callOf, type Scheduler } from "./scheduler.ts";
+import { callOf } from "../../state/calls.ts";
+import type { Scheduler } from "./scheduler.ts";
 
 /**
  * Puts updates in the scheduler's order. An entry may be cut after any of them, by its proposer or when it is applied,

@@ -1,13 +1,14 @@
 import type { CommandRun } from "../../protocol/messages.ts";
 import type { CommandSource, Speculation } from "./command_source.ts";
 import type { Context } from "../../replica/context.ts";
-import { DEFERS_COMMANDS } from "../../state/chain_state.ts";
+import { DEFERS_COMMANDS } from "../../apply/chain_state.ts";
 import type { Entry, Output, Update } from "../../state/entry.ts";
 import { MAX_CHANGE_BYTES } from "../../state/limits.ts";
 import { type Refusal, REFUSALS, refusedOutput } from "../../state/refusals.ts";
 import type { Reservation } from "./reservation.ts";
 import type { Room } from "../../replica/room/room.ts";
-import { callOf, type Scheduler, SLICE_MS } from "./scheduler.ts";
+import { Call, callOf } from "../../state/calls.ts";
+import { type Scheduler, SLICE_MS } from "./scheduler.ts";
 import { SLOW_MS, type TimeLimit } from "./time_limit.ts";
 import { outputBytes, updateBytes } from "../../state/sizes.ts";
 import { withoutLongArgument } from "./long_arguments.ts";
@@ -39,20 +40,20 @@ export class EntryRun {
   constructor(private readonly parts: RunParts, private readonly job: Job) {}
 
   run(): Outcome {
-    const { isCommand, node: { options, state: { runner, runner: { version } } }, timeLimit } = this.parts;
+    const { isCommand, node: { options, state: { runner } }, timeLimit } = this.parts;
     const { entry, source } = this.job;
     // No command starts after the slice, so one timeout can cover the entry, and still give each command its limit.
     const limitMs = runner.policyOf()!.timeLimitMs + SLICE_MS;
     options.callGuard?.announce("command", entry.updates!.filter(isCommand).map(({ value }) => value ?? ""), limitMs);
     const tookMs = timeLimit.run(limitMs, (elapsedMs) => {
       // After a pause of the host, this is the second attempt.
-      if (this.#running !== undefined || this.#done.length > 0) runner.revert(version);
+      if (this.#running !== undefined || this.#done.length > 0) source.revert?.();
       [this.#done, this.#started, this.#running] = [[], [], undefined];
       this.#bytes = this.#usedMs = 0;
       const speculation = source.speculate(entry, limitMs);
       for (const update of entry.updates!) if (this.#take(update, speculation, elapsedMs) === "end") break;
     });
-    runner.revert(version);
+    source.revert?.();
     return this.#finish(tookMs, limitMs);
   }
 
@@ -97,7 +98,7 @@ export class EntryRun {
     const { node: { options, state }, timeLimit } = this.parts;
     const refusal = state[DEFERS_COMMANDS] ? REFUSALS.restoring() : this.job.source.refusalOf(update);
     if (refusal !== null) return refusal;
-    if (update.timer === undefined) return timeLimit.knownRefusal("command", update.value ?? "");
+    if (update.timer === undefined) return timeLimit.knownRefusal(callOf(update));
     return options.callGuard?.refusalOf("command", update.value ?? "") ?? null;
   }
 
@@ -127,9 +128,10 @@ export class EntryRun {
     const { reservation, scheduler, timeLimit } = this.parts;
     const done = this.#done;
     const running = this.#running;
-    if (tookMs >= SLOW_MS) timeLimit.noteSlow("command", (running ?? done.at(-1)?.[0])?.value ?? "", tookMs);
+    const last = running ?? done.at(-1)?.[0];
+    if (tookMs >= SLOW_MS) timeLimit.noteSlow(last ? callOf(last) : new Call("command", ""), tookMs);
     if (running !== undefined) {
-      done.push([running, refusedOutput(timeLimit.refuse("command", running.value ?? "", running.timer))]);
+      done.push([running, refusedOutput(timeLimit.refuse(callOf(running), running.timer))]);
     }
     this.#started.forEach(([update, startMs], index) => {
       const callMs = (this.#started[index + 1]?.[1] ?? Math.min(tookMs, limitMs)) - startMs;

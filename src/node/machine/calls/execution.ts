@@ -17,11 +17,10 @@
 // `invariants.ts` states what must hold for every run.
 import type { CommandRun } from "../../protocol/messages.ts";
 import { runSync } from "../../protocol/sync.ts";
-import { CHANGED_IN, DEFERS_UPGRADE } from "../../state/chain_state.ts";
-import type { Entry, Output, Update } from "../../state/entry.ts";
+import { CHANGED_IN } from "../../apply/chain_state.ts";
+import type { Entry, Update } from "../../state/entry.ts";
 import { footprintOf } from "../../state/footprint.ts";
-import { hasEnded } from "../replicated/timer_rows.ts";
-import { refusedOutput } from "../../state/refusals.ts";
+import { hasEnded } from "../timers/replicated/timer_rows.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { outputBytes } from "../../state/sizes.ts";
 import { type Context, PARTS } from "../../replica/context.ts";
@@ -34,8 +33,8 @@ import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
 import type { CommandSource } from "./command_source.ts";
 import { EntryRun, type RunParts } from "./entry_run.ts";
 import { assertComplete, assertCurrent, assertNoEffect } from "./invariants.ts";
-import { upgradeOutput } from "../versions/upgrade_output.ts";
 import { cutLongArguments } from "./long_arguments.ts";
+import { UpgradeOutput } from "../older/upgrade_output.ts";
 
 /** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
 const PRIORITY_MS = 10_000;
@@ -54,7 +53,7 @@ export class Execution implements RunParts {
    * instance.
    */
   #last: CommandRun & { readonly untilMs: number; readonly clusterId: string | undefined } | null = null;
-  #migration: { readonly instanceNumber: number; readonly now: number; readonly output: Output } | null = null;
+  readonly #upgrade = new UpgradeOutput(this, (instanceNumber) => this.isUnchangedSince(instanceNumber));
 
   constructor(
     readonly node: Context,
@@ -69,20 +68,16 @@ export class Execution implements RunParts {
   /** Adds the outputs to this node's own entry, whose protocol version must carry them. */
   complete(entry: Entry, maxBytes: number, source: CommandSource): Entry {
     const { state, state: { runner } } = this.node;
-    const runsHere = (version?: number) => runner.policyOf(version)?.everyNode === false;
     const now = Math.max(entry.now ?? 0, state.now);
-    if (entry.machineVersion === runner.version + 1 && !state[DEFERS_UPGRADE]) {
-      const { updates: _, ...rest } = entry;
-      if (runsHere(entry.machineVersion)) return { ...rest, ...this.#migrate(now) };
-      if (runner.isKeyed(entry.machineVersion)) return rest;
-    }
+    const upgrade = this.#upgrade.complete(entry, now);
+    if (upgrade !== null) return upgrade;
     if (entry.updates === undefined) return entry;
     // `LeaseExpiry` has removed the updates to make room for its expiries, so timers must not fill that room.
     const isForExpiries = entry.updates.length === 0 && entry.expired !== undefined;
     const updates = isForExpiries
       ? []
       : this.#order.arrange(entry.updates, source.due(now, maxBytes, entry.updates.length));
-    if (!runsHere() || !updates.some(this.isCommand)) return { ...entry, updates };
+    if (runner.policyOf()?.everyNode !== false || !updates.some(this.isCommand)) return { ...entry, updates };
     const run = this.#runFor({ ...entry, updates }, now, maxBytes, source);
     assertCurrent(this.node, run.instanceNumber);
     const done = { ...entry, ...cutLongArguments(this.node, run), ...(run.now > now && { now: run.now }) };
@@ -164,25 +159,8 @@ export class Execution implements RunParts {
     // The state does not show every result: a timer may wait for room, and a session may stay unknown.
     const isLast = ({ update }: UpdateResult) => update.timer === last!.timer && update.session[1] === last!.session[1];
     if (last === undefined || results.some(isLast)) this.#last = null;
-    if (entry.machineVersion !== undefined) this.#migration = null;
+    this.#upgrade.applied(entry);
     this.reservation.applied(entry);
     this.#order.applied(results);
-  }
-
-  /**
-   * Every node wants the upgrade before any command, so a slow migration stays valid until some node has proposed it.
-   */
-  #migrate(now: number): Pick<Entry, "migration" | "now"> {
-    const { instanceNumber, options: { callGuard }, state: { rules, runner } } = this.node;
-    let known = this.#migration;
-    if (known === null || !this.isUnchangedSince(known.instanceNumber)) {
-      const call = `to version ${runner.version + 1}`;
-      const fatal = callGuard?.refusalOf("migration", call);
-      if (fatal) return { migration: refusedOutput(fatal) };
-      known = { instanceNumber, now, output: assertNoEffect(this.node.state, () => upgradeOutput(this, call, now)) };
-      if (rules.carriesOutputs) this.#migration = known;
-    }
-    assertCurrent(this.node, known.instanceNumber);
-    return { migration: known.output, ...(known.now > now && { now: known.now }) };
   }
 }

@@ -1,9 +1,10 @@
 // Asserts C11 of safety.md at the proposer. Replicas cannot check outputs, and would all apply a wrong one.
-import { type ChainState, CHANGED_IN } from "../../state/chain_state.ts";
+import { type ChainState, CHANGED_IN } from "../../apply/chain_state.ts";
 import type { CommandRun } from "../../protocol/messages.ts";
 import { type Context, PARTS } from "../../replica/context.ts";
 import type { Update } from "../../state/entry.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
+import { OLDER_KINDS } from "../../state/state_machine.ts";
 
 /** `ranIn` is the instance in which the output was computed. */
 export function assertCurrent({ instanceNumber, state }: Context, ranIn: number): void {
@@ -13,10 +14,11 @@ export function assertCurrent({ instanceNumber, state }: Context, ranIn: number)
 
 /** Calls `run`, in which the user's code may be interrupted. Only a chosen entry may change the state. */
 export function assertNoEffect<T>(state: ChainState, run: () => T): T {
-  const marks = (): unknown[] => [state.runner.version, state.runner.checkpoint, state.store?.contents.digest.sum];
+  const { checkpoints } = state[OLDER_KINDS];
+  const marks = (): unknown[] => [state.runner.version, checkpoints.checkpoint, state.store?.contents.digest.sum];
   const before = marks();
   const result = run();
-  const isUnchanged = !state.runner.needsRevert && marks().every((mark, index) => mark === before[index]);
+  const isUnchanged = !checkpoints.needsRevert && marks().every((mark, index) => mark === before[index]);
   invariant(isUnchanged, "a run leaves the replicated state as it was");
   return result;
 }

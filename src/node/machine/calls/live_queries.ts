@@ -1,7 +1,6 @@
 import { hashOfAnswer, isBehind, supersedes } from "../../protocol/answer_order.ts";
-import type { Call } from "./call_names.ts";
-import { LAYOUT_KEY } from "../replicated/layout.ts";
-import { MACHINE_PREFIX } from "../replicated/program.ts";
+import type { Call } from "../../state/calls.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../state/machine_keys.ts";
 import { ReadSet } from "../replicated/read_set.ts";
 import { isKeyChange } from "../../state/store/changes.ts";
 import type { QueryNews, QueryRun, QueryWatcher } from "../runtime.ts";

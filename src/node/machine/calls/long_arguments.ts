@@ -4,8 +4,8 @@ import type { CommandRun } from "../../protocol/messages.ts";
 import type { NodeView } from "../../replica/node_view.ts";
 import { SMALL_BYTES } from "../../replica/links.ts";
 import { excerptOf } from "../../state/limits.ts";
-import { isCommand } from "../../state/calls.ts";
-import { parseBuiltIn } from "../replicated/built_ins.ts";
+import { callOf, isCommand } from "../../state/calls.ts";
+import { looksBuiltIn } from "../replicated/built_ins.ts";
 
 export function withoutLongArgument(update: Update, output: Output): readonly [Update, Output] {
   return [{ ...update, value: excerptOf(update.value ?? "") }, { ...output, isCut: true }];
@@ -14,7 +14,7 @@ export function withoutLongArgument(update: Update, output: Output): readonly [U
 /** Replicas do read the text of timers and built-in commands. */
 export function mayCut({ state: { rules, runner } }: NodeView, update: Update): boolean {
   return rules.carriesOutputs === true && runner.policyOf()?.cutsLongArguments === true && isCommand(update) &&
-    (update.value?.length ?? 0) > SMALL_BYTES && update.timer === undefined && parseBuiltIn(update.value).length === 0;
+    (update.value?.length ?? 0) > SMALL_BYTES && update.timer === undefined && !looksBuiltIn(callOf(update));
 }
 
 /** The run itself stays whole, because a slow command may have to run again. */

@@ -6,6 +6,7 @@ import type { RuntimeNode } from "../runtime_node.ts";
 import type { QueryRun } from "../runtime.ts";
 import type { QueryRunner } from "./query_runner.ts";
 import { InFlightMap } from "../../state/in_flight_map.ts";
+import { Call } from "../../state/calls.ts";
 
 /** Maximum number of a token's requests that wait for their turn. */
 const MAX_WAITING = 4096;
@@ -60,7 +61,7 @@ export class Queries {
     if (waiters.size > 1) return;
     this.#waiting.set(key, waiters);
     this.runner.add({
-      call: { kind: "query", text, token },
+      call: new Call("query", text, token),
       isWanted: () =>
         state.clusterId === clusterId && !this.node.isOutvoted &&
         [...waiters.values()].some(({ deadlineMs }) => env.now() < deadlineMs),

@@ -1,12 +1,13 @@
 import type { Scheduler } from "./scheduler.ts";
-import { type Call, nameOf } from "./call_names.ts";
+import type { Call } from "../../state/calls.ts";
+import { nameOf } from "./call_names.ts";
 import type { QueryRun } from "../runtime.ts";
-import type { ReadSet } from "../replicated/read_set.ts";
 import type { RuntimeNode } from "../runtime_node.ts";
 import type { TimeLimit } from "./time_limit.ts";
 import { describeThrown, refusalOf } from "../../state/machine_errors.ts";
 import { setBounded } from "../../replica/bounded_map.ts";
 import { InFlightMap } from "../../state/in_flight_map.ts";
+import type { ParsedQuery } from "../replicated/read_set.ts";
 
 /** All are announced, so this bounds the work that is wasted if the first is slow, and the suspects after a crash. */
 const MAX_PER_TURN = 64;
@@ -14,10 +15,7 @@ const MAX_PER_TURN = 64;
 const LOG_INTERVAL_MS = 10_000;
 const MAX_LOGGED_NAMES = 1000;
 
-export interface QueryJob {
-  readonly call: Call;
-  /** Records what a live query reads. */
-  readonly reads?: ReadSet;
+export interface QueryJob extends ParsedQuery {
   /** Asked when its turn has come. */
   readonly isWanted: () => boolean;
   /** Gets `null` if it was no longer wanted. */
@@ -83,12 +81,12 @@ export class QueryRunner {
   #run(jobs: readonly QueryJob[]): QueryRun[] {
     const { node: { instanceNumber, state, time: { forQuery } }, scheduler } = this;
     const ranAt = [instanceNumber, Math.floor(forQuery)] as const;
-    const texts = jobs.map(({ call }) => call.text);
-    const read = (at: number): string | null => state.read(texts[at]!, instanceNumber, forQuery, jobs[at]!.reads);
-    return this.timeLimit.queries(texts, read, scheduler.leftMs).map(({ answer, tookMs }, position, { length }) => {
+    const calls = jobs.map(({ call }) => call);
+    const read = (at: number): string | null => state.read(calls[at]!.text, instanceNumber, forQuery, jobs[at]);
+    return this.timeLimit.queries(calls, read, scheduler.leftMs).map(({ answer, tookMs }, position, { length }) => {
       const { call } = jobs[position]!;
       scheduler.charge(call, tookMs, position === length - 1);
-      scheduler.counts.queried(call.text, answer);
+      scheduler.counts.queried(call, answer);
       this.#logMistake(call, answer);
       return { answer, ranAt, tookMs, isCall: true };
     });
@@ -99,7 +97,7 @@ export class QueryRunner {
       answer();
     } catch (error) {
       const { env, out } = this.node;
-      const name = nameOf(call.text);
+      const name = nameOf(call);
       if (env.now() < (this.#quietUntilMs.get(name) ?? -Infinity)) return;
       if (refusalOf(error).code !== "machine_failed") return;
       const mistake = describeThrown(error);

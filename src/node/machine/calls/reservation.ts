@@ -6,6 +6,7 @@ import { HOLDS } from "../../replica/pending_updates.ts";
 import { nameHashOf } from "./call_names.ts";
 import { SLOW_MS, tellPeers } from "./time_limit.ts";
 import { positionSync, runSync } from "../../protocol/sync.ts";
+import { callOf } from "../../state/calls.ts";
 
 /**
  * With a time limit up to this, no reservation is needed: a command can run twice, with an election between, before its
@@ -63,7 +64,7 @@ export class Reservation {
     const { instanceNumber, peers, state: { rules, runner } } = this.node;
     if (this.#isLeaving || peers.length === 0 || !rules.carriesOutputs) return false;
     if (update.timer === undefined && runner.policyOf()!.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS) return false;
-    if (this.#quickCallsOf(nameHashOf(update)) >= QUICK_CALLS) return false;
+    if (this.#quickCallsOf(nameHashOf(callOf(update))) >= QUICK_CALLS) return false;
     // Every node has the timer, and would run it too.
     if (update.timer !== undefined) return true;
     // Even in an idle cluster, a master's successor would run the client's retry, and so lose its own lease.
@@ -72,7 +73,7 @@ export class Reservation {
 
   /** Records a call that this node has run. */
   ran(update: Update, tookMs: number): void {
-    const name = nameHashOf(update);
+    const name = nameHashOf(callOf(update));
     if (this.#isOwn) this.#ownMs = tookMs;
     // Whoever takes over from this node would start the same timer at once, before any client has found it.
     const isSlow = tookMs >= (update.timer === undefined ? QUICK_MS : SLOW_MS);
@@ -109,9 +110,9 @@ export class Reservation {
    */
   #pauseAfter(last: Update, tookMs: number): void {
     if (tookMs < SLOW_MS || tookMs < SLOW_MS + this.node.resendMs) return;
-    const name = nameHashOf(last);
+    const name = nameHashOf(callOf(last));
     this.node.proposals[HOLDS] = (next) =>
-      this.isCommand(next) && next.token === last.token && nameHashOf(next) === name;
+      this.isCommand(next) && next.token === last.token && nameHashOf(callOf(next)) === name;
     this.node.out.setTimer("reservation", PAUSE_SHARE * Math.min(tookMs, DEFAULT_TIME_LIMIT_MS));
   }
 

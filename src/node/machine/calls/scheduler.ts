@@ -11,15 +11,14 @@
 // accounts of one could keep those of the other waiting for ever.
 //
 // Nothing here affects safety, and nothing is saved.
-import type { Update } from "../../state/entry.ts";
 import { setBounded } from "../../replica/bounded_map.ts";
 import type { Context } from "../../replica/context.ts";
-import { type Call, nameHashOf } from "./call_names.ts";
+import type { Call } from "../../state/calls.ts";
+import { nameHashOf } from "./call_names.ts";
 import { CallCounts } from "./call_counts.ts";
 import { TimeUsage } from "./time_usage.ts";
 import type { Pacing } from "../runtime.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
-import { isUpkeep } from "../replicated/upkeep_updates.ts";
 
 /** No further call starts in a slice after this time. */
 export const SLICE_MS = 20;
@@ -36,11 +35,6 @@ const MAX_YIELD_MS = 250;
 /** A client that was told to retry after a second has done so within this time. */
 const RETRY_MS = 1500;
 const MAX_ACCOUNTS = 1000;
-
-export function callOf(update: Update): Call {
-  const kind = update.timer === undefined ? "command" : isUpkeep(update) ? "upkeep" : "timer";
-  return { kind, text: update.value ?? "", token: update.token };
-}
 
 /** Runs some queries of one account, and charges their time. Returns whether others are left. */
 type Turn = () => boolean;
@@ -80,11 +74,11 @@ export class Scheduler implements Pacing {
   }
 
   /**
-   * Timers and upkeep share one account, because they run in a fixed order. So do the quick commands of a token, which
-   * thus keep their order of arrival.
+   * Timers and maintenance share one account, because they run in a fixed order. So do the quick commands of a token,
+   * which thus keep their order of arrival.
    */
   accountOf(call: Call): string {
-    if (call.kind === "timer" || call.kind === "upkeep") return "timer";
+    if (call.kind === "timer" || call.kind === "maintenance") return "timer";
     const isNamed = call.kind === "query" ||
       (this.#slowCommands.size > 0 && this.#slowCommands.has(namedAccount(call)));
     return isNamed ? namedAccount(call) : call.token === undefined ? call.kind : `${call.kind} ${call.token}`;
@@ -241,8 +235,9 @@ export class Scheduler implements Pacing {
 /** Calls come in runs with one name, and a map must hash each new string. */
 let lastNamed: Readonly<{ kind: string; token: string; hash: number; id: string }> | undefined;
 
-function namedAccount({ kind, text, token = "" }: Call): string {
-  const hash = nameHashOf({ value: text });
+function namedAccount(call: Call): string {
+  const { kind, token = "" } = call;
+  const hash = nameHashOf(call);
   if (hash !== lastNamed?.hash || kind !== lastNamed.kind || token !== lastNamed.token) {
     lastNamed = { kind, token, hash, id: `${kind} ${token} ${hash}` };
   }

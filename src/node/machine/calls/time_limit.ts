@@ -1,13 +1,13 @@
 import type { Overlong } from "../../protocol/messages.ts";
 import { overlongSync, type Sync } from "../../protocol/sync.ts";
-import { TIMER_PREFIX } from "../replicated/timer_rows.ts";
+import { MAINTENANCE_KEY, TIMER_PREFIX } from "../../state/machine_keys.ts";
 import { type Refusal, RefusalError, REFUSALS } from "../../state/refusals.ts";
 import { setBounded } from "../../replica/bounded_map.ts";
 import type { NodeView } from "../../replica/node_view.ts";
 import { fnv1a } from "../../state/hash.ts";
 import { nameOf } from "./call_names.ts";
-import { UPKEEP_KEY } from "../replicated/upkeep_updates.ts";
-import { INDEXES } from "../../state/chain_state.ts";
+import { INDEXES } from "../../apply/chain_state.ts";
+import type { Call } from "../../state/calls.ts";
 
 /**
  * How long a call that exceeded the limit is refused at first. It may depend on the state, so it is retried with
@@ -24,7 +24,6 @@ const SUSPENDED_LIMITS = 10;
 /** Peers take over from a proposer that is silent for about this long, and clients ask again. */
 export const SLOW_MS = 50;
 
-type Kind = "command" | "query";
 /** `answer` returns the result of a query, or throws what it has thrown, or why it was refused. */
 type QueryOutcome = Readonly<{ answer: () => string | null; tookMs: number }>;
 
@@ -65,22 +64,22 @@ export class TimeLimit {
    * Runs queries under one timeout and one announcement, which cost more than most queries. Returns the outcomes of
    * the first, and of those that could start within `sliceMs`.
    */
-  queries(calls: readonly string[], read: (position: number) => string | null, sliceMs: number): QueryOutcome[] {
+  queries(calls: readonly Call[], read: (position: number) => string | null, sliceMs: number): QueryOutcome[] {
     const { options: { callGuard }, state: { runner } } = this.node;
-    const known = this.knownRefusal("query", calls[0]!);
+    const known = this.knownRefusal(calls[0]!);
     if (known !== null) return [{ answer: throwing(new RefusalError(known)), tookMs: 0 }];
     const limitMs = this.#limitMs + (calls.length > 1 ? sliceMs : 0);
     // Commands that run on every node have no limit, and may follow in the same turn of the event loop.
-    callGuard?.announce("query", calls, runner.policyOf()!.everyNode ? Infinity : limitMs);
+    callGuard?.announce("query", calls.map(({ text }) => text), runner.policyOf()!.everyNode ? Infinity : limitMs);
     const started: { readonly atMs: number; answer?: QueryOutcome["answer"] }[] = [{ atMs: 0 }];
     const totalMs = this.run(limitMs, (elapsedMs) => {
       // After a pause of the host, this is the second attempt.
       started.length = 1;
       for (let position = 0;; position++) {
-        callGuard?.starts("query", calls[position]!);
+        callGuard?.starts("query", calls[position]!.text);
         started[position]!.answer = captureOutcome(() => read(position));
         const next = calls[position + 1];
-        if (next === undefined || callGuard?.isOnTrial || this.knownRefusal("query", next) !== null) return;
+        if (next === undefined || callGuard?.isOnTrial || this.knownRefusal(next) !== null) return;
         const atMs = elapsedMs();
         if (atMs >= sliceMs) return;
         started.push({ atMs });
@@ -88,15 +87,15 @@ export class TimeLimit {
     });
     return started.map(({ atMs, answer }, position) => {
       const tookMs = (started[position + 1]?.atMs ?? totalMs) - atMs;
-      if (tookMs >= SLOW_MS) this.noteSlow("query", calls[position]!, tookMs);
-      answer ??= throwing(new RefusalError(this.refuse("query", calls[position]!)));
+      if (tookMs >= SLOW_MS) this.noteSlow(calls[position]!, tookMs);
+      answer ??= throwing(new RefusalError(this.refuse(calls[position]!)));
       return { answer, tookMs: Math.min(tookMs, this.#limitMs) };
     });
   }
 
-  noteSlow(kind: Kind, call: string, measuredMs: number): void {
+  noteSlow(call: Call, measuredMs: number): void {
     const tookMs = Math.min(measuredMs, this.#limitMs);
-    this.#slow = { name: `the ${kind} ${nameOf(call)}`, tookMs: tookMs + (this.#slow?.tookMs ?? 0) };
+    this.#slow = { name: titleOf(call), tookMs: tookMs + (this.#slow?.tookMs ?? 0) };
   }
 
   /** Returns the slow call since the last time, if it explains a pause of this length. */
@@ -107,20 +106,18 @@ export class TimeLimit {
   }
 
   /** Returns the reason for the client if this call has lately exceeded the limit or crashed, or is suspended. */
-  knownRefusal(kind: Kind, call: string): Refusal | null {
-    const fatal = this.node.options.callGuard?.refusalOf(kind, call);
+  knownRefusal(call: Call): Refusal | null {
+    const fatal = this.node.options.callGuard?.refusalOf(kindOf(call), call.text);
     if (fatal) return fatal;
-    const known = this.#overlong.size === 0 ? undefined : this.#overlong.get(this.#idOf(kind, call));
+    const known = this.#overlong.size === 0 ? undefined : this.#overlong.get(this.#idOf(call));
     if (known !== undefined && this.node.env.now() < known.untilMs) return { code: "overlong", text: known.text };
-    return this.isSuspended(kind, call)
-      ? { code: "overlong", text: this.#suspension(`the ${kind} ${nameOf(call)}`) }
-      : null;
+    return this.isSuspended(call) ? { code: "overlong", text: this.#suspension(titleOf(call)) } : null;
   }
 
   /** A stream of overlong calls with different arguments would leave the nodes no time for anything else. */
-  isSuspended(kind: Kind, call: string): boolean {
-    if (this.node.options.callGuard?.isSuspended(kind, call)) return true;
-    return this.#strikes.size > 0 && this.suspended.some((name) => name === `the ${kind} ${nameOf(call)}`);
+  isSuspended(call: Call): boolean {
+    if (this.node.options.callGuard?.isSuspended(kindOf(call), call.text)) return true;
+    return this.#strikes.size > 0 && this.suspended.includes(titleOf(call));
   }
 
   /** The kinds and names of the calls that are suspended now. */
@@ -139,14 +136,14 @@ export class TimeLimit {
    * Returns the reason for a call that was just stopped. Its client may be asking the peers by now, so they are told
    * too.
    */
-  refuse(kind: Kind, call: string, timer?: string): Refusal {
+  refuse(call: Call, timer?: string): Refusal {
     const index = this.node.state[INDEXES]?.takeInterrupted();
     // The call is not to blame for the items that others have written.
     if (index) return REFUSALS.unavailable(`the index ${index.name} is behind: try again later, and see paxos status`);
-    const name = `the ${kind} ${nameOf(call)}`;
+    const name = titleOf(call);
     const isRetry = timer !== undefined && this.#overlong.has(timer);
     // With an ID of its own, a timer's second try counts towards a suspension too.
-    const id = isRetry ? `${timer} again` : timer ?? this.#idOf(kind, call);
+    const id = isRetry ? `${timer} again` : timer ?? this.#idOf(call);
     const overlong = { id, name, text: REFUSALS.overlong(name, this.#limitMs).text };
     // Add the limit, because the node's clock was frozen during the call.
     this.remember(overlong, this.node.env.now() + this.#limitMs);
@@ -154,14 +151,14 @@ export class TimeLimit {
     // A short pause, or one of a whole VM, looks like a slow call, and no client repeats a timer. So it waits for one
     // more try. Running it again at once would outlast its reservation, and the peers would start it too.
     const isDeferred = !isRetry && id.startsWith(TIMER_PREFIX) && this.node.state.rules.hasBuiltIns &&
-      !this.isSuspended(kind, call);
+      !this.isSuspended(call);
     return { code: isDeferred ? "unavailable" : "overlong", text: overlong.text };
   }
 
   /** Logs an overlong call, and refuses it for a while. */
   remember({ id, name, text }: Overlong, nowMs: number = this.node.env.now()): void {
-    // These are never suspended. `Rollout` and `Upkeep` log the failure, and decide when to try again.
-    if (id === UPKEEP_KEY) return;
+    // These are never suspended. `Rollout` and `Maintenance` log the failure, and decide when to try again.
+    if (id === MAINTENANCE_KEY) return;
     const known = this.#overlong.get(id);
     const last = this.#strikes.get(name);
     if (known !== undefined && nowMs < known.untilMs) return;
@@ -174,9 +171,18 @@ export class TimeLimit {
     if (count >= STRIKES) this.node.out.put({ kind: "trouble", text: this.#suspension(name) });
   }
 
-  #idOf(kind: Kind, call: string): string {
-    return `${kind} ${this.node.state.runner.version} ${call.length} ${fnv1a(call)}`;
+  #idOf(call: Call): string {
+    return `${kindOf(call)} ${this.node.state.runner.version} ${call.text.length} ${fnv1a(call.text)}`;
   }
+}
+
+/** Timers and maintenance are limited and reported as commands. */
+function kindOf({ kind }: Call): "command" | "query" {
+  return kind === "query" ? kind : "command";
+}
+
+function titleOf(call: Call): string {
+  return `the ${kindOf(call)} ${nameOf(call)}`;
 }
 
 /** Calls `run` now, and returns a function that returns or throws what it did. */

@@ -1,8 +1,9 @@
 import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
-import { parseBuiltIn } from "../replicated/built_ins.ts";
 import { setBounded } from "../../replica/bounded_map.ts";
 import type { NodeView } from "../../replica/node_view.ts";
-import { type Call, nameOf } from "./call_names.ts";
+import type { Call } from "../../state/calls.ts";
+import { nameOf } from "./call_names.ts";
+import { builtInOf } from "../replicated/built_ins.ts";
 
 const WINDOW_MS = 10_000;
 /** The share of a window from which it is reported. Heavy calls beside other work get about half of it. */
@@ -32,7 +33,7 @@ export class TimeUsage {
 
   add(account: string, call: Call, tookMs: number): void {
     // A migration is meant to use the spare time, and the status shows it separately.
-    if (call.kind === "upkeep" && [".migrate", ".indexes.drop"].includes(parseBuiltIn(call.text)[0]!)) return;
+    if (builtInOf(call)?.usesSpareTime) return;
     const nowMs = this.node.env.now();
     if (nowMs >= this.#window.untilMs) this.#window = { untilMs: nowMs + WINDOW_MS, ms: 0, uses: new Map() };
     const window = this.#window;
@@ -47,14 +48,14 @@ export class TimeUsage {
   get findings(): ShortageReport<ShortageCode>[] {
     const { untilMs, uses } = this.#busy;
     if (this.node.env.now() > untilMs + RETENTION_MS) return [];
-    const { kind, text, token } = [...uses.values()].reduce((a, b) => b.ms > a.ms ? b : a).call;
-    // Users know upkeep as the timers whose names start with a dot.
-    const shown = kind === "upkeep" ? "timer" : kind;
+    const { call, call: { kind, token } } = [...uses.values()].reduce((a, b) => b.ms > a.ms ? b : a);
+    // Users know maintenance as the timers whose names start with a dot.
+    const shown = kind === "maintenance" ? "timer" : kind;
     return [{
       code: "busy_machine",
       ...(token !== undefined && { token }),
       text: `node ${this.node.name} has spent over a third of its time in the state machine, above all in the ` +
-        `${shown} ${nameOf(text)}${token === undefined ? "" : ` of token ${token}`}`,
+        `${shown} ${nameOf(call)}${token === undefined ? "" : ` of token ${token}`}`,
       next: "if other calls are too slow, make that one faster or less frequent",
     }];
   }

@@ -1,4 +1,4 @@
-import { DATA_VERSION, DEFERS_COMMANDS } from "../../state/chain_state.ts";
+import { DATA_VERSION, DEFERS_COMMANDS } from "../../apply/chain_state.ts";
 import type { Entry, Update } from "../../state/entry.ts";
 import { describeText } from "../../state/entry_text.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
@@ -6,16 +6,18 @@ import { updateBytes } from "../../state/sizes.ts";
 import type { ClusterTime } from "../../replica/cluster_time.ts";
 import { PARTS } from "../../replica/context.ts";
 import { HOLDS } from "../../replica/pending_updates.ts";
-import type { Rollout } from "./rollout.ts";
+import type { Rollout } from "../deploys/rollout.ts";
 import type { Scheduler } from "../calls/scheduler.ts";
 import type { TimeLimit } from "../calls/time_limit.ts";
-import { type Obstacle, TimerQueue } from "./timer_queue.ts";
-import type { Upkeep } from "./upkeep.ts";
+import { type Obstacle, TimerQueue } from "../timers/timer_queue.ts";
+import type { Maintenance } from "./maintenance.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { PageLimits } from "./speculation.ts";
-import { isUpkeep } from "../replicated/upkeep_updates.ts";
+import { isMaintenance } from "../replicated/maintenance_updates.ts";
 import { TIMERS } from "../replicated/program.ts";
-import { isClosedBy, isExclusive } from "../replicated/layout.ts";
+import { isClosedBy, isExclusive } from "../deploys/replicated/layout.ts";
+import { callOf, isCommand } from "../../state/calls.ts";
+import { builtInOf } from "../replicated/built_ins.ts";
 
 const MAX_PER_ENTRY = 256;
 /**
@@ -48,8 +50,8 @@ const AFTER_ELECTION_MS = 300;
 const LOG_INTERVAL_MS = 60_000;
 
 /**
- * Proposes the updates that have no client: due timers, and upkeep. Any node may: a timer's run deletes it, so it takes
- * effect once, and upkeep finds what is left to do in the rows.
+ * Proposes the updates that have no client: due timers, and maintenance. Any node may: a timer's run deletes it, so it
+ * takes effect once, and maintenance finds what is left to do in the rows.
  *
  * @internal
  */
@@ -72,7 +74,7 @@ export class BackgroundWork {
     private readonly node: KeyedNode,
     private readonly time: ClusterTime,
     timeLimit: TimeLimit,
-    private readonly upkeep: Upkeep,
+    private readonly maintenance: Maintenance,
     private readonly scheduler: Scheduler,
     private readonly rollout: Rollout,
   ) {
@@ -84,7 +86,7 @@ export class BackgroundWork {
     return this.#queue.waiting;
   }
 
-  /** The timer or upkeep that this node would run next, if one is due. */
+  /** The timer or maintenance that this node would run next, if one is due. */
   get first(): Update | undefined {
     const [next] = this.#work(this.time.forQuery);
     return next;
@@ -92,7 +94,7 @@ export class BackgroundWork {
 
   /** Where the next page of a migration ends, unless its size ends it sooner. */
   pageLimits(timeLimitMs: number): PageLimits {
-    const isAwaited = this.rollout.hindrance !== null || this.node.state[DATA_VERSION].layout.steps.some(isExclusive);
+    const isAwaited = this.rollout.blocker !== null || this.node.state[DATA_VERSION].layout.steps.some(isExclusive);
     const later = this.#hasClients && !isAwaited ? PAGES.besideClients : PAGES.alone;
     const { ms, writes } = this.rollout.work === "switch" ? PAGES.first : later;
     // On a slow link, commands would wait for a large page. The size of the first must not depend on the network.
@@ -115,19 +117,19 @@ export class BackgroundWork {
 
   /** If a timer found an index unavailable here, every node would set it aside. */
   get #runsTimers(): boolean {
-    return this.rollout.hindrance === null && !this.rollout.awaitsIndexes &&
+    return this.rollout.blocker === null && !this.rollout.awaitsIndexes &&
       !isClosedBy(this.node.state[DATA_VERSION].layout.steps, TIMERS);
   }
 
   *#work(now: number): Iterable<Update> {
     if (!this.#mayRun) return;
-    const pages = [this.upkeep.nextExpiry(now), this.upkeep.nextOfDeploy(this.rollout)].filter((
+    const pages = [this.maintenance.nextExpiry(now), this.maintenance.nextOfDeploy(this.rollout)].filter((
       page,
     ) => page !== null);
     if (this.#pageGoesFirst) yield* pages;
     if (this.#runsTimers) {
-      const upkeep = this.upkeep.next();
-      if (upkeep !== null) yield upkeep;
+      const maintenance = this.maintenance.next();
+      if (maintenance !== null) yield maintenance;
       yield* this.#queue.due(now);
     }
     if (!this.#pageGoesFirst) yield* pages;
@@ -194,13 +196,13 @@ export class BackgroundWork {
   /** Call this after each entry. */
   applied({ lease }: Entry, results: readonly UpdateResult[]): void {
     const { env, name, out, paxos, promisedEarlier } = this.node;
-    this.#followsResults = results.some(({ update }) => update.value?.startsWith('[".actions.finish"'));
+    this.#followsResults = results.some(({ update }) => isCommand(update) && builtInOf(callOf(update))?.addsDueTimers);
     let hasWork = false;
     for (const result of results) {
       const { timer, value } = result.update;
       if (timer === undefined) continue;
       hasWork = true;
-      this.#pageGoesFirst = !isUpkeep(result.update);
+      this.#pageGoesFirst = !isMaintenance(result.update);
       if (!this.#queue.settle(result) || result.code === "unavailable") continue;
       if (env.now() - this.#loggedAtMs < LOG_INTERVAL_MS) continue;
       this.#loggedAtMs = env.now();

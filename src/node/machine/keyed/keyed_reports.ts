@@ -1,19 +1,24 @@
 import type { BackgroundWork } from "./background_work.ts";
-import type { CallRouting } from "./call_routing.ts";
+import type { CallRouting } from "../deploys/call_routing.ts";
 import type { CallParts } from "../calls/base_runtime.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { Reports } from "../runtime.ts";
-import type { Rollout } from "./rollout.ts";
+import type { Rollout } from "../deploys/rollout.ts";
 import { bytesByToken } from "../replicated/command_bytes.ts";
 import { callReports } from "../calls/call_reports.ts";
-import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "./rollout_report.ts";
-import { reclaimableIn } from "../replicated/failed_timers.ts";
+import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "../deploys/rollout_report.ts";
+import { reclaimableIn } from "../timers/replicated/failed_timers.ts";
 import { storeOf } from "../../state/values.ts";
-import { timerActivity, timerReport } from "./timer_report.ts";
-import { INDEXES } from "../../state/chain_state.ts";
-import { indexTroubles } from "./index_report.ts";
-import type { TimerAudit } from "./timer_audit.ts";
-import { buildFindings, editFindings, strandedTimerFindings, unversionedTimerFindings } from "./deploy_findings.ts";
+import { timerActivity, timerReport } from "../timers/timer_report.ts";
+import { INDEXES } from "../../apply/chain_state.ts";
+import { indexTroubles } from "../indexes/index_report.ts";
+import type { TimerAudit } from "../timers/timer_audit.ts";
+import {
+  buildFindings,
+  editFindings,
+  strandedTimerFindings,
+  unversionedTimerFindings,
+} from "../deploys/deploy_findings.ts";
 
 export function keyedReports(
   node: KeyedNode,

@@ -1,6 +1,6 @@
 import { BackgroundWork } from "./background_work.ts";
 import { BaseRuntime, type CallParts } from "../calls/base_runtime.ts";
-import { CallRouting } from "./call_routing.ts";
+import { CallRouting } from "../deploys/call_routing.ts";
 import type { ClusterTime } from "../../replica/cluster_time.ts";
 import type { CommandSource } from "../calls/command_source.ts";
 import { type Context, PARTS } from "../../replica/context.ts";
@@ -9,24 +9,24 @@ import type { Hello } from "../../protocol/heartbeat.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import { KeyedSpeculation } from "./speculation.ts";
 import type { Rejection, Reports, Runtime, SlowCall } from "../runtime.ts";
-import type { Rollout } from "./rollout.ts";
+import type { Rollout } from "../deploys/rollout.ts";
 import type { UpdateResult } from "../../state/session_records.ts";
-import { Upkeep } from "./upkeep.ts";
+import { Maintenance } from "./maintenance.ts";
 import { builtInOf } from "../replicated/built_ins.ts";
-import { isCommand, isQuery } from "../../state/calls.ts";
+import { callOf, isCommand, isQuery } from "../../state/calls.ts";
 import { keyedReports } from "./keyed_reports.ts";
 import { rulesOf } from "../../state/rules.ts";
-import { Indexer } from "./indexer.ts";
+import { Indexer } from "../indexes/indexer.ts";
 import type { TimerName } from "../../replica/outbox.ts";
-import { TimerAudit } from "./timer_audit.ts";
-import { handOverUpdate } from "./builds.ts";
+import { TimerAudit } from "../timers/timer_audit.ts";
+import { handOverUpdate } from "../deploys/builds.ts";
 import { mayCut } from "../calls/long_arguments.ts";
 
 const NO_IDEMPOTENCY = "idempotency keys need protocol version 6: start or upgrade all nodes, and see paxos status";
 const NO_BUILT_INS = "built-in commands need protocol version 6: upgrade all nodes, and see paxos status";
 
 /**
- * Runs a machine with collections. It adds timers, upkeep and deploys to what all machines have.
+ * Runs a machine with collections. It adds timers, maintenance and deploys to what all machines have.
  *
  * @internal
  */
@@ -37,7 +37,7 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
   readonly background: BackgroundWork;
   readonly routing: CallRouting;
   readonly reports: Reports;
-  readonly #upkeep = new Upkeep(this.node);
+  readonly #maintenance = new Maintenance(this.node);
   readonly #indexer = new Indexer(this.node, this.calls);
   readonly #timerAudit = new TimerAudit(this.node);
   readonly #source: CommandSource = {
@@ -45,13 +45,13 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
     refusalOf: (update) => this.routing.refusalOf(update),
     speculate: (entry, limitMs) => {
       const page = this.background.pageLimits(limitMs);
-      return new KeyedSpeculation(this.node.state, this.rollout, entry, page, this.#upkeep.idempotencyTtlMs);
+      return new KeyedSpeculation(this.node.state, this.rollout, entry, page, this.#maintenance.idempotencyTtlMs);
     },
   };
 
   constructor(node: KeyedNode, calls: CallParts, time: ClusterTime, readonly rollout: Rollout) {
     super(node, calls);
-    this.background = new BackgroundWork(node, time, calls.timeLimit, this.#upkeep, calls.scheduler, rollout);
+    this.background = new BackgroundWork(node, time, calls.timeLimit, this.#maintenance, calls.scheduler, rollout);
     this.routing = new CallRouting(node, rollout, this.background);
     this.reports = keyedReports(node, calls, rollout, this.routing, this.background, this.#timerAudit);
   }
@@ -60,11 +60,11 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
     return mayCut(this.node, update);
   }
 
-  rejectionOf({ idempotencyKey, value }: Update): Rejection | null {
+  rejectionOf(update: Update): Rejection | null {
     const { rules, store } = this.node.state;
     if (rules.hasBuiltIns) return null;
-    if (idempotencyKey === undefined) {
-      return builtInOf("commands", value) && { cause: "unsupported", text: NO_BUILT_INS, needsState: true };
+    if (update.idempotencyKey === undefined) {
+      return builtInOf(callOf(update)) ? { cause: "unsupported", text: NO_BUILT_INS, needsState: true } : null;
     }
     // A new node or cluster is about to get that version, and clients wait for what is unavailable.
     if (store === null) return { cause: "busy", text: NO_IDEMPOTENCY, code: "unavailable" };
@@ -84,8 +84,8 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
   override applied(entry: Entry, results: readonly UpdateResult[]): void {
     super.applied(entry, results);
     this.#indexer.applied(results);
-    this.rollout.applied(results);
-    this.#upkeep.applied(results);
+    this.rollout.failures.applied(results);
+    this.#maintenance.applied(results);
     this.background.applied(entry, results);
   }
 
@@ -105,13 +105,13 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
   }
 
   override tell(known: Hello | null): Partial<Hello> {
-    return { ...this.#upkeep.tell(), ...super.tell(known), ...this.rollout.tell(), ...this.routing.tell(known) };
+    return { ...this.#maintenance.tell(), ...super.tell(known), ...this.rollout.tell(), ...this.routing.tell(known) };
   }
 
   hear(peer: string): void {
     this.routing.heard(peer);
     // This heartbeat may have completed the majority.
-    if (this.rollout.work === "switch" || this.rollout.endsStoredIndexes || handOverUpdate(this.node) !== null) {
+    if (this.rollout.work === "switch" || this.rollout.storedIndexes.isDue || handOverUpdate(this.node) !== null) {
       this.node.out.setTimer("machine timer", 0);
     }
   }

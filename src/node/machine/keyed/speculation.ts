@@ -5,18 +5,19 @@ import { describeThrown } from "../../state/machine_errors.ts";
 import { refusedOutput } from "../../state/refusals.ts";
 import type { CommandPlace } from "../../state/state_machine.ts";
 import { Overlay } from "./overlay.ts";
-import { hasEnded } from "../replicated/timer_rows.ts";
+import { hasEnded } from "../timers/replicated/timer_rows.ts";
 import { KeptAnswers } from "../replicated/kept_answers.ts";
-import { DATA_VERSION, INDEXES } from "../../state/chain_state.ts";
+import { DATA_VERSION, INDEXES } from "../../apply/chain_state.ts";
 import { FULL_INSTANCE_WEIGHT } from "../../state/limits.ts";
 import type { KeyedNode } from "../runtime_node.ts";
-import type { Rollout } from "./rollout.ts";
+import type { Rollout } from "../deploys/rollout.ts";
 import type { Speculation } from "../calls/command_source.ts";
-import { dueWork } from "../replicated/data_version.ts";
+import { dueWork } from "../deploys/replicated/data_version.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
-import { isMigration, parseBuiltIn } from "../replicated/built_ins.ts";
-import { isUpkeep } from "../replicated/upkeep_updates.ts";
-import { IndexOverlay } from "../replicated/indexes/overlay.ts";
+import { isMaintenance, isMigration } from "../replicated/maintenance_updates.ts";
+import { IndexOverlay } from "../indexes/derived/overlay.ts";
+import { callOf } from "../../state/calls.ts";
+import { builtInOf, looksBuiltIn } from "../replicated/built_ins.ts";
 
 export type PageLimits = Readonly<{ ms: number; writes: number; bytes: number }>;
 
@@ -55,9 +56,8 @@ export class KeyedSpeculation implements Speculation {
   /** Later commands would be wasted if the store refuses these writes, or if this page opens the machine. */
   endsAfter(update: Update, output: Output | null, bytes: number): boolean {
     if (output?.writes?.some(([, value]) => value !== null)) this.#freeBytes -= bytes;
-    const mayOpen = isMigration(update) && this.rollout.hindrance !== null;
-    // After this, the build may no longer run calls.
-    if (isUpkeep(update) && parseBuiltIn(update.value)[0] === ".migrate.handOver") return true;
+    const mayOpen = isMigration(update) && this.rollout.blocker !== null;
+    if (isMaintenance(update) && builtInOf(callOf(update))?.endsEntry) return true;
     return this.#weight >= FULL_INSTANCE_WEIGHT || this.#freeBytes < 0 || mayOpen;
   }
 
@@ -78,7 +78,9 @@ export class KeyedSpeculation implements Speculation {
     const value = timer && this.#rows.get(timer)?.[1];
     let output: Output;
     try {
-      output = withinLimit(runCommand(runner.program, keys, value ? { ...update, value } : update, place));
+      output = withinLimit(
+        runCommand(runner.program, keys, value && value !== update.value ? { ...update, value } : update, place),
+      );
     } catch (error) {
       const refusal = runner.refusalFor(error, rules);
       // A timer's error is stored for an operator. A caller must not learn what an error wraps.
@@ -100,8 +102,8 @@ export class KeyedSpeculation implements Speculation {
   #assertVersion(update: Update): void {
     const data = this.state[DATA_VERSION];
     if (isMigration(update)) invariant(dueWork(data) !== null, "a build migrates only data that needs its steps");
-    else if (!isUpkeep(update) && parseBuiltIn(update.value).length === 0) {
-      invariant(data.hindrance === null, "a build runs calls only on data of its own version");
+    else if (!isMaintenance(update) && !looksBuiltIn(callOf(update))) {
+      invariant(data.blocker === null, "a build runs calls only on data of its own version");
     }
   }
 }

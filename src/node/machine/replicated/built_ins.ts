@@ -1,100 +1,115 @@
-// The calls that every keyed machine has besides its own. They run in a workspace, as its own do. With `everyNode`,
-// each replica runs the commands, so their effects may change only with the protocol version.
-import type { Update } from "../../state/entry.ts";
-import { tryParse } from "../../state/json.ts";
-import { invalidArgument, machineFailure, RefusalError, REFUSALS } from "../../state/refusals.ts";
-import { dropFailures } from "./failed_timers.ts";
-import type { Keys, Periods, Program } from "./program.ts";
-import { setRecurrences } from "./recurrences.ts";
-import { cancelTimers, listTimers, retryTimers } from "./timer_calls.ts";
-import { type Rows, Workspace } from "./workspace.ts";
-import { expireAnswers, expiredAnswers } from "./kept_answers.ts";
-import { isUpkeep, type UpkeepCall, type UpkeepUpdate, upkeepUpdate } from "./upkeep_updates.ts";
-import { dropIndexRows } from "./index_rows.ts";
-import { handOver } from "./deploy_record.ts";
-import { actionsDue, renewClaims, takeActions } from "./actions/claims.ts";
-import { finishActions } from "./actions/finish.ts";
+// The table of the calls that every keyed machine has besides its own. They run in a workspace, as its own do. With
+// `everyNode`, each replica runs the commands, so their effects may change only with the protocol version.
+import { dropFailures } from "../timers/replicated/failed_timers.ts";
+import type { Program } from "./program.ts";
+import { setRecurrences } from "../timers/replicated/recurrences.ts";
+import { cancelTimers, listTimers, retriedAs, retryTimers } from "../timers/replicated/timer_calls.ts";
+import type { Workspace } from "./workspace.ts";
+import { expireAnswers } from "./kept_answers.ts";
+import { dropIndexRows } from "../indexes/replicated/index_rows.ts";
+import { handOver, migrate } from "../deploys/replicated/deploy_record.ts";
+import { actionsDue, renewClaims, takeActions } from "../actions/replicated/claims.ts";
+import { finishActions } from "../actions/replicated/finish.ts";
+import type { Call } from "../../state/calls.ts";
+import type { Rules } from "../../state/rules.ts";
+import type { CommandPlace } from "../../state/state_machine.ts";
+import { ALL_TIMERS } from "../timers/replicated/timer_rows.ts";
+import { resultCommands, rightToAction } from "../actions/replicated/arguments.ts";
+import { REPAIR, repair } from "./repair.ts";
 
-type BuiltIn = (keys: Keys, argument: never, now: number, program: Program) => unknown;
+/** The name of a rule stands for the first protocol version that has it. */
+type Rule = keyof Rules;
+/** The fields of an argument that has not been validated yet. */
+type Fields = Readonly<Record<string, unknown>>;
 
-export const REPAIR = ".repair";
-
-/** Clients call `queries` and `commands`. Only nodes can propose `upkeep`. `.migrate` is in the `Program`. */
-export const BUILT_INS: Readonly<Record<"queries" | "commands" | "upkeep", ReadonlyMap<unknown, BuiltIn>>> = {
-  queries: new Map<string, BuiltIn>([[".timers", listTimers], [".actions.due", actionsDue]]),
-  commands: new Map<string, BuiltIn>([
-    [".timers.cancel", cancelTimers],
-    [".timers.retry", retryTimers],
-    [".actions.claim", takeActions],
-    [".actions.renew", renewClaims],
-    [".actions.finish", finishActions],
-    [REPAIR, repair],
-  ]),
-  upkeep: new Map<UpkeepCall[0], BuiltIn>([
-    [".timers.drop", dropFailures],
-    [".migrate.handOver", handOver],
-    [".recurring", setRecurrences],
-    [".indexes.drop", dropIndexRows],
-    [".idempotency.expire", expireAnswers],
-  ]),
-};
-
-export function isWorkerCall(name: unknown): boolean {
-  return (BUILT_INS.commands.has(name) || BUILT_INS.queries.has(name)) && String(name).startsWith(".actions.");
+/** One row of `BUILT_INS`. */
+export interface BuiltIn {
+  /** Clients send a `query` or a `command`. Only nodes can propose `maintenance`. */
+  readonly kind: "query" | "command" | "maintenance";
+  /**
+   * Must validate the argument. What it returns is the call's result. If that has `after`, the command line repeats the
+   * call with that option.
+   */
+  readonly run: (keys: Workspace, argument: never, now: number, program: Program, place: CommandPlace) => unknown;
+  /** Before this rule, the call goes to the machine, which refuses the unknown name as it does on an older node. */
+  readonly needs?: Rule;
+  /** The key to which an HTTP token needs the right. By default it is the header, which only a restore may write. */
+  readonly right?: string | ((argument: Fields) => string);
+  /** Returns the names of the machine's commands that the call will cause to run. A token needs their rights too. */
+  readonly causes?: (argument: Fields) => readonly unknown[];
+  /** From this rule on, the command may exceed the quota. Maintenance always may, except for a migration. */
+  readonly inFullStore?: Rule;
+  /**
+   * By default, a command waits while this node's file cannot run the machine's calls, as during some migrations. With
+   * `runs`, it never waits. With `if halted`, it is refused during any migration that has not failed. A query and
+   * maintenance always run.
+   */
+  readonly inMigration?: "runs" | "if halted";
+  /** Set if it is meant to use the node's spare time, so that it is not reported for keeping the node busy. */
+  readonly usesSpareTime?: true;
+  /** Set if the build may be unable to run calls afterwards, so that no update may follow it in its entry. */
+  readonly endsEntry?: true;
+  /** Set if it adds many timers that are due at once, so that the next entry must have room for them. */
+  readonly addsDueTimers?: true;
+  /** Set if it runs the user's code for the `name` in its argument. It is then timed and suspended by that name. */
+  readonly runsPerName?: true;
 }
 
-/** `expect` is the text that the item must have, or `null` if it must not exist. */
-function repair(keys: Keys, argument: unknown, _now: number, program: Program): { existed: boolean } {
-  const { key, value, expect } = Object(argument);
-  if (typeof key !== "string" || (typeof value !== "string" && value !== null)) {
-    throw invalidArgument('give the "key" of an item, and its "value" as text, or null to delete it');
-  }
-  if (program.repair === undefined) throw machineFailure("the machine has a library from before 0.7: bundle it again");
-  const stored = keys.get(key);
-  // This validates the key, so that the refusal below can quote nothing but an item.
-  program.repair(keys, key, value);
-  if (expect !== undefined && expect !== stored) throw new RefusalError(REFUSALS.otherValue(stored, expect));
-  return { existed: stored !== null };
+const COMMAND = { kind: "command", needs: "hasBuiltIns" } as const;
+const MAINTENANCE = { kind: "maintenance", needs: "hasBuiltIns" } as const;
+const ON_TIMERS = { ...COMMAND, right: ALL_TIMERS };
+const WORKER = { kind: "command", needs: "hasActions", right: rightToAction } as const;
+
+export const BUILT_INS: ReadonlyMap<unknown, BuiltIn> = new Map<string, BuiltIn>([
+  [".timers", { kind: "query", run: listTimers, right: ALL_TIMERS }],
+  // Cancelling a timer and repairing an item are the means to get a failed migration going again.
+  [".timers.cancel", { ...ON_TIMERS, run: cancelTimers, inMigration: "runs" }],
+  [REPAIR, { ...COMMAND, run: repair, inMigration: "if halted" }],
+  // A retry adds a few bytes to each row, and lets the workers delete those rows.
+  [".timers.retry", { ...ON_TIMERS, run: retryTimers, causes: retriedAs, inFullStore: "hasActionLifecycle" }],
+  [".actions.due", { kind: "query", run: actionsDue, right: rightToAction }],
+  [".actions.claim", { ...WORKER, run: takeActions, runsPerName: true }],
+  // These two run none of the machine's code, and refusing them would repeat the side effects that are under way.
+  [".actions.renew", { ...WORKER, run: renewClaims, inMigration: "runs" }],
+  [".actions.finish", {
+    ...WORKER,
+    run: finishActions,
+    causes: resultCommands,
+    inMigration: "runs",
+    addsDueTimers: true,
+  }],
+  [".migrate", { kind: "maintenance", run: migrate, usesSpareTime: true }],
+  [".migrate.handOver", { ...MAINTENANCE, run: handOver, endsEntry: true }],
+  [".timers.drop", { ...MAINTENANCE, run: dropFailures }],
+  [".recurring", { ...MAINTENANCE, run: setRecurrences }],
+  [".indexes.drop", { ...MAINTENANCE, run: dropIndexRows, usesSpareTime: true }],
+  [".idempotency.expire", { ...MAINTENANCE, run: expireAnswers }],
+]);
+
+/** Returns whether the call has the form of a built-in one. The machine's own calls are not parsed for this. */
+export function looksBuiltIn(call: Call): boolean {
+  return call.form === "reserved" && call.binding === null && call.isSingle;
 }
 
-/** Parses only a call whose name starts with a dot, so that the machine's own calls cost next to nothing. */
-export function parseBuiltIn(text: string | null): readonly [name?: string, argument?: unknown] {
-  const call = text !== null && /^\s*\[\s*"\./.test(text) ? tryParse(text) as [string] | null : null;
-  return call !== null && call.length <= 2 ? call : [];
+/** Returns the call's row, unless it is no built-in call of its kind, or the given rules lack it. */
+export function builtInOf(call: Call, rules?: Partial<Rules>): BuiltIn | undefined {
+  const builtIn = looksBuiltIn(call) ? BUILT_INS.get(call.name) : undefined;
+  if (builtIn?.kind !== (call.kind === "timer" ? "command" : call.kind)) return undefined;
+  return rules === undefined || builtIn.needs === undefined || rules[builtIn.needs] ? builtIn : undefined;
 }
 
-/** Returns a function that runs the call and returns JSON; `null` if the text is no built-in call of this kind. */
-export function builtInOf(
-  kind: keyof typeof BUILT_INS,
-  text: string | null,
-): ((keys: Keys, now: number, program: Program) => string | undefined) | null {
-  const [name, argument] = parseBuiltIn(text);
-  const run = BUILT_INS[kind].get(name);
-  return run === undefined ? null : (keys, now, program) => JSON.stringify(run(keys, argument as never, now, program));
+export function runsInFullStore(call: Call, rules: Rules): boolean {
+  const rule = builtInOf(call)?.inFullStore;
+  return rule !== undefined && Boolean(rules[rule]);
 }
 
-/** Returns the update that switches the data to a version, or runs its next page. */
-export function migrationUpdate(version: number): UpkeepUpdate {
-  return upkeepUpdate(".migrate", version);
-}
-
-export function isMigration(update: Update): boolean {
-  return isUpkeep(update) && parseBuiltIn(update.value)[0] === ".migrate";
-}
-
-export function isRetry(update: Update): boolean {
-  return update.value?.includes(".timers.retry") === true && parseBuiltIn(update.value)[0] === ".timers.retry";
-}
-
-/** Returns the update that deletes expired answers; `null` if there are none. */
-export function expiryUpdate(rows: Rows, now: number): UpkeepUpdate | null {
-  const isDue = expiredAnswers(new Workspace(rows, false), now, 1).length > 0;
-  return isDue ? upkeepUpdate(".idempotency.expire", null) : null;
-}
-
-/** Returns the update that makes the stored recurrences match the declared ones; `null` if they do. */
-export function recurrenceUpdate(rows: Rows, periods: Periods = []): UpkeepUpdate | null {
-  const trial = new Workspace(rows, true, Infinity);
-  setRecurrences(trial, periods, 0);
-  return trial.writes.length === 0 ? null : upkeepUpdate(".recurring", periods);
+/** Returns the result as JSON. */
+export function runBuiltIn(
+  { run }: BuiltIn,
+  { argument }: Call,
+  keys: Workspace,
+  place: CommandPlace,
+  program: Program,
+): string | undefined {
+  return JSON.stringify(run(keys, argument as never, place.now, program, place));
 }

@@ -1,9 +1,8 @@
 // Recognizes the repeat of a call under an idempotency key.
-import type { Update } from "../../state/entry.ts";
 import { addText } from "../../state/store/digest.ts";
 import { fnv1a } from "../../state/hash.ts";
 import { fromJson } from "../../state/json.ts";
-import { unbind } from "../../state/calls.ts";
+import type { Call } from "../../state/calls.ts";
 
 /** A longer call is compared as text, because normalizing it could use up a short time limit. */
 const MAX_NORMALIZED_UNITS = 20_000;
@@ -17,8 +16,7 @@ export interface Fingerprint {
   readonly exact?: string;
 }
 
-export function fingerprintOf({ value }: Update): Fingerprint {
-  const [text] = unbind(value ?? "");
+export function fingerprintOf({ unbound: text }: Call): Fingerprint {
   const call = hash(normalize(text));
   const exact = text.length > MAX_NORMALIZED_UNITS ? text : quoteLargeNumbers(text);
   return exact === text ? { call } : { call, exact: hash(normalize(exact)) };

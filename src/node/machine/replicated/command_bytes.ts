@@ -1,6 +1,6 @@
 // Estimates how much of a machine's data each token's commands have added. Items have no owner, so it counts by
 // collection. The result is replicated, and thus survives restarts and transfers.
-import { MACHINE_PREFIX } from "./program.ts";
+import { MACHINE_PREFIX } from "../../state/machine_keys.ts";
 import { rowBytes } from "../../state/store/row.ts";
 import type { Row } from "../../state/store/steps.ts";
 import type { Share } from "../../state/store/store.ts";

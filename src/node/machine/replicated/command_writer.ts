@@ -1,6 +1,5 @@
 import type { Entry, Output, Update, Write } from "../../state/entry.ts";
 import { COMMAND_RESERVE_BYTES, MAX_CALL_WEIGHT, MAX_KEYS, maxLeaseBytesOf } from "../../state/limits.ts";
-import { INTERRUPTED_STEP } from "../../state/step_status.ts";
 import {
   causeOfCode,
   type Outcome,
@@ -17,23 +16,21 @@ import { rowBytes } from "../../state/store/row.ts";
 import type { Store } from "../../state/store/store.ts";
 import type { Reclaimable, StoreLimits, StoreSize } from "../../state/store/writer.ts";
 import { chargeChanges } from "./command_bytes.ts";
-import { isLong, keepResult } from "./long_results.ts";
-import type { ReadSet } from "./read_set.ts";
-import { Workspace } from "./workspace.ts";
+import { isLong, keepResult } from "../../state/long_results.ts";
+import type { Workspace } from "./workspace.ts";
 import { READS_PER_CHANGE, runCommand, runUpgrade, writesToEnd } from "./outputs.ts";
-import { isCommand } from "../../state/calls.ts";
-import { MACHINE_PREFIX, type Program } from "./program.ts";
-import { builtInOf, isMigration, isRetry } from "./built_ins.ts";
-import { type DataVersion, dataVersionReader, unavailable } from "./data_version.ts";
-import { LAYOUT_KEY, parseClosedHeader, versionIn } from "./layout.ts";
-import { countDropped, failedRow, reclaimableIn } from "./failed_timers.ts";
-import { hasEnded, KEPT_PREFIX } from "./timer_rows.ts";
+import { callOf, isCommand } from "../../state/calls.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../state/machine_keys.ts";
+import type { Program } from "./program.ts";
+import { isMaintenance, isMigration, timerKeyOf } from "./maintenance_updates.ts";
+import { runsInFullStore } from "./built_ins.ts";
+import { parseClosedHeader, versionIn } from "../deploys/replicated/layout.ts";
+import { countDropped, failedRow, reclaimableIn } from "../timers/replicated/failed_timers.ts";
+import { hasEnded, KEPT_PREFIX } from "../timers/replicated/timer_rows.ts";
 import { IDEMPOTENCY_PREFIX } from "./kept_answers.ts";
-import { isUpkeep, timerKeyOf } from "./upkeep_updates.ts";
-import { DerivedIndexes } from "./indexes/derived_indexes.ts";
-import { runBound } from "./bound_calls.ts";
 import { APPLIED } from "../../state/store/transactions.ts";
 import { arePlainWrites, commitPlainWrites } from "../../state/store/plain_writes.ts";
+import { KeyedStore } from "./keyed_store.ts";
 
 /** The share of the room for leases beyond which results are refused, so that they cannot block locks. */
 const MAX_RESULT_SHARE = 0.75;
@@ -45,24 +42,23 @@ const MAX_PAGE_SHARE = 0.95;
 const LAYOUT_BYTES = 2000;
 
 /**
- * Runs the store beside a keyed machine. It turns each command into a transaction, and keeps other writes from the
+ * Changes the store beside a keyed machine. It turns each command into a transaction, and keeps other writes from the
  * machine's keys.
  */
 export class CommandWriter extends DirectWriter {
   /** What the current entry says about the members' disks and memory. */
   shortage: Entry["shortage"];
-  readonly dataVersion: () => DataVersion;
-  readonly indexes: DerivedIndexes;
-  #origin: "client" | "restore" | "command" | "upgrade" | "upkeep" | "page" | "retry" = "client";
+  readonly keyed: KeyedStore;
+  readonly keepsLongResults = true;
+  /**
+   * Who makes the current changes. An `exempt` call is maintenance, or a built-in command that runs in a full store.
+   */
+  #origin: "client" | "restore" | "command" | "upgrade" | "exempt" | "page" = "client";
   #token: string | undefined;
   #resultGrowth = 0;
   /** How many rows the current command adds to keep its result for an idempotency key. */
   #answerRows = 0;
   #layoutBytesBefore = 0;
-  /**
-   * Stays set after an interruption (see `StepStatus`). A program may query its own replica before the host notices.
-   */
-  #isCommitting = false;
 
   /** `refusalFor` turns what a command throws into its result. */
   constructor(
@@ -73,8 +69,7 @@ export class CommandWriter extends DirectWriter {
     private readonly refusalFor: (error: unknown, update: Update) => Refusal,
   ) {
     super(store, limits);
-    this.dataVersion = dataVersionReader(store, header, program, limits);
-    this.indexes = new DerivedIndexes(store, program, this.dataVersion);
+    this.keyed = new KeyedStore(store, limits, program, header);
   }
 
   /** Whether a restore or `migrations` has taken the data away from the version that the chain has chosen. */
@@ -88,7 +83,7 @@ export class CommandWriter extends DirectWriter {
    */
   #isOpen(header: string | undefined, hasOutput: boolean): boolean {
     if (header === undefined || header === this.header) return true;
-    if (!hasOutput) return !this.dataVersion().isRestoring;
+    if (!hasOutput) return !this.keyed.dataVersion().isRestoring;
     return this.limits.rules.hasBuiltIns === true && versionIn(header) !== null;
   }
 
@@ -101,8 +96,8 @@ export class CommandWriter extends DirectWriter {
     if (!this.#isOpen(header, given !== undefined)) return refused(REFUSALS.restoring());
     const timer = timerKeyOf(update);
     if (hasEnded(this.store.rows, update)) return { applied: false };
-    if (isUpkeep(update)) this.#origin = isMigration(update) ? "page" : "upkeep";
-    else if (this.limits.rules.hasActionLifecycle && isRetry(update)) this.#origin = "retry";
+    if (isMigration(update)) this.#origin = "page";
+    else if (isMaintenance(update) || runsInFullStore(callOf(update), this.limits.rules)) this.#origin = "exempt";
     if (this.#origin === "page") this.#layoutBytesBefore = this.#layoutBytes;
     const { writes = [], result, refusal, code, data } = given ?? this.#run(update, place);
     this.#resultGrowth = isLong(result) ? keepResult(this.store, update.session[1], result, revision) : 0;
@@ -135,7 +130,7 @@ export class CommandWriter extends DirectWriter {
       const failed = failedRow(rows.get(timer)!, place.now, error, rules);
       // The result of an action rather waits for room.
       if (endWith(failed) || failed[0].startsWith(KEPT_PREFIX)) return;
-      this.#origin = "upkeep";
+      this.#origin = "exempt";
       if (endWith(countDropped(this.#workspace(), 1))) return;
     }
     endWith();
@@ -145,8 +140,8 @@ export class CommandWriter extends DirectWriter {
     if (update.idempotencyKey !== undefined && !update.mayIgnoreKey) return refusedOutput(REFUSALS.noIdempotency());
     const keys = this.#workspace();
     try {
-      // The upkeep of a deploy is what makes the file fit the data.
-      if (!isUpkeep(update) || this.program.build === undefined) this.#checkVersion();
+      // The maintenance of a deploy is what makes the file fit the data.
+      if (!isMaintenance(update) || this.program.build === undefined) this.keyed.checkVersion();
       return runCommand(this.program, keys, update, place);
     } catch (error) {
       // The stack overflows at a different depth on each node, and all must find the instance equally full.
@@ -162,16 +157,10 @@ export class CommandWriter extends DirectWriter {
     return rows.reduce((sum, row) => sum + (row === undefined ? 0 : rowBytes(row)), 0);
   }
 
-  #checkVersion(): void {
-    const { hindrance } = this.dataVersion();
-    if (hindrance !== null) throw new RefusalError(unavailable(hindrance));
-  }
-
   #workspace(): Workspace {
-    const keys = new Workspace(this.store.rows, true);
+    const keys = this.keyed.open(true);
     keys.lacksTimers = !this.limits.rules.carriesOutputs;
     keys.hasCursors = this.limits.rules.hasCursors ?? false;
-    keys.prepare(this.limits.rules, this.indexes, this.dataVersion().version);
     return keys;
   }
 
@@ -188,26 +177,12 @@ export class CommandWriter extends DirectWriter {
     if (!applied) throw new Error(result);
   }
 
-  query(key: string, given: CommandPlace, reads?: ReadSet): string | null {
-    if (this.#isCommitting) throw new Error(INTERRUPTED_STEP);
-    const keys = new Workspace(this.store.rows, false);
-    keys.reads = reads;
-    keys.prepare(this.limits.rules, this.indexes, this.dataVersion().version);
-    const place = reads?.observe(given) ?? given;
-    if (this.dataVersion().isRestoring) throw new RefusalError(REFUSALS.restoring());
-    const builtIn = builtInOf("queries", key);
-    if (builtIn !== null) return builtIn(keys, place.now, this.program) ?? null;
-    this.#checkVersion();
-    const run = (call: string): string | undefined => this.program.query(keys, call, place) ?? undefined;
-    return keys.run(() => runBound(this.program, keys, "queries", key, run)) ?? null;
-  }
-
   #commitIfPlain(writes: readonly Write[], revision: number): boolean {
     const { store, store: { rows: { bytes } }, limits: { quota = 0 } } = this;
     if (this.shortage || !arePlainWrites(store, writes, quota, MAX_PAGE_SHARE)) return false;
-    this.#isCommitting = true;
+    this.keyed.isCommitting = true;
     this.#chargeToken(bytes, commitPlainWrites(store, writes, revision));
-    this.#isCommitting = false;
+    this.keyed.isCommitting = false;
     return true;
   }
 
@@ -220,11 +195,11 @@ export class CommandWriter extends DirectWriter {
       ? steps.some(({ op }) => op === "set") && !writes.some(([key]) => key === MACHINE_PREFIX)
       : this.#origin === "upgrade";
     if (setsHeader) steps.push({ op: "set", key: MACHINE_PREFIX, value: this.header });
-    this.#isCommitting = true;
+    this.keyed.isCommitting = true;
     try {
       return super.apply({ value: null, steps }, place, revision);
     } finally {
-      this.#isCommitting = false;
+      this.keyed.isCommitting = false;
     }
   }
 
@@ -244,7 +219,8 @@ export class CommandWriter extends DirectWriter {
    */
   #losesVersion({ key, value }: Command): boolean {
     const closed = key === MACHINE_PREFIX && this.limits.rules.hasBuiltIns ? parseClosedHeader(value) : null;
-    return closed !== null && closed.version === undefined && this.dataVersion().version !== versionIn(this.header);
+    return closed !== null && closed.version === undefined &&
+      this.keyed.dataVersion().version !== versionIn(this.header);
   }
 
   override refusal(command: Command): Refusal | null {
@@ -255,11 +231,11 @@ export class CommandWriter extends DirectWriter {
 
   /**
    * Freeing space often takes a step that grows an item, such as claiming a job. An upgrade may bring the command that
-   * frees it, and so may a recurrence. Upkeep adds only one counter, and two rows for each recurrence. A retry adds
-   * a few bytes to each row, and lets the workers delete those rows.
+   * frees it, and so may a recurrence. Maintenance adds only one counter, and two rows for each recurrence. A retry
+   * adds a few bytes to each row, and lets the workers delete those rows.
    */
   reserveBytes(before: StoreSize): number {
-    if (this.#origin === "upgrade" || this.#origin === "upkeep" || this.#origin === "retry") return Infinity;
+    if (this.#origin === "upgrade" || this.#origin === "exempt") return Infinity;
     if (this.#origin === "page") return COMMAND_RESERVE_BYTES + LAYOUT_BYTES;
     if (this.#origin !== "command" || this.store.rows.size - this.#answerRows > before.keys) return 0;
     // Kept answers must leave some of the reserve to commands without a key.

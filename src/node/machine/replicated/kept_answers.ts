@@ -1,15 +1,17 @@
 // Keeps the answer of a command under its idempotency key. The proposer adds the rows to the command's own writes, so a
-// replica or a backup has both or neither. An answer stays valid until upkeep has deleted it.
+// replica or a backup has both or neither. An answer stays valid until maintenance has deleted it.
 import type { Output, Update, Write } from "../../state/entry.ts";
 import { tryParse } from "../../state/json.ts";
 import { MAX_KEYS } from "../../state/limits.ts";
 import { kindOfCode, REFUSALS, refusedOutput } from "../../state/refusals.ts";
 import { valueBytes } from "../../state/sizes.ts";
-import { type Item, type Keys, MACHINE_PREFIX, type Program } from "./program.ts";
-import { paddedTime, TIME_DIGITS, timeOf } from "./timer_rows.ts";
+import type { Item, Keys, Program } from "./program.ts";
+import { MACHINE_PREFIX } from "../../state/machine_keys.ts";
+import { paddedTime, TIME_DIGITS, timeOf } from "../timers/replicated/timer_rows.ts";
 import { type Rows, Workspace } from "./workspace.ts";
-import { unbind } from "../../state/calls.ts";
 import { fingerprintOf } from "./call_fingerprint.ts";
+import { type MaintenanceUpdate, maintenanceUpdate } from "./maintenance_updates.ts";
+import { type Call, callOf } from "../../state/calls.ts";
 
 export const IDEMPOTENCY_PREFIX = `${MACHINE_PREFIX}.idempotency/`;
 /** `TOKEN/KEY` has a hash of the call, its answer, and the version for which that is meant. */
@@ -25,7 +27,7 @@ const MAX_EXPIRED = 500;
 /** About what the store counts for two rows besides their text. */
 const OVERHEAD_BYTES = 30;
 
-function idOf({ token = "", idempotencyKey }: Update): string {
+function idOf({ token = "", idempotencyKey }: Call): string {
   return `${token}/${idempotencyKey}`;
 }
 
@@ -51,14 +53,14 @@ export class KeptAnswers {
 
   /** Returns the output of a command that must not run because of its key; `null` if it may. */
   screen(update: Update): Output | null {
-    const id = idOf(update);
+    const id = idOf(callOf(update));
     const kept = this.rows.get(ANSWERS + id);
     if (kept !== undefined) {
       const { call, exact, result, refusal, data, version } = Object(tryParse(kept[1]));
-      if (Number.isInteger(version) && !this.#meansTheSameIn(version, update)) {
+      if (Number.isInteger(version) && !this.#meansTheSameIn(version, callOf(update))) {
         return refusedOutput(REFUSALS.keyAnswered(version));
       }
-      const given = fingerprintOf(update);
+      const given = fingerprintOf(callOf(update));
       if (call !== given.call || (exact !== undefined && exact !== given.exact)) {
         return refusedOutput(REFUSALS.keyReused());
       }
@@ -73,11 +75,10 @@ export class KeptAnswers {
   }
 
   /** Returns whether the command and its answer have the same shape in another version. */
-  #meansTheSameIn(other: number, { value }: Update): boolean {
-    const [call, binding] = unbind(value ?? "");
+  #meansTheSameIn(other: number, call: Call): boolean {
+    const { binding, name } = call;
     if (binding === null || (binding.since <= other && other <= binding.version)) return true;
-    const [name] = [tryParse(call)].flat();
-    if (typeof name !== "string") return false;
+    if (!call.isSingle) return false;
     const since = this.program.calls?.unchangedSince("commands", name, Math.max(other, binding.version));
     return (since ?? Infinity) <= Math.min(other, binding.version);
   }
@@ -85,10 +86,10 @@ export class KeptAnswers {
   /** Returns the writes that keep a result or a deliberate refusal. After any other failure, a repeat runs again. */
   writesFor(update: Update, { result, refusal, code, data }: Output, now: number): Write[] {
     if (this.ttlMs === 0 || (refusal !== undefined && kindOfCode(code) !== "refusal")) return [];
-    const id = idOf(update);
+    const id = idOf(callOf(update));
     const { build } = this.program;
-    const version = build && Math.min(unbind(update.value ?? "")[1]?.version ?? Infinity, build.version);
-    const answer = JSON.stringify({ ...fingerprintOf(update), result, refusal, data, version });
+    const version = build && Math.min(callOf(update).binding?.version ?? Infinity, build.version);
+    const answer = JSON.stringify({ ...fingerprintOf(callOf(update)), result, refusal, data, version });
     const expiresAt = Math.ceil((now + this.ttlMs) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
     const expiryKey = `${EXPIRIES}${paddedTime(expiresAt)}/${id}`;
     // The minimum makes the share of the quota a share of the number of keys too.
@@ -102,7 +103,7 @@ export class KeptAnswers {
   }
 }
 
-export function expiredAnswers(keys: Keys, now: number, limit: number): readonly Item[] {
+function expiredAnswers(keys: Keys, now: number, limit: number): readonly Item[] {
   return keys.scan(EXPIRIES, (key) => key.startsWith(EXPIRIES) && timeOf(key.slice(EXPIRIES.length)) <= now, limit);
 }
 
@@ -113,4 +114,10 @@ export function expireAnswers(keys: Keys, _argument: unknown, now: number): void
     keys.set(ANSWERS + id, null);
     charge(keys, id, -Number(bytes));
   }
+}
+
+/** Returns the update that deletes expired answers; `null` if there are none. */
+export function expiryUpdate(rows: Rows, now: number): MaintenanceUpdate | null {
+  const isDue = expiredAnswers(new Workspace(rows, false), now, 1).length > 0;
+  return isDue ? maintenanceUpdate(".idempotency.expire", null) : null;
 }

@@ -1,304 +1,138 @@
-import { ActiveVersion } from "./active_version.ts";
-import type { Output } from "../../state/entry.ts";
-import { utf8Bytes } from "../../state/limits.ts";
-import { checkedResult } from "../../state/results.ts";
+import { type Program, programOf } from "./program.ts";
+import { DEFAULT_TIME_LIMIT_MS } from "../../state/limits.ts";
 import type { Rules } from "../../state/rules.ts";
-import { type MeasuredList, measureList } from "../../state/sizes.ts";
 import {
-  type Applied,
-  type Command,
-  type CommandPlace,
+  type MachineIdentity,
+  NAMELESS_MACHINE,
   PLACE,
-  type PlacedMachine,
+  type Policy,
+  type RunningMachine,
   type StateMachine,
+  USUAL_MACHINE,
+  type VersionedMachine,
+  VERSIONS,
 } from "../../state/state_machine.ts";
-import { describeBuiltInError, describeThrown, refusalOf } from "../../state/machine_errors.ts";
-import { Values } from "../../state/values.ts";
-import { codeOfReturned, type Outcome, type Refusal, RefusalError, REFUSALS, refused } from "../../state/refusals.ts";
-import { applyPatch } from "../../state/text_patch.ts";
-import { fromJson } from "../../state/json.ts";
-import { isPromise } from "../../state/realm.ts";
+import { overrides, storeOf, Values } from "../../state/values.ts";
+import type { Refusal } from "../../state/refusals.ts";
+import { describeBuiltInError, refusalOf } from "../../state/machine_errors.ts";
 
-type Call = readonly [command: Command, place: CommandPlace];
+const DEFAULT_POLICY: Policy = { timeLimitMs: DEFAULT_TIME_LIMIT_MS, everyNode: false };
 
-/**
- * Runs a state machine and contains its failures, so that a bad command or an exception cannot crash the node.
- *
- * The machine is restored from a JSON checkpoint after each entry, as it is after a restart. Long-running and restarted
- * nodes therefore agree even if `save` omits a field or JSON alters a value.
- *
- * A checkpoint costs time in proportion to the whole state. From protocol version 4 on, only a custom state machine or
- * a subclass of `Values` with its own `save` or `restore` needs one. `StoreRunner` applies all other updates without
- * it.
- */
-export class MachineRunner extends ActiveVersion {
+/** Knows the versions of a state machine and which of them is active, and collects its mistakes for the log. */
+export class MachineRunner {
+  /** What holds the state of the active version: a plain `Values` if that has a `program`. */
+  machine!: StateMachine;
+  program: Program | null = null;
   /** What the log should say about the machine in the last entry, besides its mistakes. */
   warnings: readonly string[] = [];
-  /** Whether a machine with `initial` may hold changes that are not chosen. */
-  needsRevert = false;
-  /** The state after the last entry, as JSON. */
-  #checkpoint: string;
-  readonly #initial: string;
-  /** The state after the outputs of the current entry so far. */
-  #patched = "";
-  /**
-   * Replaces the JSON checkpoint for the built-in `Values`, whose saved tuples are immutable. Not used after protocol
-   * version 3.
-   */
-  #values: MeasuredList | null = null;
-  /** Commands applied since the checkpoint, kept for replay. */
-  #calls: Call[] = [];
-  /** Whether the machine's state is known to match the checkpoint. */
-  #isRestored = false;
-  /** Whether the machine ever returned a promise, in which case it may mutate its state at any time. */
-  #isAsync = false;
-  #errors: string[] = [];
-  #failedUpgrade: { readonly from: number; readonly text: string } | null = null;
+  /** The last upgrade by `previous` that has failed. */
+  failedUpgrade: { readonly from: number; readonly text: string } | null = null;
+  readonly #mistakes: string[] = [];
+  /** The built-in `Values` restores exactly what it saves, so it skips the JSON round trip. */
+  #isBuiltIn!: boolean;
+  /** The store that all keyed versions share. */
+  #keyedValues: Values | undefined;
+  readonly versions: VersionedMachine[typeof VERSIONS] | null;
 
-  constructor(machine: StateMachine) {
-    super(machine);
-    this.#initial = this.#checkpoint = JSON.stringify(this.machine.save());
+  constructor(readonly given: StateMachine) {
+    const versions = this.versions = (given as Partial<VersionedMachine>)[VERSIONS] ?? null;
+    // All nodes start at the oldest version, and upgrade only through the chain.
+    this.select(versions?.oldest ?? 1);
   }
 
-  get checkpoint(): string {
-    return this.#checkpoint;
+  /** Activates a version without migrating to it. */
+  select(version: number): void {
+    if (this.versions !== null) this.versions.current = version;
+    this.program = programOf(this.given);
+    // After a return to an earlier state, the next migration must find an empty store.
+    if (this.program === null) this.#keyedValues = undefined;
+    const machine = this.program === null ? this.given : this.#keyedValues ??= new Values();
+    if (machine !== this.machine) this.#isBuiltIn = storeOf(machine) !== null && !overrides(machine, "save", "restore");
+    this.machine = machine;
   }
 
-  /** Whether the machine has `initial`, and its state is still that. */
-  get isInitial(): boolean {
-    return this.hasOwnState && this.#checkpoint === this.#initial;
+  get keyedVersions(): NonNullable<VersionedMachine[typeof VERSIONS]["keyed"]> {
+    return this.versions?.keyed ?? [];
   }
 
-  /** Moves a machine with `initial` to the next version without a checkpoint. */
-  migrateObject(): void {
-    this.versions!.upgrade();
+  isKeyed(version: number = this.versions?.newest ?? 1): boolean {
+    return version >= (this.program?.build === undefined ? this.versions?.keyed?.[0]?.version ?? Infinity : 1);
   }
 
-  /** Undoes what a speculation has done to a machine with `initial`, whose version this was. */
-  revert(version: number): void {
-    this.select(version);
-    if (this.hasOwnState) this.drop();
-    this.needsRevert = false;
+  /** Returns how to run a version's calls; `null` for a class, which runs on every node and has no time limit. */
+  policyOf(version: number = this.version): Policy | null {
+    return this.versions?.policyOf?.(version) ?? (this.isKeyed(version) ? DEFAULT_POLICY : null);
   }
 
-  /** Calls `apply`, which uses `applyOutput`, and then gives the machine its new state. */
-  patching<T>(apply: () => T): T {
-    this.#patched = this.#checkpoint;
-    const result = apply();
-    if (this.#patched !== this.#checkpoint) this.load(this.#patched);
-    return result;
+  /** What the newest version in this node's file declares, or 0. The active one may be older while the node lags. */
+  get idempotencyTtlMs(): number {
+    return this.policyOf(this.versions?.newest)?.idempotencyTtlMs ?? 0;
   }
 
-  applyOutput({ patch, result, refusal, code, data }: Output): Outcome {
-    if (refusal !== undefined) return { applied: false, result: refusal, ...(code && { code }), ...(data && { data }) };
-    if (patch !== undefined) this.#patched = applyPatch(this.#patched, patch);
-    return result === undefined ? { applied: true } : { applied: true, result };
+  /** Returns whether the newest version in this node's file has a command or query, whichever version is active. */
+  declares(kind: "commands" | "queries", name: string): boolean {
+    const { definition } = this.given as { readonly definition?: Partial<Record<typeof kind, object>> };
+    return Object.hasOwn(definition?.[kind] ?? {}, name);
   }
 
-  /**
-   * Replaces the state with the proposer's JSON. A patch garbles that only on a replica that differs, which the
-   * checksums find.
-   */
-  load(text: string): void {
-    try {
-      this.restore(fromJson(text));
-    } catch {
-      this.#errors.push("the proposer's changes do not fit this node's state");
-    }
+  programOf(version: number): Program | null {
+    const versions = this.versions!;
+    const current = this.version;
+    versions.current = version;
+    const program = programOf(this.given);
+    versions.current = current;
+    return program;
   }
 
-  /** Discards changes made outside of commands. Call it before each entry or read. */
-  begin(rules: Rules): void {
-    if (rules.restoresState && this.hasOwnState && (!this.#isRestored || this.#isAsync)) this.#restore();
+  /** Whether the machine saves and restores its state itself, so that it needs a checkpoint. */
+  get hasOwnState(): boolean {
+    return !this.#isBuiltIn;
   }
 
-  /** Calls the machine. Throws, and undoes nothing, if that throws or returns an invalid result. */
-  call(command: Command, place: CommandPlace, rules: Rules): Outcome {
-    try {
-      const outcome = this.#call(command, place);
-      const isBuiltIn = this.machine.constructor === Values;
-      if (!isBuiltIn) this.#catchRejection(outcome);
-      const checked = isBuiltIn ? outcome : checkedResult(outcome, rules);
-      if (checked === null) throw new RefusalError(REFUSALS.noResult());
-      if (checked.applied) return checked;
-      const { applied, result } = checked;
-      return { applied, ...(result !== undefined && { result }), code: codeOfReturned(result) };
-    } catch (error) {
-      this.refusalFor(error, rules);
-      throw error;
-    }
+  /** The machine's name and the versions that this node supports. */
+  get identity(): MachineIdentity {
+    if (this.versions === null) return this.machine instanceof Values ? USUAL_MACHINE : NAMELESS_MACHINE;
+    const { name, oldest, newest } = this.versions;
+    return { name, oldest, newest };
+  }
+
+  get version(): number {
+    return this.versions?.current ?? 1;
+  }
+
+  /** Returns the machine's name and active version, if snapshots record them. */
+  running({ namesMachine }: Rules): RunningMachine | undefined {
+    const { identity: { name }, version } = this;
+    return namesMachine && name !== USUAL_MACHINE.name ? { name, version } : undefined;
+  }
+
+  get wantsTime(): boolean {
+    return PLACE in this.given;
+  }
+
+  /** Why the upgrade from the active version failed; `null` if it has not failed. */
+  get upgradeFailure(): string | null {
+    return this.failedUpgrade?.from === this.version ? this.failedUpgrade.text : null;
   }
 
   /** Returns the result of a command that has thrown, and notes a programming mistake for the log. */
   refusalFor(error: unknown, rules: Rules): Refusal {
     const description = describeBuiltInError(error);
-    if (description !== null) this.#errors.push(description);
+    if (description !== null) this.noteMistake(description);
     return refusalOf(error, rules);
   }
 
-  /** Applies a command, and undoes it if the machine throws or returns an invalid result. */
-  apply(command: Command, place: CommandPlace, rules: Rules): Outcome {
-    try {
-      const outcome = this.call(command, place, rules);
-      this.#calls.push([command, place]);
-      return outcome;
-    } catch (error) {
-      this.#undoLastCommand();
-      return refused(refusalOf(error, rules));
-    }
+  noteMistake(description: string): void {
+    this.#mistakes.push(description);
   }
 
-  /** Applies a command and takes a checkpoint. Undoes the command if that fails. */
-  applyAndKeep(command: Command, place: CommandPlace, rules: Rules): Outcome {
-    const outcome = this.apply(command, place, rules);
-    const reason = this.keep(rules);
-    if (reason === null) return outcome;
-    this.drop();
-    return refused(reason);
-  }
-
-  /** Restores the checkpoint and replays the successful commands since then. */
-  #undoLastCommand(): void {
-    this.#restore();
-    for (const [command, place] of this.#calls) {
-      try {
-        this.#call(command, place);
-      } catch (error) {
-        this.#errors.push(`a previously applied command failed on replay: ${describeBuiltInError(error)}`);
-      }
-    }
-  }
-
-  /** Takes a checkpoint. Returns the reason on failure, otherwise `null`. `verify` may object to the restored state. */
-  keep(rules: Rules, verify?: () => Refusal | null): Refusal | null {
-    const { maxStateBytes, restoresState } = rules;
-    if (!this.hasOwnState) {
-      const values = measureList((this.machine as Values).save(), this.#values);
-      if (values.bytes > maxStateBytes) return REFUSALS.valuesFull(values.bytes, maxStateBytes);
-      this.#values = values;
-      this.#calls = [];
-      return null;
-    }
-    try {
-      const text: string | undefined = JSON.stringify(this.machine.save());
-      if (text === undefined) throw new TypeError("save() has returned nothing");
-      const bytes = utf8Bytes(text);
-      if (bytes > maxStateBytes) return REFUSALS.valuesFull(bytes, maxStateBytes);
-      if (restoresState) this.machine.restore(fromJson(text));
-      const objection = verify?.() ?? null;
-      if (objection !== null) return objection;
-      this.#isRestored = restoresState;
-      this.#checkpoint = text;
-    } catch (error) {
-      return this.unsavable(error, rules);
-    }
-    this.#calls = [];
-    return null;
-  }
-
-  /** Like `refusalFor`, for an error from saving the state. */
-  unsavable(error: unknown, rules: Rules): Refusal {
-    this.#errors.push(`its state cannot be saved and restored: ${describeThrown(error)}`);
-    return REFUSALS.unsavable(refusalOf(error, rules).text);
-  }
-
-  /** Reverts to the last checkpoint. */
-  drop(): void {
-    this.#calls = [];
-    this.#restore();
-  }
-
-  /** Returns the value for a key. Throws if the machine cannot read it. */
-  read(key: string, place: CommandPlace): string | null {
-    this.#isRestored = false;
-    this.#setPlace(place);
-    const value: unknown = this.machine.read(key);
-    this.#catchRejection(value);
-    if (value === undefined || value === null) return null;
-    if (typeof value === "object" || typeof value === "function") throw new TypeError("read() has returned no text");
-    return String(value);
-  }
-
-  save({ restoresState }: Rules): unknown {
-    return restoresState && this.hasOwnState ? fromJson(this.#checkpoint) : this.machine.save();
-  }
-
-  /** The size of the last checkpoint, in bytes. */
-  get bytes(): number {
-    return this.#values?.bytes ?? utf8Bytes(this.#checkpoint);
-  }
-
-  /**
-   * Migrates to the next version, or stays on the current one if the migration or its checkpoint fails. A keyed one
-   * needs `migrate`.
-   */
-  upgrade(rules: Rules, migrate?: (old: unknown) => void, output?: Output): void {
-    const versions = this.versions;
-    if (versions === null) return;
-    this.begin(rules);
-    const { current } = versions;
-    let reason: string | null;
-    try {
-      if (migrate !== undefined) {
-        const old = this.program === null ? this.save(rules) : undefined;
-        this.select(current + 1);
-        return migrate(old);
-      }
-      if (output === undefined) versions.upgrade();
-      else if (output.patch !== undefined) this.restore(fromJson(applyPatch("", output.patch)), current + 1);
-      reason = output?.refusal ?? this.keep(rules)?.text ?? null;
-    } catch (error) {
-      reason = describeThrown(error);
-    }
-    if (reason === null) return;
-    this.#failedUpgrade = { from: current, text: `cannot be upgraded to version ${current + 1}: ${reason}` };
-    this.#errors.push(`it ${this.#failedUpgrade.text}`);
-    this.select(current);
-    if (migrate === undefined) this.drop();
-  }
-
-  /** Why the upgrade from the active version failed; `null` if it has not failed. */
-  get upgradeFailure(): string | null {
-    return this.#failedUpgrade?.from === this.version ? this.#failedUpgrade.text : null;
-  }
-
-  restore(state: unknown, version: number = this.version): void {
-    this.select(version);
-    this.#checkpoint = JSON.stringify(state);
-    this.#values = null;
-    this.#calls = [];
-    // Pass a copy, because a custom machine may mutate it.
-    this.machine.restore(this.hasOwnState ? fromJson(this.#checkpoint) : state);
-    this.#isRestored = true;
-  }
-
-  /** Returns and clears the errors collected for the log. */
+  /** Returns and clears the mistakes collected for the log. */
   takeMistakes(): readonly string[] {
-    return this.#errors.splice(0);
+    return this.#mistakes.splice(0);
   }
+}
 
-  #call(command: Command, place: CommandPlace): Applied {
-    this.#setPlace(place);
-    return this.machine.apply(command, place.instanceNumber);
-  }
-
-  #setPlace(place: CommandPlace): void {
-    if (this.wantsTime) (this.given as PlacedMachine)[PLACE] = place;
-  }
-
-  #restore(): void {
-    try {
-      this.machine.restore(this.#values?.list ?? fromJson(this.#checkpoint));
-      this.#isRestored = true;
-    } catch (error) {
-      this.#errors.push(`it cannot restore its own state: ${describeThrown(error)}`);
-    }
-  }
-
-  /** An unhandled rejection would terminate the process. */
-  #catchRejection(result: unknown): void {
-    if (!isPromise(result)) return;
-    this.#isAsync = true;
-    result.catch(() => {});
-  }
+/** Returns whether the machine has commands and queries. Any other would take a call for a value or a key. */
+export function takesCalls({ state }: { state: { runner: MachineRunner; machine: object } }): boolean {
+  return state.runner.program !== null || "definition" in state.machine;
 }

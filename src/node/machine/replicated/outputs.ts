@@ -7,15 +7,16 @@ import { outputBytes, valueBytes } from "../../state/sizes.ts";
 import type { CommandPlace } from "../../state/state_machine.ts";
 import { POSITIONS } from "../../state/store/steps.ts";
 import { type Rows, Workspace } from "./workspace.ts";
-import { builtInOf, isMigration, isWorkerCall, parseBuiltIn } from "./built_ins.ts";
-import { endTimer } from "./recurrences.ts";
+import { builtInOf, runBuiltIn } from "./built_ins.ts";
+import { isMigration } from "./maintenance_updates.ts";
+import { endTimer } from "../timers/replicated/recurrences.ts";
 import type { Rules } from "../../state/rules.ts";
-import { isUpkeep } from "./upkeep_updates.ts";
-import { endTimerVersions, recordingDeploy } from "./deploy_record.ts";
-import { runBound } from "./bound_calls.ts";
-import { endRecording } from "./actions/lifecycle.ts";
-import { TIMER_PREFIX, withoutVersion } from "./timer_rows.ts";
-import { tryParse } from "../../state/json.ts";
+import { endTimerVersions } from "../deploys/replicated/deploy_record.ts";
+import { runBound } from "../deploys/replicated/bound_calls.ts";
+import { endRecording } from "../actions/replicated/lifecycle.ts";
+import { TIMER_PREFIX } from "../../state/machine_keys.ts";
+import { withoutVersion } from "../timers/replicated/timer_rows.ts";
+import { callOf } from "../../state/calls.ts";
 
 /** Reading is this much cheaper than a change, when it comes to filling an instance. */
 export const READS_PER_CHANGE = 10;
@@ -23,31 +24,28 @@ export const READS_PER_CHANGE = 10;
 /** Runs a command, or a timer, which deletes itself and has no client for a result. Throws what the command throws. */
 export function runCommand(program: Program, keys: Workspace, update: Update, place: CommandPlace): Output {
   const { timer, value } = update;
-  if (isMigration(update)) {
-    recordingDeploy(program, keys, () => program.migrate!(keys, place));
-    return { writes: keys.writes };
-  }
-  if (timer !== undefined) {
-    if (keys.hasBuiltIns) endTimer(keys, timer, place.now);
+  const call = callOf(update);
+  // The program refuses a command with a condition, which a built-in one would ignore.
+  const hasCondition = update.expect !== undefined || update.expectInstance !== undefined;
+  const builtIn = hasCondition ? undefined : builtInOf(call, keys.rules);
+  // Ending a timer counts as a write, which would move the end of a migration's page.
+  if (timer !== undefined && !isMigration(update)) {
+    if (keys.rules.hasBuiltIns) endTimer(keys, timer, place.now);
     else keys.set(timer, null);
     endRecording(keys, timer.slice(TIMER_PREFIX.length));
   }
-  // The program refuses a command with a condition, which a built-in one would ignore.
-  const mayBeBuiltIn = keys.hasBuiltIns && update.expect === undefined && update.expectInstance === undefined &&
-    (keys.hasActions || !isWorkerCall(parseBuiltIn(value)[0]));
-  const builtIn = mayBeBuiltIn ? builtInOf(isUpkeep(update) ? "upkeep" : "commands", value) : null;
-  const run = (call: string): string | undefined => {
-    if (keys.versionsTimers && program.calls === undefined) {
+  const run = (text: string): string | undefined => {
+    if (keys.rules.versionsTimers && program.calls === undefined) {
       endTimerVersions(keys);
       // Such a file would take the version for a second argument.
-      const stored = timer && tryParse(call);
-      if (Array.isArray(stored) && stored.length > 2) call = JSON.stringify(withoutVersion(stored));
+      const stored = timer && call.json;
+      if (Array.isArray(stored) && stored.length > 2) text = JSON.stringify(withoutVersion(stored));
     }
-    return program.command(keys, call === (value ?? "") ? update : { ...update, value: call }, place);
+    return program.command(keys, text === (value ?? "") ? update : { ...update, value: text }, place);
   };
-  const result = keys.run(() =>
-    builtIn === null ? runBound(program, keys, "commands", value ?? "", run) : builtIn(keys, place.now, program)
-  );
+  const runCall = (): string | undefined =>
+    builtIn === undefined ? runBound(program, keys, call, run) : runBuiltIn(builtIn, call, keys, place, program);
+  const result = isMigration(update) ? runCall() : keys.run(runCall);
   const { writes } = keys;
   return result === undefined || timer !== undefined ? { writes } : { writes, result };
 }

@@ -3,9 +3,7 @@
 import type { Update } from "../../state/entry.ts";
 import type { CommandPlace, RunningMachine } from "../../state/state_machine.ts";
 import type { Row } from "../../state/store/steps.ts";
-
-/** The prefix of a keyed machine's items. The key itself is the header, which names the machine that they belong to. */
-export const MACHINE_PREFIX = "_machine/";
+import type { Rules } from "../../state/rules.ts";
 
 export function headerOf({ name, version }: RunningMachine): string {
   return JSON.stringify({ name, version });
@@ -44,11 +42,11 @@ export interface Keys {
   scanAhead?(start: string, within: (key: string) => boolean): readonly Item[];
   /** Returns the entries that the node has computed, or why they cannot be read now. */
   openIndex?(index: IndexFunction): IndexReader | IndexOutage;
-  /** See `Rules`. */
+  /** These two repeat `rules`, for the nodes and libraries of 0.8. */
   readonly derivesIndexes?: boolean;
   readonly hasActions?: boolean;
-  readonly hasActionLifecycle?: boolean;
-  readonly versionsTimers?: boolean;
+  /** The rules of the current protocol version. Nodes before 0.9 lack this. */
+  readonly rules?: Partial<Rules>;
 }
 
 /** Selects the keys or entries from `start` up to just before `end`. */

@@ -4,19 +4,12 @@ import { machineFailure, RefusalError, REFUSALS } from "../../state/refusals.ts"
 import { OVERHEAD_BYTES } from "../../state/store/changes.ts";
 import { compareKeys, endOfPrefix, isBefore } from "../../state/store/key_order.ts";
 import { SortedMap } from "../../state/store/sorted_map.ts";
-import {
-  type Bounds,
-  type IndexFunction,
-  type IndexOutage,
-  type IndexReader,
-  type Item,
-  type Keys,
-  MACHINE_PREFIX,
-} from "./program.ts";
+import type { Bounds, IndexFunction, IndexOutage, IndexReader, Item, Keys } from "./program.ts";
+import { MACHINE_PREFIX } from "../../state/machine_keys.ts";
 import type { ReadSet } from "./read_set.ts";
-import { ALL_KEYS } from "./indexes/all_keys.ts";
-import { EntryReader } from "./indexes/reader.ts";
-import { IndexOverlay, type IndexSource } from "./indexes/overlay.ts";
+import { ALL_KEYS } from "../indexes/derived/all_keys.ts";
+import { EntryReader } from "../indexes/derived/reader.ts";
+import { IndexOverlay, type IndexSource } from "../indexes/derived/overlay.ts";
 import type { Rules } from "../../state/rules.ts";
 import { valueBytes } from "../../state/sizes.ts";
 
@@ -45,13 +38,9 @@ export class Workspace implements Keys {
   weight = 0;
   lacksTimers = false;
   hasCursors = true;
-  /** See `Rules`. */
-  hasBuiltIns = false;
+  rules: Partial<Rules> = {};
   derivesIndexes = true;
-  checksDeploys = false;
   hasActions = false;
-  hasActionLifecycle = false;
-  versionsTimers = false;
   dataVersion = 1;
   /** The indexes of `rows`. A workspace for the machine's code needs them, also to count its items. */
   indexes: IndexSource | undefined;
@@ -87,12 +76,9 @@ export class Workspace implements Keys {
 
   /** Sets what every call of the machine needs. */
   prepare(rules: Rules, indexes: IndexSource, dataVersion: number): this {
-    this.hasBuiltIns = rules.hasBuiltIns ?? false;
+    this.rules = rules;
     this.derivesIndexes = rules.derivesIndexes ?? false;
-    this.checksDeploys = rules.checksDeploys ?? false;
     this.hasActions = rules.hasActions ?? false;
-    this.hasActionLifecycle = rules.hasActionLifecycle ?? false;
-    this.versionsTimers = rules.versionsTimers ?? false;
     this.indexes = indexes;
     this.dataVersion = dataVersion;
     return this;

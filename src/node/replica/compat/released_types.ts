@@ -3,7 +3,7 @@
 import { Bootstrap as BootstrapPart } from "../membership/bootstrap.ts";
 import { ClusterTime as ClusterTimePart } from "../cluster_time.ts";
 import { Heartbeats as HeartbeatsPart } from "../peers/heartbeats.ts";
-import { MachineVersions as MachineVersionsPart } from "../../machine/versions/machine_versions.ts";
+import { MachineVersions as MachineVersionsPart } from "../../machine/deploys/machine_versions.ts";
 import { Polls as PollsPart } from "../peers/polls.ts";
 import { QuorumCheck as QuorumCheckPart } from "../peers/quorum_check.ts";
 import { RollbackDetector as RollbackDetectorPart } from "../membership/rollback_detector.ts";

@@ -3,7 +3,7 @@ import { NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
 import { type Context, PARTS } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Upgrade } from "../versions/upgrade.ts";
-import type { MachineVersions } from "../../machine/versions/machine_versions.ts";
+import type { MachineVersions } from "../../machine/deploys/machine_versions.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import type { MemberChanges } from "./member_changes.ts";
 

@@ -1,6 +1,6 @@
 // The checksum that replicas compare. Its result is part of the protocol, so it may change only with a new protocol
 // version.
-import type { ChainState, Snapshot } from "../../state/chain_state.ts";
+import type { ChainState, Snapshot } from "../../apply/chain_state.ts";
 import type { Rules } from "../../state/rules.ts";
 
 /**

@@ -30,7 +30,7 @@ import type { Identity } from "../membership/identity.ts";
 import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../protocol/messages.ts";
 import type { TransferReport } from "../../protocol/status_reports.ts";
 import { classifySync, fetchSync } from "../../protocol/sync.ts";
-import type { MachineVersions } from "../../machine/versions/machine_versions.ts";
+import type { MachineVersions } from "../../machine/deploys/machine_versions.ts";
 import { isPrematureSnapshot } from "../compat/protocol_v1.ts";
 import type { Upgrade } from "../versions/upgrade.ts";
 import { Stage } from "./stage.ts";

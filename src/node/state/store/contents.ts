@@ -19,9 +19,7 @@ import type { Row } from "./steps.ts";
 import { InsertionOrderTable, SortedTable, type Table } from "./table.ts";
 import { attributesOf, rowBytes, rowHash } from "./row.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
-import { FAILED_PREFIX, TIMER_PREFIX } from "../../machine/replicated/timer_rows.ts";
-import { LAYOUT_KEY } from "../../machine/replicated/layout.ts";
-import { MACHINE_PREFIX } from "../../machine/replicated/program.ts";
+import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 
 type MachineRows = Readonly<Record<"header" | "layout", string | undefined>>;
 

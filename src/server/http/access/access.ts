@@ -18,7 +18,7 @@ import { type Gate, NEEDS_HTTP_WRITE, unauthorized } from "./gate.ts";
 import { type LeaseStep, missingLease, namesLease, STAND_IN, withOwner } from "./lease_steps.ts";
 import { pauseOptions } from "./paused_calls.ts";
 import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
-import { takesCalls } from "../../../node/machine/replicated/active_version.ts";
+import { takesCalls } from "../../../node/machine/replicated/machine_runner.ts";
 
 export type Route = (access: Access, request: HttpRequest, url: RequestTarget) => HttpResponse | Promise<HttpResponse>;
 

@@ -1,48 +1,39 @@
 // Maps a machine's commands and queries to keys that no collection can have, so that a token's prefixes can grant the
 // right to call them.
-import { MACHINE_PREFIX } from "../../../node/machine/replicated/program.ts";
+import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
 import { MAX_KEY_UNITS } from "../../../node/state/limits.ts";
-import { tryParse } from "../../../node/state/json.ts";
-import { BUILT_INS, isWorkerCall } from "../../../node/machine/replicated/built_ins.ts";
-import { ALL_TIMERS } from "../../../node/machine/replicated/timer_rows.ts";
-import { unbind } from "../../../node/state/calls.ts";
-import { isActionName, QUEUE_PREFIX } from "../../../node/machine/replicated/actions/rows.ts";
+import { BUILT_INS, type BuiltIn } from "../../../node/machine/replicated/built_ins.ts";
+import { Call } from "../../../node/state/calls.ts";
 
 type Kind = "commands" | "queries";
 
-/**
- * The final slash lets a prefix grant `add` without `addAll`. An invalid name maps to the prefix of all names, and
- * needs the right to all.
- */
-export function keyOfCall(kind: Kind, name: unknown): string {
-  // Only a prefix of all the machine's keys covers its header, so any other built-in call needs what a restore needs.
-  if (BUILT_INS[kind].has(name)) return String(name).startsWith(".timers") ? ALL_TIMERS : MACHINE_PREFIX;
-  const isName = typeof name === "string" && name.length < MAX_KEY_UNITS;
-  return `${MACHINE_PREFIX}${kind}/${isName ? `${name.replace(/[%/]/g, encodeURIComponent)}/` : ""}`;
-}
+/** Keys are logged, so other text that is no JSON array is not used as a name: it may hold an argument. */
+const BARE_NAME = /^[\p{ID_Continue}$.-]+$/u;
 
-/**
- * Returns the keys to check for these calls, at least one. Keys are logged, so malformed text, which may hold an
- * argument, is not used as a name.
- */
+/** Returns the keys to check for these calls, at least one. */
 export function keysOfCalls(kind: Kind, text: string): string[] {
-  const json: unknown = /^[\p{ID_Continue}$.-]+$/u.test(text) ? [text] : tryParse(unbind(text)[0]);
-  const calls: unknown[] = Array.isArray(json) && Array.isArray(json[0]) ? json : [json];
-  const keys = calls.flatMap((call): string[] => {
-    const [name, argument] = Array.isArray(call) ? call : [];
-    if (isWorkerCall(name)) return keysOfWorkerCall(Object(argument));
-    // A retry under another name calls that command.
-    const names = name === ".timers.retry" && argument?.as !== undefined ? [name, argument.as] : [name];
-    return names.map((name) => keyOfCall(kind, name));
+  const { json, parts } = new Call(kind === "queries" ? "query" : "command", text);
+  const keys = (Array.isArray(json) || BARE_NAME.test(text) ? parts : [[]]).flatMap(([name, argument]) => {
+    const { right, causes } = builtInNamed(kind, name) ?? {};
+    const own = typeof right === "function" ? right(Object(argument)) : keyOfCall(kind, name)!;
+    const caused = causes?.(Object(argument)) ?? [];
+    return [own, ...caused.map((name) => keyOfCall("commands", name) ?? MACHINE_PREFIX)];
   });
   return [...new Set(keys)];
 }
 
-/** A worker needs the right to its action, and to the commands that it returns. */
-function keysOfWorkerCall({ name, results }: Readonly<Record<string, unknown>>): string[] {
-  const commands = (Array.isArray(results) ? results : []).map((result) => result?.command).filter(Array.isArray);
-  return [
-    QUEUE_PREFIX + (isActionName(name) ? `${name}/` : ""),
-    ...commands.map(([name]) => keyOfCall("commands", name)),
-  ];
+/**
+ * Returns the key for a name; `null` if that depends on the argument. The final slash lets a prefix grant `add` without
+ * `addAll`. An invalid name maps to the prefix of all names, and needs the right to all.
+ */
+export function keyOfCall(kind: Kind, name: unknown): string | null {
+  const builtIn = builtInNamed(kind, name);
+  if (builtIn !== undefined) return typeof builtIn.right === "function" ? null : builtIn.right ?? MACHINE_PREFIX;
+  const isName = typeof name === "string" && name.length < MAX_KEY_UNITS;
+  return `${MACHINE_PREFIX}${kind}/${isName ? `${name.replace(/[%/]/g, encodeURIComponent)}/` : ""}`;
+}
+
+function builtInNamed(kind: Kind, name: unknown): BuiltIn | undefined {
+  const builtIn = BUILT_INS.get(name);
+  return builtIn?.kind === (kind === "queries" ? "query" : "command") ? builtIn : undefined;
 }

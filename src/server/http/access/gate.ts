@@ -58,7 +58,7 @@ export class Gate {
   visibleCalls(secret: string | null): (kind: "commands" | "queries", name: string) => boolean {
     if (this.rules.tokens === undefined) return () => true;
     const token = this.closedBecause === null ? this.identify(secret) : null;
-    return (kind, name) => token !== null && covers(token, "read", { key: keyOfCall(kind, name) });
+    return (kind, name) => token !== null && covers(token, "read", { key: keyOfCall(kind, name)! });
   }
 }
 

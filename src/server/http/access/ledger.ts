@@ -5,7 +5,7 @@ import type { NamedToken } from "../../../system/security/token.ts";
 import { isKeyChange, type StoredLease } from "../../../node/state/store/changes.ts";
 import type { Contents } from "../../../node/state/store/contents.ts";
 import { compareKeys } from "../../../node/state/store/key_order.ts";
-import { MACHINE_PREFIX } from "../../../node/machine/replicated/program.ts";
+import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
 import { LEASED_RESERVE_BYTES } from "../../../node/state/limits.ts";
 import { leaseBytes } from "../../../node/state/sizes.ts";
 import { rowBytes } from "../../../node/state/store/row.ts";

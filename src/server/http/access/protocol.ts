@@ -8,7 +8,7 @@ import type {
 } from "../../../node/protocol/requests.ts";
 import type { SessionTag } from "../../../node/state/entry.ts";
 import { isCommand, isQuery } from "../../../node/state/calls.ts";
-import { MACHINE_PREFIX } from "../../../node/machine/replicated/program.ts";
+import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
 import type { Step } from "../../../node/state/store/steps.ts";
 import type { StoreOptions } from "../store.ts";
 import type { Access } from "./access.ts";

@@ -2,7 +2,7 @@
 import { FollowingNode, MasterNode } from "../../../../src/mod.ts";
 import { checksumText } from "../../../../src/node/replica/peers/checksum.ts";
 import { fnv1a } from "../../../../src/node/state/hash.ts";
-import type { Snapshot } from "../../../../src/node/state/chain_state.ts";
+import type { Snapshot } from "../../../../src/node/apply/chain_state.ts";
 import { NEWEST_VERSION, rulesOf } from "../../../../src/node/state/rules.ts";
 import { findingsOf, recoverySteps } from "../../../../src/client/diagnosis/findings.ts";
 import { ClusterLog } from "../../../../src/server/host/cluster_log.ts";

@@ -1,0 +1,68 @@
+// An entry of an index is "/", the index key, the item's ID, "!" and, if the item's key is a list, its length. That
+// tells apart two items whose entries differ only in where the index key ends. The folder `stored` relies on this
+// format.
+import { fromJson } from "../../node/state/json.ts";
+import type { Key } from "../keyed/definition.ts";
+import { decodeKey, encodeIndexPart, encodeKey, type PartEncoder } from "../keyed/key_encoding.ts";
+import { machineFailure } from "../../node/state/refusals.ts";
+import { synchronous } from "../handlers.ts";
+import { findNonJson } from "../keyed/plain_json.ts";
+
+export const ENTRY_START = "/";
+const MAX_ENTRY_LENGTH = 2048;
+
+export interface DeclaredIndex {
+  readonly name: string;
+  /** `COLLECTION.INDEX`. */
+  readonly fullName: string;
+  readonly keyOf: (value: unknown, key: Key) => unknown;
+  /** The hash of its source text. */
+  readonly hash: number;
+}
+
+function isIndexPart(part: unknown): boolean {
+  return typeof part === "string" || typeof part === "boolean" || Number.isFinite(part);
+}
+
+/** JSON would show a `Date` as text, and `NaN` as `null`. */
+function describeInvalid(parts: unknown): string {
+  const describe = (part: unknown): string =>
+    Array.isArray(part) ? "a list" : findNonJson(part) ?? JSON.stringify(part);
+  return Array.isArray(parts) ? `[${parts.map(describe).join(",")}]` : describe(parts);
+}
+
+/** Returns `null` for an item that the index leaves out. */
+export function entryOf(
+  { fullName, keyOf }: DeclaredIndex,
+  id: string,
+  text: string,
+  encodePart: PartEncoder = encodeIndexPart,
+): string | null {
+  const key = decodeKey(id);
+  const length = Array.isArray(key) ? key.length : "";
+  const parts = synchronous(`the index ${fullName}`, keyOf(fromJson(text), key), "write") ?? null;
+  if (parts === null) return null;
+  if (!Array.isArray(parts) || !parts.every(isIndexPart)) {
+    throw machineFailure(
+      `the index ${fullName} must return a list of text, finite numbers and booleans, ` +
+        `or undefined to leave the item out, not ${describeInvalid(parts)}`,
+    );
+  }
+  // `+` would build a rope, which takes more memory.
+  const entry = [ENTRY_START, encodeKey(parts, true, encodePart), id, "!", length].join("");
+  if (entry.length <= MAX_ENTRY_LENGTH) return entry;
+  throw machineFailure(
+    `in the index ${fullName}, the key has ${entry.length} UTF-16 code units together with the item's, ` +
+      `and ${MAX_ENTRY_LENGTH} is the limit: use a shorter one`,
+  );
+}
+
+/** Returns the ID of an entry's item, and where it starts. */
+export function itemIn(entry: string): readonly [id: string, start: number] {
+  const end = entry.lastIndexOf("!");
+  const length = Number(entry.slice(end + 1));
+  let separator = length === 0 ? end : end - 1;
+  for (let parts = Math.max(length, 1); parts > 0; parts--) separator = entry.lastIndexOf("!", separator - 1);
+  const start = Math.max(separator + 1, ENTRY_START.length);
+  return [entry.slice(start, end), start];
+}

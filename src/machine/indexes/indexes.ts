@@ -1,0 +1,84 @@
+import type { Key, Range } from "../keyed/definition.ts";
+import type { Items } from "../keyed/items.ts";
+import type { Bounds, IndexOutage, IndexReader } from "../../node/machine/replicated/program.ts";
+import { ENTRY_START, itemIn } from "./index_entry.ts";
+import { boundsOf } from "../keyed/range.ts";
+import { decodeKey, encodeIndexPart, encodeKey } from "../keyed/key_encoding.ts";
+import { endOfPrefix } from "../../node/state/store/key_order.ts";
+import { fromJson } from "../../node/state/json.ts";
+import { machineFailure } from "../../node/state/refusals.ts";
+
+/** Returns an index as the machine's code sees it. `open` returns its current entries. */
+export function indexView(items: Items, fullName: string, open: () => IndexReader | IndexOutage): object {
+  const read = (range: Range<Key> | undefined): readonly [IndexReader, Bounds, prefixEnd: number] => {
+    for (const bound of [range?.prefix, range?.from, range?.after, range?.before, range?.cursor]) {
+      if (Array.isArray(bound ?? [])) continue;
+      throw machineFailure(
+        `a bound of the index ${fullName} must be a list that starts with the index key, ` +
+          "as in { prefix: [email], cursor: [email, lastId] }",
+      );
+    }
+    const reader = open();
+    // The caller may have no right to read the item, so it gets neither the key nor the error.
+    if (reader === "failed") return items.keys.defer(`the index ${fullName} has failed: see paxos status`);
+    if (reader === "building") {
+      return items.keys.defer(`the index ${fullName} is being filled: try again later, and see paxos status`);
+    }
+    const prefix = encodeKey(range?.prefix ?? [], true, encodeIndexPart);
+    const encodeCursor = (cursor: unknown): string => {
+      const parts = encodeKey(cursor, false, encodeIndexPart);
+      // Without the item's key, the next page would repeat this one.
+      const isWhole = (cursor as unknown[]).length > keyLengthAt(reader, ENTRY_START + prefix);
+      if (isWhole && parts.startsWith(prefix)) return parts + lengthSuffixAt(reader, ENTRY_START + parts);
+      throw machineFailure(
+        `a cursor of the index ${fullName} must start with the prefix, and be complete: ` +
+          "give the index key and then the item's key, as in [email, lastId]",
+      );
+    };
+    const bounds = boundsOf(items.keys, ENTRY_START, range, encodeIndexPart, encodeCursor);
+    return [reader, bounds, ENTRY_START.length + prefix.length];
+  };
+  const idIn = (entry: string, prefixEnd: number): string => {
+    const [id, start] = itemIn(entry);
+    if (start >= prefixEnd) return id;
+    // With lists of several lengths, an item's key would otherwise pass for a part of its index key.
+    throw machineFailure(`the prefix is longer than a key of the index ${fullName}: give all keys the same length`);
+  };
+  return {
+    scan(range?: Range<Key>): [Key, unknown][] {
+      const [reader, bounds, prefixEnd] = read(range);
+      return reader.scan(bounds).map((entry) => {
+        const id = idIn(entry, prefixEnd);
+        return [decodeKey(id), fromJson(items.read(id)!)];
+      });
+    },
+    count(range?: Range<Key>): number {
+      const [reader, bounds, prefixEnd] = read(range);
+      for (const first of reader.scan({ ...bounds, limit: 1 })) idIn(first, prefixEnd);
+      return reader.count(bounds);
+    },
+  };
+}
+
+function firstWith(reader: IndexReader, prefix: string): string | undefined {
+  return reader.scan({ start: prefix, end: endOfPrefix(prefix), limit: 1, reverse: false })[0];
+}
+
+/** Returns the number of parts in the index keys with this prefix, or 0 if there are none. */
+function keyLengthAt(reader: IndexReader, prefix: string): number {
+  const entry = firstWith(reader, prefix);
+  return entry === undefined ? 0 : entry.slice(0, itemIn(entry)[1]).split("!").length - 1;
+}
+
+/**
+ * Returns the length at the end of the entry with these parts, which may have been deleted. A cursor does not say where
+ * its index key ends, so this takes that from a neighbour. Without one, the length makes no difference.
+ */
+function lengthSuffixAt(reader: IndexReader, parts: string): string {
+  const start = `${parts}!`;
+  const neighbour = firstWith(reader, start);
+  if (neighbour === undefined) return "";
+  const key = decodeKey(itemIn(neighbour)[0]);
+  const furtherParts = neighbour.slice(start.length).split("!").length - 1;
+  return Array.isArray(key) ? `!${key.length - furtherParts}` : "";
+}

@@ -1,0 +1,89 @@
+import { atomically, type DeployRecord, type Keys } from "../../node/machine/replicated/program.ts";
+import { TIME_DIGITS, withVersion } from "../../node/machine/timers/replicated/timer_rows.ts";
+import { TIMER_PREFIX } from "../../node/state/machine_keys.ts";
+import { MAX_TIMER_BYTES, utf8Bytes } from "../../node/state/limits.ts";
+import type { CommandPlace } from "../../node/state/state_machine.ts";
+import { revisionAt } from "../../node/state/store/steps.ts";
+import { toJson } from "../keyed/plain_json.ts";
+import type { Timers } from "../keyed/definition.ts";
+import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
+import { parseCommands } from "../calls.ts";
+import { ACTION_PREFIX, addAction } from "../../node/machine/actions/replicated/rows.ts";
+import { cancelAction, endRecording } from "../../node/machine/actions/replicated/lifecycle.ts";
+import type { Catalog } from "../keyed/catalog.ts";
+import { actionId, newAction } from "../actions/schedule.ts";
+
+const padded = (number: number, digits: number): string => String(number).padStart(digits, "0");
+
+/**
+ * Returns the timers as one call sees them. Their IDs sort by time, and then in the order in which they were scheduled.
+ * `versionOf` returns the version of a new timer's call, and the record that says whether it must be stated.
+ */
+export function timersOf(
+  keys: Keys,
+  catalog: Catalog,
+  commands: readonly string[],
+  place: CommandPlace,
+  versionOf: () => Readonly<{ version: number; deploy: DeployRecord | undefined }> = () => ({
+    version: catalog.calls.version,
+    deploy: catalog.deployIn(keys),
+  }),
+): Timers {
+  const { instanceNumber, position, now } = place;
+  let count = 0;
+  return {
+    schedule(at, name, argument) {
+      if (keys.lacksTimers) throw new RefusalError(REFUSALS.noTimers());
+      // Reject a delay that was passed as a time, which looks like a date in the 1970s, unless the clock is that early
+      // too, as in a unit test.
+      if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
+        throw machineFailure(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
+      }
+      const { version, deploy } = versionOf();
+      const policy = catalog.calls.actions.get(name);
+      if (policy !== undefined) {
+        if (!keys.hasActions) keys.defer("actions need protocol version 7: upgrade all nodes, and see paxos status");
+        const call = timerCall(name, argument, [name], version);
+        let id: string;
+        do id = actionId(place, count++, call); while (keys.get(ACTION_PREFIX + id) !== null);
+        atomically(keys, () => addAction(keys, newAction(id, Math.max(Math.ceil(at), Math.floor(now)), call, policy)));
+        return id;
+      }
+      const value = timerCall(name, argument, commands, deploy?.timerVersion && version);
+      const time = padded(Math.max(Math.ceil(at), now + 1), TIME_DIGITS);
+      for (;;) {
+        const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}`;
+        // A restored timer may come from a cluster that has used this instance number too.
+        if (keys.get(TIMER_PREFIX + id) !== null) continue;
+        atomically(keys, () => keys.set(TIMER_PREFIX + id, value));
+        return id;
+      }
+    },
+    cancel(id) {
+      if (keys.lacksTimers) throw new RefusalError(REFUSALS.noTimers());
+      if (typeof id !== "string") return false;
+      let existed = false;
+      atomically(keys, () => {
+        existed = keys.hasActions === true && cancelAction(keys, id);
+        if (existed || keys.get(TIMER_PREFIX + id) === null) return;
+        keys.set(TIMER_PREFIX + id, null);
+        endRecording(keys, id);
+        existed = true;
+      });
+      return existed;
+    },
+  };
+}
+
+/** Returns the value of a timer's row. Throws unless it is a valid call of one of these commands. */
+export function timerCall(name: string, argument: unknown, commands: readonly string[], version?: number): string {
+  const value = toJson(argument === undefined ? [name] : [name, argument]);
+  try {
+    parseCommands({ value }, commands, false);
+  } catch (error) {
+    // The machine has written this call, not its client.
+    throw machineFailure((error as Error).message);
+  }
+  if (utf8Bytes(value) <= MAX_TIMER_BYTES) return withVersion(value, argument !== undefined, version);
+  throw machineFailure(`the timer takes more than ${MAX_TIMER_BYTES} bytes: store the data, and pass its key`);
+}

@@ -1,0 +1,127 @@
+// The state machine of one action. Every transition is a function of this file, and `rows.ts` stores the states.
+//
+// | From                   | Event                                        | To               | Function        |
+// | ---------------------- | -------------------------------------------- | ---------------- | --------------- |
+// | pending, lapsed        | A worker claims it                           | running, suspect | `beginAttempt`  |
+// | pending, lapsed        | No attempt is left, or it can't be converted | failed           | `abandon`       |
+// | running, suspect       | Its worker renews the claim                  | the same         | `renewClaim`    |
+// | claimed                | Its worker gives it back                     | pending          | `release`       |
+// | claimed                | The handler throws                           | pending, failed  | `failAttempt`   |
+// | claimed                | The handler succeeds                         | recording, ended | `complete`      |
+// | recording              | The result's command takes effect            | ended            | `endRecording`  |
+// | pending, failed        | An operator retries it                       | pending          | `retryAction`   |
+// | held                   | An operator releases it                      | pending          | `releaseHold`   |
+// | any without a claim    | An operator gives it another name            | pending, held    | `renameAction`  |
+// | any                    | A command or an operator cancels it          | ended            | `cancelAction`  |
+//
+// A command creates a pending action, and a restore may create a held one. "Lapsed" is running or suspect after the
+// claim's time. "Claimed" is any state in which the worker's token is still current, which includes lapsed and
+// abandoned. A recording action has only a timer with its result, which can wait for a migration or for room, or fail
+// and be retried, without repeating the side effect.
+//
+// Two properties follow (C18 in safety.md). Every action ends or waits for an operator, because each claim uses up an
+// attempt that only `release` gives back. A cancelled action has no effect afterwards, because no row of it remains.
+import { CLAIM_MS } from "./worker_protocol.ts";
+import { fnv1a } from "../../../state/hash.ts";
+import type { Keys } from "../../replicated/program.ts";
+import { actionOfResult, KEPT_PREFIX, resultKey } from "../../timers/replicated/timer_rows.ts";
+import { TIMER_PREFIX } from "../../../state/machine_keys.ts";
+import { type Action, ACTION_PREFIX, deleteAction, isRunning, RESULT_PREFIX, updateAction } from "./rows.ts";
+
+/** The longest pause before a retry, unless `retryMs` is longer. */
+export const MAX_BACKOFF_MS = 3_600_000;
+
+/** The time keeps a restored cluster from repeating the tokens of its predecessor. */
+export function nextToken({ id, token }: Pick<Action, "id" | "token">, now: number): string {
+  return (fnv1a(`${token} ${now} ${id}`) >>> 0).toString(16).padStart(8, "0");
+}
+
+/** Returns the token of the new claim. */
+export function beginAttempt(keys: Keys, action: Action, now: number): string {
+  const left = action.left - 1;
+  const token = nextToken(action, now);
+  // Most workers die for other reasons, so a batch is split up only after its second lapse, or for its last attempt.
+  const state = isRunning(action) || left === 1 ? "suspect" : "running";
+  updateAction(keys, action, { state, at: now + CLAIM_MS, left, token });
+  return token;
+}
+
+/** The token stays, for a worker that is only late. No error is stored, because a full store could refuse it. */
+export function abandon(keys: Keys, action: Action, now: number): void {
+  updateAction(keys, action, { state: "failed", at: now, error: undefined });
+}
+
+/** A renewal that was delayed must not shorten the term on which its worker already relies. */
+export function renewClaim(keys: Keys, action: Action, until: number): void {
+  updateAction(keys, action, { at: keys.rules?.hasActionLifecycle ? Math.max(until, action.at) : until });
+}
+
+export function release(keys: Keys, action: Action, now: number): void {
+  const left = Math.min(action.left + 1, action.attempts);
+  updateAction(keys, action, { state: "pending", at: now, left, token: nextToken(action, now) });
+}
+
+export function failAttempt(keys: Keys, action: Action, now: number, error: string | undefined, retry: boolean): void {
+  const { attempts, left, retryMs } = action;
+  const token = nextToken(action, now);
+  if (!retry || left <= 0) return updateAction(keys, action, { state: "failed", at: now, token, error });
+  const backoffMs = Math.min(retryMs * 2 ** (attempts - left - 1), Math.max(MAX_BACKOFF_MS, retryMs));
+  // Actions that have failed together must not return together.
+  const jitter = 0.5 + parseInt(token, 16) / 2 ** 33;
+  updateAction(keys, action, { state: "pending", at: now + Math.ceil(backoffMs * jitter), token, error });
+}
+
+/** `result` is the value of the timer that records it. One transaction replaces the action, so that runs once. */
+export function complete(keys: Keys, { id }: Action, now: number, result: string | undefined): void {
+  deleteAction(keys, id);
+  if (result === undefined) return;
+  const key = resultKey(now, id);
+  keys.set(key, result);
+  if (keys.rules?.hasActionLifecycle) keys.set(RESULT_PREFIX + id, key.slice(TIMER_PREFIX.length));
+}
+
+/** Returns the ID of the timer with the result of this action; `null` unless the action is recording. */
+export function resultTimerOf(keys: Keys, id: string): string | null {
+  return keys.rules?.hasActionLifecycle ? keys.peek(RESULT_PREFIX + id) : null;
+}
+
+/** Call this whenever a timer runs or is cancelled. It does nothing unless the timer is a result. */
+export function endRecording(keys: Keys, timerId: string): void {
+  const id = actionOfResult(timerId);
+  if (id !== null && resultTimerOf(keys, id) === timerId) keys.set(RESULT_PREFIX + id, null);
+}
+
+/** Gives a failed action all its attempts again, or ends the pause after a failed attempt. Returns whether it has. */
+export function retryAction(keys: Keys, action: Action, now: number): boolean {
+  const { state, at, left, attempts } = action;
+  if (state !== "failed" && !(state === "pending" && left < attempts && at > now)) return false;
+  updateAction(keys, action, { state: "pending", at: now, left: state === "failed" ? attempts : left });
+  return true;
+}
+
+/** An attempt that was running at the time of the backup does not count, and its claim ends. */
+export function releaseHold(keys: Keys, action: Action, now: number): void {
+  const unheld = { ...action, held: undefined };
+  if (isRunning(action)) release(keys, unheld, now);
+  else updateAction(keys, unheld, {});
+}
+
+/** The action keeps its ID. If an attempt has begun, it starts afresh, and otherwise it keeps its time. */
+export function renameAction(keys: Keys, action: Action, now: number, call: Action["call"]): void {
+  const hasBegun = action.state !== "pending" || action.left < action.attempts;
+  const restart = { state: "pending", at: now, left: action.attempts, token: nextToken(action, now) } as const;
+  updateAction(keys, action, { call, ...(hasBegun && restart) });
+}
+
+/** Returns whether the action existed. */
+export function cancelAction(keys: Keys, id: string): boolean {
+  if (keys.peek(ACTION_PREFIX + id) !== null) {
+    deleteAction(keys, id);
+    return true;
+  }
+  const timerId = resultTimerOf(keys, id);
+  if (timerId === null) return false;
+  const rows = [TIMER_PREFIX + timerId, KEPT_PREFIX + timerId].filter((key) => keys.peek(key) !== null);
+  for (const key of [...rows, RESULT_PREFIX + id]) keys.set(key, null);
+  return rows.length > 0;
+}

@@ -1,0 +1,94 @@
+// An action is a call that a worker runs, outside the nodes. It has a record under its ID, which never changes, and an
+// empty row in the queue for its name and state, unless it is held. Neither is among the timers that nodes search.
+import { tryParse } from "../../../state/json.ts";
+import type { Keys } from "../../replicated/program.ts";
+import { MACHINE_PREFIX } from "../../../state/machine_keys.ts";
+import { ALL_TIMERS, paddedTime } from "../../timers/replicated/timer_rows.ts";
+
+export const ACTION_PREFIX = `${ALL_TIMERS}_actions/`;
+export const QUEUE_PREFIX = `${MACHINE_PREFIX}.actions/`;
+/** Leads from the ID of a finished action to that of the timer with its result, which starts with a time. */
+export const RESULT_PREFIX = `${MACHINE_PREFIX}.results/`;
+
+/**
+ * A `suspect` is running too, but if its claim lapses, it must not share a worker with another suspect. The first three
+ * have the same length, so that claiming and renewing need no room in a full store.
+ */
+const STATES = ["pending", "running", "suspect", "failed"] as const;
+
+export type ActionState = typeof STATES[number];
+
+/** Lapsed claims come first, so that a backlog does not add to their delay. */
+export const CLAIMABLE_STATES: readonly ActionState[] = ["suspect", "running", "pending"];
+
+export interface ActionRecord {
+  /** As in a timer that states its version. */
+  readonly call: readonly [name: string, ...rest: unknown[]];
+  readonly state: ActionState;
+  /** When it is due, when its claim lapses, or when it has failed. */
+  readonly at: number;
+  /** How many attempts may still begin. It counts down, so that a claim adds no digit. */
+  readonly left: number;
+  readonly attempts: number;
+  readonly retryMs: number;
+  /** Changes whenever a claim begins or is given up. */
+  readonly token: string;
+  /** Why the last attempt has failed. */
+  readonly error?: string | undefined;
+  /**
+   * Set by a restore. It is not a value of `state`, because a machine's library of 0.8 must still migrate the record.
+   */
+  readonly held?: true | undefined;
+}
+
+export interface Action extends ActionRecord {
+  readonly id: string;
+}
+
+/** Names become part of keys, and of the prefixes of tokens. */
+export function isActionName(name: unknown): name is string {
+  return typeof name === "string" && /^[a-zA-Z][\w-]{0,99}$/.test(name);
+}
+
+export function isRunning({ state }: ActionRecord): boolean {
+  return state === "running" || state === "suspect";
+}
+
+/** Returns the prefix of a queue's rows, which continue with `TIME/ID`. */
+export function queueOf(name: string, state: ActionState): string {
+  return `${QUEUE_PREFIX}${name}/${state}/`;
+}
+
+export function queueKeyOf({ call: [name], state, at, id }: Action): string {
+  return `${queueOf(name, state)}${paddedTime(at)}/${id}`;
+}
+
+/** Returns `null` unless the text is a record. A restore can write any value. */
+export function parseAction(id: string, text: string | null): Action | null {
+  const record = Object(text && tryParse(text));
+  const { call, state, at, left, attempts, retryMs } = record;
+  const isValid = Array.isArray(call) && isActionName(call[0]) && STATES.includes(state) &&
+    [at, left, attempts, retryMs].every(Number.isSafeInteger);
+  return isValid ? { ...record, id } : null;
+}
+
+export function readAction(keys: Keys, id: string): Action | null {
+  return parseAction(id, keys.get(ACTION_PREFIX + id));
+}
+
+export function addAction(keys: { set(key: string, value: string): unknown }, action: Action): void {
+  const { id, ...record } = action;
+  keys.set(ACTION_PREFIX + id, JSON.stringify(record));
+  if (!action.held) keys.set(queueKeyOf(action), "");
+}
+
+export function updateAction(keys: Keys, action: Action, change: Partial<ActionRecord>): void {
+  keys.set(queueKeyOf(action), null);
+  addAction(keys, { ...action, ...change });
+}
+
+export function deleteAction(keys: Keys, id: string): void {
+  const action = readAction(keys, id);
+  if (action !== null) keys.set(queueKeyOf(action), null);
+  keys.set(ACTION_PREFIX + id, null);
+}

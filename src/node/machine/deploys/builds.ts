@@ -1,0 +1,43 @@
+// Decides which of the members' files may migrate the data (C17 in safety.md).
+import type { KeyedNode } from "../runtime_node.ts";
+import { DATA_VERSION } from "../../apply/chain_state.ts";
+import { type MaintenanceUpdate, maintenanceUpdate } from "../replicated/maintenance_updates.ts";
+import { isDeclared, isSameBuild } from "./replicated/build_id.ts";
+
+/** The members that have one version, with their build IDs. */
+export class Builds {
+  readonly ids = new Map<string, string | undefined>();
+
+  constructor(private readonly node: KeyedNode, version: number) {
+    const { name: self, heartbeats, state: { members, runner: { program } } } = node;
+    for (const name of members.names) {
+      const build = name === self ? { ...program.build, id: program.buildId } : heartbeats.of(name)?.build;
+      if (build?.version === version) this.ids.set(name, build.id);
+    }
+  }
+
+  hasMajority(id: string | undefined): boolean {
+    return this.node.state.members.hasQuorum((name) => this.ids.has(name) && isSameBuild(this.ids.get(name), id));
+  }
+
+  /** The IDs that a majority has. There are several only if some member has none. */
+  get ofMajority(): (string | undefined)[] {
+    return [...this.ids.values()].filter((id) => this.hasMajority(id));
+  }
+
+  /** Whether each host seems to build its own file. Any of them may then migrate, because none could otherwise. */
+  get arePerHost(): boolean {
+    return this.ids.size === this.node.state.members.names.length && !this.ids.values().some(isDeclared) &&
+      this.ofMajority.length === 0;
+  }
+}
+
+/** Returns the update with which another build takes over the pending steps, as when a fix is deployed. */
+export function handOverUpdate(node: KeyedNode): MaintenanceUpdate | null {
+  const { rules, [DATA_VERSION]: { version, isRestoring, layout: { deploy } } } = node.state;
+  if (deploy?.buildId === undefined || isRestoring || !rules.checksDeploys) return null;
+  const builds = new Builds(node, version);
+  if (builds.hasMajority(deploy.buildId)) return null;
+  const { ofMajority, arePerHost } = builds;
+  return ofMajority.length > 0 || arePerHost ? maintenanceUpdate(".migrate.handOver", ofMajority[0] ?? null) : null;
+}

@@ -1,0 +1,241 @@
+// With `migrations`, members may have different files. Their heartbeats say what each can run, so that calls, the lead
+// and the lease can move there. These are only hints: a proposer checks its own file, and refuses in the chain.
+import type { Hello } from "../../protocol/messages.ts";
+import { DATA_VERSION } from "../../apply/chain_state.ts";
+import type { Update } from "../../state/entry.ts";
+import { fnv1a } from "../../state/hash.ts";
+import { isMigration } from "../replicated/maintenance_updates.ts";
+import { unavailable } from "./replicated/data_version.ts";
+import { Call, callOf, isCommand } from "../../state/calls.ts";
+import type { Blocker } from "./replicated/layout.ts";
+import type { Program } from "../replicated/program.ts";
+import { type Refusal, REFUSALS } from "../../state/refusals.ts";
+import { DENO } from "../../protocol/heartbeat.ts";
+import { indexesHash } from "../indexes/stored_index_upgrade.ts";
+import { indexRank } from "../indexes/index_health.ts";
+import type { Rollout } from "./rollout.ts";
+import { fileFindings } from "./rollout_report.ts";
+import type { BackgroundWork } from "../keyed/background_work.ts";
+import type { CallType } from "../../protocol/activity.ts";
+import type { KeyedNode } from "../runtime_node.ts";
+import type { Routing } from "../runtime.ts";
+import { codeDuringUpgrade } from "../older/unknown_names.ts";
+import { shortName } from "../calls/call_names.ts";
+import { builtInOf } from "../replicated/built_ins.ts";
+
+/** A heartbeat outlives its sender by seconds, so a node that redirects calls asks for new ones this often. */
+const PROBE_INTERVAL_MS = 250;
+/** A peer gets no calls once it has left this many of those requests unanswered. */
+const MAX_UNANSWERED = 4;
+
+type File = NonNullable<Hello["file"]>;
+type Member = Pick<Hello, "build" | "file">;
+
+function describeFile({ code, build }: Program): File | undefined {
+  if (code === undefined) return undefined;
+  const calls = { commands: code.commands.map(fnv1a), queries: code.queries.map(fnv1a) };
+  const data = build && [build.version, build.oldest, indexesHash(build), build.steps.map(({ id }) => id)];
+  return {
+    shape: fnv1a(JSON.stringify([calls, data])),
+    source: fnv1a(code.source),
+    ...(build && code.indexSource !== undefined && { indexSource: fnv1a(code.indexSource) }),
+    calls,
+  };
+}
+
+/** @internal */
+export class CallRouting implements Routing {
+  readonly #unanswered = new Map<string, number>();
+  #probedAtMs = -Infinity;
+  #described: readonly [Program | null, File | undefined] = [null, undefined];
+
+  constructor(
+    private readonly node: KeyedNode,
+    private readonly rollout: Rollout,
+    private readonly background: BackgroundWork,
+  ) {}
+
+  get #file(): File | undefined {
+    const { program } = this.node.state.runner;
+    if (program !== this.#described[0]) this.#described = [program, describeFile(program)];
+    return this.#described[1];
+  }
+
+  tell(known: Hello | null): Pick<Hello, "file"> {
+    if (this.#file === undefined) return {};
+    const { calls: _, ...hashes } = this.#file;
+    return { file: known?.file?.shape === hashes.shape ? hashes : this.#file };
+  }
+
+  heard(peer: string): void {
+    this.#unanswered.delete(peer);
+  }
+
+  differsFrom(peer: string): boolean {
+    const { program } = this.node.state.runner;
+    const hello = this.node.heartbeats.of(peer);
+    if (hello === null || (hello.build ?? program.build) === undefined) return false;
+    // The shape covers neither the functions of indexes nor the library.
+    const hasMistake = hello.build?.hasMistake || this.rollout.blocker?.kind === "mistake";
+    return hello.file?.shape !== this.#file?.shape || hasMistake || hello.build?.wantsLease === true ||
+      this.#compareIndexes(peer) !== 0 || (hello.build?.id !== program.buildId && this.rollout.files.hasStepsAhead);
+  }
+
+  get isMixed(): boolean {
+    return this.node.peers.some((peer) => this.differsFrom(peer));
+  }
+
+  /** Deno and Node.js remove types in different ways, so their texts cannot be compared. */
+  hasOtherSource(peer: string): boolean {
+    const { options, state: { runner } } = this.node;
+    const { build, file, runtime = DENO } = this.node.heartbeats.of(peer) ?? {};
+    const own = this.#file;
+    const hasOtherIndexes = file?.indexSource !== undefined &&
+      file.indexSource !== (own?.indexSource ?? file.indexSource);
+    return build !== undefined && build.version === runner.program.build?.version &&
+      (build.indexes === indexesHash(runner.program.build) || !this.node.state[DATA_VERSION].storesIndexes) &&
+      runtime === (options.runtime ?? DENO) && (file?.source !== own?.source || hasOtherIndexes);
+  }
+
+  /** Returns a positive number if the peer can read more of its indexes than this node, and a negative one if fewer. */
+  #compareIndexes(peer: string): number {
+    return indexRank(this.node.heartbeats.of(peer)?.build) - indexRank(this.rollout.indexes);
+  }
+
+  /** Returns `undefined` if the names are unknown, as are those of a node of 0.6. */
+  #callsOf({ file }: Member): File["calls"] {
+    return file?.shape === this.#file?.shape ? this.#file?.calls : file?.calls;
+  }
+
+  /** Returns the names in a call that a file is known to lack. */
+  #missing(calls: File["calls"], call: Call): string[] {
+    const known = calls?.[call.kind === "query" ? "queries" : "commands"];
+    return known === undefined
+      ? []
+      : call.names.filter((name) => !name.startsWith(".") && !known.includes(fnv1a(name)));
+  }
+
+  #has(calls: File["calls"], call: Call): boolean {
+    return this.#missing(calls, call).length === 0;
+  }
+
+  #canRun(peer: string, call: Call): boolean {
+    const hello = this.node.heartbeats.of(peer)!;
+    return this.rollout.files.fitsData(hello) && this.#has(this.#callsOf(hello), call);
+  }
+
+  #runsHere(update: Update): boolean {
+    // A closed machine is closed on every node.
+    return (this.rollout.blockerFor(update)?.kind ?? "closed") === "closed" &&
+      this.#has(this.#file?.calls, callOf(update));
+  }
+
+  hasWorkBeyond(peer: string): boolean {
+    if (!this.differsFrom(peer)) return false;
+    const waiting = [this.background.first, ...this.node.proposals.all.map(({ update }) => update)];
+    return waiting.some((update) => update !== undefined && this.#mustKeepFrom(peer, update));
+  }
+
+  #mustKeepFrom(peer: string, update: Update): boolean {
+    if (isMigration(update)) return this.rollout.lacking.includes(peer);
+    if (!isCommand(update) || !this.#runsHere(update)) return false;
+    return this.#compareIndexes(peer) < 0 || !this.#canRun(peer, callOf(update));
+  }
+
+  /** A master names only a peer to which it will yield. */
+  peerForCommand(update: Update, self: { readonly isMaster: boolean }): string | null {
+    if (!this.isMixed || !isCommand(update)) return null;
+    const isEligible = (peer: string): boolean => !self.isMaster || this.compareAsMaster(peer) > 0;
+    return this.#pick(callOf(update), this.#runsHere(update), isEligible);
+  }
+
+  peerForQuery(text: string): string | null {
+    if (!this.isMixed) return null;
+    const call = new Call("query", text);
+    const runsHere = (this.rollout.blocker?.kind ?? "closed") === "closed" && this.#has(this.#file?.calls, call);
+    return this.#pick(call, runsHere, () => true);
+  }
+
+  /** A call that `runsHere` still goes to a peer with more indexes, because only running it shows which it needs. */
+  #pick(call: Call, runsHere: boolean, isEligible: (peer: string) => boolean): string | null {
+    const { env, peers, resendMs } = this.node;
+    const silenceOf = (peer: string): number => this.#unanswered.get(peer) ?? 0;
+    const able = peers.filter((peer) => !runsHere || this.#compareIndexes(peer) > 0)
+      .filter((peer) => this.#isOtherVoter(peer) && isEligible(peer) && this.#canRun(peer, call));
+    if (able.length === 0) return null;
+    if (env.now() - this.#probedAtMs >= Math.max(PROBE_INTERVAL_MS, resendMs)) {
+      this.#probedAtMs = env.now();
+      for (const peer of able) {
+        this.#unanswered.set(peer, silenceOf(peer) + 1);
+        this.node.heartbeats.ask(peer);
+      }
+    }
+    able.sort((a, b) => this.#compareIndexes(b) - this.#compareIndexes(a) || silenceOf(a) - silenceOf(b));
+    return able.find((peer) => silenceOf(peer) < MAX_UNANSWERED) ?? null;
+  }
+
+  #isOtherVoter(peer: string): boolean {
+    const hello = this.differsFrom(peer) ? this.node.heartbeats.of(peer) : null;
+    return hello !== null && hello.outvotedAt === undefined && this.node.state.members.isVoter(peer, hello.memory);
+  }
+
+  /**
+   * A node that can switch the version comes first, then one that fits the data, then one with its indexes, and then
+   * one that has all the other's commands and more. That order ignores the load, so the lease comes to rest.
+   */
+  compareAsMaster(peer: string): number {
+    const hello = this.node.heartbeats.of(peer);
+    if (hello?.mode !== "master" || !this.#isOtherVoter(peer)) return 0;
+    const { version, isEmpty } = this.node.state[DATA_VERSION];
+    const switches = ({ build }: Member): boolean => build?.wantsLease === true && (isEmpty || build.version > version);
+    const own = this.rollout.tell();
+    if (switches(hello) || switches(own)) return Number(switches(hello)) - Number(switches(own));
+    const fits = this.rollout.files.fitsData(own);
+    if (!fits || !this.rollout.files.fitsData(hello)) return Number(this.rollout.files.fitsData(hello)) - Number(fits);
+    if (this.#compareIndexes(peer) !== 0) return this.#compareIndexes(peer);
+    const ours = new Set(this.#file?.calls?.commands);
+    const theirs = new Set(this.#callsOf(hello)?.commands ?? ours);
+    return Number(theirs.isSupersetOf(ours)) - Number(ours.isSupersetOf(theirs));
+  }
+
+  /** If no member can run calls, waiting does not help, so a refusal has the advice of that finding. */
+  get #blockerOfAll(): Blocker | null {
+    const { blocker } = this.rollout;
+    if (blocker === null || this.rollout.files.isUninformed) return null;
+    const [finding] = fileFindings(this.node, this.rollout, []);
+    return finding?.code === "no_usable_file" ? { ...blocker, next: finding.next } : null;
+  }
+
+  refusalOfQuery(text: string): Refusal | null {
+    const blocker = this.#blockerOfAll;
+    return blocker === null ? this.#refusalOfName(new Call("query", text)) : unavailable(blocker);
+  }
+
+  /** Returns the refusal of a call whose name this node lacks, unless all members are known to lack it. */
+  #refusalOfName(call: Call): Refusal | null {
+    const { name: self, peers } = this.node;
+    const { isUninformed } = this.rollout.files;
+    if (!isUninformed && !this.isMixed) return null;
+    const missing = this.#missing(this.#file?.calls, call);
+    const isDeployed = (name: string): boolean =>
+      peers.some((peer) =>
+        this.differsFrom(peer) && !this.#missing(this.#callsOf(this.node.heartbeats.of(peer)!), call).includes(name)
+      );
+    if (missing.length === 0 || !(isUninformed || missing.every(isDeployed))) return null;
+    const text = `the file of node ${self} lacks ${shortName(missing[0]!)}, which another member may have`;
+    return REFUSALS.unavailable(`${text}: try again once all have the same file`);
+  }
+
+  codeForClient(code: string, kind: CallType, call: string): string {
+    return codeDuringUpgrade(this.node, code, kind, call);
+  }
+
+  /** Returns why this node must not run a command or timer now. */
+  refusalOf(update: Update): Refusal | null {
+    const blocker = this.rollout.blockerFor(update);
+    if (blocker === null) return this.#refusalOfName(callOf(update));
+    // Clients repeat an unavailable call, and a repair would then store the old shape in the new version.
+    if (builtInOf(callOf(update))?.inMigration === "if halted") return REFUSALS.untimelyRepair(blocker);
+    return unavailable(this.#blockerOfAll ?? blocker);
+  }
+}

@@ -1,0 +1,66 @@
+// Reports the mistakes of a deploy that stop no call.
+import type { KeyedNode } from "../runtime_node.ts";
+import { Builds } from "./builds.ts";
+import { DATA_VERSION } from "../../apply/chain_state.ts";
+import type { Rollout } from "./rollout.ts";
+import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
+import { editedVersions } from "./replicated/deploy_record.ts";
+import { shortName } from "../calls/call_names.ts";
+
+type Finding = ShortageReport<ShortageCode>;
+
+/** A status must fit in a datagram. */
+const MAX_NAMES = 5;
+
+export function editFindings({ name, state }: KeyedNode): Finding[] {
+  const { build } = state.runner.program;
+  const { layout, isRestoring } = state[DATA_VERSION];
+  const edited = build === undefined || isRestoring ? [] : editedVersions(build, layout);
+  if (edited.length === 0) return [];
+  return [{
+    code: "edited_migration",
+    text: `migration ${edited.join(", ")} of node ${name} has other steps than those with which it has taken effect`,
+    next: "the new steps will never run, so move them to a new version",
+  }];
+}
+
+/** Reports that a majority has this node's version, but no build of it. */
+export function buildFindings(node: KeyedNode, rollout: Rollout): Finding[] {
+  const { members, runner: { program: { build } } } = node.state;
+  if (!rollout.files.hasStepsAhead) return [];
+  const { ids, ofMajority, arePerHost } = new Builds(node, build!.version);
+  if (ofMajority.length > 0 || !members.hasQuorum((name) => ids.has(name))) return [];
+  const text = `nodes ${[...ids.keys()].join(", ")} have different builds of version ${build!.version}`;
+  if (arePerHost) {
+    const next = "give all nodes the same files, or set buildId";
+    return [{ code: "different_builds", text: `${text}, and any of them may convert the data`, next }];
+  }
+  if (rollout.blocker?.kind !== "newer") return [];
+  const others = members.names.filter((name) => !ids.has(name));
+  const order = others.length === 0 ? "" : `, and only then replace ${others.join(", ")}`;
+  const next = `give the right build to whichever of ${[...ids.keys()].join(", ")} lacks it${order}`;
+  return [{ code: "different_builds", text: `${text}, so it cannot take effect`, next }];
+}
+
+export function strandedTimerFindings({ name }: KeyedNode, commands: readonly string[]): Finding[] {
+  if (commands.length === 0) return [];
+  return [{
+    code: "missing_command",
+    text: `the file of node ${name} cannot run the waiting timers of ${listOf(commands)}`,
+    next: "keep the command, give it a conversion in calls, or cancel the timers with .timers.cancel",
+  }];
+}
+
+export function unversionedTimerFindings({ name }: KeyedNode, commands: readonly string[]): Finding[] {
+  if (commands.length === 0) return [];
+  return [{
+    code: "unversioned_timers",
+    text: `timers of ${listOf(commands)} have no stored version, so node ${name} runs them unconverted, ` +
+      "although they may be older than their entry in calls",
+    next: 'list them with .timers, and give .timers.retry their "id" or "name", and the "version" that scheduled them',
+  }];
+}
+
+function listOf(commands: readonly string[]): string {
+  return commands.slice(0, MAX_NAMES).map(shortName).join(", ");
+}

@@ -1,0 +1,57 @@
+import type { Hello } from "../../protocol/messages.ts";
+import { DATA_VERSION } from "../../apply/chain_state.ts";
+import type { KeyedNode } from "../runtime_node.ts";
+import { indexesHash, type StoredIndexUpgrade } from "../indexes/stored_index_upgrade.ts";
+import { hasUserSteps, mayConvert } from "./replicated/deploy_record.ts";
+import { indexRank } from "../indexes/index_health.ts";
+
+/** How long after its start a node expects each peer's first heartbeat, in units of `syncIntervalMs`. */
+const FIRST_HEARTBEAT_INTERVALS = 3;
+
+/**
+ * Compares the members' files, as their heartbeats describe them, with the machine's data.
+ *
+ * @internal
+ */
+export class MemberFiles {
+  /** When this node began to run a file with `migrations`. */
+  startedAtMs: number | undefined;
+
+  constructor(private readonly node: KeyedNode, private readonly storedIndexes: StoredIndexUpgrade) {}
+
+  /** Returns whether a member's file can run calls on the data. */
+  fitsData({ build }: Pick<Hello, "build">): boolean {
+    const { runner, [DATA_VERSION]: data } = this.node.state;
+    if (build === undefined) return data.version === runner.version && data.layout.steps.length === 0;
+    return build.version === data.version && !build.hasMistake && mayConvert(data.layout, build.id) &&
+      this.storedIndexes.hashOf(build) === indexesHash(data.layout);
+  }
+
+  /** Whether a peer can run calls, with all its indexes. */
+  get hasServingPeer(): boolean {
+    return this.node.peers.some((peer) => {
+      const hello = this.node.heartbeats.of(peer);
+      return hello !== null && this.fitsData(hello) && indexRank(hello.build) === 0;
+    });
+  }
+
+  /** Whether this node has `migrations`, and still expects the first heartbeat of a peer. */
+  get isUninformed(): boolean {
+    const { env, heartbeats, peers, settings } = this.node;
+    return env.now() - (this.startedAtMs ?? -Infinity) < FIRST_HEARTBEAT_INTERVALS * settings.syncIntervalMs &&
+      peers.some((peer) => heartbeats.last(peer) === null);
+  }
+
+  /** The latest version in this node's file that converts items or calls, or 0. */
+  get lastConversion(): number {
+    const { build, calls } = this.node.state.runner.program;
+    return Math.max(build?.steps.at(-1)?.version ?? 0, calls?.lastChange ?? 0);
+  }
+
+  /** Whether this node's file has conversions, of items or calls, that have yet to take effect on the data. */
+  get hasStepsAhead(): boolean {
+    const { layout, version, isEmpty } = this.node.state[DATA_VERSION];
+    return this.node.state.runner.program.build !== undefined && !isEmpty &&
+      (this.lastConversion > version || hasUserSteps(layout.steps));
+  }
+}

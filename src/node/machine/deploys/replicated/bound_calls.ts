@@ -1,0 +1,26 @@
+import type { Workspace } from "../../replicated/workspace.ts";
+import type { Program } from "../../replicated/program.ts";
+import { RefusalError, REFUSALS } from "../../../state/refusals.ts";
+import type { Call } from "../../../state/calls.ts";
+
+/** C16 in safety.md. Passes a call to `run` as the data's version understands it, or throws. */
+export function runBound(
+  { build, calls }: Program,
+  keys: Workspace,
+  { kind, text, unbound, binding }: Call,
+  run: (call: string) => string | undefined,
+): string | undefined {
+  // Without `migrations`, every node may run the command, so it must fail as it does on a node of 0.7.
+  if (binding === null || (build === undefined && !keys.rules.checksDeploys)) return run(text);
+  const { since, version } = binding;
+  const current = keys.dataVersion;
+  if (current < since) {
+    keys.defer(
+      `the call needs version ${since} of the state machine, and the data has version ${current}: ` +
+        "try again once the deploy has reached a majority",
+    );
+  }
+  if (current <= version) return run(unbound);
+  if (calls === undefined) throw new RefusalError(REFUSALS.outdatedCall(version, version + 1));
+  return calls.convert(kind === "query" ? "queries" : "commands", unbound, version, run);
+}

@@ -1,0 +1,94 @@
+// Keeps the `DeployRecord` in the layout. The node does that, so it also works for a file with the library of 0.7.
+import type { Build, DeployRecord, Keys, PlannedStep, Program } from "../../replicated/program.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../state/machine_keys.ts";
+import { type Layout, NO_LAYOUT, parseLayout, versionIn } from "./layout.ts";
+import { fnv1a } from "../../../state/hash.ts";
+import { fromJson } from "../../../state/json.ts";
+import { isSameBuild, NO_BUILD_ID } from "./build_id.ts";
+import { firstKnownRevision, rowIn } from "../../timers/replicated/unversioned_timers.ts";
+import type { CommandPlace } from "../../../state/state_machine.ts";
+
+/** Every page writes the layout, and a full store has only a small reserve for it. */
+export const RECORDED_VERSIONS = 32;
+
+function stepsHash({ steps }: Build, version: number): number {
+  return fnv1a(steps.filter((step) => step.version === version).map(({ id }) => id).join());
+}
+
+function amend(keys: Keys, change: DeployRecord): void {
+  const text = keys.peek(LAYOUT_KEY);
+  const layout = parseLayout(text);
+  if (layout === NO_LAYOUT) return;
+  const deploy = { ...layout.deploy, ...change, ...(!hasUserSteps(layout.steps) && { buildId: undefined }) };
+  keys.set(LAYOUT_KEY, JSON.stringify({ ...fromJson<object>(text!), deploy }));
+}
+
+/** Returns whether any of these steps runs a function of a migration. */
+export function hasUserSteps(steps: readonly PlannedStep[]): boolean {
+  return steps.some(({ kind }) => kind !== "index");
+}
+
+/** Makes the library state the version of each timer from this switch on, because `calls` may be corrected later. */
+function startTimerVersions(keys: Keys, from: number | null, version: number): void {
+  const text = keys.peek(LAYOUT_KEY);
+  const layout = parseLayout(text);
+  if (layout.deploy?.timerVersion !== undefined) return;
+  const revision = from === null ? 0 : firstKnownRevision(rowIn(keys, MACHINE_PREFIX)!, layout.deploy);
+  const deploy = {
+    ...layout.deploy,
+    timerVersion: from ?? undefined,
+    timersSince: { version: from ?? version, revision },
+  };
+  keys.set(LAYOUT_KEY, JSON.stringify({ ...layout === NO_LAYOUT ? layout : fromJson<object>(text!), deploy }));
+}
+
+/**
+ * Call this before running a file without `migrations`, or with the library of 0.7. Its timers will state no version,
+ * so such timers must count as the data's again.
+ */
+export function endTimerVersions(keys: Keys): void {
+  if (parseLayout(keys.peek(LAYOUT_KEY)).deploy?.timerVersion !== undefined) amend(keys, { timerVersion: undefined });
+}
+
+/** Runs the next page of a migration, and records the build if that has switched the version. */
+export function migrate(keys: Keys, _version: number, _now: number, program: Program, place: CommandPlace): void {
+  const { build, buildId = NO_BUILD_ID, calls } = program;
+  const from = versionIn(keys.peek(MACHINE_PREFIX));
+  const { oldest, version } = build!;
+  if (keys.rules?.versionsTimers && calls === undefined) endTimerVersions(keys);
+  else if (keys.rules?.versionsTimers && from !== version) startTimerVersions(keys, from, version);
+  const { deploy = {} } = parseLayout(keys.peek(LAYOUT_KEY));
+  program.migrate!(keys, place);
+  if (!keys.rules?.checksDeploys) return;
+  if (from === version) return amend(keys, deploy);
+  const applied: Record<number, number> = {};
+  for (let number = Math.max(oldest, version - RECORDED_VERSIONS) + 1; number <= version; number++) {
+    const hash = number > (from ?? 0) ? stepsHash(build!, number) : deploy.applied?.[number];
+    if (hash !== undefined) applied[number] = hash;
+  }
+  amend(keys, {
+    ...deploy,
+    ...parseLayout(keys.peek(LAYOUT_KEY)).deploy,
+    buildId,
+    applied,
+    oldestCaller: calls?.oldest ?? version,
+  });
+}
+
+/** Hands the pending steps to another build, or with `null` to any that declares no ID. */
+export function handOver(keys: Keys, buildId: string | null): void {
+  amend(keys, { buildId: buildId ?? NO_BUILD_ID });
+}
+
+/** Returns whether a build may run the pending steps, and the calls that convert what they read. */
+export function mayConvert({ deploy }: Layout, buildId: string | undefined): boolean {
+  return deploy?.buildId === undefined || isSameBuild(deploy.buildId, buildId);
+}
+
+/** Returns the versions that have taken effect with other steps. A migration that was deleted or emptied passes. */
+export function editedVersions(build: Build, { deploy }: Layout): number[] {
+  return [...new Set(build.steps.map(({ version }) => version))].filter((version) => {
+    const applied = deploy?.applied?.[version];
+    return applied !== undefined && applied !== stepsHash(build, version);
+  });
+}

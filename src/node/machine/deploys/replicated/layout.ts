@@ -1,0 +1,163 @@
+// The shape of a machine's data is itself data: the header has its version, and one row has the pending
+// steps. Replicas apply writes to these as to any row, so they agree whatever their files declare (C12 in safety.md).
+import { tryParse } from "../../../state/json.ts";
+import type { Build, DeployRecord, PlannedStep } from "../../replicated/program.ts";
+import { MACHINE_PREFIX } from "../../../state/machine_keys.ts";
+
+/** Followed by `COLLECTION/ID`, it marks an item that was written before its conversion reached it. */
+export const MARKER_PREFIX = `${MACHINE_PREFIX}.converted/`;
+
+export interface PendingStep extends PlannedStep {
+  /** The last key that it has handled, without the prefix of its target. */
+  readonly after?: string;
+  /** The last key that it must handle. Later ones were written by its version. Absent while the machine is closed. */
+  readonly last?: string;
+  /** How many keys it has handled. */
+  readonly done?: number;
+  /** For `index`: a hash of the functions that have computed the entries so far. */
+  readonly source?: number;
+}
+
+export interface Layout {
+  readonly deploy?: DeployRecord;
+  /** The stored indexes. */
+  readonly indexes: Build["indexes"];
+  /** Those that may be incomplete. */
+  readonly unfilled: readonly string[];
+  /** Set if the machine has indexes, but their rows are gone or going. */
+  readonly derived?: true;
+  /** They run in this order. */
+  readonly steps: readonly PendingStep[];
+}
+
+/** Why a build cannot run the machine's calls. */
+export interface Blocker {
+  /**
+   * Whether the build is `older` or `newer` than the data, has a `mistake`, must leave a migration to an `other`
+   * build, or a migration has `closed` the machine.
+   */
+  readonly kind: "older" | "newer" | "mistake" | "other" | "closed";
+  readonly text: string;
+  readonly next: string;
+}
+
+/** The part of a build that decides which data it can use. */
+type Declared = Omit<Build, "steps"> & { readonly steps: readonly Pick<PlannedStep, "id" | "uses">[] };
+
+export const NO_LAYOUT: Layout = { indexes: {}, unfilled: [], steps: [] };
+
+const NO_INDEX_ROWS: Blocker = {
+  kind: "mistake",
+  text: "the data has no stored indexes, which release 0.7 needs",
+  next: "upgrade all nodes, and bundle the file with the library of 0.8",
+};
+
+/** Accepts any text, because a restore can write one. */
+export function parseLayout(text: string | null | undefined): Layout {
+  const { indexes, unfilled, steps, derived, deploy } = Object(text && tryParse(text));
+  const isValid = indexes instanceof Object && Array.isArray(unfilled) && Array.isArray(steps) &&
+    steps.every((step) =>
+      typeof step?.target === "string" && Number.isSafeInteger(step.version) && Array.isArray(step.uses ?? [])
+    ) && Array.isArray(deploy?.changedCalls ?? []) && typeof (deploy?.buildId ?? "") === "string";
+  if (!isValid) return NO_LAYOUT;
+  return { ...derived === true ? { ...NO_LAYOUT, derived } : { indexes, unfilled }, steps, ...(deploy && { deploy }) };
+}
+
+/**
+ * Returns the row for data without stored indexes. It still names them, because the `restore` of 0.7 compares the names
+ * with the file's, and calls them unfilled, so that no code of 0.7 takes them for empty.
+ */
+export function formatLayout({ indexes, steps, deploy }: Layout): string {
+  const unfilled = Object.keys(indexes);
+  return JSON.stringify({ indexes, unfilled, steps, ...(unfilled.length > 0 && { derived: true }), deploy });
+}
+
+/** Returns the steps between the items of a version and a build, whether or not the build has taken effect. */
+export function stepsAhead({ steps }: Layout, from: number, build: Build): readonly PendingStep[] {
+  const added = build.steps.filter((step) => step.version > from);
+  return [
+    ...steps,
+    ...added.map(({ id, version, kind, target, uses }) => ({ id, version, kind, target, ...(uses && { uses }) })),
+  ];
+}
+
+/** Returns whether the indexes must also be kept as rows, because a member may have the code of 0.7. */
+export function storesIndexes({ indexes, steps }: Layout, rules: { readonly derivesIndexes?: boolean }): boolean {
+  return !rules.derivesIndexes || Object.keys(indexes).length > 0 || steps.some(({ kind }) => kind === "index");
+}
+
+/** Returns the version in a header; `null` if there is no header, or a restore has replaced it. */
+export function versionIn(header: string | null | undefined): number | null {
+  const match = /^\{"name":.*,"version":([1-9]\d*)\}$/s.exec(header ?? "");
+  return match && Number(match[1]);
+}
+
+/**
+ * Parses the header of a machine that a restore has closed; `null` for any other. `version` is the one that the data
+ * had before: 0 if it had no header, and absent if the restore is from before 0.7.
+ */
+export function parseClosedHeader(header: string | null | undefined): { readonly version?: number } | null {
+  const match = /^(?:comparing|restoring) [\da-f]{8} (\d*) *$/.exec(header ?? "");
+  return match && (match[1] ? { version: Number(match[1]) } : {});
+}
+
+/** Returns whether calls must wait for this step, because its effect on an item cannot be computed from that item. */
+export function isExclusive({ kind }: PlannedStep): boolean {
+  return kind !== "each" && kind !== "index";
+}
+
+export function closesMachine(step: PlannedStep): boolean {
+  return isExclusive(step) && step.uses === undefined;
+}
+
+/** Returns whether a collection, or `TIMERS`, must wait for any of these steps. */
+export function isClosedBy(steps: readonly PlannedStep[], name: string): boolean {
+  return steps.some((step) => isExclusive(step) && (step.uses?.includes(name) ?? true));
+}
+
+/** Returns what a file without `migrations` can use. */
+export function plainBuild(version: number): Build {
+  return { version, oldest: version, indexes: {}, steps: [] };
+}
+
+export function indexMistake(name: string, how: "added" | "changed" | "removed", version: number): Blocker {
+  const text = `the index ${name} was ${how} without a new version`;
+  const next = `set version to ${version + 1}, and add ${version + 1}: [] to migrations; ` +
+    "or first upgrade all nodes, and any bundled library, to 0.8, whose indexes need no version";
+  return { kind: "mistake", text, next };
+}
+
+/** Unless the build `derives` its indexes, they must match the stored ones. */
+export function blockerOf(
+  build: Declared,
+  version: number,
+  { indexes, steps, derived }: Layout,
+  derives = false,
+): Blocker | null {
+  const versions = `the state machine's file has version ${build.version}, and its data has version ${version}`;
+  if (build.version < version) {
+    return { kind: "older", text: versions, next: "deploy the newer file, or restore an older backup" };
+  }
+  if (version < build.oldest) {
+    const next = `add migration ${build.oldest} to migrations; it can be [] if no item changes`;
+    return { kind: "mistake", text: `${versions}, but a migration is missing`, next };
+  }
+  const lost = steps.find(({ id, kind }) => kind !== "index" && !build.steps.some((step) => step.id === id));
+  if (lost !== undefined) {
+    const text = `migration ${lost.version} is unfinished, and the file lacks it or has other steps for it`;
+    return { kind: "mistake", text, next: "put its steps back, and change only their functions" };
+  }
+  if (build.version > version) {
+    return { kind: "newer", text: versions, next: "see in paxos status whether the switch is waiting or has failed" };
+  }
+  for (const name in derives ? {} : { ...indexes, ...build.indexes }) {
+    if (name in indexes && name in build.indexes) continue;
+    if (derived) return NO_INDEX_ROWS;
+    return indexMistake(name, name in indexes ? "removed" : "added", version);
+  }
+  // The library closes single collections, so a file that knows nothing of `uses` must wait for the whole step.
+  const isNarrow = ({ id, uses }: PendingStep) => uses && build.steps.some((step) => step.id === id && step.uses);
+  if (steps.filter(isExclusive).every(isNarrow)) return null;
+  const text = `the state machine is migrating to version ${version}`;
+  return { kind: "closed", text, next: "try again later, and see paxos status" };
+}

@@ -1,0 +1,163 @@
+import type { Hello } from "../../protocol/messages.ts";
+import { DATA_VERSION } from "../../apply/chain_state.ts";
+import type { Update } from "../../state/entry.ts";
+import {
+  isMaintenance,
+  isMigration,
+  type MaintenanceUpdate,
+  migrationUpdate,
+} from "../replicated/maintenance_updates.ts";
+import { dueWork } from "./replicated/data_version.ts";
+import type { Blocker } from "./replicated/layout.ts";
+import type { Build } from "../replicated/program.ts";
+import type { KeyedNode } from "../runtime_node.ts";
+import { indexesHash, StoredIndexUpgrade } from "../indexes/stored_index_upgrade.ts";
+import { Builds } from "./builds.ts";
+import { hasUserSteps } from "./replicated/deploy_record.ts";
+import { isSameBuild } from "./replicated/build_id.ts";
+import { callOf } from "../../state/calls.ts";
+import { builtInOf } from "../replicated/built_ins.ts";
+import { IndexHealth, indexRank, type IndexState } from "../indexes/index_health.ts";
+import { MemberFiles } from "./member_files.ts";
+import { MigrationFailures } from "./migration_failures.ts";
+
+/** The highest version that a heartbeat can name. */
+const ANY_VERSION = 2 ** 52;
+
+const MIGRATING: Blocker = {
+  kind: "closed",
+  text: "a migration is running, and may convert the item at any time",
+  next: "wait until that has finished or failed, and see paxos status",
+};
+
+/** The part of a heartbeat's `build` that changes while the node runs. Peers route calls and the lease by it. */
+type BuildStatus = Readonly<{ hasMistake: boolean; wantsLease: boolean; indexState?: IndexState }>;
+
+/**
+ * Decides when a machine with `migrations` switches its version and runs its pages, and which calls this node can run.
+ *
+ * @internal
+ */
+export class Rollout {
+  readonly indexes: IndexHealth;
+  readonly storedIndexes: StoredIndexUpgrade;
+  readonly files: MemberFiles;
+  readonly failures: MigrationFailures;
+  #announced: BuildStatus = { hasMistake: false, wantsLease: false, indexState: "ready" };
+
+  constructor(protected readonly node: KeyedNode) {
+    this.indexes = new IndexHealth(node);
+    this.storedIndexes = new StoredIndexUpgrade(node, this.indexes);
+    this.files = new MemberFiles(node, this.storedIndexes);
+    this.failures = new MigrationFailures(node);
+  }
+
+  get #build(): Build | undefined {
+    return this.node.state.runner.program.build;
+  }
+
+  /** Why this node's file cannot run the machine's calls now; `null` if it can. */
+  get blocker(): Blocker | null {
+    return this.node.state[DATA_VERSION].blocker ?? this.storedIndexes.mistake;
+  }
+
+  /** Whether timers and a switch must wait for this node's indexes, or be left to a peer. */
+  get awaitsIndexes(): boolean {
+    const { indexState } = this.indexes;
+    return indexState === "building" ||
+      (indexState === "failed" && (this.files.hasServingPeer || this.files.isUninformed));
+  }
+
+  tell(): Pick<Hello, "build" | "machine"> {
+    const build = this.#build;
+    if (build === undefined) return {};
+    const { buildId: id } = this.node.state.runner.program;
+    return {
+      // It can replicate whichever version the chain has chosen.
+      machine: { ...this.node.state.runner.identity, newest: ANY_VERSION },
+      build: {
+        version: build.version,
+        indexes: indexesHash(build),
+        ...(id && { id }),
+        lastConversion: this.files.lastConversion,
+        ...this.#status,
+      },
+    };
+  }
+
+  get #status(): BuildStatus {
+    const { blocker, indexes: { indexState } } = this;
+    const wantsLease = this.work === "switch" && this.node.env.now() >= (this.failures.current?.leaseAtMs ?? -Infinity);
+    return { hasMistake: blocker?.kind === "mistake", ...(indexState && { indexState }), wantsLease };
+  }
+
+  /** Sends heartbeats at once if the peers must route differently. */
+  announce(): void {
+    if (this.#build === undefined) return;
+    this.files.startedAtMs ??= this.node.env.now();
+    this.indexes.review();
+    const known = this.#announced;
+    const { hasMistake, wantsLease, indexState } = this.#announced = this.#status;
+    if (hasMistake !== known.hasMistake || wantsLease !== known.wantsLease || indexState !== known.indexState) {
+      this.node.heartbeats.renew();
+    }
+  }
+
+  /** The peers that are not known to be ready for this node's version. */
+  get lacking(): readonly string[] {
+    const { storedIndexes, node: { name: self, state: { members } } } = this;
+    const own = this.#build;
+    const ownHash = own && storedIndexes.hashOf({ indexState: this.indexes.indexState, indexes: indexesHash(own) });
+    return members.names.filter((name) => {
+      if (name === self) return false;
+      const theirs = this.node.heartbeats.of(name)?.build;
+      if (
+        theirs?.version !== own?.version || theirs?.hasMistake || this.isOtherBuild(theirs?.id, theirs?.lastConversion)
+      ) {
+        return true;
+      }
+      // Once no member serves the old version, waiting for an index would close the whole machine.
+      return (theirs && storedIndexes.hashOf(theirs)) !== ownHash ||
+        (indexRank(theirs) < 0 && this.files.hasServingPeer);
+    });
+  }
+
+  /** Returns whether a peer with this node's version might convert the data differently. */
+  protected isOtherBuild(id: string | undefined, lastConversion = 0): boolean {
+    const { node, node: { state: { runner: { program } } } } = this;
+    const { version, isEmpty } = node.state[DATA_VERSION];
+    const migrates = this.files.hasStepsAhead || (!isEmpty && lastConversion > version);
+    return !isSameBuild(id, program.buildId) && migrates &&
+      !new Builds(node, this.#build!.version).arePerHost;
+  }
+
+  /** What this node has to do. A switch waits for a majority, so that every quorum has a node that can run calls. */
+  get work(): "switch" | "page" | null {
+    const { state, state: { members, rules } } = this.node;
+    if (this.#build === undefined || !rules.hasBuiltIns || this.storedIndexes.holdsMigration) return null;
+    const work = dueWork(state[DATA_VERSION]);
+    if (work !== "switch") return work;
+    if (this.awaitsIndexes || this.storedIndexes.holdsSwitch) return null;
+    const { lacking } = this;
+    return members.hasQuorum((name) => !lacking.includes(name)) ? work : null;
+  }
+
+  /** Returns the update for that work, unless it has just failed. */
+  next(): MaintenanceUpdate | null {
+    if (this.work === null || this.node.env.now() < (this.failures.current?.retryAtMs ?? -Infinity)) return null;
+    return migrationUpdate(this.#build!.version);
+  }
+
+  /** Returns why this node must not run a command or timer now. */
+  blockerFor(update: Update): Blocker | null {
+    const { blocker } = this;
+    if (isMigration(update)) return this.next()?.value === update.value ? null : blocker ?? MIGRATING;
+    // A migration may be waiting for the room of expired answers.
+    if (isMaintenance(update)) return null;
+    const { inMigration } = builtInOf(callOf(update)) ?? {};
+    if (inMigration !== "if halted") return inMigration === "runs" ? null : blocker;
+    if (this.failures.current !== null) return null;
+    const isConverting = hasUserSteps(this.node.state[DATA_VERSION].layout.steps);
+    return blocker ?? (isConverting ? MIGRATING : null);
+  }
+}

@@ -1,0 +1,190 @@
+// Reports how a node's file relates to the data of its state machine, and how far a migration has come. Only the texts
+// of `switch_failed` and `migration_halted` may have keys or errors, because `publicStatus` replaces those.
+import { type Diagnostic, diagnostic, type ShortageCode, type ShortageReport } from "../../protocol/diagnostic.ts";
+import type { StatusResult } from "../../protocol/requests.ts";
+import { indexRank } from "../indexes/index_health.ts";
+import type { MigrationFailure } from "./migration_failures.ts";
+import type { Rollout } from "./rollout.ts";
+import { DATA_VERSION, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../../apply/chain_state.ts";
+import { type Blocker, closesMachine, type PendingStep, plainBuild } from "./replicated/layout.ts";
+import { MACHINE_PREFIX } from "../../state/machine_keys.ts";
+import { ALL_TIMERS } from "../timers/replicated/timer_rows.ts";
+import { causeOfCode } from "../../state/refusals.ts";
+import type { Store } from "../../state/store/store.ts";
+import type { KeyedNode } from "../runtime_node.ts";
+import type { DataVersion } from "./replicated/data_version.ts";
+import { mayConvert } from "./replicated/deploy_record.ts";
+import { Builds } from "./builds.ts";
+
+type MigrationReport = NonNullable<NonNullable<StatusResult["machine"]>["migration"]>;
+
+/** A status should fit in a datagram. The log has the whole text. */
+const MAX_ERROR_LENGTH = 400;
+
+const HAS_PREVIOUS: Blocker = {
+  kind: "mistake",
+  text: "its upgrade can never run, because the data uses migrations",
+  next: "replace previous and upgrade with migrations",
+};
+
+/** Reports the data's version, which migrations move beyond the one that the chain has chosen. */
+export function machineReport(node: KeyedNode, rollout: Rollout): Pick<StatusResult, "machine"> {
+  const { state, machines: { report } } = node;
+  const data = state[DATA_VERSION];
+  if (report.machine === undefined) return report;
+  const { version, isRestoring, layout: { steps } } = data;
+  const chosen = report.machine.version;
+  const build = state.runner.program.build ?? (version === chosen ? undefined : plainBuild(chosen));
+  const blocker = blockerOf(node, rollout);
+  const derives = rollout.indexes.indexState !== undefined && !data.storesIndexes;
+  const isWaiting = blocker?.kind === "newer" && build !== undefined && build.version > version;
+  return {
+    machine: {
+      ...report.machine,
+      version,
+      ...((build ?? blocker) && { next: null, lacking: [] }),
+      ...(isWaiting && { next: build.version, lacking: rollout.lacking }),
+      ...(build && state.rules.hasBuiltIns &&
+        { file: { ...build, steps: build.steps.map(({ id }) => ({ id })), ...(derives && { derived: true }) } }),
+      ...(build && !servesCallers(build.version, data) && { serving: false }),
+      ...(steps.length > 0 && !isRestoring && { migration: progressOf(steps, state.store!) }),
+    },
+  };
+}
+
+/** Returns whether all calls that were written for this version can run. */
+function servesCallers(version: number, { version: current, layout }: DataVersion): boolean {
+  return version <= current && version >= (layout.deploy?.oldestCaller ?? current);
+}
+
+function progressOf(steps: readonly PendingStep[], { rows }: Store): MigrationReport {
+  const { kind, target, after = "", last, done = 0 } = steps[0]!;
+  const uses = [...new Set(steps.flatMap(({ uses = [] }) => uses))];
+  const progress = {
+    step: kind,
+    target,
+    done,
+    later: steps.length - 1,
+    closed: steps.some(closesMachine),
+    ...(uses.length > 0 && { uses }),
+  };
+  if (kind === "run" || kind === "eachTimer") return progress;
+  const collection = MACHINE_PREFIX + target;
+  // "0" is the character after "/".
+  const end = last === undefined ? `${collection}0` : `${collection}/${last}`;
+  return { ...progress, total: done + Math.max(rows.rank(end) - rows.rank(`${collection}/${after}`), 0) };
+}
+
+function blockerOf(node: KeyedNode, rollout: Rollout): Blocker | null {
+  const { state, state: { runner, rules } } = node;
+  const isDeferredForGood = runner.program.build === undefined && rules.hasBuiltIns && state[DEFERS_UPGRADE] &&
+    !state[DEFERS_COMMANDS] && runner.version < runner.identity.newest;
+  return isDeferredForGood ? HAS_PREVIOUS : rollout.blocker;
+}
+
+/** Counts the `awaited` peers in, so that a restarted node is not ready just because it has yet to hear them. */
+function mayHaveMajority(node: KeyedNode, rollout: Rollout, awaited: readonly string[]): boolean {
+  const { lacking } = rollout;
+  return node.state.runner.program.build !== undefined &&
+    node.state.members.hasQuorum((name) => !lacking.includes(name) || awaited.includes(name));
+}
+
+/** For a node with an older file. Silent peers do not count, so that one straggler stays ready while a peer is down. */
+function hasOlderMajority({ name: self, heartbeats, state }: KeyedNode): boolean {
+  return state.members.hasQuorum((name) => {
+    if (name === self) return true;
+    const hello = heartbeats.of(name);
+    return hello !== null && (hello.build?.version ?? state.runner.version) < state[DATA_VERSION].version;
+  });
+}
+
+/** Returns what keeps a deploy from going on. `awaited` are the peers whose files are not known yet. */
+export function rolloutTroubles(node: KeyedNode, rollout: Rollout, awaited: readonly string[]): Diagnostic[] {
+  const { name, state } = node;
+  const { failures: { recent: failure }, work } = rollout;
+  const blocker = blockerOf(node, rollout);
+  if (blocker?.kind === "mistake") {
+    const text = `the file of node ${name} has a mistake: ${blocker.text}`;
+    return [diagnostic("migration_mistake", name, text, blocker.next)];
+  }
+  if (blocker?.kind === "older" && hasOlderMajority(node)) {
+    const text = `a majority, including node ${name}, has files that are older than the data`;
+    return [diagnostic("older_majority", name, text, "deploy the newer file, or restore a backup of the old version")];
+  }
+  const version = state.runner.program.build?.version;
+  if (version === undefined || !state.rules.hasBuiltIns) return [];
+  // A failed switch stops counting with its majority, or it would hold up the rollback.
+  if (failure !== null && work !== null) return [failureOf(failure, version, work)];
+  // `indexTroubles` says why the switch waits.
+  if (work === null && indexRank(rollout.indexes) < 0) return [];
+  if (blocker?.kind !== "newer" || state[DATA_VERSION].isEmpty || !mayHaveMajority(node, rollout, awaited)) return [];
+  return [diagnostic("switch_due", name, `node ${name} has yet to try version ${version}`, "wait a moment")];
+}
+
+function failureOf({ code, text }: MigrationFailure, version: number, work: "switch" | "page"): Diagnostic {
+  const error = text.length > MAX_ERROR_LENGTH ? `${text.slice(0, MAX_ERROR_LENGTH).toWellFormed()}...` : text;
+  const [what, next] = causeOfCode(code) === "no_room"
+    ? ["waits for room", "delete keys, or raise the quota or the limit that is named"]
+    : ["has halted", `fix the function and restart the nodes${otherRemedy(text)}`];
+  const description = `to version ${version} ${what} (${error})`;
+  return work === "page"
+    ? diagnostic("migration_halted", null, `the migration ${description}`, next)
+    : diagnostic("switch_failed", null, `the switch ${description}`, `go back to the old file, ${next}`);
+}
+
+/** Reads the row from the error of `Page`, because a refusal carries only text. A plain function has no row. */
+function otherRemedy(error: string): string {
+  const key = /migration (?:\d+|of (\S+)) has failed/.exec(error)?.[1];
+  if (key === undefined) return "";
+  if (!key.startsWith(ALL_TIMERS)) return ", or run `paxos kv put|del --repair KEY`";
+  return `, or run \`paxos propose '[".timers.cancel",{"id":"${key.split("/").at(-1)}"}]'\``;
+}
+
+/** Only a notice, because every deploy without a version causes it, and so can another bundler. */
+export function sourceFindings(
+  node: KeyedNode,
+  routing: { hasOtherSource(peer: string): boolean },
+): ShortageReport<ShortageCode>[] {
+  const others = node.peers.filter((peer) => routing.hasOtherSource(peer));
+  if (others.length === 0) return [];
+  const text = `the commands, queries or indexes of node ${node.name} differ from those of ${others.join(", ")}`;
+  return [{ code: "other_source", text, next: "finish the deploy, or roll it back" }];
+}
+
+/** Reports a file of another version or build than the data. Every rollout has these, so they are no diagnostics. */
+export function fileFindings(
+  node: KeyedNode,
+  rollout: Rollout,
+  awaited: readonly string[],
+): ShortageReport<ShortageCode>[] {
+  const { name, peers, heartbeats, state, state: { rules, runner } } = node;
+  const blocker = blockerOf(node, rollout);
+  if (blocker === null || blocker.kind === "mistake" || blocker.kind === "closed" || awaited.length > 0) {
+    return [];
+  }
+  const { version, isEmpty, layout } = state[DATA_VERSION];
+  const isNewer = blocker.kind === "newer";
+  const isDue = isNewer && (rules.hasBuiltIns || isEmpty) && mayHaveMajority(node, rollout, []);
+  if (isDue || !node.hasVote || state.members.isFounding) return [];
+  const isServed = peers.some((peer) => {
+    const hello = heartbeats.of(peer);
+    return hello !== null && !hello.build?.hasMistake && mayConvert(layout, hello.build?.id) &&
+      (hello.build?.version ?? runner.version) === version;
+  });
+  const what = isServed ? "leaves calls to other nodes" : "cannot run calls, and hears no member that can";
+  const deploy = rules.hasBuiltIns ? "deploy the same file to a majority" : "upgrade all nodes to protocol version 6";
+  const conflict = isServed || blocker.kind === "older" ? null : buildConflict(node, rollout);
+  return [{
+    code: isServed ? `${blocker.kind}_file` : "no_usable_file",
+    text: `node ${name} ${what}: ${blocker.text}`,
+    next: conflict ?? (isNewer ? deploy : blocker.next),
+  }];
+}
+
+/** Returns the remedy if members with this node's version have different builds, none of which may migrate. */
+function buildConflict(node: KeyedNode, rollout: Rollout): string | null {
+  if (!rollout.files.hasStepsAhead) return null;
+  const { ids, ofMajority, arePerHost } = new Builds(node, node.state.runner.program.build!.version);
+  if (ofMajority.length > 0 || arePerHost || new Set(ids.values()).size < 2) return null;
+  return `deploy one build to a majority, because nodes ${[...ids.keys()].join(", ")} have different ones`;
+}

@@ -1,0 +1,134 @@
+import type { Contents } from "../../../state/store/contents.ts";
+import { isBefore } from "../../../state/store/key_order.ts";
+import type { Store } from "../../../state/store/store.ts";
+import type { DataVersion } from "../../deploys/replicated/data_version.ts";
+import { blockerOf, isClosedBy, type PendingStep, stepsAhead } from "../../deploys/replicated/layout.ts";
+import type { IndexFunction, IndexOutage, Program } from "../../replicated/program.ts";
+import { MACHINE_PREFIX } from "../../../state/machine_keys.ts";
+import { ALL_KEYS, keysOf } from "./all_keys.ts";
+import { DerivedIndex } from "./derived_index.ts";
+import type { IndexEntries } from "./layer.ts";
+import { type IndexSource, itemKeyOf } from "./overlay.ts";
+
+/** A scan waits if more items are marked, as on a node that has just caught up. No command writes this many. */
+const MAX_BACKLOG = 100_000;
+
+/**
+ * The indexes that a node computes from its own file. They are neither saved nor replicated. This class finds the items
+ * whose entries may have changed, through a write, a page of a migration, a transfer or a restore.
+ *
+ * @internal
+ */
+export class DerivedIndexes implements IndexSource {
+  #all: readonly DerivedIndex[] = [];
+  /** What the indexes were last brought in line with. */
+  #seen: Readonly<{ contents: Contents; data: DataVersion; conversions: readonly PendingStep[] }> | null = null;
+
+  constructor(
+    private readonly store: Store,
+    private readonly program: Program,
+    private readonly dataVersion: () => DataVersion,
+  ) {}
+
+  /** It is empty while the file cannot use the data. */
+  get all(): readonly DerivedIndex[] {
+    if (this.program.indexes?.length) this.#followStore();
+    return this.#all;
+  }
+
+  get bytes(): number {
+    return this.#all.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /** Why some index cannot be read now; `null` if all can. */
+  get outage(): IndexOutage | null {
+    const { all } = this;
+    if (all.some((index) => index.halt === null && isBehind(index))) return "building";
+    return all.some(({ failure }) => failure !== null) ? "failed" : null;
+  }
+
+  open(definition: IndexFunction): IndexEntries | IndexOutage {
+    if (definition === ALL_KEYS) return keysOf(this.store.rows);
+    const index = this.all.find((index) => index.definition === definition);
+    if (index?.halt) return "failed";
+    return index === undefined || isBehind(index) ? "building" : index.open();
+  }
+
+  /** Does all the work at once, for a machine without a node. */
+  finish(): void {
+    for (const index of this.all) {
+      const items = index.due(Infinity);
+      index.compute(items, () => true);
+      index.commit(items);
+    }
+  }
+
+  /** Call this when a call has exceeded its limit. Returns the index that it was bringing up to date, if any. */
+  takeInterrupted(): IndexFunction | null {
+    const index = this.#all.find(({ isComputing }) => isComputing);
+    if (index === undefined) return null;
+    index.isComputing = false;
+    index.isLagging = index.backlog > 0;
+    return index.definition;
+  }
+
+  readonly #mark = (key: string): void => {
+    for (const index of this.#all) {
+      const item = itemKeyOf(index.definition, key);
+      if (item !== null) index.mark(item);
+    }
+  };
+
+  /** It sets `#seen` last, so that it can be interrupted and repeated. */
+  #followStore(): void {
+    const { contents } = this.store;
+    const data = this.dataVersion();
+    const seen = this.#seen;
+    if (contents === seen?.contents && data === seen.data) return;
+    const steps = this.#stepsAhead(data);
+    const conversions = steps?.filter(({ kind }) => kind === "each") ?? [];
+    const isProgress = contents === seen?.contents && this.#all.length > 0 &&
+      conversions.every((step) => seen.conversions.some((old) => continues(step, old)));
+    if (steps === null) this.#all = [];
+    else if (!isProgress) this.#all = this.program.indexes!.map((index) => new DerivedIndex(index, contents.rows));
+    else for (const old of seen.conversions) this.#markPassed(old, conversions.find(({ id }) => id === old.id));
+    for (const index of this.#all) index.awaitsMigration = isClosedBy(steps!, index.definition.name.split(".")[0]!);
+    contents.onRowChanged = this.#mark;
+    this.#seen = { contents, data, conversions };
+  }
+
+  /** Returns `null` if no steps lead from the data to the file. */
+  #stepsAhead({ version, layout, isEmpty, isRestoring }: DataVersion): readonly PendingStep[] | null {
+    if (isEmpty) return [];
+    const build = this.program.build!;
+    const kind = blockerOf(build, version, layout, true)?.kind;
+    return isRestoring || kind === "older" || kind === "mistake" ? null : stepsAhead(layout, version, build);
+  }
+
+  /**
+   * Marks the items that a conversion no longer covers. A page does not write those that it leaves as they are, but
+   * this node's function may differ from the proposer's.
+   */
+  #markPassed(old: PendingStep, rest: PendingStep | undefined): void {
+    const prefix = `${MACHINE_PREFIX}${old.target}/`;
+    if (!this.#all.some(({ definition }) => definition.prefix === prefix)) return;
+    const mark = (first = "", last?: string): void => {
+      for (const [key] of this.store.rows.from(prefix + first)) {
+        if (!key.startsWith(prefix) || (last !== undefined && isBefore(prefix + last, key))) return;
+        this.#mark(key);
+      }
+    };
+    if (rest === undefined) return mark(old.after, old.last);
+    if (rest.after !== old.after) mark(old.after, rest.after);
+    if (rest.last !== old.last) mark(rest.last);
+  }
+}
+
+function isBehind({ isBuilding, isLagging, backlog }: DerivedIndex): boolean {
+  return isBuilding || isLagging || backlog > MAX_BACKLOG;
+}
+
+/** Returns whether a step is what its pages have left of an `old` one. */
+function continues({ id, after = "", last }: PendingStep, old: PendingStep): boolean {
+  return id === old.id && last === (old.last ?? last) && !isBefore(after, old.after ?? "");
+}

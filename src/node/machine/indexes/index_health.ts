@@ -1,0 +1,46 @@
+import { DATA_VERSION, INDEXES } from "../../apply/chain_state.ts";
+import type { IndexOutage } from "../replicated/program.ts";
+import type { KeyedNode } from "../runtime_node.ts";
+
+/** With `stored`, an index has halted, and the node reads the rows that it still stores for release 0.7 instead. */
+export type IndexState = "ready" | "stored" | IndexOutage;
+
+/** Returns 0 for a member that can read all its indexes, and a lower number the fewer it can read. */
+export function indexRank(member: { readonly indexState?: string | undefined } | undefined): number {
+  const state = member?.indexState;
+  return state === "building" ? -2 : state === "failed" ? -1 : 0;
+}
+
+/**
+ * Sums up whether this node can read its indexes, and why not.
+ *
+ * @internal
+ */
+export class IndexHealth {
+  /**
+   * Set once an index has failed on every member, and until it works on this node. A peer that serves calls meanwhile
+   * has the fix, so this node must not stall the deploy by becoming unready.
+   */
+  sharesFailure = false;
+  /** Set from a restore until this node has built its indexes again. */
+  followsRestore = false;
+
+  constructor(private readonly node: KeyedNode) {}
+
+  /** It is `undefined` if the machine's file bundles the library of 0.7, which gives the node no index functions. */
+  get indexState(): IndexState | undefined {
+    const { state } = this.node;
+    if (state.runner.program.indexes === undefined) return undefined;
+    const { all, outage } = state[INDEXES];
+    const readsRows = outage === "failed" && state[DATA_VERSION].storesIndexes && all.some(({ halt }) => halt !== null);
+    return readsRows ? "stored" : outage ?? "ready";
+  }
+
+  /** Call this whenever the state has changed. */
+  review(): void {
+    const { indexState, node: { heartbeats, peers, state } } = this;
+    this.followsRestore = state[DATA_VERSION].isRestoring || (this.followsRestore && indexState === "building");
+    this.sharesFailure = indexState === "failed" &&
+      (this.sharesFailure || peers.every((peer) => heartbeats.last(peer)?.build?.indexState === "failed"));
+  }
+}

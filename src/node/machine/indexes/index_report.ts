@@ -1,0 +1,39 @@
+import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
+import { INDEXES } from "../../apply/chain_state.ts";
+import type { KeyedNode } from "../runtime_node.ts";
+import type { Rollout } from "../deploys/rollout.ts";
+
+/** A status should fit in a datagram. The log has the others. */
+const MAX_FAILURES = 3;
+
+/**
+ * Reports the indexes that this node cannot read. `awaited` are the peers whose files are not known yet. The key and
+ * the error of an item are in parentheses, which `publicStatus` removes.
+ */
+export function indexTroubles({ name, state }: KeyedNode, rollout: Rollout, awaited: readonly string[]): Diagnostic[] {
+  const { indexState } = rollout.indexes;
+  if (indexState === "building") {
+    // After a restore all nodes build at once, so they stay ready, as they do during it.
+    const code = rollout.indexes.followsRestore ? "restoring" : "index_building";
+    return [diagnostic(code, name, `node ${name} is building its indexes`, "wait a moment")];
+  }
+  // Otherwise the node must stay ready, or one item could take all of them out of service, or stall its own fix.
+  const isReplaceable = indexState === "failed" && !rollout.indexes.sharesFailure &&
+    (rollout.files.hasServingPeer || awaited.length > 0);
+  const code = isReplaceable ? "index_failed" : "index_halted";
+  const failed = state[INDEXES].all.filter(({ failure }) => failure !== null).slice(0, MAX_FAILURES);
+  return failed.map(({ definition, failure, failedItems }) => {
+    const { key, error } = failure!;
+    const subject = `the index ${definition.name} of node ${name}`;
+    if (key === null) {
+      const next = "give the node more memory or a larger heap, delete items, or remove the index";
+      return diagnostic(code, name, `${subject} has halted, because ${error}`, next);
+    }
+    // A node of 0.7 would relay the details to callers without rights.
+    const details = state.rules.derivesIndexes ? `${key}: ${error}` : "see the node's log";
+    const text = `${subject} has failed on ${failedItems > 1 ? `${failedItems} items` : "an item"} (${details})`;
+    const next = "go back to the old file, deploy one that handles or migrates the item, " +
+      "or change it with a command or `paxos kv put|del --repair KEY`";
+    return diagnostic(code, name, text, next);
+  });
+}

@@ -1,0 +1,47 @@
+import type { CallGuard } from "../../replica/call_guard.ts";
+import { fnv1a } from "../../state/hash.ts";
+import type { TimeLimit } from "../calls/time_limit.ts";
+import type { DerivedIndex, DueItem } from "./derived/derived_index.ts";
+
+/** No further item starts after this time. Committing the slice takes about as long again. */
+const SLICE_MS = 10;
+
+export type IndexBatch = Readonly<{ index: DerivedIndex; items: readonly DueItem[]; repaired?: string | undefined }>;
+/** The item at which a slice has ended, because it has exceeded the limit, or has ended the process before. */
+export type Culprit = Readonly<{ index: DerivedIndex; key: string; cause: "overlong" | "fatal" }>;
+
+/** Computes entries as the node runs calls: under a time limit, and with a record that outlasts a crash. */
+export function computeSlice(
+  batches: readonly IndexBatch[],
+  limitMs: number,
+  timeLimit: TimeLimit,
+  guard: CallGuard | undefined,
+): Readonly<{ tookMs: number; culprit: Culprit | null }> {
+  const calls = batches.map(({ index, items }) => guard ? items.map((item) => itemCallOf(index, item)) : []);
+  guard?.announce("index", calls.flat(), limitMs + SLICE_MS);
+  let culprit: Culprit | null = null;
+  const tookMs = timeLimit.run(limitMs + SLICE_MS, (elapsedMs) => {
+    let hasStarted = false;
+    for (const [number, { index, items, repaired }] of batches.entries()) {
+      index.compute(items, (position) => {
+        if (hasStarted && (elapsedMs() >= SLICE_MS || guard?.isOnTrial)) return false;
+        const call = calls[number]![position]!;
+        const { key, row } = items[position]!;
+        // A suspended name would also stop the items that a repair has made harmless.
+        const isFatal = row && key !== repaired && guard?.refusalOf("index", call) && !guard.isSuspended("index", call);
+        culprit = { index, key, cause: isFatal ? "fatal" : "overlong" };
+        if (isFatal) return false;
+        guard?.starts("index", call);
+        return hasStarted = true;
+      });
+      if (culprit?.cause === "fatal") return;
+      culprit = null;
+    }
+  });
+  return { tookMs: Math.min(tookMs, limitMs), culprit };
+}
+
+/** Each item is a call of its own, so the guard finds it. Its value is left out, because peers may keep changing it. */
+function itemCallOf({ definition: { name, prefix } }: DerivedIndex, { key }: DueItem): string {
+  return `["${name}",${fnv1a(key.slice(prefix.length))}]`;
+}

@@ -1,0 +1,117 @@
+import type { Hello } from "../../protocol/messages.ts";
+import { describeText } from "../../state/entry_text.ts";
+import { expiryUpdate } from "../replicated/kept_answers.ts";
+import { recurrenceUpdate } from "../timers/replicated/recurrences.ts";
+import {
+  isMaintenance,
+  isMigration,
+  type MaintenanceUpdate,
+  maintenanceUpdate,
+} from "../replicated/maintenance_updates.ts";
+import { excessFailures } from "../timers/replicated/failed_timers.ts";
+import type { UpdateResult } from "../../state/sessions.ts";
+import { fnv1a } from "../../state/hash.ts";
+import type { KeyedNode } from "../runtime_node.ts";
+import type { Rollout } from "../deploys/rollout.ts";
+import { handOverUpdate } from "../deploys/builds.ts";
+
+/** The pause after a refusal, so that a lasting one does not fill the chain. */
+const RETRY_MS = 5000;
+/** Looking at the recurrences and the kept answers after every entry would slow down commands. */
+const COMPARE_INTERVAL_MS = 100;
+/**
+ * How long a node leaves expired answers to the proposer of the last entry, in units of `syncIntervalMs`. No timer
+ * marks an expiry, so it might otherwise notice it first, and take the lead.
+ */
+const FOLLOWER_DELAY_INTERVALS = 3;
+/** How much of a timer's command is logged, in characters. */
+const MAX_LOGGED = 200;
+/** How many failures of one entry are logged singly, if their rows have the details. */
+const MAX_LINES = 5;
+
+/**
+ * Decides which maintenance a keyed machine's rows need next, apart from migrations. `BackgroundWork` proposes it.
+ *
+ * @internal
+ */
+export class Maintenance {
+  #retryAtMs = -Infinity;
+  #compareAtMs = -Infinity;
+  #checkExpiryAtMs = -Infinity;
+  #hasProposedLast = false;
+
+  constructor(private readonly node: KeyedNode) {}
+
+  tell(): Pick<Hello, "recurring"> {
+    const { recurring = [] } = this.node.state.runner.program;
+    return recurring.length > 0 ? { recurring: fnv1a(JSON.stringify(recurring)) } : {};
+  }
+
+  /**
+   * The longest that any member's file declares, or 0. Any proposer can keep answers, so the first node of a deploy can
+   * rely on its keys, and so can the last node of a rollback.
+   */
+  get idempotencyTtlMs(): number {
+    const { heartbeats, peers, state: { runner } } = this.node;
+    return Math.max(runner.idempotencyTtlMs, ...peers.map((peer) => heartbeats.last(peer)?.idempotencyTtlMs ?? 0));
+  }
+
+  /** Call this only once the cluster has the store. */
+  next(): MaintenanceUpdate | null {
+    const { env, state: { quota, rules, runner, store } } = this.node;
+    if (!rules.hasBuiltIns || env.now() < this.#retryAtMs) return null;
+    if (env.now() >= this.#compareAtMs) {
+      const update = recurrenceUpdate(store!.rows, runner.program.recurring);
+      if (update !== null && this.#isDeclaredByQuorum) return update;
+      this.#compareAtMs = env.now() + COMPARE_INTERVAL_MS;
+    }
+    const excess = excessFailures(store!.contents, quota ?? rules.maxStateBytes);
+    return excess === 0 ? null : maintenanceUpdate(".timers.drop", excess);
+  }
+
+  /** Returns the update that deletes the next page of expired answers. It needs none of the machine's code. */
+  nextExpiry(now: number): MaintenanceUpdate | null {
+    const { env, settings, state: { rules, store } } = this.node;
+    if (!rules.hasBuiltIns || env.now() < Math.max(this.#retryAtMs, this.#checkExpiryAtMs)) return null;
+    const delayMs = this.#hasProposedLast ? 0 : FOLLOWER_DELAY_INTERVALS * settings.syncIntervalMs;
+    const update = expiryUpdate(store!.rows, now - delayMs);
+    if (update === null) this.#checkExpiryAtMs = env.now() + COMPARE_INTERVAL_MS;
+    return update;
+  }
+
+  /** Returns the next update of a deploy: a hand-over, a page of a migration, or one that deletes 0.7's index rows. */
+  nextOfDeploy(rollout: Rollout): MaintenanceUpdate | null {
+    if (this.node.env.now() < this.#retryAtMs) return rollout.next();
+    const next = handOverUpdate(this.node) ?? rollout.next();
+    if (next !== null) return next;
+    return rollout.storedIndexes.isDue || rollout.storedIndexes.hasUnusedRows
+      ? maintenanceUpdate(".indexes.drop", null)
+      : null;
+  }
+
+  /** Without this condition, nodes with different files would keep undoing each other's recurrences. */
+  get #isDeclaredByQuorum(): boolean {
+    const { recurring } = this.tell();
+    return this.node.state.members.hasQuorum((name) => {
+      const hello = this.node.heartbeats.of(name);
+      return name === this.node.name || (hello !== null && hello.recurring === recurring);
+    });
+  }
+
+  /** Logs the timers of an entry that have failed. One that lacks room still has its row. */
+  applied(results: readonly UpdateResult[]): void {
+    const { env, name, out, paxos, state: { rules, store } } = this.node;
+    this.#hasProposedLast = paxos.learner.chosenId?.node === name;
+    let count = 0;
+    for (const { update, update: { timer, value }, applied, result } of results) {
+      if (timer === undefined || applied || result === undefined || store?.rows.get(timer) !== undefined) continue;
+      if (isMigration(update)) continue;
+      if (isMaintenance(update)) this.#retryAtMs = env.now() + RETRY_MS;
+      if (rules.hasBuiltIns && ++count > MAX_LINES) continue;
+      const call = describeText(value ?? "", MAX_LOGGED);
+      const fate = rules.hasBuiltIns ? "" : ", and was removed";
+      out.put({ kind: "trouble", text: `the timer ${call} has failed${fate}: ${result}` });
+    }
+    if (count > MAX_LINES) out.put({ kind: "trouble", text: `${count} timers have failed at once: see paxos status` });
+  }
+}

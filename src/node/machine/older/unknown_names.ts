@@ -1,0 +1,20 @@
+import type { CallType } from "../../protocol/activity.ts";
+import type { RuntimeNode } from "../runtime_node.ts";
+import { Call } from "../../state/calls.ts";
+
+/**
+ * Returns the code that a client gets. With `previous`, an unknown name may belong to the next version. Only the
+ * response can say so, because the chain must not depend on this node's file.
+ */
+export function codeDuringUpgrade(node: RuntimeNode, code: string, kind: CallType, text: string): string {
+  if (code !== "unknown_name") return code;
+  const { peers, state: { runner } } = node;
+  const isOutdated = peers.some((peer) => {
+    const { build, machine } = node.heartbeats.of(peer) ?? {};
+    // A file with `migrations` claims every version, and `CallRouting` covers its names.
+    return build === undefined && (machine?.newest ?? 0) > runner.identity.newest;
+  });
+  const { names } = new Call(kind === "queries" ? "query" : "command", text);
+  const isDeclared = names.every((name) => runner.declares(kind, name));
+  return isOutdated || isDeclared ? "awaits_upgrade" : code;
+}

@@ -1,0 +1,60 @@
+import { INTERRUPTED_STEP } from "../../state/step_status.ts";
+import { RefusalError, REFUSALS } from "../../state/refusals.ts";
+import type { CommandPlace } from "../../state/state_machine.ts";
+import type { Store } from "../../state/store/store.ts";
+import type { StoreLimits } from "../../state/store/writer.ts";
+import type { ReadSet } from "./read_set.ts";
+import { Workspace } from "./workspace.ts";
+import type { Program } from "./program.ts";
+import { builtInOf, runBuiltIn } from "./built_ins.ts";
+import { type DataVersion, dataVersionReader, unavailable } from "../deploys/replicated/data_version.ts";
+import { DerivedIndexes } from "../indexes/derived/derived_indexes.ts";
+import { runBound } from "../deploys/replicated/bound_calls.ts";
+import type { Call } from "../../state/calls.ts";
+
+/** A keyed machine's rows, as this node's file sees them. It runs queries, and `CommandWriter` changes the rows. */
+export class KeyedStore {
+  readonly dataVersion: () => DataVersion;
+  readonly indexes: DerivedIndexes;
+  /**
+   * Set while a command's writes are committed. It stays set if a time limit interrupts that (see `StepStatus`),
+   * because a program may query its own replica before the host notices the interruption.
+   */
+  isCommitting = false;
+
+  /** `header` names the machine, and the version that the chain has chosen. */
+  constructor(
+    private readonly store: Store,
+    private readonly limits: StoreLimits,
+    readonly program: Program,
+    readonly header: string,
+  ) {
+    this.dataVersion = dataVersionReader(store, header, program, limits);
+    this.indexes = new DerivedIndexes(store, program, this.dataVersion);
+  }
+
+  /** Returns a workspace for one call on the stored rows. */
+  open(isWritable: boolean, maxWeight?: number): Workspace {
+    const keys = new Workspace(this.store.rows, isWritable, maxWeight);
+    return keys.prepare(this.limits.rules, this.indexes, this.dataVersion().version);
+  }
+
+  /** Throws unless this node's file can run the machine's calls on the data. */
+  checkVersion(): void {
+    const { blocker } = this.dataVersion();
+    if (blocker !== null) throw new RefusalError(unavailable(blocker));
+  }
+
+  query(call: Call, given: CommandPlace, reads?: ReadSet): string | null {
+    if (this.isCommitting) throw new Error(INTERRUPTED_STEP);
+    const keys = this.open(false);
+    keys.reads = reads;
+    const place = reads?.observe(given) ?? given;
+    if (this.dataVersion().isRestoring) throw new RefusalError(REFUSALS.restoring());
+    const builtIn = builtInOf(call, this.limits.rules);
+    if (builtIn !== undefined) return runBuiltIn(builtIn, call, keys, place, this.program) ?? null;
+    this.checkVersion();
+    const run = (text: string): string | undefined => this.program.query(keys, text, place) ?? undefined;
+    return keys.run(() => runBound(this.program, keys, call, run)) ?? null;
+  }
+}

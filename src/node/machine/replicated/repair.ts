@@ -1,0 +1,25 @@
+// The built-in command with which an operator replaces or deletes one item.
+import { invalidArgument, machineFailure, RefusalError, REFUSALS } from "../../state/refusals.ts";
+import type { Keys, Program } from "./program.ts";
+import { callOf, isCommand } from "../../state/calls.ts";
+import type { Update } from "../../state/entry.ts";
+
+export const REPAIR = ".repair";
+
+export function isRepair(update: Update): boolean {
+  return isCommand(update) && callOf(update).name === REPAIR;
+}
+
+/** `expect` is the text that the item must have, or `null` if it must not exist. */
+export function repair(keys: Keys, argument: unknown, _now: number, program: Program): { existed: boolean } {
+  const { key, value, expect } = Object(argument);
+  if (typeof key !== "string" || (typeof value !== "string" && value !== null)) {
+    throw invalidArgument('give the "key" of an item, and its "value" as text, or null to delete it');
+  }
+  if (program.repair === undefined) throw machineFailure("the machine has a library from before 0.7: bundle it again");
+  const stored = keys.get(key);
+  // This validates the key, so that the refusal below can quote nothing but an item.
+  program.repair(keys, key, value);
+  if (expect !== undefined && expect !== stored) throw new RefusalError(REFUSALS.otherValue(stored, expect));
+  return { existed: stored !== null };
+}

@@ -1,0 +1,218 @@
+// The built-in calls with which an operator lists, cancels and retries timers and actions, one page at a time.
+import { invalidArgument } from "../../../state/refusals.ts";
+import { fromJson, tryParse } from "../../../state/json.ts";
+import type { Item, Keys, Program } from "../../replicated/program.ts";
+import { endTimer, recurrenceOf } from "./recurrences.ts";
+import { ALL_TIMERS, DROPPED_KEY, KEPT_PREFIX, pageOf, timeOf, withoutVersion, withVersion } from "./timer_rows.ts";
+import { FAILED_PREFIX, LAYOUT_KEY, TIMER_PREFIX } from "../../../state/machine_keys.ts";
+import { parseLayout } from "../../deploys/replicated/layout.ts";
+import { stateVersion } from "./unversioned_timers.ts";
+import { type Action, ACTION_PREFIX, isRunning, parseAction, readAction } from "../../actions/replicated/rows.ts";
+import {
+  cancelAction,
+  endRecording,
+  releaseHold,
+  renameAction,
+  resultTimerOf,
+  retryAction,
+} from "../../actions/replicated/lifecycle.ts";
+
+const STATES: readonly string[] = ["pending", "waiting", "running", "held", "failed", "all"];
+const NO_REASON = "its worker has died, its conversion has failed, or the store was full: see the workers' logs";
+const SELECTORS: readonly string[] = ["id", "name", "state", "after"];
+
+type Options = Readonly<Partial<Record<"id" | "name" | "state" | "after" | "as" | "version", string>>>;
+
+interface Timer {
+  readonly id: string;
+  readonly state: string;
+  readonly at: number;
+  readonly call: readonly unknown[];
+  readonly action?: true;
+}
+
+/** `after` is set if rows are left. The same call continues if it is given that option. */
+type Paged<Result> = Result & { readonly after: string | undefined };
+
+export function listTimers(keys: Keys, argument: unknown, now: number): Paged<{ timers: Timer[] }> {
+  const page = select(keys, optionsOf(keys, argument, SELECTORS), now);
+  // As in 0.8, the version of a timer is listed only once a switch has changed a call.
+  if (!keys.rules?.versionsTimers || parseLayout(keys.peek(LAYOUT_KEY)).deploy?.changedCalls !== undefined) return page;
+  return {
+    ...page,
+    timers: page.timers.map((timer) => timer.action ? timer : { ...timer, call: withoutVersion(timer.call) }),
+  };
+}
+
+export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<{ cancelled: number }> {
+  const options = optionsOf(keys, argument, SELECTORS);
+  const { id, name, state } = options;
+  // With a name alone, an attempt to clear a command's failures would cancel its pending timers too.
+  if ((id ?? state) === undefined) {
+    throw invalidArgument(`give the "id" of a timer, or a "state": ${statesIn(keys).join(", ")}`);
+  }
+  const { timers, after } = select(keys, options, now);
+  // The timer of a recurrence is replaced by a later one, which a later page would cancel again.
+  const cancelled = timers.filter((timer) => id !== undefined || !isNextRun(keys, timer));
+  for (const timer of cancelled) {
+    if (timer.action) cancelAction(keys, timer.id);
+    else if (timer.state === "failed") deleteFailure(keys, timer);
+    else endTimer(keys, TIMER_PREFIX + timer.id, now);
+    endRecording(keys, timer.id);
+  }
+  if ((id ?? name) === undefined && (state === "failed" || state === "all")) keys.set(DROPPED_KEY, null);
+  return { cancelled: cancelled.length, after };
+}
+
+/** Returns the command that a retry with `as` will run, because its caller needs the right to that. */
+export function retriedAs({ as }: Readonly<{ as?: unknown }>): unknown[] {
+  return as === undefined ? [] : [as];
+}
+
+/** A timer keeps its ID, so the machine can still cancel it, and none runs before its time. */
+export function retryTimers(keys: Keys, argument: unknown, now: number, program: Program): Paged<{ retried: number }> {
+  // Neither a node nor a library of 0.7 could run a timer that states its version.
+  const takesVersion = keys.hasActions && program.calls !== undefined;
+  const options = optionsOf(keys, argument, [...SELECTORS, "as", ...takesVersion ? ["version"] : []]);
+  const { id, name, state, as, version } = options;
+  if ((id ?? name ?? state) === undefined) {
+    throw invalidArgument('give the "id", "name" or "state" of the timers to retry');
+  }
+  if (as !== undefined && (id ?? name) === undefined) {
+    throw invalidArgument('"as" needs the "id" or "name" of the timers');
+  }
+  const { timers, after } = select(keys, options, now);
+  if (version !== undefined) {
+    if (as !== undefined) throw invalidArgument('"as" gives timers the current version: leave out "version"');
+    return { retried: stateVersion(keys, timers, version), after };
+  }
+  const isAction = keys.rules?.hasActionLifecycle && program.actions?.names.includes(as!);
+  if (as !== undefined && program.hasCommand?.(as) === false && !(isAction && timers.every(({ action }) => action))) {
+    throw invalidArgument(
+      isAction
+        ? `${as} is an action, and a timer can be retried only as a command: name a command, or select only actions`
+        : `${as} is no command of this machine`,
+    );
+  }
+  let retried = 0;
+  for (const timer of timers) {
+    const action = timer.action ? readAction(keys, timer.id) : null;
+    if (action !== null) {
+      // A rename would make a running worker lose its claim, and repeat the side effect.
+      if (as === undefined) retried += Number(resume(keys, action, now, options));
+      else if (isAction && timer.state !== "running") {
+        renameAction(keys, action, now, fromJson(redirected(keys, timer, as, program)));
+        retried++;
+      }
+    } else if (!timer.action && (timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)))) {
+      deleteFailure(keys, timer);
+      const sameCall = JSON.stringify([timer.call[0], ...timer.call.slice(1)]);
+      keys.set(TIMER_PREFIX + timer.id, as === undefined ? sameCall : redirected(keys, timer, as, program));
+      retried++;
+    }
+  }
+  return { retried, after };
+}
+
+/**
+ * Returns whether it has changed the action. An operator who retries all failures of a name does not mean held ones.
+ */
+function resume(keys: Keys, action: Action, now: number, { id, state }: Options): boolean {
+  if (!action.held || !keys.rules?.hasActionLifecycle) return retryAction(keys, action, now);
+  if (id === undefined && state !== "held") return false;
+  releaseHold(keys, action, now);
+  return true;
+}
+
+function deleteFailure(keys: Keys, { id }: Timer): void {
+  // Before protocol version 7, a restored result fails as any timer does.
+  keys.set(keys.peek(KEPT_PREFIX + id) === null ? FAILED_PREFIX + id : KEPT_PREFIX + id, null);
+}
+
+/** The operator means today's command, so the timer gets today's version. */
+function redirected(keys: Keys, { call: [, ...rest], action }: Timer, name: string, { build, calls }: Program): string {
+  const statesVersions = calls !== undefined &&
+    (keys.rules?.versionsTimers || parseLayout(keys.peek(LAYOUT_KEY)).deploy?.timerVersion !== undefined);
+  if (!statesVersions && !action) return JSON.stringify([name, ...rest]);
+  const hasArgument = rest.length > 0 && !Object(rest[1]).omitted;
+  return withVersion(JSON.stringify(hasArgument ? [name, rest[0]] : [name]), hasArgument, build!.version);
+}
+
+function isNextRun(keys: Keys, { id, state }: Timer): boolean {
+  return state !== "failed" && recurrenceOf(keys, id) !== null;
+}
+
+/** With `everyNode`, a node of 0.7 may run the same call, and must give the same refusal. */
+function statesIn({ hasActions, rules }: Keys): readonly string[] {
+  return STATES.filter((state) =>
+    (hasActions || state !== "running") && (rules?.hasActionLifecycle || state !== "held")
+  );
+}
+
+/** Refuses unknown options, because a misspelled one would select more timers than were meant. */
+function optionsOf(keys: Keys, argument: unknown, names: readonly string[]): Options {
+  const options: Options = argument ?? {};
+  const isValid = typeof options === "object" &&
+    Object.entries(options).every(([name, value]) => names.includes(name) && typeof value === "string");
+  if (!isValid) {
+    throw invalidArgument(`the argument must be an object with text for some of these: ${names.join(", ")}`);
+  }
+  if (!statesIn(keys).includes(options.state ?? "all")) {
+    throw invalidArgument(`"state" must be one of these: ${statesIn(keys).join(", ")}`);
+  }
+  // The ID of an action stands for its result too, until that has run.
+  const id = options.id && resultTimerOf(keys, options.id);
+  return id ? { ...options, id } : options;
+}
+
+function select(keys: Keys, options: Options, now: number): Paged<{ timers: Timer[] }> {
+  const { name, state = "all" } = options;
+  const page = [...pageOf(candidates(keys, options))];
+  const timers = page.map((row) => timerOf(row, now))
+    .filter((timer) => (state === "all" || timer.state === state) && (name === undefined || timer.call[0] === name));
+  const after = page.at(-1)?.[0];
+  const isLast = after === undefined || candidates(keys, { ...options, after }).next().done;
+  return { timers, after: isLast ? undefined : after };
+}
+
+/** Failed timers come last, so that the pages miss none that fails meanwhile, and retry none twice. */
+function* candidates(keys: Keys, { id, state = "all", after = "" }: Options): Generator<Item, void> {
+  for (
+    const prefix of keys.hasActions
+      ? [TIMER_PREFIX, ACTION_PREFIX, FAILED_PREFIX, KEPT_PREFIX]
+      : [TIMER_PREFIX, FAILED_PREFIX]
+  ) {
+    if (state !== "all" && prefix !== ACTION_PREFIX && (state === "failed") === (prefix === TIMER_PREFIX)) continue;
+    const first = prefix + (id ?? "");
+    const within = (key: string): boolean => id === undefined ? key.startsWith(prefix) : key === first;
+    let [row] = keys.scan(after < first ? first : `${after}\0`, within, 1);
+    for (; row !== undefined; [row] = keys.scan(`${row[0]}\0`, within, 1)) yield row;
+  }
+}
+
+/** Accepts any value, because a restore can write one, and the row must still be removable. */
+export function timerOf([key, value]: Item, now: number): Timer {
+  const id = key.slice(key.indexOf("/", ALL_TIMERS.length) + 1);
+  if (key.startsWith(ACTION_PREFIX)) return listedAction(id, value, now);
+  const hasFailed = !key.startsWith(TIMER_PREFIX);
+  const at = timeOf(id);
+  const { call, failed_at, error } = hasFailed ? Object(tryParse(value)) : { call: tryParse(value) };
+  const state = hasFailed ? "failed" : at <= now ? "waiting" : "pending";
+  return { id, state, at, call: Array.isArray(call) ? call : [], ...(hasFailed && { failed_at, error }) };
+}
+
+function listedAction(id: string, value: string, now: number): Timer {
+  const action = parseAction(id, value);
+  if (action === null) return { id, state: "failed", at: 0, call: [], action: true };
+  const { call, at, attempts, left, error } = action;
+  const hasFailed = action.state === "failed";
+  const queued = at <= now ? "waiting" : isRunning(action) ? "running" : "pending";
+  const state = action.held ? "held" : hasFailed ? "failed" : queued;
+  const progress = {
+    attempt: attempts - left,
+    attempts,
+    error,
+    ...(hasFailed && { failed_at: at, error: error ?? NO_REASON }),
+  };
+  return { id, state, at, call, action: true, ...progress };
+}

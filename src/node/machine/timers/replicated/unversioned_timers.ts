@@ -1,0 +1,51 @@
+// Before protocol version 8, a switch that listed no changed call left the timers without a version. Those that it has
+// found can be of any earlier version, so a conversion that is added later cannot know whether they need it.
+import { invalidArgument } from "../../../state/refusals.ts";
+import { revisionOf, type Row } from "../../../state/store/steps.ts";
+import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX, TIMER_PREFIX } from "../../../state/machine_keys.ts";
+import { parseLayout, versionIn } from "../../deploys/replicated/layout.ts";
+import type { DeployRecord, Item, Keys } from "../../replicated/program.ts";
+import { withCall, withVersion } from "./timer_rows.ts";
+
+const REVISION_IN_ID = /\/\d+-(\d{16})-\d+$/;
+
+/** Unlike `get`, this returns the revision too. */
+export function rowIn(keys: Keys, key: string): Item | undefined {
+  return keys.scan(key, (other) => other === key, 1)[0];
+}
+
+/** Returns the first revision whose timers are known to have the version that is assumed if they state none. */
+export function firstKnownRevision(header: Item, { timerVersion, timersSince }: DeployRecord = {}): number {
+  if (timersSince?.version === (timerVersion ?? versionIn(header[1]))) return timersSince.revision;
+  // Every switch and every restore writes the header.
+  return timerVersion === undefined ? revisionOf(header as Row) : Infinity;
+}
+
+/** Actions, results and recurrences have other IDs. The first two state their version, and the last need none. */
+export function mayPredate(row: Item, firstKnown: number): boolean {
+  const scheduled = Number(REVISION_IN_ID.exec(row[0])?.[1]);
+  // An ID that is ahead of its row comes from the backup of another cluster.
+  return firstKnown > 0 && (scheduled < firstKnown || scheduled > revisionOf(row as Row));
+}
+
+/** Stores the operator's word on those of the timers whose version is unknown. Returns their number. */
+export function stateVersion(
+  keys: Keys,
+  timers: readonly { id: string; call: readonly unknown[] }[],
+  text: string,
+): number {
+  const header = rowIn(keys, MACHINE_PREFIX)!;
+  const newest = versionIn(header[1])!;
+  if (!/^[1-9]\d*$/.test(text) || Number(text) > newest) {
+    throw invalidArgument(`"version" must be the one that has scheduled the timers, from "1" to "${newest}"`);
+  }
+  const firstKnown = firstKnownRevision(header, parseLayout(keys.peek(LAYOUT_KEY)).deploy);
+  let count = 0;
+  for (const { id, call } of timers) {
+    const row = rowIn(keys, TIMER_PREFIX + id) ?? rowIn(keys, FAILED_PREFIX + id);
+    if (row === undefined || !mayPredate(row, firstKnown) || ![1, 2].includes(call.length)) continue;
+    keys.set(row[0], withCall(row, withVersion(JSON.stringify(call), call.length > 1, Number(text))));
+    count++;
+  }
+  return count;
+}

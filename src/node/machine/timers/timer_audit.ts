@@ -1,0 +1,92 @@
+import type { KeyedNode } from "../runtime_node.ts";
+import { DATA_VERSION } from "../../apply/chain_state.ts";
+import { ALL_TIMERS } from "./replicated/timer_rows.ts";
+import { MACHINE_PREFIX, TIMER_PREFIX } from "../../state/machine_keys.ts";
+import { commandOf } from "./timer_queue.ts";
+import { isRecurrenceKey } from "./replicated/recurrences.ts";
+import { stepsAhead } from "../deploys/replicated/layout.ts";
+import type { DataVersion } from "../deploys/replicated/data_version.ts";
+import { ACTION_PREFIX, parseAction } from "../actions/replicated/rows.ts";
+import { timerOf } from "./replicated/timer_calls.ts";
+import { firstKnownRevision, mayPredate } from "./replicated/unversioned_timers.ts";
+
+/** How many characters of timers one step reads. That takes about 20 ms. */
+const STEP_LENGTH = 2_000_000;
+/** The pause after a pass that has found nothing. It grows, until a deploy or a restore may have brought new timers. */
+const PAUSE_MS = 30_000;
+
+/**
+ * Finds the waiting timers that this node's file cannot run, so that the deploy reports them, and not their due date.
+ * It also finds those that may be older than a conversion. It repeats that, because peers with another file go on
+ * scheduling theirs.
+ *
+ * @internal
+ */
+export class TimerAudit {
+  #cursor = TIMER_PREFIX;
+  #nextPassAtMs = -Infinity;
+  #pauseMs = PAUSE_MS;
+  #isFirstPass = true;
+  #wasMixed = false;
+  #data: DataVersion | null = null;
+  /** The commands that the current pass and the last one have found. */
+  #found = new Set<string>();
+  #foundLast = new Set<string>();
+  /** The same for the timers whose version is unknown, and matters. */
+  #doubted = new Set<string>();
+  #doubtedLast = new Set<string>();
+
+  constructor(private readonly node: KeyedNode) {}
+
+  get commands(): ReadonlySet<string> {
+    return this.#found.union(this.#foundLast);
+  }
+
+  get unversioned(): ReadonlySet<string> {
+    return this.#doubted.union(this.#doubtedLast);
+  }
+
+  /** Call this periodically. */
+  advance(isMixed: boolean): void {
+    const { env, state: { store, runner: { program }, [DATA_VERSION]: data } } = this.node;
+    if (isMixed !== this.#wasMixed || data !== this.#data) [this.#nextPassAtMs, this.#pauseMs] = [-Infinity, PAUSE_MS];
+    [this.#wasMixed, this.#data] = [isMixed, data];
+    if (store === null || data.isRestoring || env.now() < this.#nextPassAtMs) return;
+    const { actions, build, calls } = program;
+    const steps = build === undefined ? [] : stepsAhead(data.layout, data.version, build);
+    const deploy = { ...data.layout.deploy, timerVersion: data.layout.deploy?.timerVersion ?? data.version };
+    const header = store.rows.get(MACHINE_PREFIX);
+    const firstKnown = header && calls?.changesOlderTimers ? firstKnownRevision(header, data.layout.deploy) : 0;
+    let length = 0;
+    // An older file will never run a timer again.
+    for (const row of data.blocker?.kind === "older" ? [] : store.rows.from(this.#cursor)) {
+      const [key, value] = row;
+      if (!key.startsWith(ALL_TIMERS)) break;
+      this.#cursor = key;
+      if (length >= STEP_LENGTH) return;
+      length += key.length + value.length;
+      const [command, , stated] = mayPredate(row, firstKnown) ? timerOf(row, 0).call : [];
+      if (typeof command === "string" && !stated && calls!.changesOlderTimers!(command, deploy.timerVersion)) {
+        this.#doubted.add(command);
+      }
+      const isAction = key.startsWith(ACTION_PREFIX);
+      if (!isAction && !key.startsWith(TIMER_PREFIX)) continue;
+      const call = isAction ? parseAction("", value)?.call : undefined;
+      const canRun = isAction
+        ? call && actions?.canRun(call, deploy, steps)
+        : calls?.canRunTimer(value, deploy, steps) ?? program.hasCommand?.(commandOf({ value }));
+      if (canRun !== false || isRecurrenceKey(key)) continue;
+      const name = call?.[0] ?? commandOf({ value });
+      // Otherwise a peer may have added the command since, and this file is about to be replaced.
+      const isStranded = !isMixed || this.#isFirstPass || this.#foundLast.has(name) || data.blocker?.kind === "newer";
+      if (isStranded) this.#found.add(name);
+    }
+    this.#isFirstPass = false;
+    if (this.#found.size + this.#doubted.size === 0 && data.blocker?.kind !== "newer") {
+      this.#nextPassAtMs = env.now() + this.#pauseMs;
+      this.#pauseMs *= 10;
+    }
+    [this.#foundLast, this.#found, this.#cursor] = [this.#found, new Set(), TIMER_PREFIX];
+    [this.#doubtedLast, this.#doubted] = [this.#doubted, new Set()];
+  }
+}

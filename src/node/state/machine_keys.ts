@@ -1,0 +1,11 @@
+// The keys of a keyed machine that the store itself must recognize. `node/machine` defines their values.
+
+/** The prefix of a keyed machine's items. The key itself is the header, which names the machine that they belong to. */
+export const MACHINE_PREFIX = "_machine/";
+/** This row is absent until a machine with `migrations` has started empty or changed its version. */
+export const LAYOUT_KEY = `${MACHINE_PREFIX}.layout`;
+/** The timers' prefixes cannot collide with a collection, because the name of a collection starts with a letter. */
+export const TIMER_PREFIX = `${MACHINE_PREFIX}.timers/`;
+export const FAILED_PREFIX = `${MACHINE_PREFIX}.timers_failed/`;
+/** An update with this key in its field `timer` is maintenance. No row has the key. */
+export const MAINTENANCE_KEY = `${MACHINE_PREFIX}.upkeep`;
