@@ -4,6 +4,8 @@ import { CLAIM_MS, MAX_CLAIM_MS } from "../../node/machine/actions/replicated/wo
 export const BLOCK_MS = 1500;
 /** How long the worker must be busy without a block before it asks for ordinary claims again. */
 const FORGET_MS = 600_000;
+/** Each idle period counts up to this much, so that a worker with short jobs forgets after a hundred of them. */
+const IDLE_CREDIT_MS = FORGET_MS / 100;
 
 /**
  * Learns how long handlers block the process, which can renew nothing meanwhile, and sizes the claims to outlast that.
@@ -20,6 +22,7 @@ export class BlockMeter {
 
   /** Call this when the worker stops being idle. */
   restart(): void {
+    this.#quietMs += Math.min(this.elapsedMs, IDLE_CREDIT_MS);
     this.#checkedAtMs = performance.now();
   }
 
@@ -29,7 +32,7 @@ export class BlockMeter {
     const blockedMs = elapsedMs < BLOCK_MS ? 0 : elapsedMs;
     this.#quietMs = blockedMs > 0 ? 0 : this.#quietMs + elapsedMs;
     this.#longestMs = this.#quietMs >= FORGET_MS ? 0 : Math.max(this.#longestMs, blockedMs);
-    this.restart();
+    this.#checkedAtMs = performance.now();
     return blockedMs;
   }
 

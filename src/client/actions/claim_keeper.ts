@@ -129,6 +129,8 @@ export class ClaimKeeper {
     const claim = batch[0]!;
     const lacksRoom = reply.cause === "no_room";
     if (batch.length > 1 && (lacksRoom || isRefused)) return batch.forEach((claim) => claim.isSentAlone = true);
+    claim.wasRefused ||= lacksRoom || isRefused;
+    this.wakeup.notify();
     // A failure can do without its text. A result keeps its claim until there is room, or the token has the right.
     if (lacksRoom && claim.end!.error) claim.end = { ...claim.end, error: "" };
     else await this.wakeup.until(() => this.#isClosed, RETRY_MS);

@@ -12,16 +12,20 @@ export class HeldClaim {
   end: AttemptEnd | null = null;
   /** Set once the cluster has refused a batch with this end. */
   isSentAlone = false;
+  /** Set once the cluster has refused this end, which may then wait for room or a right indefinitely. */
+  wasRefused = false;
   isLost = false;
   /** Set once this process has been too busy to renew it in time. */
   wasStarved = false;
   /** When it lapses, and when it would if the latest renewal took effect. */
   #lapsesAtMs = -Infinity;
   #askedUntilMs: number;
+  #askedAtMs: number;
   #stopTimer = (): void => {};
   readonly #controller = new AbortController();
 
   constructor(readonly given: Claim, sentAtMs: number) {
+    this.#askedAtMs = sentAtMs;
     this.#askedUntilMs = sentAtMs + CLAIM_MS;
     this.renewed(this.#askedUntilMs);
   }
@@ -36,10 +40,15 @@ export class HeldClaim {
     return lateMs >= 0 && lateMs < ms;
   }
 
-  /** Returns whether a renewal until this time is worth sending, and if so, expects it. */
+  /**
+   * Returns whether a renewal until this time is worth sending, and if so, expects it. Even a long claim is renewed
+   * often, because only the answer tells the worker of a cancellation.
+   */
   startsRenewal(untilMs: number): boolean {
-    if (untilMs - this.#askedUntilMs < RENEW_MS) return false;
-    this.#askedUntilMs = untilMs;
+    const nowMs = performance.now();
+    if (untilMs - this.#askedUntilMs < RENEW_MS && nowMs - this.#askedAtMs < RENEW_MS) return false;
+    this.#askedAtMs = nowMs;
+    this.#askedUntilMs = Math.max(untilMs, this.#askedUntilMs);
     return true;
   }
 

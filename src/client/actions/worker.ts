@@ -109,7 +109,9 @@ export class ActionWorker {
     return this.#overtime.size === 0 ? held : new Set([...held, ...this.#overtime]);
   }
 
-  readonly #hasSuspect = (): boolean => [...this.#active].some(({ given }) => given.suspect);
+  /** A suspect whose result the cluster refuses no longer counts, or it would hold up all others in the process. */
+  readonly #hasSuspect = (): boolean =>
+    [...this.#active].some((claim) => claim.given.suspect && (!claim.wasRefused || this.#overtime.has(claim)));
 
   async #keepClaiming(): Promise<void> {
     const { concurrency = 10 } = this.options;

@@ -143,3 +143,57 @@ workerTest("a process runs one suspect at a time, also beside a worker that neve
   assertEquals(running, suspects);
   assert(post.listed({ name: "mail" }).length > 0, "the first worker has come to rest");
 });
+
+workerTest("a cancellation reaches a handler within seconds, although its claim is long", async (proxy, runtime) => {
+  const [waiting, blocking] = proxy.post.order({ count: 50 });
+  let signal: AbortSignal | undefined;
+  proxy.work(async (_, attempt) => {
+    if (attempt.id === waiting) signal = attempt.signal;
+    await sleep(attempt.id === waiting ? 20_000 : 500);
+    if (attempt.id === blocking) runtime.nowMs += 6000;
+    await sleep(1000);
+  }, { concurrency: 50 });
+  await sleep(12_000);
+  assertEquals([signal!.aborted, proxy.post.do("cancel", waiting)], [false, true]);
+  await sleep(3000);
+  assert(signal!.aborted);
+  await sleep(20_000);
+});
+
+workerTest(
+  "a worker with short jobs asks for ordinary claims again after a hundred of them",
+  async (proxy, runtime) => {
+    proxy.work(async () => {
+      await sleep(10);
+      if (proxy.attempts.length === 1) runtime.nowMs += 5000;
+    });
+    const hasLongClaim = async () => {
+      let isLong = false;
+      proxy.intercept = (call, run) => (isLong ||= call.includes("lease_ms"), run());
+      proxy.post.order();
+      await sleep(10_000);
+      return isLong;
+    };
+    const claims = [];
+    for (let count = 0; count < 105; count++) claims.push(await hasLongClaim());
+    assertEquals([claims[1], claims[90], claims[104]], [true, true, false]);
+  },
+);
+
+workerTest("a suspect whose result is refused does not hold up the suspects of other names", async (proxy) => {
+  const { post } = proxy;
+  const names = ["mail", "mailAll"];
+  for (const name of names) post.order({ name });
+  for (let deaths = 0; deaths < 2; deaths++) {
+    for (const name of names) post.claim({ name });
+    post.wait(10_000);
+    await sleep(10_000);
+  }
+  const denied = { outcome: "not_chosen", kind: "bug", reason: "the token lacks the right" } as const;
+  proxy.intercept = (call, run) => call.includes('finish",{"name":"mail",') ? denied : run();
+  const ran: string[] = [];
+  for (const name of names) proxy.work(() => (ran.push(name), ["record", name]), {}, name);
+  await sleep(5000);
+  assertEquals(ran, names);
+  proxy.intercept = (_, run) => run();
+});
