@@ -58,7 +58,7 @@ export class CallConversions {
       ) {
         throw new Error(
           `${definition.name} has version ${version}, and its calls for ${number} are invalid: ` +
-            "use the versions from 2 up to that one, as in calls: { 2: { NAME: { argument } } }",
+            "raise version, or use the versions from 2 up to it, as in calls: { 2: { NAME: { argument } } }",
         );
       }
       for (const [key, change] of Object.entries(list)) this.#declare(Number(number), key, change);
@@ -79,7 +79,10 @@ export class CallConversions {
     const isRemoved = candidates.some((table) => currentIn(table) === null);
     const isAction = candidates.includes("commands") && this.actions.has(currentIn("commands") ?? "");
     if (isAction && change?.as !== undefined) {
-      throw new Error(`${subject} renames an action: declare both names, until the waiting actions have finished`);
+      throw new Error(
+        `${subject} renames an action: declare both names instead of this entry, until the waiting actions have ` +
+          'finished, or move those with .timers.retry and "as"',
+      );
     }
     const tables = candidates.filter((table) =>
       currentIn(table) === null || this.isCurrent(table, currentIn(table)!) || (isAction && table === "commands")

@@ -6,7 +6,8 @@ import { systemTest } from "../../permissions.ts";
 import { ALL_WELL } from "../deploys/deploy_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";
 import { ClusterPost } from "./cluster_post.ts";
-import { FINAL, Post, type PostCalls, recording, standalone } from "./post.ts";
+import { FINAL, Post, type PostCalls, recording, standalone, StandalonePost } from "./post.ts";
+import { action, defineMachine } from "../../../src/machine/machine.ts";
 
 /** Returns the ID of a new action in each state. */
 function oneOfEach(post: PostCalls): Record<"failed" | "running" | "waiting" | "pending", string> {
@@ -125,4 +126,27 @@ systemTest("the actions of a restored backup run again with their IDs, and later
   await cluster.restore(0, backup, "--overwrite", "--delete");
   assertEquals(await send(".actions.finish", { results: [{ claim }] }), { lost: [claim] });
   assertEquals((await send(".actions.claim", {})).actions[0].id, id);
+});
+
+Deno.test("an action that gets another name is converted under its old one first", () => {
+  const order = (_: unknown, euros: number, { now }: { now: number }, timers) => timers.schedule(now, "pay", euros);
+  const Euros = defineMachine({
+    name: "post",
+    migrations: {},
+    collections: {},
+    actions: { pay: action() },
+    commands: { order },
+  });
+  const post = new StandalonePost(new Euros());
+  post.do("order", 25);
+  post.deploy(defineMachine({
+    ...Euros.definition,
+    version: 2,
+    migrations: { 2: [] },
+    calls: { 2: { pay: { argument: (euros: number) => euros * 100 } } },
+    actions: { pay: action(), payOut: action() },
+  }));
+  assertThrows(() => post.do(".timers.retry", { name: "pay", as: "payOtu" }), Error, "payOtu is no action");
+  assertEquals(post.do(".timers.retry", { name: "pay", as: "payOut" }), { retried: 1 });
+  assertEquals(post.claim({ name: "payOut" })[0].argument, 2500);
 });

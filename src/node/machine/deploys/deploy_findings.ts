@@ -51,6 +51,16 @@ export function strandedTimerFindings({ name }: KeyedNode, commands: readonly st
   }];
 }
 
+export function strandedActionFindings({ name }: KeyedNode, actions: readonly string[]): Finding[] {
+  if (actions.length === 0) return [];
+  return [{
+    code: "missing_command",
+    text: `the file of node ${name} cannot run the waiting actions ${listOf(actions)}`,
+    next: "keep the name in actions, with a conversion if its argument has changed, cancel them with .timers.cancel, " +
+      `or rename them: paxos propose '[".timers.retry",{"name":"OLD","as":"NEW"}]'`,
+  }];
+}
+
 export function unversionedTimerFindings({ name }: KeyedNode, commands: readonly string[]): Finding[] {
   if (commands.length === 0) return [];
   return [{

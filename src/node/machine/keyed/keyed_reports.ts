@@ -16,6 +16,7 @@ import type { TimerAudit } from "../timers/timer_audit.ts";
 import {
   buildFindings,
   editFindings,
+  strandedActionFindings,
   strandedTimerFindings,
   unversionedTimerFindings,
 } from "../deploys/deploy_findings.ts";
@@ -28,6 +29,9 @@ export function keyedReports(
   background: BackgroundWork,
   audit: TimerAudit,
 ): Reports {
+  const isAction = (name: string): boolean => audit.actions.has(name);
+  // The report on timers already has those that are due.
+  const isDue = (name: string): boolean => background.waiting.get(name) === "missing";
   const deployFindings: Reports["findings"] = (
     awaited,
   ) => [
@@ -35,8 +39,8 @@ export function keyedReports(
     ...sourceFindings(node, routing),
     ...buildFindings(node, rollout),
     ...editFindings(node),
-    // The report on timers has those that are due.
-    ...strandedTimerFindings(node, [...audit.commands].filter((name) => background.waiting.get(name) !== "missing")),
+    ...strandedTimerFindings(node, [...audit.commands].filter((name) => !isAction(name) && !isDue(name))),
+    ...strandedActionFindings(node, [...audit.commands].filter(isAction)),
     ...unversionedTimerFindings(node, [...audit.unversioned]),
   ];
   const common = callReports(node, calls, deployFindings);

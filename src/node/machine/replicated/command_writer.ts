@@ -100,6 +100,10 @@ export class CommandWriter extends DirectWriter {
     else if (isMaintenance(update) || runsInFullStore(callOf(update), this.limits.rules)) this.#origin = "exempt";
     if (this.#origin === "page") this.#layoutBytesBefore = this.#layoutBytes;
     const { writes = [], result, refusal, code, data } = given ?? this.#run(update, place);
+    // Kept answers alone must not use the reserve of a command that may exceed the quota.
+    const keepsOnlyAnswer = update.idempotencyKey !== undefined &&
+      writes.every(([key]) => key.startsWith(IDEMPOTENCY_PREFIX));
+    if (keepsOnlyAnswer) this.#origin = "command";
     this.#resultGrowth = isLong(result) ? keepResult(this.store, update.session[1], result, revision) : 0;
     this.#answerRows = update.idempotencyKey === undefined || refusal !== undefined
       ? 0

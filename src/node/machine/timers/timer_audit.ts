@@ -23,6 +23,8 @@ const PAUSE_MS = 30_000;
  * @internal
  */
 export class TimerAudit {
+  /** Those of the names in `commands` that belong to actions. */
+  readonly actions = new Set<string>();
   #cursor = TIMER_PREFIX;
   #nextPassAtMs = -Infinity;
   #pauseMs = PAUSE_MS;
@@ -80,6 +82,7 @@ export class TimerAudit {
       // Otherwise a peer may have added the command since, and this file is about to be replaced.
       const isStranded = !isMixed || this.#isFirstPass || this.#foundLast.has(name) || data.blocker?.kind === "newer";
       if (isStranded) this.#found.add(name);
+      if (isStranded && isAction) this.actions.add(name);
     }
     this.#isFirstPass = false;
     if (this.#found.size + this.#doubted.size === 0 && data.blocker?.kind !== "newer") {

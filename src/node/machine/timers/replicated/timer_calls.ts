@@ -91,7 +91,9 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
     throw invalidArgument(
       isAction
         ? `${as} is an action, and a timer can be retried only as a command: name a command, or select only actions`
-        : `${as} is no command of this machine`,
+        : `${as} is no ${
+          timers.some(({ action }) => action) && keys.rules?.hasActionLifecycle ? "action" : "command"
+        } of this machine`,
     );
   }
   let retried = 0;
@@ -101,7 +103,8 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
       // A rename would make a running worker lose its claim, and repeat the side effect.
       if (as === undefined) retried += Number(resume(keys, action, now, options));
       else if (isAction && timer.state !== "running") {
-        renameAction(keys, action, now, fromJson(redirected(keys, timer, as, program)));
+        const current = { ...timer, call: convertedCall(keys, action, program) };
+        renameAction(keys, action, now, fromJson(redirected(keys, current, as, program)));
         retried++;
       }
     } else if (!timer.action && (timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)))) {
@@ -127,6 +130,13 @@ function resume(keys: Keys, action: Action, now: number, { id, state }: Options)
 function deleteFailure(keys: Keys, { id }: Timer): void {
   // Before protocol version 7, a restored result fails as any timer does.
   keys.set(keys.peek(KEPT_PREFIX + id) === null ? FAILED_PREFIX + id : KEPT_PREFIX + id, null);
+}
+
+/** The conversions of an action are listed under its old name, so they must run before it gets another one. */
+function convertedCall(keys: Keys, { call, call: [name] }: Action, { actions, build }: Program): readonly unknown[] {
+  if (!actions!.names.includes(name)) return call;
+  const argument = actions!.open(keys, name, build!.version)(call);
+  return argument === undefined ? [name] : [name, argument];
 }
 
 /** The operator means today's command, so the timer gets today's version. */
