@@ -90,7 +90,7 @@ export class LoadCommand implements ReadOptions, Disposable {
         await deletion?.review(plan, () => isOwnBackup(origin, client, configuration.cluster));
         if (deletion === null && source.lists?.length) warnOfReplacedLists(plan, warn);
         report.actions = machine.work?.actions ?? [];
-        for (const line of describeActions(report.actions, this.given.config)) warn(line);
+        for (const line of describeActions(report.actions, this.given.config, this.given["dry-run"])) warn(line);
         const { writes, counts: { same, expiring } } = plan;
         report.unchanged += same;
         if (isDryRun) {

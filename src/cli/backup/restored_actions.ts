@@ -5,14 +5,18 @@ import { asTyped, quoted } from "../shared/self.ts";
 
 export const HOLD_ACTIONS = { "hold-actions": "let no worker run the file's actions until you release them" } as const;
 
-export function describeActions(actions: readonly ActionCounts[], config: string | undefined): string[] {
+export function describeActions(
+  actions: readonly ActionCounts[],
+  config: string | undefined,
+  isDryRun = false,
+): string[] {
   const [runnable, held] = (["runnable", "held"] as const).map((kind) =>
     actions.filter((counts) => counts[kind] > 0).map((counts) => `${counts[kind]} ${counts.name}`).join(", ")
   );
   const line = (command: string, call: string): string =>
     asTyped(`${commandLine(command, { config })} ${command === "get" ? "--key " : ""}`) +
     quoted(JSON.stringify([call, { state: "held" }]));
-  const lines = held === "" ? [] : [
+  const lines = held === "" ? [] : isDryRun ? [`these actions would be held, so no worker would get them: ${held}`] : [
     `these actions are held, so no worker will get them: ${held}`,
     `to list them: ${line("get", ".timers")}`,
     `to release them: ${line("propose", ".timers.retry")}`,

@@ -69,11 +69,13 @@ export class MachineRestore implements AsyncDisposable {
   /** Returns the items to write instead of the source. Throws a `ReadError` if the cluster cannot hold actions. */
   prepare(source: Items, status: Pick<StatusResult, "rules" | "timeAheadMs">, holdActions: boolean): Items {
     const { rules: { version = 1 } = {}, timeAheadMs = 0 } = status;
-    if (holdActions && !rulesOf(Math.min(version, NEWEST_VERSION)).hasActionLifecycle) {
-      const reason = `--hold-actions needs protocol version 8, and the cluster has ${version}: upgrade all nodes`;
-      throw new ReadError({ outcome: "refused", cause: "refused", reason });
-    }
-    return this.work = restoredWork(source, { now: Date.now() + timeAheadMs, holdActions, warn: this.warn });
+    const isOld = !rulesOf(Math.min(version, NEWEST_VERSION)).hasActionLifecycle;
+    const options = { now: Date.now() + timeAheadMs, holdActions, dropsResultIds: isOld, warn: this.warn };
+    this.work = restoredWork(source, options);
+    if (!isOld || !(holdActions || this.work.actions.some(({ held }) => held > 0))) return this.work;
+    const subject = holdActions ? "--hold-actions needs" : "the file has held actions, which need";
+    const reason = `${subject} protocol version 8, and the cluster has ${version}: upgrade all nodes`;
+    throw new ReadError({ outcome: "refused", cause: "refused", reason });
   }
 
   /**

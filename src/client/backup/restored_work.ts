@@ -18,6 +18,8 @@ export interface WorkOptions {
   /** The time of the cluster that gets the items. */
   readonly now: number;
   readonly holdActions?: boolean | undefined;
+  /** Set before protocol version 8, whose nodes would never delete the rows under `RESULT_PREFIX`. */
+  readonly dropsResultIds?: boolean;
   warn(text: string): void;
 }
 
@@ -41,13 +43,17 @@ export function isRunnable(action: Action | null): boolean {
 }
 
 /** Returns the items with their actions held if that is wanted, and with a wrong clock corrected. */
-export function restoredWork(source: Items, { now, holdActions = false, warn }: WorkOptions): RestoredWork {
+export function restoredWork(source: Items, options: WorkOptions): RestoredWork {
+  const { now, holdActions = false, dropsResultIds = false, warn } = options;
+  const isDropped = ({ key }: Item): boolean => dropsResultIds && key.startsWith(RESULT_PREFIX);
+  let dropsRows = false;
   const clock = new OldClock(now);
   const counts = new Map<string, ActionCounts>();
   const nextRuns: Item[] = [];
   for (const item of source.items()) {
     // The collections come after all timers and actions, and need not be read.
     if (item.key > KEPT_PREFIX && !item.key.startsWith(KEPT_PREFIX)) break;
+    dropsRows ||= isDropped(item);
     if (item.key.startsWith(RECURRING_PREFIX)) nextRuns.push(item);
     const [prefix, id] = splitTimerKey(item.key) ?? [];
     if (id !== undefined) clock.observeTimer(id, prefix !== TIMER_PREFIX);
@@ -71,11 +77,12 @@ export function restoredWork(source: Items, { now, holdActions = false, warn }: 
     );
   }
   const actions = [...counts.values()];
-  const isChanged = clock.leadMs > 0 || (holdActions && actions.length > 0);
+  const isChanged = dropsRows || clock.leadMs > 0 || (holdActions && actions.length > 0);
   if (!isChanged) return { ...source, items: () => source.items(), actions, [Symbol.dispose]() {} };
   // A new time gives a row another place in the order of keys.
   const sorted = new Spool<readonly [key: string, value: string, rest: Omit<Item, "key" | "value">]>();
   for (const item of source.items()) {
+    if (isDropped(item)) continue;
     rewrite(item, clock, holdActions, ({ key, value, ...rest }) => sorted.add([key, value, rest]));
   }
   const items = () => sorted.latest().map(([key, value, rest]) => ({ key, value, ...rest }));
