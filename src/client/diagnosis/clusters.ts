@@ -66,7 +66,7 @@ function causeOf(kept: Cluster, stray: Cluster): Omit<Split, "lines"> | null {
     };
   }
   const later = stray.flatMap(({ troubles }) => troubles).find(isLaterCluster);
-  const text = `the cluster of ${bad} was bootstrapped after that of ${good}, so it is not ready`;
+  const text = `the cluster of ${bad} seems to have been bootstrapped after that of ${good}, so it is not ready`;
   return later?.next === undefined ? null : { text, next: later.next };
 }
 

@@ -13,8 +13,8 @@ import { isEarlierCluster, type StorageIdentity } from "../storage_id.ts";
 
 /** @internal */
 export class Seniority {
-  /** The node of an earlier cluster whose claim this node has accepted last. */
-  #claim: { readonly from: string; readonly atMs: number } | null = null;
+  /** The last claim that this node has accepted, and the cluster to which this node then belonged. */
+  #claim: { readonly from: string; readonly atMs: number; readonly clusterId: string | undefined } | null = null;
 
   constructor(
     private readonly node: Context,
@@ -42,7 +42,7 @@ export class Seniority {
       : senior.admittedAt === this.own.address;
     if (!isLater) return;
     const { yieldsTo } = this.tell();
-    this.#claim = { from, atMs: env.now() };
+    this.#claim = { from, atMs: env.now(), clusterId };
     if (this.tell().yieldsTo !== undefined && yieldsTo === undefined) this.heartbeats.renew();
   }
 
@@ -57,7 +57,9 @@ export class Seniority {
 
   /** Returns the heartbeat field for the members that have not met the claimant. They do not pass it on. */
   tell(): Pick<Hello, "yieldsTo"> {
-    const { env, instanceNumber, settings: { syncIntervalMs } } = this.node;
+    const { env, instanceNumber, settings: { syncIntervalMs }, state } = this.node;
+    // A joining node may since have turned to the claimant's cluster, and must not take that one out of service.
+    if (this.#claim?.clusterId !== state.clusterId) return {};
     // A restore skips at least this far, and shows that the operator wants this cluster.
     if (this.#claim === null || instanceNumber >= FALLBACK_GAP) return {};
     return env.now() - this.#claim.atMs < DIAGNOSTIC_INTERVALS * syncIntervalMs ? { yieldsTo: this.#claim.from } : {};
@@ -70,7 +72,7 @@ export class Seniority {
     if (senior === undefined) return [];
     const text = `node ${name} is not ready, because node ${senior} serves an earlier cluster of the same name`;
     const next =
-      "stop the nodes of the later cluster, rename their state files, which hold the only copy of what was " +
+      "compare their data; then stop the nodes of the later cluster, rename their state files, which hold the only copy of what was " +
       `written to it, and start them with --join; to keep it instead, stop all nodes of the cluster of ${senior}`;
     return [diagnostic("later_cluster", name, text, next)];
   }

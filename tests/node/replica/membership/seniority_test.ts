@@ -63,7 +63,7 @@ Deno.test("the later of two clusters is not ready, and its log and doctor name t
   assertEquals(await ready(cluster), "A");
   assert(cluster.node("A").voter.troubles.some(({ code }) => code === "separate_clusters"));
   const [finding] = findingsOf(reportsOf(cluster), {});
-  assertStringIncludes(finding!.text, "the cluster of B and C was bootstrapped after that of A");
+  assertStringIncludes(finding!.text, "the cluster of B and C seems to have been bootstrapped after that of A");
   assertStringIncludes(finding!.next, "start them with --join");
   const lines: string[] = [];
   new ClusterLog(cluster.node("B"), (change, text) => lines.push(`${change}: ${text}`)).check();
@@ -171,4 +171,23 @@ Deno.test("a recovered node stays ready beside an old majority that goes on", as
   cluster.disks.set("A", encodeState(state, owner));
   start(cluster, "A");
   assertEquals(await ready(cluster), "ABC");
+});
+
+Deno.test("the earlier cluster stays ready while the nodes of the later one join it one by one", async () => {
+  for (const lateMs of [0, 300, 1000]) {
+    const cluster = grown();
+    start(cluster, "A");
+    cluster.wipe("B");
+    // B meets its former peer first, and takes the ID of the later cluster.
+    cluster.crash("A");
+    cluster.start("B", { join: true });
+    cluster.run(lateMs);
+    cluster.start("A");
+    for (let step = 0; step < 150; step++) {
+      cluster.run(100);
+      const codes = cluster.node("A").voter.troubles.map(({ code }) => code);
+      assert(!codes.includes("later_cluster"), `A yields after ${step * 100} ms`);
+    }
+    assertStringIncludes(await ready(cluster), "A");
+  }
 });
