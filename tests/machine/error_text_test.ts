@@ -2,8 +2,11 @@
 import { endAfterError } from "../../src/machine/actions/attempt_end.ts";
 import { collection, defineMachine, Refusal } from "../../src/machine/machine.ts";
 import { MAX_ACTION_ERROR } from "../../src/node/machine/actions/replicated/worker_protocol.ts";
-import { assert, assertEquals } from "../assert.ts";
+import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
+import { systemTest } from "../permissions.ts";
+import { zstdDecompressSync } from "node:zlib";
+import { refusalOf } from "../../src/node/state/machine_errors.ts";
 
 const stored = (thrown: unknown): string => endAfterError(thrown).error!;
 const withCode = (error: Error, code: string): Error => Object.assign(error, { code });
@@ -76,4 +79,9 @@ Deno.test("a failed migration is reported with the causes of its error, once eac
   const [line = ""] = cluster.logged("cannot charge");
   assert(line.includes("cannot charge: AggregateError: card expired"), line);
   assertEquals(line.split("card expired").length, 2);
+});
+
+systemTest("a file name that is too long and a broken Zstd frame are bugs, whose messages stay in the log", () => {
+  const failures = [() => Deno.readFileSync("x".repeat(300)), () => zstdDecompressSync(new Uint8Array(20).fill(1))];
+  for (const fail of failures) assertEquals(refusalOf(assertThrows(fail)).code, "machine_failed");
 });

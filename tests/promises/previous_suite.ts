@@ -309,5 +309,10 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       test: "commands.md matches the output of `deno task generate commands`",
       reason: "the help describes status --saved; the recorded options.json checks every old option",
     },
+    {
+      file: "tests/project/protocol_test.ts",
+      test: "a real node answers every datagram of the example conversation as shown",
+      reason: "its scripted peers claim protocol version 8, so the node upgrades; today's suite has the same test",
+    },
   ],
 };

@@ -2,7 +2,7 @@ import type { ReplyCode } from "../protocol/responses.ts";
 import { attributesOf } from "../state/store/row.ts";
 import { ALL_VALUES, excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { withoutArgument } from "../state/calls.ts";
-import { describeBuiltInError, describeThrown, refusalOf } from "../state/machine_errors.ts";
+import { describeBuiltInError, describeToCaller, refusalOf } from "../state/machine_errors.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../protocol/requests.ts";
 import { valueBytes } from "../state/sizes.ts";
@@ -53,7 +53,7 @@ export function refuseOverBudget(node: ChainView, asker: Asker): void {
 export function refuseUnreadable(node: ChainView, asker: Asker, key: string, error: unknown, isCall = false): void {
   const { code, data, text } = refusalOf(error);
   // A query's argument may be a secret, and the runtime logs its bugs.
-  const [subject, why] = isCall ? [withoutArgument(key), text] : [key, describeThrown(error)];
+  const [subject, why] = isCall ? [withoutArgument(key), text] : [key, describeToCaller(error)];
   const advice = isCall && describeBuiltInError(error) !== null ? `: see the log of node ${node.name}` : "";
   respond(node, asker, {
     result: "refused",

@@ -10,11 +10,13 @@ const BUILT_IN_PROTOTYPES: readonly unknown[] = BUILT_IN.map(({ prototype }) => 
 /** A stack frame in a module of Deno or Node.js. */
 const RUNTIME_FRAME = /[ (](ext|node):\S+$/;
 
-// These three lists decide the results of commands, so they change only with a protocol version.
+// These four lists decide the results of commands, so they change only with a protocol version.
 /** The codes of system calls, zlib and Brotli. Applications use such codes too, but without a negative `errno`. */
 const SYSTEM_CODE = /^(E[A-Z0-9]+|Z_\w+|ERR__\w+)$/;
 /** Codes that only Node.js uses. A general one, such as `ERR_INVALID_STATE`, may be an application's. */
-const MODULE_CODE = /^(ERR_(CRYPTO|FS|OSSL|SQLITE|ZLIB)_\w+|ERR_UNHANDLED_ERROR|MODULE_NOT_FOUND)$/;
+const MODULE_CODE = /^(ERR_(CRYPTO|FS|OSSL|SQLITE|ZLIB)_\w+|ZSTD_error_\w+|ERR_UNHANDLED_ERROR|MODULE_NOT_FOUND)$/;
+/** Deno gives these no `errno`. A general one, such as `EINVAL`, may be an application's. */
+const FILE_CODE = /^E(NAMETOOLONG|LOOP|MFILE|NFILE|NOTEMPTY|ROFS|XDEV|TXTBSY)$/;
 /** The name and code of Deno's errors. If an application throws one of `Deno.errors`, that has no code. */
 const DENO_ERROR =
   /^(NotCapable|BadResource|NotFound ENOENT|AlreadyExists EEXIST|(PermissionDenied|(Is|Not)ADirectory) E[A-Z]+)$/;
@@ -48,14 +50,22 @@ export function describeThrown(error: unknown): string {
   return describeBuiltInError(error) ?? (explain(error, MAX_REASON) || REFUSALS.noReason().text);
 }
 
+/** Like `describeThrown`, but without the errors and objects that it wraps, which a caller must not learn. */
+export function describeToCaller(error: unknown): string {
+  return describeBuiltInError(error, ({ message }) => message) ?? reasonOf(error);
+}
+
 /**
  * Returns the message and innermost source position of an error of the language or runtime; `null` for a deliberate
  * refusal.
  */
-export function describeBuiltInError(error: unknown): string | null {
+export function describeBuiltInError(
+  error: unknown,
+  textOf = (error: Error): string => explain(error, MAX_DESCRIPTION),
+): string | null {
   if (!isBuiltIn(error) && !isFromRuntime(error, rulesOf(NEWEST_VERSION))) return null;
   const place = framesOf(error).find((frame) => !RUNTIME_FRAME.test(frame))?.trim();
-  return `${error.name}: ${explain(error, MAX_DESCRIPTION)}${place === undefined ? "" : ` ${place}`}`;
+  return `${error.name}: ${textOf(error)}${place === undefined ? "" : ` ${place}`}`;
 }
 
 function isBuiltIn(error: unknown): error is Error {
@@ -77,7 +87,8 @@ function isFromRuntime(error: unknown, { ignoresStacks }: Rules): error is Error
   if (hasNativeType) return true;
   if (!ignoresStacks) return RUNTIME_FRAME.test(framesOf(error as Error)[0] ?? "");
   if (typeof code !== "string") return DENO_ERROR.test(name);
-  return (errno < 0 && SYSTEM_CODE.test(code)) || MODULE_CODE.test(code) || DENO_ERROR.test(`${name} ${code}`);
+  return (errno < 0 && SYSTEM_CODE.test(code)) || MODULE_CODE.test(code) || FILE_CODE.test(code) ||
+    DENO_ERROR.test(`${name} ${code}`);
 }
 
 /** Returns the stack frames that have a position, which built-in functions such as `JSON.parse` lack. */

@@ -320,3 +320,21 @@ Deno.test("a restore within a write sets the order of the rows, unless the write
   assertEquals(transact(set("d", ""), { op: "check", key: "e", ifExists: true }).applied, false);
   assertEquals([state.store!.rows.list.map(([key]) => key), state.store!.rows.size], [["b", "a", "c"], 3]);
 });
+
+Deno.test("a read that throws tells its caller the message, but nothing that the error wraps", () => {
+  const cause = { card: "4111" };
+  for (const thrown of [new Error("unreadable", { cause }), new TypeError("unreadable", { cause }), cause]) {
+    class Failing extends Values {
+      override read(key: string): string | null {
+        if (key === "secret") throw thrown;
+        return super.read(key);
+      }
+    }
+    const cluster = new VirtualCluster({ createMachine: () => new Failing() });
+    const answers = cluster.request("A", { operation: "get", requestId: "+r", key: "secret", local: true });
+    assert(cluster.runUntil(() => answers.length > 0));
+    const text = JSON.stringify(answers);
+    assertStringIncludes(text, thrown === cause ? "has refused it" : "unreadable");
+    assert(!text.includes("4111"), text);
+  }
+});
