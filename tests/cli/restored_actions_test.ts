@@ -85,6 +85,19 @@ systemTest("a restore counts the actions that will run, and can hold them until 
     assertThrows(prepare, Error, "needs protocol version 8");
   });
 
+  await t.step("before that version, held actions are refused, and the IDs of results are left out", () => {
+    const prepare = (post: StandalonePost) => {
+      const items = Object.entries(valuesOf(post)).map(([key, value]) => ({ key, value }));
+      const status = { rules: { version: 7, next: 8, lacking: ["B"] } };
+      return [...cluster.restorer().prepare({ count: items.length, items: () => items }, status, false).items()];
+    };
+    assertThrows(() => prepare(reloaded(busyAt(START_MS), true).post), Error, "the file has held actions");
+    const post = new StandalonePost();
+    post.finish(post.begin(), recording("sent"));
+    const resultKeys = (keys: string[]) => keys.filter((key) => key.includes("result")).length;
+    assertEquals([resultKeys(Object.keys(valuesOf(post))), resultKeys(prepare(post).map(({ key }) => key))], [2, 1]);
+  });
+
   await t.step("a restore that was killed without the option gives workers nothing, and goes on with it", async () => {
     const killed = cluster.restorer();
     killed.check({ name: "post", version: 1 }, HEADER);

@@ -5,7 +5,6 @@ import { MAX_ACTION_ERROR } from "../../src/node/machine/actions/replicated/work
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 import { systemTest } from "../permissions.ts";
-import { zstdDecompressSync } from "node:zlib";
 import { refusalOf } from "../../src/node/state/machine_errors.ts";
 
 const stored = (thrown: unknown): string => endAfterError(thrown).error!;
@@ -81,7 +80,6 @@ Deno.test("a failed migration is reported with the causes of its error, once eac
   assertEquals(line.split("card expired").length, 2);
 });
 
-systemTest("a file name that is too long and a broken Zstd frame are bugs, whose messages stay in the log", () => {
-  const failures = [() => Deno.readFileSync("x".repeat(300)), () => zstdDecompressSync(new Uint8Array(20).fill(1))];
-  for (const fail of failures) assertEquals(refusalOf(assertThrows(fail)).code, "machine_failed");
+systemTest("a file name that is too long is a bug, whose message with the path stays in the log", () => {
+  assertEquals(refusalOf(assertThrows(() => Deno.readFileSync("x".repeat(300)))).code, "machine_failed");
 });

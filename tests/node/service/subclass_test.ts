@@ -331,7 +331,13 @@ Deno.test("a read that throws tells its caller the message, but nothing that the
       }
     }
     const cluster = new VirtualCluster({ createMachine: () => new Failing() });
-    const answers = cluster.request("A", { operation: "get", requestId: "+r", key: "secret", local: true });
+    const answers = cluster.request("A", {
+      operation: "get",
+      requestId: "+r",
+      key: "secret",
+      local: true,
+      timeoutMs: 1000,
+    });
     assert(cluster.runUntil(() => answers.length > 0));
     const text = JSON.stringify(answers);
     assertStringIncludes(text, thrown === cause ? "has refused it" : "unreadable");
