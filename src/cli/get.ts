@@ -11,7 +11,7 @@ import { reportFailedRead } from "./shared/requests.ts";
 import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
 import { fromJson } from "../node/state/json.ts";
-import { nextPageCall } from "./shared/pages.ts";
+import { nextPageCall } from "../node/state/calls.ts";
 
 /** How long `--all` may take to look for binary values. */
 const NOTE_MS = 1000;

@@ -11,7 +11,7 @@ import { escapeLine } from "../system/platform/escape.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
 import type { Terminal } from "./shared/terminal.ts";
-import { nextPageCall } from "./shared/pages.ts";
+import { nextPageCall } from "../node/state/calls.ts";
 import { idempotencyOptions } from "../client/calls/writes.ts";
 
 const MEMBERS_WRITE_TIMEOUT_MS = 500;

@@ -1,4 +1,4 @@
-import { nextPageCall } from "../../src/cli/shared/pages.ts";
+import { nextPageCall } from "../../src/node/state/calls.ts";
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
 import { keysOfCalls } from "../../src/server/http/access/calls.ts";

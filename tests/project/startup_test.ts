@@ -14,7 +14,7 @@ const ALLOWED = [
   // Constants and small functions that clients share with nodes.
   /^src\/node\/replica\/ports\.ts$/,
   /^src\/node\/protocol\/(instance_numbers|legacy_wording|requests)\.ts$/,
-  /^src\/node\/state\/(calls|entry|in_flight_map|json|limits|machine_keys|refusals|sizes)\.ts$/,
+  /^src\/node\/state\/(calls|entry|in_flight_map|json|limits|refusals|sizes)\.ts$/,
   /^src\/node\/state\/store\/(digest|key_order|listing|row|steps)\.ts$/,
   /^src\/server\/http\/\w*json\.ts$/,
   /^@std\/(cli\/parse-args|jsonc\/parse|path\/posix\/.+)$/,

@@ -7,8 +7,7 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { valueField } from "../shared/listing.ts";
 import { reportFailedRead } from "../shared/requests.ts";
-import { checkKey, COMMON } from "./shared.ts";
-import { checkRevision } from "./versions.ts";
+import { checkKey, checkRevision, COMMON } from "./shared.ts";
 
 export const history: Command = command({
   name: "kv history",

@@ -5,8 +5,7 @@ import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { reportFailedRead } from "../shared/requests.ts";
-import { checkKey, COMMON, LOCAL } from "./shared.ts";
-import { checkRevision, readVersion } from "./versions.ts";
+import { checkKey, checkRevision, COMMON, LOCAL } from "./shared.ts";
 
 export const get: Command = command({
   name: "kv get",
@@ -30,9 +29,10 @@ export const get: Command = command({
   const options = { ...callOf(given), local: given.local };
   return withClient(terminal, given, async (client, { explained }) => {
     await checkSmallStore(client, { key }, options.timeoutMs);
+    // A plain `kv get` starts faster without the modules for the history.
     const read = revision === null
       ? client.kv.get(key, options)
-      : readVersion(client, key, revision, options.timeoutMs);
+      : import("./versions.ts").then(({ readVersion }) => readVersion(client, key, revision, options.timeoutMs));
     const found = await explained<Awaited<typeof read>>(read);
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const { entry } = found;

@@ -4,8 +4,8 @@ import type { KvEntry } from "../../client/client.ts";
 import { pickContent } from "../../node/state/store/row.ts";
 import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { type Command, command, QUIET } from "../shared/command.ts";
-import { checkKey, COMMON } from "./shared.ts";
-import { checkRevision, readVersion } from "./versions.ts";
+import { checkKey, checkRevision, COMMON } from "./shared.ts";
+import { readVersion } from "./versions.ts";
 import { CONDITIONS, conditionsOf, EXPECT_NONE, withLease, write } from "./writes.ts";
 
 export const rollback: Command = command({

@@ -3,7 +3,7 @@ import type { KvEntry } from "../../client/client.ts";
 import { keyError, MAX_LEASE_MS } from "../../node/state/limits.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { leaseId } from "../../node/wire/store_shapes.ts";
-import { duration } from "../shared/arguments.ts";
+import { duration, integerInRange } from "../shared/arguments.ts";
 import { TIMEOUT } from "../shared/cluster.ts";
 import { CONNECTION, JSON_OUTPUT } from "../shared/command.ts";
 
@@ -35,4 +35,8 @@ export function checkLease(name: string, id: string): string {
 
 export function ttlOf(name: string, time: string): number {
   return duration(name, time, 0.1, MAX_LEASE_MS / 1000);
+}
+
+export function checkRevision(name: string, text: string): number {
+  return integerInRange(name, text, 1, Number.MAX_SAFE_INTEGER);
 }

@@ -1,11 +1,7 @@
 // Finds one earlier value, for `kv get --revision` and `kv rollback`.
 import type { KvEntry, PaxosClient } from "../../client/client.ts";
 import type { ReadFailure } from "../../client/api/outcomes.ts";
-import { integerInRange } from "../shared/arguments.ts";
-
-export function checkRevision(name: string, text: string): number {
-  return integerInRange(name, text, 1, Number.MAX_SAFE_INTEGER);
-}
+import { readHistory } from "../../client/kv/history.ts";
 
 /** Reads the value that a revision wrote, and the current one. */
 export async function readVersion(
@@ -14,8 +10,6 @@ export async function readVersion(
   revision: number,
   timeoutMs: number,
 ): Promise<{ readonly outcome: "value"; readonly entry: KvEntry; readonly current: KvEntry | null } | ReadFailure> {
-  // A plain `kv get` starts faster without this module.
-  const { readHistory } = await import("../../client/kv/history.ts");
   const found = await readHistory(client, key, { limit: 1, after: revision - 1, before: revision + 1, timeoutMs });
   if (found.outcome !== "value") return found;
   const { versions: [entry], current, since } = found;

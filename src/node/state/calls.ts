@@ -2,7 +2,6 @@
 // calls from other writes and reads, and is the only one in which a node or a client takes their text apart.
 import type { Update } from "./entry.ts";
 import { tryParse } from "./json.ts";
-import { MAINTENANCE_KEY } from "./machine_keys.ts";
 
 /** Returns whether a keyed machine takes this update as a command. */
 export function isCommand({ key, steps }: Pick<Update, "key" | "steps">): boolean {
@@ -16,6 +15,9 @@ export function isQuery(key: string): boolean {
 
 /** A `timer` and `maintenance` are commands without a client. An `index` or `migration` is only timed like a call. */
 export type CallKind = "command" | "timer" | "maintenance" | "query" | "migration" | "index";
+
+/** An update with this key in its field `timer` is maintenance. No row has the key. */
+export const MAINTENANCE_KEY = "_machine/.upkeep";
 
 /** The brackets of a list, and the first name with its quotes. */
 const HEAD = /^\s*\[\s*(\[\s*)?("[^"\\]*(?:\\.[^"\\]*)*")/;
@@ -95,6 +97,15 @@ export function callOf(update: Update): Call {
 export function withoutArgument(query: string): string {
   const { json } = new Call("query", query);
   return Array.isArray(json) && typeof json[0] === "string" ? JSON.stringify([json[0]]) : query;
+}
+
+/** Returns the call that continues a built-in call of a keyed machine; `null` if it is complete, or no such call. */
+export function nextPageCall(text: string | null, result: string | null): string | null {
+  const call = new Call("command", text ?? "");
+  if (result === null || call.form !== "reserved" || call.binding !== null || !call.isSingle) return null;
+  const { after } = Object(tryParse(result));
+  const options = call.argument as { after?: unknown } | undefined;
+  return after === undefined || after === options?.after ? null : JSON.stringify([call.name, { ...options, after }]);
 }
 
 /** The `version` for which a call was written, and the version `since` which it has meant the same. */

@@ -7,5 +7,3 @@ export const LAYOUT_KEY = `${MACHINE_PREFIX}.layout`;
 /** The timers' prefixes cannot collide with a collection, because the name of a collection starts with a letter. */
 export const TIMER_PREFIX = `${MACHINE_PREFIX}.timers/`;
 export const FAILED_PREFIX = `${MACHINE_PREFIX}.timers_failed/`;
-/** An update with this key in its field `timer` is maintenance. No row has the key. */
-export const MAINTENANCE_KEY = `${MACHINE_PREFIX}.upkeep`;

@@ -1,4 +1,4 @@
-import { nextPageCall } from "../../../src/cli/shared/pages.ts";
+import { nextPageCall } from "../../../src/node/state/calls.ts";
 import { timerActivity } from "../../../src/node/machine/timers/timer_report.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { start } from "../../cli/backup_cluster.ts";

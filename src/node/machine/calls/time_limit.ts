@@ -1,13 +1,13 @@
 import type { Overlong } from "../../protocol/messages.ts";
 import { overlongSync, type Sync } from "../../protocol/sync.ts";
-import { MAINTENANCE_KEY, TIMER_PREFIX } from "../../state/machine_keys.ts";
+import { type Call, MAINTENANCE_KEY } from "../../state/calls.ts";
+import { TIMER_PREFIX } from "../../state/machine_keys.ts";
 import { type Refusal, RefusalError, REFUSALS } from "../../state/refusals.ts";
 import { setBounded } from "../../replica/bounded_map.ts";
 import type { NodeView } from "../../replica/node_view.ts";
 import { fnv1a } from "../../state/hash.ts";
 import { nameOf } from "./call_names.ts";
 import { INDEXES } from "../../apply/chain_state.ts";
-import type { Call } from "../../state/calls.ts";
 
 /**
  * How long a call that exceeded the limit is refused at first. It may depend on the state, so it is retried with

@@ -3,8 +3,7 @@
 // session.
 import type { Periods } from "./program.ts";
 import type { Update } from "../../state/entry.ts";
-import { MAINTENANCE_KEY } from "../../state/machine_keys.ts";
-import { callOf } from "../../state/calls.ts";
+import { callOf, MAINTENANCE_KEY } from "../../state/calls.ts";
 
 export type MaintenanceCall =
   | readonly [name: ".migrate", version: number]
