@@ -25,13 +25,16 @@ export interface Runtime {
 
   /** Returns whether the update runs the user's code. */
   isCommand(update: Update): boolean;
-  /** Returns whether this node's entry would have only the start of the update. */
+  /** Returns whether this node would truncate the update's long argument when it puts the update in an entry. */
   cuts?(update: Update): boolean;
-  /** Returns why a client's write without a key must not be proposed; `null` if it may. */
+  /** Returns why a client's command must not be proposed; `null` if it may. */
   rejectionOf(update: Update): Rejection | null;
-  /** Asks for an entry while the machine has work of its own. */
+  /** Makes sure that there is an entry to propose while timers or maintenance are due. `complete` adds them. */
   addTo(entry: Entry | null): Entry | null;
-  /** Adds that work, and the outputs of commands, to this node's own entry. An adopted entry must not change. */
+  /**
+   * Adds due timers and maintenance, and the outputs of commands, to this node's own entry. An adopted entry must not
+   * change.
+   */
   complete(entry: Entry, maxBytes: number): Entry;
   /** Call this after each entry, before the next instance begins. */
   applied(entry: Entry, results: readonly UpdateResult[]): void;
@@ -40,13 +43,16 @@ export interface Runtime {
   /** Call this at the start, and whenever the state has changed. */
   review(): void;
   timerFired(name: TimerName): void;
-  /** Returns its fields of the heartbeat to a peer, whose own last heartbeat is `known`. */
+  /** Returns the runtime's fields of a heartbeat to a peer. `known` is the last heartbeat from that peer. */
   tell(known: Hello | null): Partial<Hello>;
   /** Call this after each heartbeat of a peer. */
   hear(peer: string): void;
   /** Handles a peer's report of a slow call. */
   receive(report: SlowCall): void;
-  /** Prepares for a shutdown. Returns whether the peers would be left waiting if this node stopped now. */
+  /**
+   * Prepares for a shutdown. Returns whether the peers would be left waiting for its reservation if this node stopped
+   * now.
+   */
   leave(): boolean;
 }
 
@@ -58,7 +64,7 @@ export interface Rejection {
   readonly cause: "busy" | "refused" | "unsupported";
   readonly text: string;
   readonly code?: ReplyCode;
-  /** Whether it may be due only to this node's not having received its cluster's state yet. */
+  /** Whether the only cause may be that this node has not received its cluster's state yet. */
   readonly needsState?: boolean;
 }
 
@@ -68,23 +74,23 @@ export interface Rejection {
  * @internal
  */
 export interface Pacing {
-  /** Until when calls have last kept the node from handling messages. */
+  /** The end of the latest period in which running calls kept the node from handling messages. */
   readonly busyUntilMs: number;
-  /** Whether the next entry must wait until the host has had a turn. */
+  /** Whether the next entry must wait until the host's event loop has had a turn. */
   readonly holdsEntries: boolean;
-  /** Call this during an exchange, such as a Paxos round. */
+  /** Call this during an exchange of messages, such as a Paxos round, so that slow queries do not delay it. */
   expectMessages(withinMs?: number): void;
   /** Call this when a write is refused because it has waited for too long. */
   awaitRetry(): void;
 }
 
 /**
- * Says where calls can run while the members have different files.
+ * Says where calls can run while the members have different files of the machine's code, as during a deploy.
  *
  * @internal
  */
 export interface Routing {
-  /** Whether any peer differs. */
+  /** Whether `differsFrom` holds for any peer. */
   readonly isMixed: boolean;
   /** Returns whether the peer may be able to run other calls than this node. */
   differsFrom(peer: string): boolean;
@@ -114,20 +120,20 @@ export interface Reports {
   activity(isVisible: (type: CallType, name: string) => boolean, hasQuorum: boolean): Activity | null;
   /** Explains why the machine rules out a quota; `null` if it does not. */
   quotaObstacle(): string | null;
-  /** Returns the slow call since the last time, if it explains a pause of this length. */
+  /** Returns and forgets the name of the latest slow call, if slow calls explain a pause of this length. */
   takeCauseOf(pausedMs: number): string | null;
 }
 
 /** @internal */
 export interface QueryService {
   /**
-   * Runs a query in its turn, and returns `false` at once if the key is no query. `respond` gets `null` if the node has
-   * no time for it.
+   * Runs a query when the scheduler allows it, or returns `false` at once if the key is not a query. `respond` gets
+   * `null` if the node has no time for it.
    */
   ask(asker: Asker, key: string, deadlineMs: number, respond: (run: QueryRun | null) => void): boolean;
-  /** Call this at the end of each batch of inputs. Its queries wait until then. */
+  /** Call this at the end of each batch of inputs. The queries in a batch do not start before this call. */
   afterInputs(): void;
-  /** Returns whether the key is a query, and all members can wait for its changes. */
+  /** Returns whether the key is a query, and the cluster's protocol version lets clients watch it. */
   canWatch(key: string): boolean;
   /** Absent if no query can ever be watched. */
   readonly live?: {
@@ -149,7 +155,8 @@ export interface QueryRun {
 }
 
 /**
- * Without a run, the client must read the query: this node has no room for it, or cannot tell which answer is right.
+ * What wakes a watcher. With `no_room`, this node cannot hold the live query, and with `unsure`, it cannot tell which
+ * answer is right. In both cases, the client must get the answer with an ordinary read.
  *
  * @internal
  */

@@ -19,7 +19,8 @@ export interface RuntimeNode extends Context {
 }
 
 /**
- * The same node while a keyed version is active. `KeyedRuntime` is used only then, so its parts need not check.
+ * The same node while a keyed version is active. `KeyedRuntime` is used only then, so its parts need not check that
+ * these fields are set.
  *
  * @internal
  */

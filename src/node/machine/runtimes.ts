@@ -11,15 +11,15 @@ import { Scheduler } from "./calls/scheduler.ts";
 
 export type { RuntimeNode };
 
-/** The classes that planted bugs replace. */
+/** The classes that tests replace with faulty subclasses, to check that those planted bugs are caught. */
 export const RUNTIME_CLASSES = { Scheduler, Execution, Rollout };
 
 /**
- * Returns a function that selects the runtime for the active version of the machine. Ask for each use: an upgrade or a
- * snapshot can change the kind, and a subclass replaces `node.state` after the parts are built.
+ * Returns a function that selects the runtime for the active version of the machine. Do not cache the runtime: an
+ * upgrade or a snapshot can change the kind, and a subclass replaces `node.state` after the parts are built.
  */
 export function runtimeSelector(node: RuntimeNode, classes: typeof RUNTIME_CLASSES, room: Room): () => Runtime {
-  // The original, because a replacement may have no more than `addTo`.
+  // Keep the original `ClusterTime`: a subclass may replace `node.time` later with an object that has only `addTo`.
   const { time } = node;
   let calls: CallParts | undefined;
   let classic: Runtime | undefined;

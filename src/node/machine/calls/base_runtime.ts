@@ -84,7 +84,10 @@ export abstract class BaseRuntime<Node extends RuntimeNode> {
     if (name === "machine timer" || name === "reservation" || name === "sync") this.review();
   }
 
-  /** Even an older version tells how long its file keeps answers, because the active one may lag. */
+  /**
+   * Reports how long this node's file keeps answers under idempotency keys. `OlderRuntime` reports it too, because the
+   * active version of the machine may be older than the one in the file.
+   */
   tell(_known: Hello | null): Partial<Hello> {
     const { idempotencyTtlMs } = this.node.state.runner;
     return idempotencyTtlMs > 0 ? { idempotencyTtlMs } : {};

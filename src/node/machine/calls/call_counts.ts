@@ -12,7 +12,7 @@ const FIELDS = [...OUTCOMES, "runs", "run_ms"] as const;
 
 /**
  * Counts the calls of a machine from `defineMachine` since the node has started. Only declared names get a tally, so
- * callers cannot add any.
+ * callers cannot grow the maps by sending unknown names.
  *
  * @internal
  */

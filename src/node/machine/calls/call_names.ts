@@ -4,7 +4,9 @@ import { builtInOf } from "../replicated/built_ins.ts";
 
 const MAX_LENGTH = 100;
 
-/** Returns a hash of the call's first name, for which its argument is not parsed. Use it only to group calls. */
+/**
+ * Returns a hash of the call's first name, which normally needs no parsing of the argument. Use it only to group calls.
+ */
 export function nameHashOf(call: Call): number {
   return fnv1a(subjectOf(call) === null ? call.name.slice(0, MAX_LENGTH) : nameOf(call));
 }
@@ -20,7 +22,10 @@ export function shortName(name: string): string {
   return name.slice(0, MAX_LENGTH).toWellFormed();
 }
 
-/** A claim runs the conversions of one action. If those are slow or crash, other actions must not take the blame. */
+/**
+ * Returns the name of the action in a call of `.actions.claim`. A claim runs the user's conversions for that one
+ * action. If those are slow or crash, the claims of other actions must not be suspended too.
+ */
 function subjectOf(call: Call): string | null {
   const name: unknown = builtInOf(call)?.runsPerName && Object(call.argument).name;
   return typeof name === "string" ? name : null;

@@ -7,7 +7,7 @@ import type { Reports } from "../runtime.ts";
 /** Maximum number of suspended calls in a status, which must fit in a datagram. */
 const MAX_SUSPENDED = 8;
 
-/** Returns the reports that all users' machines have. `ownFindings` adds those of one kind. */
+/** Returns the reports that all users' machines have. `ownFindings` adds the findings of one kind of machine. */
 export function callReports(
   { name: self, options }: NodeView,
   { scheduler: { counts, usage }, timeLimit }: CallParts,

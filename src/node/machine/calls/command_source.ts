@@ -4,12 +4,12 @@ import type { Refusal } from "../../state/refusals.ts";
 
 /** What `Execution` needs to know about a kind of machine. */
 export interface CommandSource {
-  /** Returns the machine's own updates for an entry with this time, size limit and number of other updates. */
+  /** Returns the due timers and maintenance for an entry with this time, size limit and number of other updates. */
   due(now: number, maxBytes: number, others: number): readonly Update[];
   /** Returns why this node's file must not run a command now. */
   refusalOf(update: Update): Refusal | null;
   speculate(entry: Entry, limitMs: number): Speculation;
-  /** Undoes a speculation that has changed the machine itself. Call it when one has ended or was interrupted. */
+  /** Undoes a speculation that has changed the machine itself. Call it when a run has ended or was interrupted. */
   revert?(): void;
 }
 

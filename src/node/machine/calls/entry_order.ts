@@ -12,11 +12,13 @@ import type { Scheduler } from "./scheduler.ts";
  * @internal
  */
 export class EntryOrder {
-  /** Plain writes go first after an entry with a call. If they always did, large ones could starve the calls. */
+  /**
+   * Plain writes go first only after an entry with a command. If they always did, large writes could starve commands.
+   */
   #writesGoFirst = true;
   /** How many updates this node has last arranged in this instance. */
   #arranged = 0;
-  /** Whether updates compete for a place. Until they do, they keep their order of arrival. */
+  /** Whether updates compete for a place in an entry. Until they do, they keep their order of arrival. */
   #isContended = false;
 
   constructor(
@@ -41,7 +43,8 @@ export class EntryOrder {
     this.#writesGoFirst = calls.length > 0;
     for (const { update } of calls) this.scheduler.endTurn(callOf(update));
     const last = calls.at(-1)?.update;
-    // An entry is filled from the front of the queue, where one token's backlog would hide the others.
+    // An entry is filled from the front of the queue. If the queue exceeds one entry, the backlog of one token could
+    // keep the updates of other tokens out of it.
     const mayHideOthers = last?.token !== undefined && proposals.bytes > sizes.entry;
     const wasHeavy = last !== undefined && this.scheduler.yields(callOf(last));
     this.#isContended = results.length < this.#arranged || wasHeavy || mayHideOthers;

@@ -27,11 +27,14 @@ type Outcome = Pick<CommandRun, "updates" | "outputs"> & { readonly tookMs: numb
 /** Whether the entry goes on after an update. */
 type Next = "continue" | "end";
 
-/** Runs the updates of one entry until that or the slice is full, or the next one must wait. The rest stay pending. */
+/**
+ * Runs the updates of one entry until the entry is full, the scheduler's time slice is used up, or the next update must
+ * wait. The remaining updates stay pending.
+ */
 export class EntryRun {
   #done: (readonly [Update, Output | null])[] = [];
   #started: (readonly [Update, startMs: number])[] = [];
-  /** Stays set if the time limit interrupts it. */
+  /** The command that is running. It stays set if the time limit interrupts that command. */
   #running: Update | undefined;
   #reserves = false;
   #bytes = 0;
@@ -42,11 +45,12 @@ export class EntryRun {
   run(): Outcome {
     const { isCommand, node: { options, state: { runner } }, timeLimit } = this.parts;
     const { entry, source } = this.job;
-    // No command starts after the slice, so one timeout can cover the entry, and still give each command its limit.
+    // No command starts later than `SLICE_MS` into the run, so a single timeout for the whole entry still gives each
+    // command its full time limit.
     const limitMs = runner.policyOf()!.timeLimitMs + SLICE_MS;
     options.callGuard?.announce("command", entry.updates!.filter(isCommand).map(({ value }) => value ?? ""), limitMs);
     const tookMs = timeLimit.run(limitMs, (elapsedMs) => {
-      // After a pause of the host, this is the second attempt.
+      // `TimeLimit.run` calls this function again if the host was paused, so discard the first attempt.
       if (this.#running !== undefined || this.#done.length > 0) source.revert?.();
       [this.#done, this.#started, this.#running] = [[], [], undefined];
       this.#bytes = this.#usedMs = 0;
@@ -60,7 +64,8 @@ export class EntryRun {
   #take(update: Update, speculation: Speculation, elapsedMs: () => number): Next {
     const { isCommand, node: { instanceNumber, state: { sessions } } } = this.parts;
     const isNew = update.timer !== undefined || sessions.resultOf(update, instanceNumber) === null;
-    // A repeat needs no code, so it is answered even if its command is suspended, or a migration is running.
+    // A repeated idempotency key gets the stored answer without running the user's code, so it is answered even if its
+    // command is suspended, or a migration is running.
     const kept = isNew ? speculation.screen?.(update) ?? null : null;
     const output = kept === null && isNew && isCommand(update)
       ? this.#postpone(update, speculation) ?? this.#refuse(update) ?? this.#call(update, speculation, elapsedMs)
@@ -71,7 +76,7 @@ export class EntryRun {
     this.#bytes += updateBytes(update) + bytes;
     this.#usedMs = elapsedMs();
     const isFull = this.#bytes >= this.job.maxBytes || this.#usedMs >= SLICE_MS;
-    // Later commands would be wasted after a restore.
+    // A restore replaces the rows on which later commands of this entry would run, so their outputs would be discarded.
     return isFull || update.restores || speculation.endsAfter?.(update, output, bytes) ? "end" : "continue";
   }
 
@@ -89,7 +94,8 @@ export class EntryRun {
     const refusal = this.#refusalOf(update);
     if (refusal === null) return null;
     if (update.timer === undefined) return refusedOutput(refusal);
-    // The next timer may end the process too, before this refusal is chosen.
+    // This timer may be refused because it has crashed the process. The next timer could crash it too, before this
+    // refusal is chosen, so the entry ends here.
     this.#done.push([update, refusedOutput(refusal)]);
     return "end";
   }
@@ -116,7 +122,10 @@ export class EntryRun {
     return output ?? "continue";
   }
 
-  /** A reservation serves only the account of the entry's first call, whose answer must not wait for another's. */
+  /**
+   * Returns whether the command needs a reservation that it does not have. This node's reservation covers only the
+   * scheduler account of the entry's first call, whose answer must not wait for a slow call of another account.
+   */
   #lacksReservation(update: Update, first: Update = update): boolean {
     const { reservation, scheduler } = this.parts;
     return reservation.isNeededFor(update) &&
@@ -144,7 +153,9 @@ export class EntryRun {
   }
 
   /**
-   * Only the last command of an entry can be large. An entry that cannot be sent or saved would be adopted for ever.
+   * Refuses an output that cannot be saved, or truncates the argument of a command that is too large to send.
+   * Otherwise, proposers would keep adopting an entry that can never be chosen. Only the last command needs this check,
+   * because a large one ends its entry.
    */
   #fitToEntry(update: Update, output: Output | null): readonly [Update, Output | null] {
     const bytes = outputBytes(output);

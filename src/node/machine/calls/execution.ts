@@ -3,8 +3,8 @@
 // does.
 //
 // A node is silent while a command runs, so the peers may decide its instance without it, again and again. It therefore
-// sends them a slow command with its output. They propose that before any other command, and run it only if another one
-// has changed the state.
+// sends them a slow command with its output. They propose that output before any other command, and run the slow
+// command again only if another command has changed the state.
 //
 // States of the remembered run (`#last`):
 // - None: the next entry's commands are run.
@@ -36,7 +36,7 @@ import { assertComplete, assertCurrent, assertNoEffect } from "./invariants.ts";
 import { cutLongArguments } from "./long_arguments.ts";
 import { UpgradeOutput } from "../older/upgrade_output.ts";
 
-/** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
+/** How long a slow command keeps its priority, besides the time to run it again. Long enough for an election. */
 const PRIORITY_MS = 10_000;
 
 /**
@@ -49,8 +49,8 @@ export class Execution implements RunParts {
   readonly reservation: Reservation;
   readonly #order: EntryOrder;
   /**
-   * This node's latest run, or a peer's slow one. `untilMs` is the end of its priority; only a slow one outlives its
-   * instance.
+   * This node's latest run, or a peer's slow one. `untilMs` is the end of its priority. Only a slow run is kept beyond
+   * its instance.
    */
   #last: CommandRun & { readonly untilMs: number; readonly clusterId: string | undefined } | null = null;
   readonly #upgrade = new UpgradeOutput(this, (instanceNumber) => this.isUnchangedSince(instanceNumber));
@@ -65,7 +65,7 @@ export class Execution implements RunParts {
     this.reservation = new Reservation(node, this.isCommand);
   }
 
-  /** Adds the outputs to this node's own entry, whose protocol version must carry them. */
+  /** Adds the outputs to this node's own entry, whose protocol version must support outputs. */
   complete(entry: Entry, maxBytes: number, source: CommandSource): Entry {
     const { state, state: { runner } } = this.node;
     const now = Math.max(entry.now ?? 0, state.now);
@@ -119,9 +119,10 @@ export class Execution implements RunParts {
     const { tookMs, reserves, ...done } = assertNoEffect(state, () => new EntryRun(this, job).run());
     const run = { instanceNumber, now, ...done };
     assertComplete(this.node, run);
-    // Earlier protocol versions do not keep `changedIn`, so no later instance could use this run.
+    // Earlier protocol versions do not record when the state last changed (`CHANGED_IN`), so a later instance could not
+    // tell whether this run is still valid.
     if (!state.rules.carriesOutputs || run.updates.length === 0) return { ...run, reserves };
-    // Sharing a large output takes time too.
+    // Sending a large output to the peers takes time too, so the threshold for sharing a run grows with its size.
     const isSlow = tookMs >= SLOW_MS + Math.floor(outputBytes(run.outputs.at(-1)!) / USUAL_BYTES_PER_MS);
     const shared = isSlow ? this.#forLaterInstances(run) : null;
     this.#rememberRun(shared ?? run, shared !== null);
@@ -156,7 +157,8 @@ export class Execution implements RunParts {
   /** Call this after each entry. */
   applied(entry: Entry, results: readonly UpdateResult[]): void {
     const last = this.#priorityRun?.updates.at(-1);
-    // The state does not show every result: a timer may wait for room, and a session may stay unknown.
+    // `#priorityRun` cannot always tell from the state that the run's last update was chosen: a timer that lacks room
+    // keeps its row, and a session may stay unknown. The entry's results are therefore checked too.
     const isLast = ({ update }: UpdateResult) => update.timer === last!.timer && update.session[1] === last!.session[1];
     if (last === undefined || results.some(isLast)) this.#last = null;
     this.#upgrade.applied(entry);

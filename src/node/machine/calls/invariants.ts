@@ -12,7 +12,10 @@ export function assertCurrent({ instanceNumber, state }: Context, ranIn: number)
   invariant(isCurrent, "an output is proposed only for the state on which its command ran");
 }
 
-/** Calls `run`, in which the user's code may be interrupted. Only a chosen entry may change the state. */
+/**
+ * Calls `run`, and asserts that it has not changed the replicated state, even if the user's code was interrupted. Only
+ * a chosen entry may change that state.
+ */
 export function assertNoEffect<T>(state: ChainState, run: () => T): T {
   const { checkpoints } = state[OLDER_KINDS];
   const marks = (): unknown[] => [state.runner.version, checkpoints.checkpoint, state.store?.contents.digest.sum];

@@ -8,13 +8,16 @@ import { ReadIndex } from "./read_index.ts";
 import type { Context } from "../../replica/context.ts";
 import type { QueryRunner } from "./query_runner.ts";
 
-/** The changes within this time after a round of runs share the next one. */
+/** Minimum time between two rounds of query runs, so that the changes within it cause only one run of each query. */
 const COALESCE_MS = 25;
 /** How often a query runs if it has read the time, or has failed. */
 const REVIEW_MS = 1000;
 /** How long a query is kept without watchers, so that their next requests need no run. */
 const LINGER_MS = 5000;
-/** No further query is admitted at this weight. The admitted ones may grow to twice as much. */
+/**
+ * No further query is admitted once the total weight (estimated bytes) reaches this. The total may still grow to twice
+ * as much before a query is dropped.
+ */
 export const MAX_LIVE_WEIGHT = 32_000_000;
 /** Roughly the bytes that a key or a range takes in the index, besides its text. */
 const READ_WEIGHT = 250;
@@ -79,7 +82,7 @@ export class LiveQueries {
     const unseen = this.#unseen;
     this.#unseen = instanceNumber;
     if (this.isEmpty) return;
-    // Only the reads of a keyed machine are known.
+    // Only a keyed machine records what a query has read. With any other, every query may be affected.
     if (store === null || runner.program === null) return this.invalidateAll();
     if (runner.version !== this.#version || store.history.from(instanceNumber) > unseen) return this.invalidateAll();
     for (const [[, changes]] of store.history.since(unseen)) {
@@ -135,7 +138,7 @@ export class LiveQueries {
     return query;
   }
 
-  /** Call this for an entry of an index too. */
+  /** Invalidates the queries that have read this key. Call it for each changed row, and each changed index entry. */
   changed(key: string): void {
     if (this.isEmpty) return;
     // The header changes with a new version or a restore. The layout also changes with each page of a migration, which
@@ -154,7 +157,7 @@ export class LiveQueries {
     if (query.watchers.size > 0) this.#runSoon(query);
   }
 
-  /** The timer keeps the run out of the step that answers the command. */
+  /** Runs the query from a timer, so that it does not delay the answer to the command that has invalidated it. */
   #runSoon(query: LiveQuery): void {
     if (query.isScheduled) return;
     const { env, out } = this.node;
@@ -191,7 +194,8 @@ export class LiveQueries {
     if (current === null || current.hash === seen.hash) return null;
     const { ranAt, hasReadTime } = current;
     if (supersedes(ranAt, seen.ranAt, hasReadTime)) return current;
-    // Unless this node lags, the client's answer comes from other code or another clock, which may be gone by now.
+    // The answers differ, but this node's is not the later one. If this node lags, the watcher waits for it to catch
+    // up. If not, the client's answer came from a node with other code or another clock, and may be obsolete.
     return isBehind([this.node.instanceNumber, hasReadTime ? ranAt[1] : Infinity], seen.ranAt) ? null : "unsure";
   }
 

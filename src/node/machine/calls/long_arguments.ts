@@ -11,18 +11,19 @@ export function withoutLongArgument(update: Update, output: Output): readonly [U
   return [{ ...update, value: excerptOf(update.value ?? "") }, { ...output, isCut: true }];
 }
 
-/** Replicas do read the text of timers and built-in commands. */
+/** Returns whether the argument may be truncated. Timers and built-in commands stay whole: replicas read their text. */
 export function mayCut({ state: { rules, runner } }: NodeView, update: Update): boolean {
   return rules.carriesOutputs === true && runner.policyOf()?.cutsLongArguments === true && isCommand(update) &&
     (update.value?.length ?? 0) > SMALL_BYTES && update.timer === undefined && !looksBuiltIn(callOf(update));
 }
 
-/** The run itself stays whole, because a slow command may have to run again. */
+/** Returns copies with truncated arguments. `run` is not changed, because a slow command may have to run again. */
 export function cutLongArguments(node: NodeView, run: CommandRun): Pick<CommandRun, "updates" | "outputs"> {
   const updates = [...run.updates];
   const outputs = [...run.outputs];
   run.outputs.forEach((output, at) => {
-    // Whoever answers the client looks up an unknown name in its own file.
+    // A call with an unknown name stays whole, because the node that answers the client parses it, and looks the name
+    // up in its own file.
     if (output === null || output.code === "unknown_name" || !mayCut(node, updates[at]!)) return;
     [updates[at], outputs[at]] = withoutLongArgument(updates[at]!, output);
   });

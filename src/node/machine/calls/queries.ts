@@ -10,7 +10,7 @@ import { Call } from "../../state/calls.ts";
 
 /** Maximum number of a token's requests that wait for their turn. */
 const MAX_WAITING = 4096;
-/** A request may wait this long whatever its timeout, which a local read need not have. */
+/** Minimum time that a request may wait for its turn. A local read may have no timeout of its own. */
 const MIN_WAIT_MS = 1000;
 /** How long after a slow query the node may still get copies of its requests. */
 const DUPLICATES_WITHIN_MS = 5000;
@@ -24,8 +24,8 @@ interface Waiter {
 }
 
 /**
- * Holds the requests for queries. One comes here once the state is current enough for it, so any later state is too,
- * and equal queries that wait together share one run.
+ * Holds the requests for queries. A request arrives here once the node's state is recent enough to answer it. Any later
+ * state is recent enough too, so equal queries that wait together can share one run.
  *
  * @internal
  */
@@ -44,7 +44,7 @@ export class Queries {
   ask(asker: Asker, text: string, deadlineMs: number, respond: Waiter["respond"]): void {
     const { address, requestId, token } = asker;
     const { env, state, state: { clusterId } } = this.node;
-    // The `read` of a class has no time limit, so it takes no turns.
+    // The `read` of a class has no time limit, so it bypasses the scheduler.
     if (state.runner.policyOf() === null) return respond(this.#read(text));
     const id = requestId.replace(TCP_ID_SUFFIX, "");
     for (const [ids, known] of this.#answers) {
@@ -81,7 +81,8 @@ export class Queries {
   }
 
   #keep(text: string, run: QueryRun, waiters: readonly Waiter[]): void {
-    // A script without `OPEN_ID` may use one ID for all its requests.
+    // A script whose IDs lack the prefix `OPEN_ID` may use one ID for all its requests. Its next request would look
+    // like a copy, and get a stale answer.
     const ids = new Set(waiters.map(({ id }) => id).filter((id) => id.startsWith(OPEN_ID)));
     const untilMs = this.node.env.now() + run.tookMs + DUPLICATES_WITHIN_MS;
     setBounded(this.#answers, ids, { text, run, untilMs }, MAX_ANSWERS);

@@ -9,16 +9,19 @@ import { setBounded } from "../../replica/bounded_map.ts";
 import { InFlightMap } from "../../state/in_flight_map.ts";
 import type { ParsedQuery } from "../replicated/read_set.ts";
 
-/** All are announced, so this bounds the work that is wasted if the first is slow, and the suspects after a crash. */
+/**
+ * Maximum number of queries in a turn. All of them are announced to the `CallGuard` before the first runs, so this
+ * bounds the work that is wasted if the first is slow, and the number of calls that are suspected after a crash.
+ */
 const MAX_PER_TURN = 64;
 /** How often the bugs of one query are logged. Its callers could otherwise fill the disk. */
 const LOG_INTERVAL_MS = 10_000;
 const MAX_LOGGED_NAMES = 1000;
 
 export interface QueryJob extends ParsedQuery {
-  /** Asked when its turn has come. */
+  /** Called when the query's turn has come. The query runs only if this returns `true`. */
   readonly isWanted: () => boolean;
-  /** Gets `null` if it was no longer wanted. */
+  /** Gets `null` if the query was no longer wanted. */
   readonly done: (run: QueryRun | null) => void;
 }
 
@@ -33,7 +36,7 @@ export class QueryRunner {
   readonly #byAccount = new InFlightMap<string, Set<QueryJob>>();
   /** The first query of each account that the scheduler does not know yet. */
   readonly #unscheduled: Call[] = [];
-  /** The batch of the outbox that gets no further inputs. */
+  /** The latest batch of the outbox for which `afterInputs` has been called. */
   #endedBatch = -1;
   readonly #quietUntilMs = new Map<string, number>();
 
@@ -49,7 +52,8 @@ export class QueryRunner {
     if (jobs !== undefined) return void jobs.add(job);
     this.#byAccount.set(account, new Set([job]));
     this.#unscheduled.push(job.call);
-    // The proposal that follows the inputs can still release a read.
+    // The node proposes after it has called `afterInputs`, and that can unblock a waiting read. No further call of
+    // `afterInputs` would schedule that read's query in this batch.
     if (this.#endedBatch === this.node.out.batch) this.afterInputs();
   }
 

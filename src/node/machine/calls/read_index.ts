@@ -2,12 +2,15 @@ import type { KeyRange, ReadSet } from "../replicated/read_set.ts";
 import { Groups } from "../../state/store/groups.ts";
 import { isBefore } from "../../state/store/key_order.ts";
 
-/** Finds the readers that a write concerns, without visiting the others. */
+/** Finds the readers that have read a given key, alone or in a range, without visiting the others. */
 export class ReadIndex<Reader> {
   readonly #reads = new Map<Reader, ReadSet>();
   readonly #byKey = new Groups<Reader>();
   readonly #byRange = new Map<KeyRange, Reader>();
-  /** Ranges by the prefix that all their keys share, and first by its length: a write costs one lookup per length. */
+  /**
+   * Ranges, grouped by the length of the prefix that all their keys share, and then by that prefix. Finding the ranges
+   * of a key costs one lookup per length.
+   */
   readonly #ranges = new Map<number, Groups<KeyRange>>();
 
   /** The reader must not be in the index. */

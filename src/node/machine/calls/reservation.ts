@@ -18,17 +18,17 @@ const QUICK_CALLS = 10;
 /** A call is quick if it takes less than this. */
 const QUICK_MS = 500;
 /**
- * Before this instance, a cluster without a master makes no reservations, so that a newcomer sees one instance per
- * command.
+ * Before this instance, a cluster without a master makes no reservations for clients' commands. A reservation takes an
+ * instance of its own, and a new user should see one instance per command.
  */
 const FIRST_INSTANCES = 20;
-/** Covers the time to run the command and to share its output, beyond the limit. */
+/** How long peers wait beyond the time limit, for the reserving node to run its command and to share the output. */
 const GRACE_MS = 500;
 /** How long a node may take to begin its reserved command, on top of a few retransmission timeouts. */
 const START_TIMEOUT_MS = 200;
 /** How often a node that holds commands back asks whether it has missed the end of the reservation. */
 const CHECK_INTERVAL_MS = 200;
-/** After a slow reserved call, its successors pause for this share of its time. */
+/** After a slow reserved call, timers and further calls of the same command pause for this share of its time. */
 const PAUSE_SHARE = 1 / 20;
 const MAX_NAMES = 1000;
 
@@ -65,9 +65,10 @@ export class Reservation {
     if (this.#isLeaving || peers.length === 0 || !rules.carriesOutputs) return false;
     if (update.timer === undefined && runner.policyOf()!.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS) return false;
     if (this.#quickCallsOf(nameHashOf(callOf(update))) >= QUICK_CALLS) return false;
-    // Every node has the timer, and would run it too.
+    // Every node has the timer's row, so without a reservation a peer would run the same timer too.
     if (update.timer !== undefined) return true;
-    // Even in an idle cluster, a master's successor would run the client's retry, and so lose its own lease.
+    // A master reserves from the first instance on. If it loses its lease during a slow command, its successor would
+    // run the client's retry, even in an otherwise idle cluster, and would lose the lease in the same way.
     return instanceNumber >= FIRST_INSTANCES || this.node.leaseStatus().mode === "master";
   }
 
@@ -75,7 +76,8 @@ export class Reservation {
   ran(update: Update, tookMs: number): void {
     const name = nameHashOf(callOf(update));
     if (this.#isOwn) this.#ownMs = tookMs;
-    // Whoever takes over from this node would start the same timer at once, before any client has found it.
+    // A timer counts as slow as soon as a peer could take over. Without a reservation, that peer would start the same
+    // timer at once, before any client has reached the peer.
     const isSlow = tookMs >= (update.timer === undefined ? QUICK_MS : SLOW_MS);
     const count = isSlow ? 0 : this.#quickCallsOf(name) + 1;
     if (count <= QUICK_CALLS) setBounded(this.#quickCalls, name, count, MAX_NAMES);
@@ -105,8 +107,8 @@ export class Reservation {
   }
 
   /**
-   * Holds back the timers and the token's further calls of a slow command. The commands that have waited at other nodes
-   * would otherwise lose the race against its next reservation, every time.
+   * After a slow command, briefly holds back all timers, and further calls of that command with the same token. The
+   * commands that have waited at other nodes would otherwise always lose the race against the next reservation.
    */
   #pauseAfter(last: Update, tookMs: number): void {
     if (tookMs < SLOW_MS || tookMs < SLOW_MS + this.node.resendMs) return;
@@ -117,7 +119,8 @@ export class Reservation {
   }
 
   /**
-   * A node that holds its commands back proposes nothing, so no reply would tell it that it has missed the next entry.
+   * Sends this node's position to the peers while it holds commands back. It proposes nothing meanwhile, so no reply
+   * would otherwise tell it that it has missed the entry that ends the reservation.
    */
   check(): void {
     const { instanceNumber, out, peers, proposals } = this.node;
@@ -135,8 +138,8 @@ export class Reservation {
   }
 
   /**
-   * Call this when the timer expires, and after a snapshot. This node may have lost its command meanwhile, as to
-   * another leader.
+   * Call this when the timer `reservation` expires, and after a snapshot. If the reservation is this node's own, the
+   * peers are told to stop waiting: its command may no longer be pending here, as when it has gone to another leader.
    */
   expire(): void {
     const { instanceNumber, state: { now } } = this.node;
@@ -146,7 +149,7 @@ export class Reservation {
     this.end();
   }
 
-  /** Call this when a peer reports a run. */
+  /** Stops holding commands back. Call this when a peer reports a run. */
   end(): void {
     if (this.node.proposals[HOLDS] === null) return;
     this.node.proposals[HOLDS] = null;

@@ -24,13 +24,11 @@ import { invariant } from "../../../paxos/chain/invariant.ts";
 export const SLICE_MS = 20;
 /** The pause between slices. It lets the host deliver what has arrived meanwhile. */
 const GAP_MS = 1;
-/** A heavy query that is alone pauses for this share of its time, in which other work can show up. */
+/** Even if no other work is waiting, a heavy query pauses for this share of its time, so that such work can arrive. */
 const IDLE_SHARE = 1 / 20;
 /** How often yielding queries check whether the other work has ended. */
 const RECHECK_MS = 5;
-/**
- * Once the cluster decides again, heavy accounts yield for at most this long, so that their clients do not time out.
- */
+/** After an entry is chosen, heavy accounts yield for at most this long, so that their clients do not time out. */
 const MAX_YIELD_MS = 250;
 /** A client that was told to retry after a second has done so within this time. */
 const RETRY_MS = 1500;
@@ -42,7 +40,7 @@ type Turn = () => boolean;
 interface Account {
   /** The number of its last turn. The lowest goes next. */
   turn: number;
-  /** Its last slice, and how much of that it has used. */
+  /** The last slice in which the account has run a call, and the time that it has used in that slice. */
   slice: number;
   usedMs: number;
 }
@@ -60,7 +58,7 @@ export class Scheduler implements Pacing {
   readonly #waiting = new Map<string, Turn>();
   readonly #lanes = { queries: { yieldUntilMs: -Infinity }, entries: { yieldUntilMs: -Infinity } };
   #turns = 0;
-  /** A slice is the user code in one batch of the outbox, because nothing leaves the node before that ends. */
+  /** A slice is the user code in one batch of the outbox, because no message leaves the node before the batch ends. */
   #slice = { batch: -1, usedMs: 0 };
   /** Set from a full slice until the host has had its turn. */
   #isInGap = false;
@@ -124,14 +122,15 @@ export class Scheduler implements Pacing {
     }
     if (this.#slice.batch !== batch) this.#slice = { batch, usedMs: 0 };
     this.#slice.usedMs += tookMs;
-    // No call may follow a suspect in its turn of the host's event loop.
+    // A call that is suspected of an earlier crash ends the slice. No other call may follow it in the same turn of the
+    // host's event loop, so that another crash can be attributed to it.
     const isOnTrial = options.callGuard?.isOnTrial ?? false;
     if (!isLast || (this.#slice.usedMs < SLICE_MS && !isOnTrial)) return;
     this.busyUntilMs = env.now() + this.#slice.usedMs;
     if (this.#isHeavy(id)) this.#laneOf(call).yieldUntilMs = this.busyUntilMs + account.usedMs;
     if (call.kind === "query") this.expectMessages((1 + IDLE_SHARE) * this.#slice.usedMs);
     this.#holdsEntries ||= peers.length === 0 && (call.kind !== "query" || isOnTrial);
-    // Entries can follow each other more closely than that, and must not keep postponing the queries.
+    // Entries can follow each other within `GAP_MS`, so restarting the timer each time would starve the queries.
     if (!this.#isInGap) this.node.out.setTimer("next slice", GAP_MS);
     this.#isInGap = true;
   }
@@ -141,22 +140,23 @@ export class Scheduler implements Pacing {
     return this.#holdsEntries;
   }
 
-  /** Gives turns to the account of a query until it has none left. The first is usually at once. */
+  /** Gives turns to the account of a query until it has none left. The first turn usually starts at once. */
   schedule(query: Call, turn: Turn): void {
     const id = this.accountOf(query);
-    // Before a heavy query, the host sends what is due. That tells a new client that this node is up.
+    // A heavy query waits for the next slice, so that the host first sends its pending messages. Those tell a new
+    // client that this node is up.
     if (!this.#isHeavy(id) && !this.#repeat(turn)) return;
     if (!this.#isInGap && this.#waiting.size === 0) this.node.out.setTimer("next slice", GAP_MS);
     this.#waiting.set(id, turn);
   }
 
-  /** Returns whether the slice has ended before the account's queries. */
+  /** Gives turns to one account until the slice is full. Returns whether the account has queries left. */
   #repeat(turn: Turn): boolean {
     while (!this.#isInGap) if (!turn()) return false;
     return true;
   }
 
-  /** Call this when the timer expires. */
+  /** Call this when the timer `next slice` expires. */
   nextSlice(): void {
     if (this.node.options.callGuard?.isOnTrial) return this.node.out.setTimer("next slice", GAP_MS);
     this.#slice.usedMs = 0;
@@ -165,7 +165,8 @@ export class Scheduler implements Pacing {
     this.#holdsEntries = false;
     this.#isInGap = false;
     if (this.#waiting.size === 0) return;
-    // Requests that arrived during the slice may still be on their way through the host, so one gap proves no idleness.
+    // Requests that arrived during the slice may still be on their way through the host, so a single gap without other
+    // work does not show that the node is idle.
     const skipsHeavy = this.#isYielding(this.#lanes.queries) &&
       (endsGap || this.#hasOtherWork || [...this.#waiting.keys()].some((id) => !this.#isHeavy(id)));
     for (const [id, turn] of this.#waiting) {
@@ -181,21 +182,21 @@ export class Scheduler implements Pacing {
    * Call this during an exchange, such as a Paxos round. Each of its messages would otherwise wait for a whole query.
    */
   expectMessages(withinMs?: number): void {
-    // Only a heavy query waits for messages.
+    // Only heavy queries yield to expected messages, and no query has been heavy so far.
     if (this.#lanes.queries.yieldUntilMs === -Infinity) return;
     this.#expectsUntilMs = Math.max(this.#expectsUntilMs, this.node.env.now() + (withinMs ?? this.node.resendMs));
   }
 
   /**
-   * Call this when a write is refused because it has waited for too long. It is then waiting at its client, and another
-   * slow call would have the retry refused too.
+   * Call this when a write is refused because it has waited for too long. Its client will retry, and another slow call
+   * meanwhile would get the retry refused too.
    */
   awaitRetry(): void {
     this.#awaitsRetryUntilMs = this.node.env.now() + RETRY_MS;
     this.expectMessages(RETRY_MS);
   }
 
-  /** Whether the timers must wait for such a retry. */
+  /** Whether the timers are heavy, and must therefore wait for a client's retry (see `awaitRetry`). */
   get holdsTimers(): boolean {
     return this.node.env.now() < this.#awaitsRetryUntilMs && this.#isHeavy("timer");
   }
@@ -209,7 +210,7 @@ export class Scheduler implements Pacing {
 
   get #hasOtherWork(): boolean {
     const { node } = this;
-    // A master's followers always have an entry to propose: a lease of their own.
+    // A master's followers always have an entry to propose, a lease of their own, which does not count as work.
     return node.env.now() < this.#expectsUntilMs ||
       (node.otherMaster === null && node.isDecisionNeeded);
   }
@@ -232,7 +233,7 @@ export class Scheduler implements Pacing {
   }
 }
 
-/** Calls come in runs with one name, and a map must hash each new string. */
+/** Consecutive calls often have the same name. Reusing their account ID saves the maps from hashing a new string. */
 let lastNamed: Readonly<{ kind: string; token: string; hash: number; id: string }> | undefined;
 
 function namedAccount(call: Call): string {

@@ -10,8 +10,8 @@ import { nameOf } from "./call_names.ts";
 import { INDEXES } from "../../apply/chain_state.ts";
 
 /**
- * How long a call that exceeded the limit is refused at first. It may depend on the state, so it is retried with
- * exponential backoff.
+ * How long a call that exceeded the limit is refused at first. Its running time may depend on the state, so it is
+ * allowed again later, with exponential backoff.
  */
 const MIN_REFUSED_MS = 60_000;
 const MAX_REFUSED_MS = 3_600_000;
@@ -37,7 +37,7 @@ export class TimeLimit {
   readonly #overlong = new Map<string, Readonly<{ text: string; untilMs: number; forMs: number }>>();
   readonly #strikes = new Map<string, Readonly<{ count: number; atMs: number }>>();
 
-  /** The latest slow call, and the time of all since the last check, for the host's report of the pause. */
+  /** The latest slow call, and the total time of slow calls since `takeCauseOf`, for the host's report of a pause. */
   #slow: { readonly name: string; readonly tookMs: number } | null = null;
 
   constructor(private readonly node: NodeView) {}
@@ -61,19 +61,20 @@ export class TimeLimit {
   }
 
   /**
-   * Runs queries under one timeout and one announcement, which cost more than most queries. Returns the outcomes of
-   * the first, and of those that could start within `sliceMs`.
+   * Runs queries under one timeout and one announcement to the `CallGuard`, which cost more than most queries. Returns
+   * the outcomes of the first query, and of the following ones that could start within `sliceMs`.
    */
   queries(calls: readonly Call[], read: (position: number) => string | null, sliceMs: number): QueryOutcome[] {
     const { options: { callGuard }, state: { runner } } = this.node;
     const known = this.knownRefusal(calls[0]!);
     if (known !== null) return [{ answer: throwing(new RefusalError(known)), tookMs: 0 }];
     const limitMs = this.#limitMs + (calls.length > 1 ? sliceMs : 0);
-    // Commands that run on every node have no limit, and may follow in the same turn of the event loop.
+    // The announced limit applies for the rest of this turn of the event loop. With `everyNode`, commands may follow in
+    // the same turn, and they have no time limit.
     callGuard?.announce("query", calls.map(({ text }) => text), runner.policyOf()!.everyNode ? Infinity : limitMs);
     const started: { readonly atMs: number; answer?: QueryOutcome["answer"] }[] = [{ atMs: 0 }];
     const totalMs = this.run(limitMs, (elapsedMs) => {
-      // After a pause of the host, this is the second attempt.
+      // `run` calls this function again if the host was paused, so discard the first attempt.
       started.length = 1;
       for (let position = 0;; position++) {
         callGuard?.starts("query", calls[position]!.text);
@@ -98,7 +99,7 @@ export class TimeLimit {
     this.#slow = { name: titleOf(call), tookMs: tookMs + (this.#slow?.tookMs ?? 0) };
   }
 
-  /** Returns the slow call since the last time, if it explains a pause of this length. */
+  /** Returns and forgets the name of the latest slow call, if slow calls explain a pause of this length. */
   takeCauseOf(pausedMs: number): string | null {
     const slow = this.#slow;
     this.#slow = null;
@@ -114,7 +115,10 @@ export class TimeLimit {
     return this.isSuspended(call) ? { code: "overlong", text: this.#suspension(titleOf(call)) } : null;
   }
 
-  /** A stream of overlong calls with different arguments would leave the nodes no time for anything else. */
+  /**
+   * Returns whether all calls with this name are refused. If only identical calls were, a stream of overlong calls with
+   * different arguments would leave the nodes no time for anything else.
+   */
   isSuspended(call: Call): boolean {
     if (this.node.options.callGuard?.isSuspended(kindOf(call), call.text)) return true;
     return this.#strikes.size > 0 && this.suspended.includes(titleOf(call));
@@ -133,23 +137,25 @@ export class TimeLimit {
   }
 
   /**
-   * Returns the reason for a call that was just stopped. Its client may be asking the peers by now, so they are told
-   * too.
+   * Returns the refusal of a call that the time limit has just interrupted. Its client may be asking the peers by now,
+   * so they are told too.
    */
   refuse(call: Call, timer?: string): Refusal {
     const index = this.node.state[INDEXES]?.takeInterrupted();
-    // The call is not to blame for the items that others have written.
+    // The call was interrupted while it was bringing an index up to date with items that other calls have written, so
+    // the timeout does not count against it.
     if (index) return REFUSALS.unavailable(`the index ${index.name} is behind: try again later, and see paxos status`);
     const name = titleOf(call);
     const isRetry = timer !== undefined && this.#overlong.has(timer);
-    // With an ID of its own, a timer's second try counts towards a suspension too.
+    // `remember` ignores an ID that is still refused, so a timer's second try needs a new ID to count as a strike.
     const id = isRetry ? `${timer} again` : timer ?? this.#idOf(call);
     const overlong = { id, name, text: REFUSALS.overlong(name, this.#limitMs).text };
     // Add the limit, because the node's clock was frozen during the call.
     this.remember(overlong, this.node.env.now() + this.#limitMs);
     tellPeers(this.node, overlongSync(this.node.instanceNumber, overlong));
-    // A short pause, or one of a whole VM, looks like a slow call, and no client repeats a timer. So it waits for one
-    // more try. Running it again at once would outlast its reservation, and the peers would start it too.
+    // A short pause of the process, or a pause of the whole VM, looks like a slow call, and a timer has no client that
+    // would retry it. The timer is therefore deferred for one more try. Running it again at once would outlast its
+    // reservation, and the peers would start it too.
     const isDeferred = !isRetry && id.startsWith(TIMER_PREFIX) && this.node.state.rules.hasBuiltIns &&
       !this.isSuspended(call);
     return { code: isDeferred ? "unavailable" : "overlong", text: overlong.text };
@@ -157,7 +163,8 @@ export class TimeLimit {
 
   /** Logs an overlong call, and refuses it for a while. */
   remember({ id, name, text }: Overlong, nowMs: number = this.node.env.now()): void {
-    // These are never suspended. `Rollout` and `Maintenance` log the failure, and decide when to try again.
+    // Maintenance is never suspended. `MigrationFailures` and `Maintenance` log the failure, and decide when to try
+    // again.
     if (id === MAINTENANCE_KEY) return;
     const known = this.#overlong.get(id);
     const last = this.#strikes.get(name);

@@ -6,9 +6,12 @@ import { nameOf } from "./call_names.ts";
 import { builtInOf } from "../replicated/built_ins.ts";
 
 const WINDOW_MS = 10_000;
-/** The share of a window from which it is reported. Heavy calls beside other work get about half of it. */
+/**
+ * The node is reported as busy once calls take this share of a window. The scheduler gives heavy calls only about half
+ * of the time while other work is waiting, so the threshold must be below that.
+ */
 const BUSY_SHARE = 1 / 3;
-/** Longer than the usual interval between two scrapes of the metrics. */
+/** How long a busy window stays reported. Longer than the usual interval between two scrapes of the metrics. */
 const RETENTION_MS = 60_000;
 const MAX_ACCOUNTS = 100;
 

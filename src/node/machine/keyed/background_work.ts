@@ -21,13 +21,15 @@ import { builtInOf } from "../replicated/built_ins.ts";
 
 const MAX_PER_ENTRY = 256;
 /**
- * The limit beside clients, unless those have even more updates in the entry. They wait for whole entries, and applying
- * a quick timer takes longer than running it, which a slice does not count.
+ * Maximum number of background updates in an entry while clients are active, unless the clients have even more updates
+ * in it. A client waits for the whole entry. The time slice does not bound that wait, because it counts only running a
+ * timer, and applying a quick timer takes longer than running it.
  */
 const MAX_BESIDE_CLIENTS = 64;
 const PAGES = {
   /**
-   * It should end by size. A slower retry of a failed switch could otherwise stop short of the item, and take effect.
+   * The first page runs with the switch to the new version, and has ample time so that its size ends it. If time ended
+   * it, a slower retry of a failed switch could stop before the item that has failed, and the switch would take effect.
    */
   first: { ms: 250, writes: Infinity },
   besideClients: { ms: 3, writes: 256 },
@@ -38,13 +40,13 @@ const CLIENTS_WITHIN_MS = 1000;
 /** How much of a timer's command is logged, in characters. */
 const MAX_LOGGED = 200;
 /**
- * Unless it is the leader, each member proposes a timer this much later than the one before it in the list, so that
- * they do not duel.
+ * Unless it is the leader, each member proposes a due timer this much later than the previous member in the list, so
+ * that their proposals do not compete.
  */
 const TURN_MS = 50;
 /**
- * How long a new master leaves its clients to find it. A timer that outlasts the lease causes an election each time,
- * and would otherwise start again before any of them has arrived.
+ * How long a new master delays timers, so that clients can find it. A timer that outlasts the lease causes an election
+ * each time, and would otherwise start again before any client has reached the new master.
  */
 const AFTER_ELECTION_MS = 300;
 const LOG_INTERVAL_MS = 60_000;
@@ -59,15 +61,20 @@ export class BackgroundWork {
   readonly #queue: TimerQueue;
   /** The cluster time of the next timer. */
   #nextAt = Infinity;
-  /** Until then, the timers are left to the peer that has run the last ones. */
+  /** Until this time, the timers are left to the peer that has run the last ones. */
   #leftUntilMs = -Infinity;
-  /** When this node first won an election since a timer last ran. Later ones must not keep postponing the timers. */
+  /**
+   * When this node first won an election since a timer last ran. Later elections must not keep postponing the timers.
+   */
   #electedAtMs: number | null = -Infinity;
   #clientSeenAtMs = -Infinity;
   /** A page of a migration or an expiry can fill an entry, and so can timers, so they take turns at going first. */
   #pageGoesFirst = true;
   #loggedAtMs = -Infinity;
-  /** One call of a worker adds a batch of due timers, which the limit beside clients would let pile up. */
+  /**
+   * Whether the last entry had a worker's results. One such call adds a batch of due timers, which would pile up if
+   * `MAX_BESIDE_CLIENTS` applied to the next entry.
+   */
   #followsResults = false;
 
   constructor(
@@ -97,7 +104,8 @@ export class BackgroundWork {
     const isAwaited = this.rollout.blocker !== null || this.node.state[DATA_VERSION].layout.steps.some(isExclusive);
     const later = this.#hasClients && !isAwaited ? PAGES.besideClients : PAGES.alone;
     const { ms, writes } = this.rollout.work === "switch" ? PAGES.first : later;
-    // On a slow link, commands would wait for a large page. The size of the first must not depend on the network.
+    // On a slow link, commands would wait for a large page. The size of the first page must not depend on the network,
+    // so that a retry of a failed switch covers the same items.
     const bytes = this.rollout.work === "switch" ? 0 : this.node[PARTS].links?.entryBytes ?? 0;
     return { ms: Math.min(ms, timeLimitMs / 4), writes: this.node.sizes.pageWrites ?? writes, bytes };
   }
@@ -115,7 +123,10 @@ export class BackgroundWork {
     return rules.carriesOutputs === true && store !== null && !state[DEFERS_COMMANDS];
   }
 
-  /** If a timer found an index unavailable here, every node would set it aside. */
+  /**
+   * Timers wait for this node's indexes too. If a timer found an index unavailable here, its refusal would be chosen,
+   * and every node would defer that timer.
+   */
   get #runsTimers(): boolean {
     return this.rollout.blocker === null && !this.rollout.awaitsIndexes &&
       !isClosedBy(this.node.state[DATA_VERSION].layout.steps, TIMERS);
@@ -143,7 +154,7 @@ export class BackgroundWork {
     const now = this.time.forQuery;
     const [next] = this.#work(now);
     if (next === undefined && !this.#runsTimers) return void (this.#nextAt = Infinity);
-    // The members' turns count from when a timer can run, which may be long after its time.
+    // The members' delays (`TURN_MS`) count from when a timer can first run, which may be long after it was due.
     this.#nextAt = next === undefined ? Math.max(queue.searchAt, now) : Math.min(this.#nextAt, now);
     const waitMs = next === undefined ? this.#nextAt - now : this.#waitMs();
     const isTurn = next !== undefined && waitMs <= 0;
@@ -171,7 +182,8 @@ export class BackgroundWork {
   }
 
   /**
-   * Asks for an entry with updates while work is due. That joins it later, so that no follower forwards it.
+   * Makes sure that there is an entry with `updates` while work is due. The work itself is added only when the entry is
+   * completed, so that a follower does not forward it to the leader.
    */
   addTo(entry: Entry | null): Entry | null {
     if (entry?.updates !== undefined || this.#waitMs() > 0) return entry;
@@ -214,7 +226,10 @@ export class BackgroundWork {
     if (hasWork && paxos.learner.chosenId?.node !== name) this.leaveToPeer();
   }
 
-  /** Call this when a peer is at work. With overdue timers, every member's turn would otherwise have come. */
+  /**
+   * Call this when a peer is running timers or a slow command. If timers are overdue, the delay (`TURN_MS`) of every
+   * member has passed, and all would otherwise propose them at once.
+   */
   leaveToPeer(): void {
     this.#leftUntilMs = this.node.env.now() + this.#turnMs;
   }

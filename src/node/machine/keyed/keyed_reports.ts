@@ -30,7 +30,7 @@ export function keyedReports(
   audit: TimerAudit,
 ): Reports {
   const isAction = (name: string): boolean => audit.actions.has(name);
-  // The report on timers already has those that are due.
+  // `timerReport` already lists the missing commands whose timers are due, so the findings leave them out.
   const isDue = (name: string): boolean => background.waiting.get(name) === "missing";
   const deployFindings: Reports["findings"] = (
     awaited,

@@ -66,7 +66,8 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
     if (update.idempotencyKey === undefined) {
       return builtInOf(callOf(update)) ? { cause: "unsupported", text: NO_BUILT_INS, needsState: true } : null;
     }
-    // A new node or cluster is about to get that version, and clients wait for what is unavailable.
+    // A node without a store is new, or its cluster is, and is about to get protocol version 6. The code `unavailable`
+    // makes clients retry until then.
     if (store === null) return { cause: "busy", text: NO_IDEMPOTENCY, code: "unavailable" };
     return { cause: "unsupported", text: NO_IDEMPOTENCY };
   }
@@ -110,7 +111,8 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
 
   hear(peer: string): void {
     this.routing.heard(peer);
-    // This heartbeat may have completed the majority.
+    // Each step of a deploy checked here depends on the members' heartbeats, and this heartbeat may be the last one
+    // that it was waiting for.
     if (this.rollout.work === "switch" || this.rollout.storedIndexes.isDue || handOverUpdate(this.node) !== null) {
       this.node.out.setTimer("machine timer", 0);
     }

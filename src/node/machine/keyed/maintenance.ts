@@ -15,13 +15,14 @@ import type { KeyedNode } from "../runtime_node.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 import { handOverUpdate } from "../deploys/builds.ts";
 
-/** The pause after a refusal, so that a lasting one does not fill the chain. */
+/** The pause after maintenance was refused, so that a persistent failure does not fill the chain with retries. */
 const RETRY_MS = 5000;
-/** Looking at the recurrences and the kept answers after every entry would slow down commands. */
+/** How often recurrences and expired answers are checked. Checking after every entry would slow down commands. */
 const COMPARE_INTERVAL_MS = 100;
 /**
  * How long a node leaves expired answers to the proposer of the last entry, in units of `syncIntervalMs`. No timer
- * marks an expiry, so it might otherwise notice it first, and take the lead.
+ * fires when an answer expires, so a follower might otherwise notice the expiry first, and take over the leadership by
+ * proposing it.
  */
 const FOLLOWER_DELAY_INTERVALS = 3;
 /** How much of a timer's command is logged, in characters. */
@@ -48,8 +49,9 @@ export class Maintenance {
   }
 
   /**
-   * The longest that any member's file declares, or 0. Any proposer can keep answers, so the first node of a deploy can
-   * rely on its keys, and so can the last node of a rollback.
+   * The longest time for keeping answers that any member's file declares, or 0. Every proposer uses this maximum, so
+   * idempotency keys work as soon as the first node of a deploy declares a time, and until the last node of a rollback
+   * stops declaring one.
    */
   get idempotencyTtlMs(): number {
     const { heartbeats, peers, state: { runner } } = this.node;
@@ -89,7 +91,10 @@ export class Maintenance {
       : null;
   }
 
-  /** Without this condition, nodes with different files would keep undoing each other's recurrences. */
+  /**
+   * Whether a quorum declares the same recurrences as this node. Without this condition, nodes with different files
+   * would keep undoing each other's recurrences.
+   */
   get #isDeclaredByQuorum(): boolean {
     const { recurring } = this.tell();
     return this.node.state.members.hasQuorum((name) => {
@@ -98,7 +103,10 @@ export class Maintenance {
     });
   }
 
-  /** Logs the timers of an entry that have failed. One that lacks room still has its row. */
+  /**
+   * Logs the timers of an entry that have failed. A timer that still has its row was only deferred, as for lack of
+   * room, and is not logged here.
+   */
   applied(results: readonly UpdateResult[]): void {
     const { env, name, out, paxos, state: { rules, store } } = this.node;
     this.#hasProposedLast = paxos.learner.chosenId?.node === name;

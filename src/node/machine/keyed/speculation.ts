@@ -48,12 +48,16 @@ export class KeyedSpeculation implements Speculation {
     this.#freeBytes = shortage ? 0 : Math.max(quota - state.store!.bytes, 0);
   }
 
-  /** Commands stay pending until the switch, which may let them run. */
+  /** If this entry switches the data's version, other commands stay pending: the switch may let them run. */
   postpones(update: Update): boolean {
     return this.#switches && !isMigration(update);
   }
 
-  /** Later commands would be wasted if the store refuses these writes, or if this page opens the machine. */
+  /**
+   * Ends the entry if the store may refuse these writes, because later commands would have run on writes that never
+   * take effect. Also ends it after a migration's page that may remove the blocker, for which later commands of this
+   * entry would still be refused.
+   */
   endsAfter(update: Update, output: Output | null, bytes: number): boolean {
     if (output?.writes?.some(([, value]) => value !== null)) this.#freeBytes -= bytes;
     const mayOpen = isMigration(update) && this.rollout.blocker !== null;
@@ -83,7 +87,8 @@ export class KeyedSpeculation implements Speculation {
       );
     } catch (error) {
       const refusal = runner.refusalFor(error, rules);
-      // A timer's error is stored for an operator. A caller must not learn what an error wraps.
+      // Only a timer's refusal gets the full description of the error, because it is stored for an operator. A client
+      // must not learn the causes that an error wraps.
       const isExplained = timer !== undefined && refusal.code === "machine";
       output = refusedOutput(isExplained ? { ...refusal, text: describeThrown(error) } : refusal);
     }
@@ -98,7 +103,7 @@ export class KeyedSpeculation implements Speculation {
     return output;
   }
 
-  /** C12 in safety.md. Built-in calls are exempt, because they repair what keeps a migration from going on. */
+  /** Asserts C12 of safety.md. Built-in calls are exempt, because they are the means to repair a halted migration. */
   #assertVersion(update: Update): void {
     const data = this.state[DATA_VERSION];
     if (isMigration(update)) invariant(dueWork(data) !== null, "a build migrates only data that needs its steps");
