@@ -1,7 +1,7 @@
 import { Random } from "../../../src/machine/random.ts";
-import { bind, Call, unbind, withoutArgument } from "../../../src/node/state/calls.ts";
+import { bind, Call, callOf, MAINTENANCE_KEY, unbind, withoutArgument } from "../../../src/node/state/calls.ts";
 import { refusesBindings } from "../../../src/node/state/rules.ts";
-import { assertEquals } from "../../assert.ts";
+import { assert, assertEquals } from "../../assert.ts";
 
 const PIECES = ["]", "]@", "]@1", "@", "-", "0", "2", "2-3", '"', "\\", "\n", " ", "[", "😀"];
 const VERSIONS = [1, 2, 10, 999, Number.MAX_SAFE_INTEGER];
@@ -42,4 +42,37 @@ Deno.test("errors and metrics name a bound call without its argument", () => {
 
 Deno.test("only the protocol versions 2 to 6 refuse bindings", () => {
   assertEquals([1, 2, 3, 4, 5, 6, 7, 8, 1000].filter(refusesBindings), [2, 3, 4, 5, 6]);
+});
+
+Deno.test("a call has the name and form that parsing all of its text would give", () => {
+  const random = new Random(2);
+  const space = () => random.pick(["", "", " ", "\n\t"]);
+  for (let turn = 0; turn < 3000; turn++) {
+    const name = Array.from({ length: random.below(6) }, () => random.pick([...PIECES, ".", "add"])).join("");
+    const argument = random.pick<unknown>([1, name, [name], { [name]: null }]);
+    const single = `[${space()}${JSON.stringify(name)}${space()},${JSON.stringify(argument)}]`;
+    const isList = random.chance(0.3);
+    const call = new Call("command", space() + (isList ? `[${space()}${single},["other"]]` : single));
+    assertEquals([call.name, call.argument, call.isSingle], [name, argument, !isList]);
+    assertEquals(call.names, isList ? [name, "other"] : [name]);
+    assertEquals(call.form, isList ? "list" : name.startsWith(".") ? "reserved" : "single");
+  }
+});
+
+Deno.test("any text makes a call with at least one name", () => {
+  const random = new Random(3);
+  const pieces = [...PIECES, '["', '"]', ",", "[]", "null", '{"toString":1}', "\\u12"];
+  for (let turn = 0; turn < 10_000; turn++) {
+    const call = new Call("query", Array.from({ length: random.below(8) }, () => random.pick(pieces)).join(""));
+    assertEquals(new Set([call.name, ...call.names].map((name) => typeof name)), new Set(["string"]), call.text);
+    assert(call.names.length > 0 && (!call.isSingle || call.names[0] === call.name), call.text);
+  }
+});
+
+Deno.test("an update is parsed once, and keeps its token and idempotency key", () => {
+  const update = { value: '["add",{"a":1}]@2', session: [0, "s", 1], token: "t", idempotencyKey: "k" } as const;
+  const { kind, token, idempotencyKey, binding, argument } = callOf(update);
+  assertEquals([kind, token, idempotencyKey, binding?.version], ["command", "t", "k", 2]);
+  assert(callOf(update).argument === argument);
+  assertEquals([MAINTENANCE_KEY, "t"].map((timer) => callOf({ ...update, timer }).kind), ["maintenance", "timer"]);
 });
