@@ -14,7 +14,6 @@ import { UsageError } from "../../system/platform/errors.ts";
 import { platform } from "../../system/platform/platform.ts";
 import { keyError, MAX_COMMAND_BYTES, MAX_SHORT_KEY_UNITS, tooLarge } from "../../node/state/limits.ts";
 import { type Connection, EXIT, nodeOf } from "./command.ts";
-import { OtherNodes } from "./other_nodes.ts";
 import { refuseSeveral, timeoutMs } from "./arguments.ts";
 import { asTyped } from "./self.ts";
 import type { Terminal } from "./terminal.ts";
@@ -72,7 +71,9 @@ export async function withClient<T>(
     }
     const explained = <T>(outcome: Promise<T>) => explainWait(client, configuration, terminal, outcome);
     // With --json, scripts may parse the last line of standard error.
-    using others = client.nodes.includes(node) && !json ? new OtherNodes(client, node) : null;
+    using others = client.nodes.includes(node) && !json
+      ? new (await import("./other_nodes.ts")).OtherNodes(client, node)
+      : null;
     const result = await use(client, { configuration, explained });
     if (result === EXIT.unknown && others?.suggestion) terminal.note(escapeForTerminal(others.suggestion));
     return result;
