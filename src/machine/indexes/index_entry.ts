@@ -1,6 +1,6 @@
-// An entry of an index is "/", the index key, the item's ID, "!" and, if the item's key is a list, its length. That
-// tells apart two items whose entries differ only in where the index key ends. The folder `stored` relies on this
-// format.
+// An entry of an index is "/", the index key, the item's ID, "!" and, if the item's key is a list, its length. The
+// length tells apart two items whose entries differ only in where the index key ends. The folder `stored` relies on
+// this format.
 import { fromJson } from "../../node/state/json.ts";
 import type { Key } from "../keyed/definition.ts";
 import { decodeKey, encodeIndexPart, encodeKey, type PartEncoder } from "../keyed/key_encoding.ts";

@@ -71,8 +71,9 @@ function keyLengthAt(reader: IndexReader, prefix: string): number {
 }
 
 /**
- * Returns the length at the end of the entry with these parts, which may have been deleted. A cursor does not say where
- * its index key ends, so this takes that from a neighbour. Without one, the length makes no difference.
+ * Returns the suffix with the key's length for the entry with these parts, which may have been deleted. A cursor does
+ * not say where its index key ends, so this is inferred from an entry that starts with the same parts. If there is no
+ * such entry, the suffix does not affect the scan.
  */
 function lengthSuffixAt(reader: IndexReader, parts: string): string {
   const start = `${parts}!`;

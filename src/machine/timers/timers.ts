@@ -17,7 +17,8 @@ const padded = (number: number, digits: number): string => String(number).padSta
 
 /**
  * Returns the timers as one call sees them. Their IDs sort by time, and then in the order in which they were scheduled.
- * `versionOf` returns the version of a new timer's call, and the record that says whether it must be stated.
+ * `versionOf` returns the version of a new timer's call, and the deploy record, which says whether the timer's row must
+ * state that version.
  */
 export function timersOf(
   keys: Keys,
@@ -81,7 +82,7 @@ export function timerCall(name: string, argument: unknown, commands: readonly st
   try {
     parseCommands({ value }, commands, false);
   } catch (error) {
-    // The machine has written this call, not its client.
+    // The machine's code has built this call, so the error is the machine's, and not the client's.
     throw machineFailure((error as Error).message);
   }
   if (utf8Bytes(value) <= MAX_TIMER_BYTES) return withVersion(value, argument !== undefined, version);

@@ -49,7 +49,7 @@ export class StoredIndexPage extends Page {
     }
     const visit = super.visitorOf(step);
     if (declared.length === 0 || steps.some(closesMachine)) return visit;
-    // The conversion may have been corrected since the index was computed.
+    // The entries were computed from the converted item in advance, but the conversion may have been corrected since.
     return (id, text, isFirst) => indexes.refresh(id, remaining.converted(id, visit(id, text, isFirst) as string));
   }
 

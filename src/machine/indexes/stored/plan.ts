@@ -22,9 +22,10 @@ export function collectionOf(index: string): string {
 /** Returns the layout with which a build takes over the data of an older version. */
 export function switched(layout: Layout, from: number, build: Build): Layout {
   const { version, indexes } = build;
-  // Stored indexes are filled only after a `walk`, so that closes the whole machine.
+  // Stored indexes are filled only after a `walk`, so `uses` is removed, and the `walk` closes the whole machine.
   const added = stepsAhead(NO_LAYOUT, from, build).map(({ uses: _, ...step }) => step);
-  // A version without any visible change can only be meant for a change in a function that an index calls.
+  // If a new version changes no step and no index's text, its purpose must be a change in a function that an index
+  // calls, so all indexes are rebuilt.
   const rebuilds = added.length === 0 &&
     Object.keys({ ...indexes, ...layout.indexes }).every((name) => indexes[name] === layout.indexes[name]);
   const unfilled = Object.keys(indexes).filter((name) =>
@@ -42,7 +43,7 @@ export function withUnfilled(layout: Layout, version: number, collection: string
   return withIndexSteps({ ...layout, unfilled: [...new Set([...layout.unfilled, ...names])] }, version, []);
 }
 
-/** Starts an index step again if other functions have begun it, as when a failure has been fixed. */
+/** Restarts an index step if it was begun with other index or conversion functions, as when a fix is deployed. */
 export function withSource(step: PendingStep, { build, collections }: Catalog): PendingStep {
   const { id, version, kind, target } = step;
   const functions = [

@@ -19,7 +19,7 @@ const RECORD_PREFIX = `${MACHINE_PREFIX}.indexed/`;
 /** On how many items a function with other source text is compared with its stored index. */
 const SAMPLED_ITEMS = 20;
 
-/** The hash of the stored index that each function has been found to match. */
+/** For each function, the hash of the stored index with which it has agreed on a sample. */
 const MATCHES = new WeakMap<DeclaredIndex, number | undefined>();
 
 /** Keeps and reads the indexes of one collection. Without `declared` ones, it only removes entries. */
@@ -64,7 +64,8 @@ export class StoredIndexes {
   }
 
   /**
-   * Notices a function that has changed without a version. Its text proves nothing, because bundlers change that too.
+   * Detects an index function that has changed without a new version, by running it on a sample of the items. Different
+   * source text alone proves nothing, because bundlers change that too.
    */
   checkFunctions(layout: Layout): void {
     const { items } = this;
@@ -84,7 +85,7 @@ export class StoredIndexes {
     }
   }
 
-  /** Names no item, because the caller may have no right to read it. */
+  /** The error names no item, because the caller may have no right to read it. */
   #refuse({ fullName }: DeclaredIndex): never {
     return this.items.keys.defer(
       `the function of the index ${fullName} has changed: undo that, or deploy a new version, which rebuilds the index`,
@@ -106,7 +107,7 @@ export class StoredIndexes {
     return [RECORD_PREFIX, this.items.name, "/", id].join("");
   }
 
-  /** Encoded keys contain no spaces. */
+  /** Returns an item's stored entries. Spaces can separate them, because encoded keys contain none. */
   #recordOf(id: string): string[] {
     return this.items.keys.get(this.#recordKey(id))?.split(" ") ?? [];
   }
@@ -135,7 +136,10 @@ function storedEntryOf(index: DeclaredIndex, id: string, text: string): string |
   return entry === null ? undefined : index.name + entry;
 }
 
-/** Skips collections with pending steps: a corrected function may differ there, and its node must run the pages. */
+/**
+ * Returns an index whose function disagrees with its stored entries. Skips the collections with pending steps: a
+ * corrected function may differ there, and the node that has the correction must stay able to run the pages.
+ */
 export function changedIndex(
   collections: ReadonlyMap<string, readonly DeclaredIndex[]>,
   keys: Keys,

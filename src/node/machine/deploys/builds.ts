@@ -20,15 +20,18 @@ export class Builds {
     return this.node.state.members.hasQuorum((name) => this.ids.has(name) && isSameBuild(this.ids.get(name), id));
   }
 
-  /** The IDs that a majority has. There are several only if some member has none. */
-  get ofMajority(): (string | undefined)[] {
+  /** The build IDs that a majority has. They can differ only if some member has no ID (see `isSameBuild`). */
+  get majorityIds(): (string | undefined)[] {
     return [...this.ids.values()].filter((id) => this.hasMajority(id));
   }
 
-  /** Whether each host seems to build its own file. Any of them may then migrate, because none could otherwise. */
+  /**
+   * Whether each host seems to build its own file: all members have the version, none declares an ID, and no ID has a
+   * majority. Any build may then migrate, because the migration could otherwise never run.
+   */
   get arePerHost(): boolean {
     return this.ids.size === this.node.state.members.names.length && !this.ids.values().some(isDeclared) &&
-      this.ofMajority.length === 0;
+      this.majorityIds.length === 0;
   }
 }
 
@@ -38,6 +41,6 @@ export function handOverUpdate(node: KeyedNode): MaintenanceUpdate | null {
   if (deploy?.buildId === undefined || isRestoring || !rules.checksDeploys) return null;
   const builds = new Builds(node, version);
   if (builds.hasMajority(deploy.buildId)) return null;
-  const { ofMajority, arePerHost } = builds;
-  return ofMajority.length > 0 || arePerHost ? maintenanceUpdate(".migrate.handOver", ofMajority[0] ?? null) : null;
+  const { majorityIds, arePerHost } = builds;
+  return majorityIds.length > 0 || arePerHost ? maintenanceUpdate(".migrate.handOver", majorityIds[0] ?? null) : null;
 }

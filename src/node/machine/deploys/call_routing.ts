@@ -1,5 +1,6 @@
-// With `migrations`, members may have different files. Their heartbeats say what each can run, so that calls, the lead
-// and the lease can move there. These are only hints: a proposer checks its own file, and refuses in the chain.
+// With `migrations`, members may have different files. Their heartbeats say what each can run, so that calls, the
+// leadership and the lease can move to a node that can run them. Heartbeats are only hints: a proposer checks its own
+// file, and if it cannot run a command, puts the refusal in its entry.
 import type { Hello } from "../../protocol/messages.ts";
 import { DATA_VERSION } from "../../apply/chain_state.ts";
 import type { Update } from "../../state/entry.ts";
@@ -23,7 +24,7 @@ import { codeDuringUpgrade } from "../older/unknown_names.ts";
 import { shortName } from "../calls/call_names.ts";
 import { builtInOf } from "../replicated/built_ins.ts";
 
-/** A heartbeat outlives its sender by seconds, so a node that redirects calls asks for new ones this often. */
+/** A heartbeat stays valid for seconds after its sender dies, so a redirecting node asks for new ones this often. */
 const PROBE_INTERVAL_MS = 250;
 /** A peer gets no calls once it has left this many of those requests unanswered. */
 const MAX_UNANSWERED = 4;
@@ -75,7 +76,7 @@ export class CallRouting implements Routing {
     const { program } = this.node.state.runner;
     const hello = this.node.heartbeats.of(peer);
     if (hello === null || (hello.build ?? program.build) === undefined) return false;
-    // The shape covers neither the functions of indexes nor the library.
+    // A mistake can be in an index function or in the bundled library, and `shape` is a hash of neither.
     const hasMistake = hello.build?.hasMistake || this.rollout.blocker?.kind === "mistake";
     return hello.file?.shape !== this.#file?.shape || hasMistake || hello.build?.wantsLease === true ||
       this.#compareIndexes(peer) !== 0 || (hello.build?.id !== program.buildId && this.rollout.files.hasStepsAhead);
@@ -85,7 +86,7 @@ export class CallRouting implements Routing {
     return this.node.peers.some((peer) => this.differsFrom(peer));
   }
 
-  /** Deno and Node.js remove types in different ways, so their texts cannot be compared. */
+  /** Ignores a peer on another runtime: Deno and Node.js strip types differently, so their source texts differ. */
   hasOtherSource(peer: string): boolean {
     const { options, state: { runner } } = this.node;
     const { build, file, runtime = DENO } = this.node.heartbeats.of(peer) ?? {};
@@ -125,7 +126,7 @@ export class CallRouting implements Routing {
   }
 
   #runsHere(update: Update): boolean {
-    // A closed machine is closed on every node.
+    // A migration that closes the machine does so on every node, so a peer could not run the call either.
     return (this.rollout.blockerFor(update)?.kind ?? "closed") === "closed" &&
       this.#has(this.#file?.calls, callOf(update));
   }
@@ -137,12 +138,12 @@ export class CallRouting implements Routing {
   }
 
   #mustKeepFrom(peer: string, update: Update): boolean {
-    if (isMigration(update)) return this.rollout.lacking.includes(peer);
+    if (isMigration(update)) return this.rollout.unreadyPeers.includes(peer);
     if (!isCommand(update) || !this.#runsHere(update)) return false;
     return this.#compareIndexes(peer) < 0 || !this.#canRun(peer, callOf(update));
   }
 
-  /** A master names only a peer to which it will yield. */
+  /** A master redirects a command only to a peer to which it will hand over its lease. */
   peerForCommand(update: Update, self: { readonly isMaster: boolean }): string | null {
     if (!this.isMixed || !isCommand(update)) return null;
     const isEligible = (peer: string): boolean => !self.isMaster || this.compareAsMaster(peer) > 0;
@@ -156,7 +157,10 @@ export class CallRouting implements Routing {
     return this.#pick(call, runsHere, () => true);
   }
 
-  /** A call that `runsHere` still goes to a peer with more indexes, because only running it shows which it needs. */
+  /**
+   * Picks the peer to which to redirect a call. Even a call that `runsHere` goes to a peer that can read more of its
+   * indexes, because only running the call shows which indexes it needs.
+   */
   #pick(call: Call, runsHere: boolean, isEligible: (peer: string) => boolean): string | null {
     const { env, peers, resendMs } = this.node;
     const silenceOf = (peer: string): number => this.#unanswered.get(peer) ?? 0;
@@ -180,8 +184,9 @@ export class CallRouting implements Routing {
   }
 
   /**
-   * A node that can switch the version comes first, then one that fits the data, then one with its indexes, and then
-   * one that has all the other's commands and more. That order ignores the load, so the lease comes to rest.
+   * The better master is a node that can switch the version, then one whose file fits the data, then one that can read
+   * more of its indexes, and then one that has all the other's commands and more. This order does not depend on the
+   * load, so the lease does not move back and forth.
    */
   compareAsMaster(peer: string): number {
     const hello = this.node.heartbeats.of(peer);
@@ -198,7 +203,10 @@ export class CallRouting implements Routing {
     return Number(theirs.isSupersetOf(ours)) - Number(ours.isSupersetOf(theirs));
   }
 
-  /** If no member can run calls, waiting does not help, so a refusal has the advice of that finding. */
+  /**
+   * This node's blocker if no member can run calls; otherwise `null`. Waiting does not help then, so the blocker gets
+   * the advice of the finding `no_usable_file`.
+   */
   get #blockerOfAll(): Blocker | null {
     const { blocker } = this.rollout;
     if (blocker === null || this.rollout.files.isUninformed) return null;
@@ -234,7 +242,8 @@ export class CallRouting implements Routing {
   refusalOf(update: Update): Refusal | null {
     const blocker = this.rollout.blockerFor(update);
     if (blocker === null) return this.#refusalOfName(callOf(update));
-    // Clients repeat an unavailable call, and a repair would then store the old shape in the new version.
+    // A repair must not be refused as `unavailable`. Its client would repeat it, and after the migration it would store
+    // the item's old shape in the new version.
     if (builtInOf(callOf(update))?.inMigration === "if halted") return REFUSALS.untimelyRepair(blocker);
     return unavailable(this.#blockerOfAll ?? blocker);
   }

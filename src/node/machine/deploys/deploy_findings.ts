@@ -24,12 +24,12 @@ export function editFindings({ name, state }: KeyedNode): Finding[] {
   }];
 }
 
-/** Reports that a majority has this node's version, but no build of it. */
+/** Reports that a majority has this node's version, but no single build of it has a majority. */
 export function buildFindings(node: KeyedNode, rollout: Rollout): Finding[] {
   const { members, runner: { program: { build } } } = node.state;
   if (!rollout.files.hasStepsAhead) return [];
-  const { ids, ofMajority, arePerHost } = new Builds(node, build!.version);
-  if (ofMajority.length > 0 || !members.hasQuorum((name) => ids.has(name))) return [];
+  const { ids, majorityIds, arePerHost } = new Builds(node, build!.version);
+  if (majorityIds.length > 0 || !members.hasQuorum((name) => ids.has(name))) return [];
   const text = `nodes ${[...ids.keys()].join(", ")} have different builds of version ${build!.version}`;
   if (arePerHost) {
     const next = "give all nodes the same files, or set buildId";

@@ -83,7 +83,8 @@ export class MachineVersions extends VersionUpgrades {
   }
 
   /**
-   * The code of a machine with `migrations` may differ from the proposer's, so only outputs keep the replicas equal.
+   * Rejects an entry with commands but no outputs if this node's file has `migrations`. Such a file may differ from the
+   * proposer's, so running the commands here could make the replicas diverge.
    */
   [OUTPUTS_REFUSAL](entry: Entry | null): Diagnostic | null {
     const { updates, outputs } = entry ?? {};

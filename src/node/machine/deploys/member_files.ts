@@ -35,7 +35,7 @@ export class MemberFiles {
     });
   }
 
-  /** Whether this node has `migrations`, and still expects the first heartbeat of a peer. */
+  /** Whether this node has `migrations`, has just started, and still expects the first heartbeat of a peer. */
   get isUninformed(): boolean {
     const { env, heartbeats, peers, settings } = this.node;
     return env.now() - (this.startedAtMs ?? -Infinity) < FIRST_HEARTBEAT_INTERVALS * settings.syncIntervalMs &&

@@ -9,11 +9,11 @@ import { isRepair } from "../replicated/repair.ts";
 const RETRY_MS = 5000;
 /** The same for a page that has kept its node busy until the time limit. */
 const OVERLONG_RETRY_MS = 60_000;
-/** The further pause before a node asks for the lease to retry a switch. Calls stall briefly whenever it moves. */
+/** The further pause before a node asks for the lease to retry a switch. Moving the lease stalls calls briefly. */
 const LEASE_RETRY_MS = 60_000;
 const MAX_LEASE_RETRY_MS = 30 * 60_000;
 
-/** A refused switch or page. It has changed nothing, so a restarted node learns of it from the next attempt. */
+/** A refused switch or page. The store has no record of it, so a restarted node learns of it from the next attempt. */
 export interface MigrationFailure {
   readonly text: string;
   readonly code: string | undefined;
@@ -41,7 +41,7 @@ export class MigrationFailures {
     return this.#failure?.at === this.node.state[DATA_VERSION] ? this.#failure : null;
   }
 
-  /** Like `current`, but it outlasts a retry whose page happens to end before the item that has failed. */
+  /** Like `current`, but still set after a retry that succeeds only because its page ends before the failing item. */
   get recent(): MigrationFailure | null {
     return this.node.env.now() < (this.#failure?.retryAtMs ?? -Infinity) + RETRY_MS ? this.#failure : this.current;
   }
@@ -56,7 +56,7 @@ export class MigrationFailures {
         if (this.#failure !== null && isRepair(update)) this.#failure = null;
       } else if (isMigration(update) && update.value === migrationUpdate(build.version).value) {
         const known = this.recent;
-        // The text of a lack of room has sizes, which differ between attempts.
+        // Log only new failures. For lack of room, compare the codes, because the sizes in the text vary.
         if (causeOfCode(code) === "no_room" ? code !== known?.code : text !== known?.text) {
           out.put({ kind: "trouble", text: `version ${build.version} has halted: ${text}` });
         }

@@ -73,7 +73,7 @@ export class Rollout {
     if (build === undefined) return {};
     const { buildId: id } = this.node.state.runner.program;
     return {
-      // It can replicate whichever version the chain has chosen.
+      // A node with `migrations` can replicate whichever version the chain has chosen.
       machine: { ...this.node.state.runner.identity, newest: ANY_VERSION },
       build: {
         version: build.version,
@@ -104,7 +104,7 @@ export class Rollout {
   }
 
   /** The peers that are not known to be ready for this node's version. */
-  get lacking(): readonly string[] {
+  get unreadyPeers(): readonly string[] {
     const { storedIndexes, node: { name: self, state: { members } } } = this;
     const own = this.#build;
     const ownHash = own && storedIndexes.hashOf({ indexState: this.indexes.indexState, indexes: indexesHash(own) });
@@ -116,7 +116,8 @@ export class Rollout {
       ) {
         return true;
       }
-      // Once no member serves the old version, waiting for an index would close the whole machine.
+      // A peer's unreadable index delays the switch only while some peer can still run calls. Once no member serves the
+      // old version, waiting for that index would make all calls unavailable.
       return (theirs && storedIndexes.hashOf(theirs)) !== ownHash ||
         (indexRank(theirs) < 0 && this.files.hasServingPeer);
     });
@@ -131,18 +132,21 @@ export class Rollout {
       !new Builds(node, this.#build!.version).arePerHost;
   }
 
-  /** What this node has to do. A switch waits for a majority, so that every quorum has a node that can run calls. */
+  /**
+   * The migration work that is due on this node. A switch waits until a majority is ready for the new version, so that
+   * every quorum has a node that can run calls.
+   */
   get work(): "switch" | "page" | null {
     const { state, state: { members, rules } } = this.node;
     if (this.#build === undefined || !rules.hasBuiltIns || this.storedIndexes.holdsMigration) return null;
     const work = dueWork(state[DATA_VERSION]);
     if (work !== "switch") return work;
     if (this.awaitsIndexes || this.storedIndexes.holdsSwitch) return null;
-    const { lacking } = this;
-    return members.hasQuorum((name) => !lacking.includes(name)) ? work : null;
+    const { unreadyPeers } = this;
+    return members.hasQuorum((name) => !unreadyPeers.includes(name)) ? work : null;
   }
 
-  /** Returns the update for that work, unless it has just failed. */
+  /** Returns the update that does `work`; `null` if there is none, or during the pause after a failure. */
   next(): MaintenanceUpdate | null {
     if (this.work === null || this.node.env.now() < (this.failures.current?.retryAtMs ?? -Infinity)) return null;
     return migrationUpdate(this.#build!.version);
@@ -152,7 +156,7 @@ export class Rollout {
   blockerFor(update: Update): Blocker | null {
     const { blocker } = this;
     if (isMigration(update)) return this.next()?.value === update.value ? null : blocker ?? MIGRATING;
-    // A migration may be waiting for the room of expired answers.
+    // Other maintenance is never blocked, because a migration may need the room that deleting expired answers frees.
     if (isMaintenance(update)) return null;
     const { inMigration } = builtInOf(callOf(update)) ?? {};
     if (inMigration !== "if halted") return inMigration === "runs" ? null : blocker;

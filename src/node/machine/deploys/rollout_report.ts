@@ -43,7 +43,7 @@ export function machineReport(node: KeyedNode, rollout: Rollout): Pick<StatusRes
       ...report.machine,
       version,
       ...((build ?? blocker) && { next: null, lacking: [] }),
-      ...(isWaiting && { next: build.version, lacking: rollout.lacking }),
+      ...(isWaiting && { next: build.version, lacking: rollout.unreadyPeers }),
       ...(build && state.rules.hasBuiltIns &&
         { file: { ...build, steps: build.steps.map(({ id }) => ({ id })), ...(derives && { derived: true }) } }),
       ...(build && !servesCallers(build.version, data) && { serving: false }),
@@ -82,14 +82,20 @@ function blockerOf(node: KeyedNode, rollout: Rollout): Blocker | null {
   return isDeferredForGood ? HAS_PREVIOUS : rollout.blocker;
 }
 
-/** Counts the `awaited` peers in, so that a restarted node is not ready just because it has yet to hear them. */
+/**
+ * Returns whether a majority may be ready for this node's version. The `awaited` peers count as ready, so that a
+ * restarted node does not pass its readiness check just because it has yet to hear from them.
+ */
 function mayHaveMajority(node: KeyedNode, rollout: Rollout, awaited: readonly string[]): boolean {
-  const { lacking } = rollout;
+  const { unreadyPeers } = rollout;
   return node.state.runner.program.build !== undefined &&
-    node.state.members.hasQuorum((name) => !lacking.includes(name) || awaited.includes(name));
+    node.state.members.hasQuorum((name) => !unreadyPeers.includes(name) || awaited.includes(name));
 }
 
-/** For a node with an older file. Silent peers do not count, so that one straggler stays ready while a peer is down. */
+/**
+ * Returns whether a majority has files that are older than the data, given that this node's is. Silent peers do not
+ * count, so that a single outdated node stays ready while a peer is down.
+ */
 function hasOlderMajority({ name: self, heartbeats, state }: KeyedNode): boolean {
   return state.members.hasQuorum((name) => {
     if (name === self) return true;
@@ -113,7 +119,8 @@ export function rolloutTroubles(node: KeyedNode, rollout: Rollout, awaited: read
   }
   const version = state.runner.program.build?.version;
   if (version === undefined || !state.rules.hasBuiltIns) return [];
-  // A failed switch stops counting with its majority, or it would hold up the rollback.
+  // A failed switch is reported only while a majority is still ready for it, which `work` shows. `switch_failed` stops
+  // a rollout, so it would otherwise hold up the rollback too.
   if (failure !== null && work !== null) return [failureOf(failure, version, work)];
   // `indexTroubles` says why the switch waits.
   if (work === null && indexRank(rollout.indexes) < 0) return [];
@@ -132,7 +139,10 @@ function failureOf({ code, text }: MigrationFailure, version: number, work: "swi
     : diagnostic("switch_failed", null, `the switch ${description}`, `go back to the old file, ${next}`);
 }
 
-/** Reads the row from the error of `Page`, because a refusal carries only text. A plain function has no row. */
+/**
+ * Returns advice on repairing or cancelling the row on which a migration has failed. The key is parsed from the error
+ * of `Page`, because a refusal carries only text. The error of a step that is a plain function names no row.
+ */
 function otherRemedy(error: string): string {
   const key = /migration (?:\d+|of (\S+)) has failed/.exec(error)?.[1];
   if (key === undefined) return "";
@@ -140,7 +150,10 @@ function otherRemedy(error: string): string {
   return `, or run \`paxos propose '[".timers.cancel",{"id":"${key.split("/").at(-1)}"}]'\``;
 }
 
-/** Only a notice, because every deploy without a version causes it, and so can another bundler. */
+/**
+ * Reports the peers whose code has other source text. This is only a notice, because every deploy without a new version
+ * causes it, and so can another bundler.
+ */
 export function sourceFindings(
   node: KeyedNode,
   routing: { hasOtherSource(peer: string): boolean },
@@ -151,7 +164,7 @@ export function sourceFindings(
   return [{ code: "other_source", text, next: "finish the deploy, or roll it back" }];
 }
 
-/** Reports a file of another version or build than the data. Every rollout has these, so they are no diagnostics. */
+/** Reports a file of another version or build than the data. Every rollout causes that, so it is not a diagnostic. */
 export function fileFindings(
   node: KeyedNode,
   rollout: Rollout,
@@ -184,7 +197,7 @@ export function fileFindings(
 /** Returns the remedy if members with this node's version have different builds, none of which may migrate. */
 function buildConflict(node: KeyedNode, rollout: Rollout): string | null {
   if (!rollout.files.hasStepsAhead) return null;
-  const { ids, ofMajority, arePerHost } = new Builds(node, node.state.runner.program.build!.version);
-  if (ofMajority.length > 0 || arePerHost || new Set(ids.values()).size < 2) return null;
+  const { ids, majorityIds, arePerHost } = new Builds(node, node.state.runner.program.build!.version);
+  if (majorityIds.length > 0 || arePerHost || new Set(ids.values()).size < 2) return null;
   return `deploy one build to a majority, because nodes ${[...ids.keys()].join(", ")} have different ones`;
 }

@@ -18,8 +18,8 @@ export function indexRank(member: { readonly indexState?: string | undefined } |
  */
 export class IndexHealth {
   /**
-   * Set once an index has failed on every member, and until it works on this node. A peer that serves calls meanwhile
-   * has the fix, so this node must not stall the deploy by becoming unready.
+   * Set once an index has failed on every member, and until it works on this node. If a peer serves calls meanwhile,
+   * the fix is being deployed, and this node must not stall that deploy by becoming unready.
    */
   sharesFailure = false;
   /** Set from a restore until this node has built its indexes again. */

@@ -3,7 +3,7 @@ import { INDEXES } from "../../apply/chain_state.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 
-/** A status should fit in a datagram. The log has the others. */
+/** A status should fit in a datagram. Further failures appear only in the log. */
 const MAX_FAILURES = 3;
 
 /**
@@ -13,11 +13,12 @@ const MAX_FAILURES = 3;
 export function indexTroubles({ name, state }: KeyedNode, rollout: Rollout, awaited: readonly string[]): Diagnostic[] {
   const { indexState } = rollout.indexes;
   if (indexState === "building") {
-    // After a restore all nodes build at once, so they stay ready, as they do during it.
+    // After a restore, all nodes build their indexes at once. The code `restoring` keeps them ready meanwhile.
     const code = rollout.indexes.followsRestore ? "restoring" : "index_building";
     return [diagnostic(code, name, `node ${name} is building its indexes`, "wait a moment")];
   }
-  // Otherwise the node must stay ready, or one item could take all of them out of service, or stall its own fix.
+  // `index_failed` makes the node unready, so it is used only if a peer may be able to serve instead. Otherwise one bad
+  // item could take all nodes out of service, or stall the deploy that fixes it.
   const isReplaceable = indexState === "failed" && !rollout.indexes.sharesFailure &&
     (rollout.files.hasServingPeer || awaited.length > 0);
   const code = isReplaceable ? "index_failed" : "index_halted";

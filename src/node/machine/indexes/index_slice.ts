@@ -7,10 +7,10 @@ import type { DerivedIndex, DueItem } from "./derived/derived_index.ts";
 const SLICE_MS = 10;
 
 export type IndexBatch = Readonly<{ index: DerivedIndex; items: readonly DueItem[]; repaired?: string | undefined }>;
-/** The item at which a slice has ended, because it has exceeded the limit, or has ended the process before. */
+/** The item at which a slice has stopped, because it has exceeded the time limit, or has crashed the process before. */
 export type Culprit = Readonly<{ index: DerivedIndex; key: string; cause: "overlong" | "fatal" }>;
 
-/** Computes entries as the node runs calls: under a time limit, and with a record that outlasts a crash. */
+/** Computes entries with the protections that calls have: a time limit, and the guard's record of crashes. */
 export function computeSlice(
   batches: readonly IndexBatch[],
   limitMs: number,
@@ -27,7 +27,8 @@ export function computeSlice(
         if (hasStarted && (elapsedMs() >= SLICE_MS || guard?.isOnTrial)) return false;
         const call = calls[number]![position]!;
         const { key, row } = items[position]!;
-        // A suspended name would also stop the items that a repair has made harmless.
+        // Only a refusal of this particular item counts. The guard may also suspend the index's name, but obeying that
+        // would stop the items that a repair has made harmless too.
         const isFatal = row && key !== repaired && guard?.refusalOf("index", call) && !guard.isSuspended("index", call);
         culprit = { index, key, cause: isFatal ? "fatal" : "overlong" };
         if (isFatal) return false;
@@ -41,7 +42,10 @@ export function computeSlice(
   return { tookMs: Math.min(tookMs, limitMs), culprit };
 }
 
-/** Each item is a call of its own, so the guard finds it. Its value is left out, because peers may keep changing it. */
+/**
+ * Each item is a separate call, so that the guard can tell which one has crashed the process. The call omits the item's
+ * value, because peers may keep changing that, and the guard would not recognize the call again.
+ */
 function itemCallOf({ definition: { name, prefix } }: DerivedIndex, { key }: DueItem): string {
   return `["${name}",${fnv1a(key.slice(prefix.length))}]`;
 }

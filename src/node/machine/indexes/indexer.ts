@@ -8,25 +8,30 @@ import type { UpdateResult } from "../../state/session_records.ts";
 import { Call, callOf } from "../../state/calls.ts";
 import { isRepair } from "../replicated/repair.ts";
 
-/** After a crash in a slice, each of its items takes a turn of the event loop, so a slice must stay small. */
+/**
+ * After a crash in a slice, the guard runs each of its items in a separate event loop turn, so slices must be small.
+ */
 const SLICE_ITEMS = 2000;
 /**
- * Marked items wait this long after a slice, because setting the time limit costs as much as dozens of them. Scans
- * need not wait for them, but live queries do.
+ * Marked items wait this long after a slice, because setting the time limit costs as much as indexing dozens of items.
+ * Scans compute marked items themselves, but live queries must wait for the slice, so the wait is shorter with those.
  */
 const COLLECT_MS = { watched: 10, unwatched: 50 };
-/** Slices follow each other for this long while items are marked, so that they keep up with the largest entries. */
+/** Slices run back to back for this long while items are marked, so that they keep up with the largest log entries. */
 const CATCH_UP_MS = 40;
-/** A pause of the host can look like a loop, so an item gets the machine's limit after a first try with this one. */
+/**
+ * The time limit of an item's first try. A pause of the host can look like an endless loop, so an item that exceeds it
+ * gets a second try, with the machine's own limit if that is longer.
+ */
 const FIRST_LIMIT_MS = 1000;
 /** The pause before a halted index is built again. It doubles with each halt. */
 const RETRY = { firstMs: 60_000, maxMs: 3_600_000 };
-/** The same for items on which the function has thrown. */
+/** The pause before items on which the index function has thrown are tried again. It doubles too. */
 const ITEM_RETRY = { firstMs: 500, maxMs: 60_000 };
 /** How often the failures of one index are logged. Commands on other nodes could otherwise fill the disk. */
 const LOG_INTERVAL_MS = 10_000;
 
-/** When to build a halted index again: in any case, and if its item has changed. */
+/** When to build a halted index again: at `repairedAtMs` if the item that halted it has changed, or else at `atMs`. */
 type Retry = Readonly<{ atMs: number; repairedAtMs: number; pauseMs: number }>;
 type ItemRetry = Readonly<{ atMs: number; pauseMs: number; failedItems: number }>;
 
@@ -39,15 +44,18 @@ export class Indexer {
   #isScheduled = false;
   #ranAtMs = -Infinity;
   #slices = 0;
-  /** A trial ends its slice, and the next item is probably a suspect too, so selecting many would be wasted. */
+  /**
+   * Set if the last slice was a trial, in which the guard runs one item that is suspected of a crash. The next item is
+   * probably a suspect too, and will end its slice, so selecting more than one would be wasted.
+   */
   #followsTrial = false;
   /** The item that has exceeded the limit in its first try. */
   #suspect: Culprit | null = null;
-  /** The item of a halted index that an operator has repaired. It gets a trial although the guard refuses it. */
+  /** The item of a halted index that an operator has repaired. It is tried again even if the guard still refuses it. */
   readonly #repaired = new WeakMap<DerivedIndex, string>();
   readonly #retries = new WeakMap<DerivedIndex, Retry>();
   readonly #itemRetries = new WeakMap<DerivedIndex, ItemRetry>();
-  /** These have exceeded a time limit, so each try of a failed item may block the node. */
+  /** The indexes that have exceeded a time limit. Retrying their failed items may block the node, so it is rarer. */
   readonly #slow = new WeakSet<DerivedIndex>();
   readonly #wasOpen = new WeakMap<DerivedIndex, boolean>();
   readonly #logged = new WeakMap<DerivedIndex, Readonly<{ key: string | null; atMs: number }>>();
@@ -131,31 +139,35 @@ export class Indexer {
   #halt(index: DerivedIndex, failure: IndexFailure): void {
     const nowMs = this.node.env.now();
     const pauseMs = index.halt === null ? RETRY.firstMs : Math.min(2 * this.#retries.get(index)!.pauseMs, RETRY.maxMs);
-    // Another file may keep writing the item, and each try blocks this node.
+    // If a change has not fixed the item, wait before the next try. A peer with another file may keep writing the item,
+    // and each try blocks this node.
     const repairedAtMs = index.halt?.key === failure.key && index.mayBeRepaired ? nowMs + RETRY.firstMs : nowMs;
     this.#retries.set(index, { atMs: this.#timeAfter(pauseMs), repairedAtMs, pauseMs });
     index.stop(failure);
   }
 
-  /** Adds jitter, because nodes that have failed together must not stand still or die together again. */
+  /** Adds jitter, so that nodes that have failed together do not block or crash at the same time again. */
   #timeAfter(pauseMs: number): number {
     const { env } = this.node;
     return env.now() + pauseMs * (1 + env.random() / 2);
   }
 
   #retryIfDue(index: DerivedIndex): void {
-    // Until the migration has given the items their shape, the next one would halt it too.
+    // `failure` is `null` while a migration has yet to convert the items. A build would then halt on the next item.
     if (index.halt === null || index.isBuilding || index.failure === null) return;
     const { atMs, repairedAtMs } = this.#retries.get(index)!;
     if (this.node.env.now() >= (index.mayBeRepaired ? repairedAtMs : atMs)) index.build();
   }
 
-  /** The first build runs inside `runNode`, perhaps before the application has set up what its function calls. */
+  /**
+   * Retries the items on which the function has thrown, even if they have not changed. The first build runs inside
+   * `runNode`, perhaps before the application has set up what the function calls.
+   */
   #retryItemsIfDue(index: DerivedIndex): void {
     const { failedItems } = index;
     if (failedItems === 0 || index.awaitsMigration) return void this.#itemRetries.delete(index);
     const last = this.#itemRetries.get(index);
-    // The item that was tried may have been corrected, and the others may then work.
+    // If fewer items fail now, reset the backoff: the probed item may have been corrected, and the others may work.
     const retry = failedItems < (last?.failedItems ?? 0) ? undefined : last;
     if (index.isBuilding || this.node.env.now() < (retry?.atMs ?? -Infinity)) return;
     const { firstMs, maxMs } = this.#slow.has(index) ? RETRY : ITEM_RETRY;
@@ -164,7 +176,7 @@ export class Indexer {
     if (retry !== undefined) index.retryFailed();
   }
 
-  /** Tells the live queries if the index has opened or closed, and logs a new failure. */
+  /** Invalidates the live queries if the index has become readable or unreadable, and logs a new failure. */
   #report(index: DerivedIndex): void {
     const { env, out } = this.node;
     const { failure, isBuilding } = index;

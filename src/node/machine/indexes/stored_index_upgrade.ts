@@ -28,7 +28,7 @@ export class StoredIndexUpgrade {
   #sampled: DataVersion | null = null;
   /** The prefixes of the collections that had no item to sample, as on a node that has yet to catch up. */
   #unsampled: readonly string[] = [];
-  /** Such a sample proves nothing. It is not repeated, because it would block the node after every page. */
+  /** A sample that exceeds the time limit proves nothing. Repeating it would block the node after every page. */
   #wasSampleOverlong = false;
 
   constructor(private readonly node: KeyedNode, private readonly health: IndexHealth) {}
@@ -38,7 +38,7 @@ export class StoredIndexUpgrade {
     return indexState === undefined || this.node.state[DATA_VERSION].storesIndexes ? indexes : indexesHash(NO_LAYOUT);
   }
 
-  /** Whether rows are left that are no longer kept up to date. */
+  /** Whether index rows are left that are no longer kept up to date. */
   get hasUnusedRows(): boolean {
     const { store, [DATA_VERSION]: data } = this.node.state;
     return !data.storesIndexes && hasIndexRows(store!.rows);
@@ -57,8 +57,8 @@ export class StoredIndexUpgrade {
   }
 
   /**
-   * Whether the rows are in use, and no member needs them. The protocol version alone cannot show that, because a file
-   * may bundle the library of 0.7.
+   * Whether the index rows should be dropped: they are still in use, but no member needs them. The protocol version
+   * alone cannot show that, because a file may bundle the library of 0.7.
    */
   get isDue(): boolean {
     const { heartbeats, peers, state: { rules, runner, [DATA_VERSION]: data } } = this.node;

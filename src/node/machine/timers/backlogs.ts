@@ -1,4 +1,4 @@
-// Counts a machine's timers and actions by the ranks of their keys, so the time does not depend on their number.
+// Counts a machine's timers and actions by the ranks of their keys, so that no count has to scan the rows.
 import { endOfPrefix } from "../../state/store/key_order.ts";
 import type { Store } from "../../state/store/store.ts";
 import { paddedTime, timeOf } from "./replicated/timer_rows.ts";

@@ -12,13 +12,16 @@ import { firstKnownRevision, mayPredate } from "./replicated/unversioned_timers.
 
 /** How many characters of timers one step reads. That takes about 20 ms. */
 const STEP_LENGTH = 2_000_000;
-/** The pause after a pass that has found nothing. It grows, until a deploy or a restore may have brought new timers. */
+/**
+ * The pause after a pass that has found nothing. It grows with each such pass, and is reset when a deploy or a restore
+ * may have brought new timers.
+ */
 const PAUSE_MS = 30_000;
 
 /**
- * Finds the waiting timers that this node's file cannot run, so that the deploy reports them, and not their due date.
- * It also finds those that may be older than a conversion. It repeats that, because peers with another file go on
- * scheduling theirs.
+ * Finds the scheduled timers that this node's file cannot run, so that they are reported during the deploy, and not
+ * only once they are due. Also finds the timers without a stored version that may be older than a conversion. The scan
+ * is repeated, because peers with another file keep scheduling timers.
  *
  * @internal
  */
@@ -34,7 +37,7 @@ export class TimerAudit {
   /** The commands that the current pass and the last one have found. */
   #found = new Set<string>();
   #foundLast = new Set<string>();
-  /** The same for the timers whose version is unknown, and matters. */
+  /** Likewise, the commands that have timers of unknown version, and a conversion that those might need. */
   #doubted = new Set<string>();
   #doubtedLast = new Set<string>();
 
@@ -60,7 +63,7 @@ export class TimerAudit {
     const header = store.rows.get(MACHINE_PREFIX);
     const firstKnown = header && calls?.changesOlderTimers ? firstKnownRevision(header, data.layout.deploy) : 0;
     let length = 0;
-    // An older file will never run a timer again.
+    // A file that is older than the data will never run a timer again, so its timers need no check.
     for (const row of data.blocker?.kind === "older" ? [] : store.rows.from(this.#cursor)) {
       const [key, value] = row;
       if (!key.startsWith(ALL_TIMERS)) break;
@@ -79,7 +82,8 @@ export class TimerAudit {
         : calls?.canRunTimer(value, deploy, steps) ?? program.hasCommand?.(commandOf({ value }));
       if (canRun !== false || isRecurrenceKey(key)) continue;
       const name = call?.[0] ?? commandOf({ value });
-      // Otherwise a peer may have added the command since, and this file is about to be replaced.
+      // While the members' files differ, a name that first appears in a later pass is not reported. It may be a new
+      // command in a peer's file, which is about to replace this node's.
       const isStranded = !isMixed || this.#isFirstPass || this.#foundLast.has(name) || data.blocker?.kind === "newer";
       if (isStranded) this.#found.add(name);
       if (isStranded && isAction) this.actions.add(name);

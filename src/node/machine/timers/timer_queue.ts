@@ -1,5 +1,5 @@
 // Finds the due timers that can run. Those that cannot are set aside by command, and a cursor moves past them, so their
-// number does not affect the others. All of this is a cache of the rows: a restarted node finds it out again.
+// number does not slow down the search. This state is only a cache of the rows, which a restarted node rebuilds.
 import type { Update } from "../../state/entry.ts";
 import { timeOf, timersIn, timerUpdate } from "./replicated/timer_rows.ts";
 import { TIMER_PREFIX } from "../../state/machine_keys.ts";
@@ -22,9 +22,9 @@ export type Obstacle = "suspended" | "no_room" | "unavailable" | "missing";
 /** The keys of a command's timers that were set aside. Their rows may have been deleted since. */
 interface Aside {
   readonly untried: Set<string>;
-  /** Those that have been deferred, in the order of their retries. */
+  /** The timers that were tried and deferred, in the order of their retries. */
   readonly failed: Set<string>;
-  /** Why the last of those was deferred. */
+  /** Why the last timer in `failed` was deferred. */
   reason: "no_room" | "unavailable";
 }
 
@@ -50,12 +50,12 @@ export class TimerQueue {
   }
 
   /**
-   * Yields the timers to run now. One that finds no room ends its entry, so those that may do so go first only in every
-   * other entry.
+   * Yields the timers to run now. A timer that finds no room in the store ends its entry. So that deferred timers do
+   * not starve the others, they go last if the previous timer was deferred.
    */
   *due(now: number): Generator<Update, void> {
     const { contents } = this.node.state.store!;
-    // A transfer replaces the contents.
+    // A state transfer replaces `contents`. The new ones lack the hook, and may have timers behind the cursor.
     if (contents.onTimerAdded !== this.#rewindFor) this.#cursor = TIMER_PREFIX;
     contents.onTimerAdded = this.#rewindFor;
     this.#prune();
@@ -102,9 +102,9 @@ export class TimerQueue {
     for (const key of keys) {
       const row = this.node.state.store?.rows.get(key);
       const update = row && timerUpdate(key, row[1]);
-      // A retry may have given the timer another command.
+      // `.timers.retry` may have given the timer another command.
       if (update === undefined || commandOf(update) !== name) keys.delete(key);
-      // It was set aside by this node's estimate of the time, which can go back.
+      // The timer was due when it was set aside, but this node's estimate of the cluster time can go back.
       else if (timeOf(key.slice(TIMER_PREFIX.length)) <= now) yield update;
     }
   }
@@ -128,7 +128,7 @@ export class TimerQueue {
     return this.#aside.get(name)!;
   }
 
-  /** A slow command, a retry or a restore can add a timer behind the cursor. */
+  /** Moves the cursor back if a timer is added behind it, as by a slow command, `.timers.retry` or a restore. */
   readonly #rewindFor = ([key, value]: Row): void => {
     if (key > this.#cursor || key === TIMER_PREFIX) return;
     const aside = this.#aside.get(commandOf({ value }));
@@ -147,7 +147,7 @@ export class TimerQueue {
     aside.untried.delete(key);
     aside.failed.add(key);
     aside.reason = code === "unavailable" ? code : "no_room";
-    // The commands take turns too.
+    // Moving the command to the end of the map lets the other commands retry their timers first.
     this.#aside.delete(name);
     this.#aside.set(name, aside);
     const count = [...this.#aside.values()].reduce((sum, { failed }) => sum + failed.size, 0);

@@ -17,13 +17,13 @@ const SAMPLED_ROWS = 20;
 /** A status must fit in a datagram. */
 const MAX_NAMES = 5;
 const MAX_NAME_LENGTH = 100;
-/** An action is reported once it has been due for this long. A restart of its workers takes less. */
+/** An action is reported as unclaimed once it has been due for this long. Restarting its workers takes less time. */
 const UNCLAIMED_MS = 60_000;
 
 const shortened = (name: unknown): string =>
   typeof name === "string" ? name.slice(0, MAX_NAME_LENGTH).toWellFormed() : "(invalid)";
 
-/** Returns `null` without the store. `waiting` has the reason for each command whose due timers cannot run. */
+/** Returns `null` if there is no store. `waiting` has the reason for each command whose due timers cannot run. */
 export function timerReport({ state, time }: KeyedNode, waiting: ReadonlyMap<string, string>): TimerReport | null {
   const { store, rules, now, runner: { program } } = state;
   if (store === null) return null;

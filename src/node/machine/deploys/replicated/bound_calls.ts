@@ -3,7 +3,9 @@ import type { Program } from "../../replicated/program.ts";
 import { RefusalError, REFUSALS } from "../../../state/refusals.ts";
 import type { Call } from "../../../state/calls.ts";
 
-/** C16 in safety.md. Passes a call to `run` as the data's version understands it, or throws. */
+/**
+ * Passes a call to `run`, converted to the data's version if it is bound to an older one, or throws (C16 in safety.md).
+ */
 export function runBound(
   { build, calls }: Program,
   keys: Workspace,

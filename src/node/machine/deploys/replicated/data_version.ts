@@ -20,7 +20,7 @@ import { mayConvert } from "./deploy_record.ts";
  * `version`.
  */
 export interface DataVersion {
-  /** The same on every replica. During a restore, it is the version from before. */
+  /** The data's version, which is the same on every replica. During a restore, it is the version from before. */
   readonly version: number;
   readonly layout: Layout;
   /** Whether the machine has never written anything. It then takes any version without a migration. */

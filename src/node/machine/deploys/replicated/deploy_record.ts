@@ -1,4 +1,5 @@
-// Keeps the `DeployRecord` in the layout. The node does that, so it also works for a file with the library of 0.7.
+// Maintains the `DeployRecord` in the layout. This code belongs to the node, and not to the library, so it also works
+// for a file that bundles the library of 0.7.
 import type { Build, DeployRecord, Keys, PlannedStep, Program } from "../../replicated/program.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../state/machine_keys.ts";
 import { type Layout, NO_LAYOUT, parseLayout, versionIn } from "./layout.ts";
@@ -8,7 +9,7 @@ import { isSameBuild, NO_BUILD_ID } from "./build_id.ts";
 import { firstKnownRevision, rowIn } from "../../timers/replicated/unversioned_timers.ts";
 import type { CommandPlace } from "../../../state/state_machine.ts";
 
-/** Every page writes the layout, and a full store has only a small reserve for it. */
+/** How many versions the record covers. Every page writes the layout, and a full store has little reserve for it. */
 export const RECORDED_VERSIONS = 32;
 
 function stepsHash({ steps }: Build, version: number): number {
@@ -43,8 +44,8 @@ function startTimerVersions(keys: Keys, from: number | null, version: number): v
 }
 
 /**
- * Call this before running a file without `migrations`, or with the library of 0.7. Its timers will state no version,
- * so such timers must count as the data's again.
+ * Call this before running a file without `migrations`, or with the library of 0.7. Such a file schedules timers that
+ * state no version, so a timer without one must again be assumed to have the data's version.
  */
 export function endTimerVersions(keys: Keys): void {
   if (parseLayout(keys.peek(LAYOUT_KEY)).deploy?.timerVersion !== undefined) amend(keys, { timerVersion: undefined });
@@ -85,7 +86,10 @@ export function mayConvert({ deploy }: Layout, buildId: string | undefined): boo
   return deploy?.buildId === undefined || isSameBuild(deploy.buildId, buildId);
 }
 
-/** Returns the versions that have taken effect with other steps. A migration that was deleted or emptied passes. */
+/**
+ * Returns the versions whose steps in the file differ from those that took effect. Ignores a migration that was deleted
+ * or emptied.
+ */
 export function editedVersions(build: Build, { deploy }: Layout): number[] {
   return [...new Set(build.steps.map(({ version }) => version))].filter((version) => {
     const applied = deploy?.applied?.[version];

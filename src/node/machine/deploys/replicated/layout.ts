@@ -8,9 +8,12 @@ import { MACHINE_PREFIX } from "../../../state/machine_keys.ts";
 export const MARKER_PREFIX = `${MACHINE_PREFIX}.converted/`;
 
 export interface PendingStep extends PlannedStep {
-  /** The last key that it has handled, without the prefix of its target. */
+  /** The last key that the step has handled, without the prefix of its target. */
   readonly after?: string;
-  /** The last key that it must handle. Later ones were written by its version. Absent while the machine is closed. */
+  /**
+   * The last key that the step must handle. Items with later keys were written by the step's version, and need no
+   * conversion. Absent while the step's target is closed.
+   */
   readonly last?: string;
   /** How many keys it has handled. */
   readonly done?: number;
@@ -22,11 +25,11 @@ export interface Layout {
   readonly deploy?: DeployRecord;
   /** The stored indexes. */
   readonly indexes: Build["indexes"];
-  /** Those that may be incomplete. */
+  /** The stored indexes that may be incomplete. */
   readonly unfilled: readonly string[];
   /** Set if the machine has indexes, but their rows are gone or going. */
   readonly derived?: true;
-  /** They run in this order. */
+  /** The pending steps, in the order in which they run. */
   readonly steps: readonly PendingStep[];
 }
 
@@ -64,8 +67,8 @@ export function parseLayout(text: string | null | undefined): Layout {
 }
 
 /**
- * Returns the row for data without stored indexes. It still names them, because the `restore` of 0.7 compares the names
- * with the file's, and calls them unfilled, so that no code of 0.7 takes them for empty.
+ * Returns the layout row for data without stored indexes. The row still names the indexes, because the `restore` of 0.7
+ * compares the names with the file's. It lists them as unfilled, so that no code of 0.7 reads them as empty.
  */
 export function formatLayout({ indexes, steps, deploy }: Layout): string {
   const unfilled = Object.keys(indexes);
@@ -127,7 +130,10 @@ export function indexMistake(name: string, how: "added" | "changed" | "removed",
   return { kind: "mistake", text, next };
 }
 
-/** Unless the build `derives` its indexes, they must match the stored ones. */
+/**
+ * Returns why a build cannot run calls on data with this version and layout; `null` if it can. Unless the build
+ * `derives` its indexes, they must match the stored ones.
+ */
 export function blockerOf(
   build: Declared,
   version: number,

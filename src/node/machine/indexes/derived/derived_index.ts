@@ -37,7 +37,7 @@ export function describeIndexFailure(name: string, { key, error }: IndexFailure)
 export class DerivedIndex {
   /** An estimate of its memory. */
   bytes = 0;
-  /** Why its entries were discarded. It stays set until another build has finished. */
+  /** Why the index's entries were discarded. This stays set until another build has finished. */
   halt: IndexFailure | null = null;
   /** Whether the item on which it has halted was written since. */
   mayBeRepaired = false;
@@ -57,7 +57,10 @@ export class DerivedIndex {
   #isPaused = false;
   /** The entries of marked items that scans have computed since the last commit. */
   #recent: IndexOverlay | null = null;
-  /** It includes what only a scan has computed, or a live `count` would miss an item that leaves and returns. */
+  /**
+   * The entries that have come or gone since the last commit. It includes the changes that only a scan has computed.
+   * Otherwise a live `count` would miss an item that leaves its range and returns before the commit.
+   */
   #changed: string[] = [];
   readonly #keys: Pick<Keys, "peek"> = { peek: (key) => this.rows.get(key)?.[1] ?? null };
 
@@ -111,7 +114,7 @@ export class DerivedIndex {
     if (this.#cursor !== null && !isBefore(key, this.#cursor)) return;
     this.#marked.add(key);
     this.#recent?.mark(key);
-    // The migration may end before the next slice, and the error is about the old shape.
+    // The item's error is about its old shape. Clear it now, because the migration may end before the next slice.
     if (this.awaitsMigration) this.#setError(key, undefined);
   }
 
@@ -144,7 +147,7 @@ export class DerivedIndex {
     return items;
   }
 
-  /** Runs the function on items as long as they `mayStart`. It changes only those, so it may be interrupted. */
+  /** Runs the function on items as long as they `mayStart`. This writes only to `items`, so it may be interrupted. */
   compute(items: readonly DueItem[], mayStart: (position: number) => boolean): void {
     const entryOf = this.definition.open(this.#keys);
     for (let position = 0; position < items.length && mayStart(position); position++) {
@@ -158,7 +161,7 @@ export class DerivedIndex {
     }
   }
 
-  /** Takes over the computed items, before the store changes again. Returns the entries that have come or gone. */
+  /** Stores the computed entries. Call it before the store changes again. Returns the entries that came or went. */
   commit(items: readonly DueItem[]): readonly string[] {
     for (const { key, row, entry, error } of items) {
       if (entry === undefined) break;

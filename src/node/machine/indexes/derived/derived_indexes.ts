@@ -30,7 +30,7 @@ export class DerivedIndexes implements IndexSource {
     private readonly dataVersion: () => DataVersion,
   ) {}
 
-  /** It is empty while the file cannot use the data. */
+  /** The list is empty while this node's file cannot use the data. */
   get all(): readonly DerivedIndex[] {
     if (this.program.indexes?.length) this.#followStore();
     return this.#all;
@@ -79,7 +79,7 @@ export class DerivedIndexes implements IndexSource {
     }
   };
 
-  /** It sets `#seen` last, so that it can be interrupted and repeated. */
+  /** Brings the indexes in line with the store. It sets `#seen` last, so that it can be interrupted and repeated. */
   #followStore(): void {
     const { contents } = this.store;
     const data = this.dataVersion();
@@ -106,8 +106,8 @@ export class DerivedIndexes implements IndexSource {
   }
 
   /**
-   * Marks the items that a conversion no longer covers. A page does not write those that it leaves as they are, but
-   * this node's function may differ from the proposer's.
+   * Marks the items that a conversion has passed since `old`. A page does not write the items that the proposer's
+   * conversion leaves unchanged, but this node's conversion may differ, and it has indexed its own result.
    */
   #markPassed(old: PendingStep, rest: PendingStep | undefined): void {
     const prefix = `${MACHINE_PREFIX}${old.target}/`;
@@ -128,7 +128,7 @@ function isBehind({ isBuilding, isLagging, backlog }: DerivedIndex): boolean {
   return isBuilding || isLagging || backlog > MAX_BACKLOG;
 }
 
-/** Returns whether a step is what its pages have left of an `old` one. */
+/** Returns whether a step is the remainder of an `old` one after zero or more pages. */
 function continues({ id, after = "", last }: PendingStep, old: PendingStep): boolean {
   return id === old.id && last === (old.last ?? last) && !isBefore(after, old.after ?? "");
 }

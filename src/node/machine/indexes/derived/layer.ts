@@ -3,7 +3,7 @@ import { SortedMap } from "../../../state/store/sorted_map.ts";
 
 type Direction = "from" | "before";
 
-/** It is `null` if the item is absent or left out, and `false` if the machine's code has failed on it. */
+/** An item's entry: `null` if the item is absent or left out, and `false` if the machine's code has failed on it. */
 export type IndexEntry = string | null | false;
 
 /** One index in one state of its items. */
@@ -27,7 +27,10 @@ export class IndexLayer implements IndexEntries {
   readonly #added = new SortedMap<string>();
   /** The parent's entries for the items in this layer. It only grows. */
   readonly #hidden = new SortedMap<true>();
-  /** For the start of a scan, the last of the hidden entries that follow it, so that draining a queue is linear. */
+  /**
+   * Maps the start of a scan to the last of the consecutive hidden entries there. Later scans skip those, so a call
+   * that keeps removing the first entry, as from a queue, takes linear time.
+   */
   readonly #skips = new Map<string, string>();
 
   constructor(private readonly parent?: IndexEntries) {
@@ -45,7 +48,7 @@ export class IndexLayer implements IndexEntries {
     const isOwn = own !== undefined;
     const old = isOwn ? own : this.parent?.entryOf(key) ?? null;
     if (old === entry) {
-      // The replaced row's copy of the key would otherwise stay in memory.
+      // Store the new row's key string, because the replaced row's copy would otherwise stay in memory.
       if (isOwn) this.#byKey.set(key, old);
       return old;
     }

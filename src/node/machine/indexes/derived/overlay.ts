@@ -22,10 +22,10 @@ export function itemKeyOf({ prefix }: IndexFunction, key: string): string | null
  */
 export class IndexOverlay implements IndexSource {
   readonly #written: string[];
-  /** Each has the first `done` writes. It is absent while it changes, so that an interruption discards it. */
+  /** Each layer reflects the first `done` writes. It is removed while it changes, so an interruption discards it. */
   readonly #layers = new Map<IndexFunction, { readonly layer: IndexLayer; readonly done: number }>();
 
-  /** `keys` must have the writes. */
+  /** `keys` must already show the writes to the `written` keys. */
   constructor(
     private readonly parent: IndexSource,
     private readonly keys: Pick<Keys, "peek">,

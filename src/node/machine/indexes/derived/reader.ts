@@ -3,7 +3,7 @@ import type { Bounds, IndexFunction, IndexReader } from "../../replicated/progra
 import type { KeyRange, ReadSet } from "../../replicated/read_set.ts";
 import type { IndexEntries } from "./layer.ts";
 
-/** Returns the key that stands for an entry in what a live query has read. For `ALL_KEYS`, that is the key itself. */
+/** Returns the key that stands for an entry in a live query's read set. For `ALL_KEYS`, that is the key itself. */
 export function watchedKey({ prefix, name }: IndexFunction, entry: string): string {
   // No row has such a key, because the name of a collection has no spaces.
   return name === "" ? entry : `${prefix.slice(0, -1)} ${name}${entry}`;

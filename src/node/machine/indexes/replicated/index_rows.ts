@@ -4,7 +4,7 @@ import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../state/machine_keys.ts";
 import type { Keys } from "../../replicated/program.ts";
 import type { Rows } from "../../replicated/workspace.ts";
 
-/** It covers both `.index/` and `.indexed/`. */
+/** This prefix matches both `.index/` and `.indexed/`. */
 const INDEX_ROWS = `${MACHINE_PREFIX}.index`;
 
 export function isIndexRow(key: string): boolean {

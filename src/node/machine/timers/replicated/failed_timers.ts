@@ -10,7 +10,7 @@ import { DROPPED_KEY, failedKeyOf, pageOf } from "./timer_rows.ts";
 import { FAILED_PREFIX, TIMER_PREFIX } from "../../../state/machine_keys.ts";
 import type { Rules } from "../../../state/rules.ts";
 
-/** This much is never dropped for a full store, so that the latest errors can be read. */
+/** This many bytes of failed timers are kept even in a full store, so that the latest errors can be read. */
 const MIN_KEPT_BYTES = 2_000;
 
 /** Returns the row that replaces the row of a timer. */
@@ -34,7 +34,10 @@ function maxShareOf(limit: number): number {
   return Math.floor(limit / 10);
 }
 
-/** Returns the room of failed timers that a write may take. It is bounded, because they are dropped only afterwards. */
+/**
+ * Returns how much of the space of failed timers a write may count as free. The amount is capped, because those timers
+ * are dropped only after the write.
+ */
 export function reclaimableIn({ failedTimers }: Contents, { rules, quota }: StoreLimits): Reclaimable {
   if (!rules.reclaimsFailedTimers) return { bytes: 0, keys: 0 };
   return {
@@ -43,7 +46,10 @@ export function reclaimableIn({ failedTimers }: Contents, { rules, quota }: Stor
   };
 }
 
-/** Failed timers may take their share of a limit, and half of what the other keys leave of it. */
+/**
+ * Returns how much of a limit the failed timers may use: half of what the other keys leave free, or `minimum` if that
+ * is more, but never more than `maxShareOf(limit)`.
+ */
 function allowance(limit: number, usedByOthers: number, minimum: number): number {
   return Math.min(maxShareOf(limit), Math.max((limit - usedByOthers) / 2, minimum));
 }

@@ -8,7 +8,7 @@ import { type Rows, Workspace } from "../../replicated/workspace.ts";
 
 const RECURRING_ID = /^\d+-every-([1-9]\d*)-(.+)$/;
 
-/** Returns whether a key is the row or a timer of a recurring command. */
+/** Returns whether a key belongs to a recurring command: either its timer, or the row that holds the timer's ID. */
 export function isRecurrenceKey(key: string): boolean {
   const isTimer = key.startsWith(TIMER_PREFIX) && RECURRING_ID.test(key.slice(TIMER_PREFIX.length));
   return isTimer || key.startsWith(RECURRING_PREFIX);

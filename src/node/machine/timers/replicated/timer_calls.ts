@@ -31,7 +31,7 @@ interface Timer {
   readonly action?: true;
 }
 
-/** `after` is set if rows are left. The same call continues if it is given that option. */
+/** `after` is set if rows are left. To get the next page, repeat the call with that value as its `after` option. */
 type Paged<Result> = Result & { readonly after: string | undefined };
 
 export function listTimers(keys: Keys, argument: unknown, now: number): Paged<{ timers: Timer[] }> {
@@ -64,12 +64,14 @@ export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<
   return { cancelled: cancelled.length, after };
 }
 
-/** Returns the command that a retry with `as` will run, because its caller needs the right to that. */
+/** Returns the command that a retry with `as` will run, because the caller needs the right to run that command. */
 export function retriedAs({ as }: Readonly<{ as?: unknown }>): unknown[] {
   return as === undefined ? [] : [as];
 }
 
-/** A timer keeps its ID, so the machine can still cancel it, and none runs before its time. */
+/**
+ * A retried timer keeps its ID, which includes its time. So the machine can still cancel it, and it never runs early.
+ */
 export function retryTimers(keys: Keys, argument: unknown, now: number, program: Program): Paged<{ retried: number }> {
   // Neither a node nor a library of 0.7 could run a timer that states its version.
   const takesVersion = keys.hasActions && program.calls !== undefined;
@@ -118,7 +120,8 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
 }
 
 /**
- * Returns whether it has changed the action. An operator who retries all failures of a name does not mean held ones.
+ * Retries or releases an action, and returns whether it has changed. A held action is released only if it was selected
+ * by ID or by the state `held`, because an operator who retries all failures of a name does not mean held ones.
  */
 function resume(keys: Keys, action: Action, now: number, { id, state }: Options): boolean {
   if (!action.held || !keys.rules?.hasActionLifecycle) return retryAction(keys, action, now);
@@ -128,7 +131,8 @@ function resume(keys: Keys, action: Action, now: number, { id, state }: Options)
 }
 
 function deleteFailure(keys: Keys, { id }: Timer): void {
-  // Before protocol version 7, a restored result fails as any timer does.
+  // A failed result of an action is normally under `KEPT_PREFIX`. One that was restored and has failed before protocol
+  // version 7 is under `FAILED_PREFIX`, like any other timer.
   keys.set(keys.peek(KEPT_PREFIX + id) === null ? FAILED_PREFIX + id : KEPT_PREFIX + id, null);
 }
 
@@ -139,7 +143,7 @@ function convertedCall(keys: Keys, { call, call: [name] }: Action, { actions, bu
   return argument === undefined ? [name] : [name, argument];
 }
 
-/** The operator means today's command, so the timer gets today's version. */
+/** Returns a timer's call under another name. That name refers to the current file, so the call gets its version. */
 function redirected(keys: Keys, { call: [, ...rest], action }: Timer, name: string, { build, calls }: Program): string {
   const statesVersions = calls !== undefined &&
     (keys.rules?.versionsTimers || parseLayout(keys.peek(LAYOUT_KEY)).deploy?.timerVersion !== undefined);
@@ -170,7 +174,7 @@ function optionsOf(keys: Keys, argument: unknown, names: readonly string[]): Opt
   if (!statesIn(keys).includes(options.state ?? "all")) {
     throw invalidArgument(`"state" must be one of these: ${statesIn(keys).join(", ")}`);
   }
-  // The ID of an action stands for its result too, until that has run.
+  // Once an action has finished, its ID selects the timer that records its result, until that timer has run.
   const id = options.id && resultTimerOf(keys, options.id);
   return id ? { ...options, id } : options;
 }

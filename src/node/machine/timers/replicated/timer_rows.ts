@@ -14,8 +14,8 @@ export const DROPPED_KEY = `${MACHINE_PREFIX}.dropped_timers`;
 export const RECURRING_PREFIX = `${MACHINE_PREFIX}.recurring/`;
 
 /**
- * The built-in calls need the right to this prefix of the rows that they show and change. The right to all of the
- * machine's own calls is not enough.
+ * The common prefix of the rows that the `.timers` calls show and change. A token needs the right to this prefix for
+ * those calls. The right to all of the machine's own calls is not enough.
  */
 export const ALL_TIMERS = `${MACHINE_PREFIX}.timers`;
 

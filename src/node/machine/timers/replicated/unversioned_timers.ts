@@ -1,5 +1,6 @@
-// Before protocol version 8, a switch that listed no changed call left the timers without a version. Those that it has
-// found can be of any earlier version, so a conversion that is added later cannot know whether they need it.
+// Before protocol version 8, a switch that listed no changed call left the timers without a version. The timers that
+// existed at such a switch can be of any earlier version, so it is unknown whether they need a conversion that is added
+// to `calls` later.
 import { invalidArgument } from "../../../state/refusals.ts";
 import { revisionOf, type Row } from "../../../state/store/steps.ts";
 import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX, TIMER_PREFIX } from "../../../state/machine_keys.ts";
@@ -14,21 +15,27 @@ export function rowIn(keys: Keys, key: string): Item | undefined {
   return keys.scan(key, (other) => other === key, 1)[0];
 }
 
-/** Returns the first revision whose timers are known to have the version that is assumed if they state none. */
+/**
+ * A timer that states no version is assumed to have `timerVersion`, or else the data's version. Returns the first
+ * revision from which that assumption is known to be right.
+ */
 export function firstKnownRevision(header: Item, { timerVersion, timersSince }: DeployRecord = {}): number {
   if (timersSince?.version === (timerVersion ?? versionIn(header[1]))) return timersSince.revision;
-  // Every switch and every restore writes the header.
+  // Every switch and every restore writes the header, so later timers were scheduled by the data's current version.
   return timerVersion === undefined ? revisionOf(header as Row) : Infinity;
 }
 
-/** Actions, results and recurrences have other IDs. The first two state their version, and the last need none. */
+/**
+ * Returns whether a timer may have been scheduled before the revision `firstKnown`. The IDs of actions, results and
+ * recurrences do not match `REVISION_IN_ID`. The first two state their version, and recurrences need none.
+ */
 export function mayPredate(row: Item, firstKnown: number): boolean {
   const scheduled = Number(REVISION_IN_ID.exec(row[0])?.[1]);
-  // An ID that is ahead of its row comes from the backup of another cluster.
+  // If the revision in the ID is later than the row's own, the timer was restored from another cluster's backup.
   return firstKnown > 0 && (scheduled < firstKnown || scheduled > revisionOf(row as Row));
 }
 
-/** Stores the operator's word on those of the timers whose version is unknown. Returns their number. */
+/** Stores the version that an operator has given in those `timers` whose version is unknown. Returns their number. */
 export function stateVersion(
   keys: Keys,
   timers: readonly { id: string; call: readonly unknown[] }[],
