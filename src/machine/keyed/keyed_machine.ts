@@ -102,7 +102,7 @@ function createProgram(catalog: Catalog): Program {
     command(keys, command, place) {
       const collections = catalog.open(keys);
       if (command.timer !== undefined && catalog.build !== undefined) {
-        // The nodes schedule a recurring command themselves, always in today's version.
+        // The nodes schedule a recurring command themselves, so it counts as a call of the file's own version.
         const deploy = isRecurrenceKey(command.timer) ? {} : catalog.deployIn(keys);
         const call = new TimerCall(calls, deploy, tryParse(command.value!)).in(calls.version, catalog.build.steps);
         if (call === null) keys.defer("the timer is from an earlier version, and has no conversion: add one to calls");
@@ -155,7 +155,8 @@ export class KeyedMachine implements PlacedMachine {
       this[PROGRAM],
       headerOf({ name, version }),
       (error, { timer }) => {
-        // A timer that fails must still be removed.
+        // A command's error is thrown to the caller. A timer's becomes a refusal, so that the writer still ends the
+        // timer.
         if (timer === undefined) throw error;
         return { ...refusalOf(error), text: describeThrown(error) };
       },
@@ -163,7 +164,10 @@ export class KeyedMachine implements PlacedMachine {
     if (this[PROGRAM].build !== undefined) this.apply(migrationUpdate(version), 0);
   }
 
-  /** A page of a migration, or else the update that schedules the recurrences, comes first, whatever the time. */
+  /**
+   * Returns the updates that a node would propose by itself at `now`. Maintenance is due whatever the time, and comes
+   * first. That of a deploy, such as a migration's page, is returned alone.
+   */
   dueTimers(now: number): Update[] {
     const { build, buildId, readAtNode, recurring } = this[PROGRAM];
     const data = this.#writer.keyed.dataVersion();

@@ -12,17 +12,18 @@ interface Versioned {
 }
 
 /**
- * Replaces `upgrade` by a function that knows its version. A spread copies that one, unlike a later version that names
- * the original on purpose. It changes the given object if it can, because programs spread that one too.
+ * Replaces `upgrade` by a wrapper that records its version. A later version that spreads the definition gets the
+ * wrapper, and can thus be told from one that names the original function on purpose. The given object is changed in
+ * place if possible, because programs spread that object too.
  */
 export function tieUpgradeToVersion<Definition extends Versioned>(given: Definition): Definition {
   const { version = 1, upgrade }: Versioned = given;
-  // Version 1 never runs its `upgrade`, so that can only be meant for a later one.
+  // Version 1 never runs its `upgrade`, so the function can only be meant for a later version, and is not tied.
   if (version === 1 || typeof upgrade !== "function" || ORIGIN in upgrade) return given;
   const tied = function (this: unknown, ...args: unknown[]): unknown {
     return upgrade.call(this, ...args.slice(0, 3), ...timersArgument(upgrade, args[3] as Timers | undefined));
   };
-  // Nodes compare the source text of their migrations.
+  // Nodes compare the source text of their migrations, so the wrapper must show the original's.
   Object.assign(tied, { [ORIGIN]: { version, upgrade }, toString: () => String(upgrade) });
   return Reflect.set(given, "upgrade", tied) ? given : { ...given, upgrade: tied };
 }

@@ -115,8 +115,8 @@ export class ChainState {
   }
 
   /**
-   * Returns the store's writer for the active machine; `null` if it has no store. Ask before each entry, because a
-   * program may replace a method of a running machine.
+   * Returns the store's writer for the active machine; `null` if it has no store. Call this before each entry, because
+   * a program may replace a method of a running machine.
    */
   #selectWriter(): StoreRunner | null {
     const { runner, runner: { machine, program } } = this;
@@ -134,8 +134,8 @@ export class ChainState {
   }
 
   /**
-   * Whether the machine's next version is keyed, and must wait for the store or for the end of a restore. Once
-   * `migrations` are in use, it waits for ever.
+   * Whether the machine's next version is keyed, and the upgrade to it must wait for a protocol version with the store,
+   * or for the end of a restore. Once `migrations` are in use, the upgrade waits for ever.
    *
    * @internal
    */
@@ -218,7 +218,8 @@ export class ChainState {
 
   /**
    * Whether a subclass of `Values` keeps the cluster from having a store under protocol version 3. Before that version,
-   * this describes the node's own class. Under it, it describes the class that all members had at the upgrade.
+   * the flag describes this node's own class. Under version 3, it describes the class that all members had at the
+   * upgrade.
    *
    * @internal
    */
@@ -256,7 +257,7 @@ export class ChainState {
     const results = this.applyUpdates(migrates ? [] : updates, instanceNumber, before);
     this.#outputs = undefined;
     if (migrates) this.#migrate(instanceNumber, entry.migration);
-    // Expiry comes last, so that a renewal in the same entry defeats it.
+    // Leases expire after the updates, so that a renewal in the same entry prevents the expiry.
     const { store } = this;
     if (store !== null && entry.expired !== undefined && !migrates) {
       this.#storeRunner!.expire(entry.expired, instanceNumber, this.now);
@@ -317,7 +318,7 @@ export class ChainState {
   read(key: string, instanceNumber = 0, now: number = this.now, query?: ParsedQuery): string | null {
     const place = { instanceNumber, position: 0, now };
     if (this.#commands !== null && isQuery(key)) {
-      // A subclass may have replaced the key.
+      // A subclass that overrides `read` may pass on another key than the one from which `query` was parsed.
       const call = query?.call.text === key ? query.call : new Call("query", key);
       return this.#commands.keyed.query(call, place, query?.reads);
     }
@@ -343,7 +344,8 @@ export class ChainState {
   }
 
   /**
-   * Returns a snapshot in which a digest stands for `contents`; the whole one if that is `null`. It is cached too.
+   * Returns a snapshot in which a digest stands for `contents`, or the full snapshot if `contents` is `null`. It is
+   * cached like that of `save`.
    *
    * @internal
    */
@@ -371,7 +373,8 @@ export class ChainState {
     if (leaseClock !== undefined) saved.leaseClock = leaseClock;
     if (this.#quota !== undefined) saved.quota = this.#quota;
     if (digest !== undefined) saved.digest = digest;
-    // These keys come and go often, and a save rewrites the whole snapshot if a key appears anywhere but at its end.
+    // These two fields are last because they come and go often, and a save rewrites the whole snapshot if a new field
+    // appears anywhere but at its end.
     if (refusalCodes !== undefined) saved.refusalCodes = refusalCodes;
     if (refusalData !== undefined) saved.refusalData = refusalData;
     return saved;
@@ -405,7 +408,7 @@ export class ChainState {
   #restoreHead(head: Head, store: Store): void {
     const missing = head[MISSING];
     if (missing === undefined) throw new Error("the snapshot has only a digest of its keys, and cannot be restored");
-    // `instanceof` would fail across copies of the library.
+    // A `Contents` is recognized by its shape, because `instanceof` would fail across copies of the library.
     if ("rows" in missing) store.contents = missing;
     else {
       for (const record of missing.filter(([instanceNumber]) => instanceNumber > store.history.latest)) {

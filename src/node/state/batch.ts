@@ -11,7 +11,7 @@ import type { Store } from "./store/store.ts";
 /** What applies a batch's updates: the store's writer, or a machine that replaces the store. */
 export interface BatchWriter {
   readonly store: Store | null;
-  /** Whether the writer keeps a long result in the store, so that the session needs only a mark. */
+  /** Whether the writer keeps a long result in the store, so that the session records only `LONG_RESULT`. */
   readonly keepsLongResults?: boolean;
   apply(update: Update, place: CommandPlace, revision: number, output?: Output): Outcome;
 }
@@ -37,14 +37,17 @@ export class Batch {
       if (store !== null && (results.length === POSITIONS - 1 || isInstanceFull(store))) break;
       const output = this.outputs?.[results.length];
       const screened = update.timer === undefined ? sessions.screen(update, instanceNumber) : null;
-      // The proposer mistook it for a duplicate and did not run it. It stays pending, because no replica may run it.
+      // A `null` output means that the proposer took the command for a duplicate and did not run it. If it is new after
+      // all, it stays pending, because no replica may run it.
       if (screened === null && output === null && (store === null || isCommand(update))) break;
       const result = screened ?? this.#applyOne(writer, update, results.length, output ?? undefined);
       results.push(result);
-      // A refusal has writes if it is kept for an idempotency key. If the store refuses those, the code is the store's.
+      // A refusal has writes if it is kept for an idempotency key. They were committed if the result still has the
+      // output's code, because a store that refuses them returns a code of its own.
       const isCommitted = result.isNew &&
         (result.applied || (output?.code !== undefined && result.code === output.code));
-      // The later commands have read these changes, so they stay pending too.
+      // The proposer ran the later commands on top of these changes. If the changes were not committed, those commands
+      // must stay pending.
       if ((output?.writes ?? output?.patch)?.length && !isCommitted) break;
     }
     return results;

@@ -13,23 +13,28 @@ export function isQuery(key: string): boolean {
   return /^\[\s*"/.test(key);
 }
 
-/** A `timer` and `maintenance` are commands without a client. An `index` or `migration` is only timed like a call. */
+/**
+ * A `timer` and `maintenance` are commands without a client. An `index` or `migration` is no call, but runs the user's
+ * code, so its time is measured in the same way.
+ */
 export type CallKind = "command" | "timer" | "maintenance" | "query" | "migration" | "index";
 
 /** An update with this key in its field `timer` is maintenance. No row has the key. */
 export const MAINTENANCE_KEY = "_machine/.upkeep";
 
-/** The brackets of a list, and the first name with its quotes. */
+/**
+ * Matches the start of a call. It captures the second bracket of a list of calls, and the first name with its quotes.
+ */
 const HEAD = /^\s*\[\s*(\[\s*)?("[^"\\]*(?:\\.[^"\\]*)*")/;
 
 /**
- * A command or query. Its name and version are read at once. Its argument may be long, so that is parsed on demand. The
+ * A command or query. Its name and version are read at once. Its argument may be long, and is parsed on demand. The
  * text may be anything, because only the machine decides whether a call is valid.
  *
  * @internal
  */
 export class Call {
-  /** The first name, or the whole text if that begins with none. */
+  /** The first name, or the whole text if the text does not begin with a bracket and a quoted name. */
   readonly name: string;
   /** A `reserved` call is a single one whose name starts with a dot, as that of a built-in call does. */
   readonly form: "single" | "reserved" | "list" | "bare";
@@ -99,7 +104,10 @@ export function withoutArgument(query: string): string {
   return Array.isArray(json) && typeof json[0] === "string" ? JSON.stringify([json[0]]) : query;
 }
 
-/** Returns the call that continues a built-in call of a keyed machine; `null` if it is complete, or no such call. */
+/**
+ * Returns the call that gets the next page of a keyed machine's built-in call; `null` if `result` is the last page, or
+ * if `text` is no built-in call.
+ */
 export function nextPageCall(text: string | null, result: string | null): string | null {
   const call = new Call("command", text ?? "");
   if (result === null || call.form !== "reserved" || call.binding !== null || !call.isSingle) return null;
@@ -111,7 +119,7 @@ export function nextPageCall(text: string | null, result: string | null): string
 /** The `version` for which a call was written, and the version `since` which it has meant the same. */
 export type Binding = Readonly<{ since: number; version: number }>;
 
-/** JSON cannot end like this, so an argument cannot pass for it. */
+/** JSON cannot end like this, so no argument can be mistaken for a binding. */
 const BINDING = /\]@(?:([1-9]\d{0,15})-)?([1-9]\d{0,15})$/;
 const MAX_BINDING_LENGTH = 40;
 

@@ -1,6 +1,6 @@
-// Keeps a command's long result for retries. The session table is saved and sent whole, so a few of them would fill it.
-// An ended lease has what they need: it is saved and sent in pieces, no list or backup shows it, it is outside the
-// quota, and it expires.
+// Keeps a command's long result for retries. The session table is saved and sent whole, so a few long results would
+// fill it. Each is stored as an ended lease instead, which has the right properties: it is saved and sent in pieces, no
+// list or backup shows it, it is outside the quota, and it expires.
 import { RESULT_MARK } from "./limits.ts";
 import type { Store } from "./store/store.ts";
 

@@ -8,7 +8,7 @@ import { DENO } from "../../protocol/heartbeat.ts";
 /**
  * Notices peers with other code under the same version of a keyed machine, before replicas diverge. Other names of
  * commands or collections prove a difference. Other source text only suggests one, because a bundler changes it too.
- * Each runtime removes types in its own way, so the text says nothing about a peer on another runtime.
+ * Each JavaScript runtime removes types in its own way, so the text says nothing about a peer on another one.
  *
  * @internal
  */
@@ -24,7 +24,10 @@ export class MachineCode {
     return this.node.options.runtime ?? DENO;
   }
 
-  /** A node withdraws a version whose migration has failed, so that a corrected one waits until all have restarted. */
+  /**
+   * Returns the hashes that this node tells its peers. After a failed upgrade it omits the later versions, so that a
+   * corrected upgrade waits until all nodes have restarted.
+   */
   tell(): Pick<Hello, "code" | "runtime"> {
     const { program, upgradeFailure, version: current } = this.node.state.runner;
     const runtime = this.#runtime === DENO ? {} : { runtime: this.#runtime };
@@ -43,12 +46,12 @@ export class MachineCode {
     const theirs = code?.find(([other]) => other === version);
     if (theirs === undefined) return "unknown";
     if (theirs[1] !== own[1]) return "names";
-    // A file may drop a migration that has run.
+    // A file may drop an `upgrade` that has already run, so its text counts only for future versions.
     const migratesAlike = theirs[3] === own[3] || version <= this.node.state.runner.version;
     return runtime !== this.#runtime || (theirs[2] === own[2] && migratesAlike) ? "same" : "source";
   }
 
-  /** Why this node must leave its clients to the others; `null` unless a quorum has other names. */
+  /** Why this node must not serve clients; `null` unless a quorum has other names of commands or collections. */
   get verdict(): string | null {
     if (this.#ownHashes.length === 0) return null;
     const { name, state: { members, runner: { version } } } = this.node;

@@ -56,7 +56,8 @@ export class OlderRuntime extends BaseRuntime<RuntimeNode> implements Runtime {
   complete(given: Entry, maxBytes: number): Entry {
     const { rules, runner, version, [OLDER_KINDS]: { checkpoints } } = this.node.state;
     if (!runner.wantsTime || !rulesOf(given.version ?? version).carriesOutputs) return given;
-    // The machine's `initial` state may depend on the host too, so the entry carries it.
+    // Like a command, the machine's `initial` state may differ between hosts, so the first entry with outputs carries
+    // the proposer's.
     const isFirst = !rules.carriesOutputs && runner.policyOf()?.everyNode === false && checkpoints.isInitial;
     const entry = isFirst ? { ...given, initial: checkpoints.checkpoint } : given;
     return this.calls.execution.complete(entry, maxBytes, this.#source);

@@ -8,7 +8,10 @@ import { patchBetween } from "../../state/text_patch.ts";
 import { refusalOf } from "../../state/machine_errors.ts";
 import { utf8Bytes } from "../../state/limits.ts";
 
-/** For a machine with `initial`, whose commands change the object itself. */
+/**
+ * Runs commands on the proposer for a machine with `initial`. They change the machine's object in place, so call
+ * `Checkpoints.revert` afterwards.
+ */
 export class ObjectSpeculation implements Speculation {
   #text: string;
 
@@ -16,7 +19,7 @@ export class ObjectSpeculation implements Speculation {
     const { checkpoints } = state[OLDER_KINDS];
     this.#text = checkpoints.checkpoint;
     checkpoints.needsRevert = true;
-    // Under protocol version 1, a snapshot shares the machine's object, so the commands get a copy.
+    // Under protocol version 1, a snapshot shares the machine's object, so `drop` gives the commands a copy.
     if (state.rules.restoresState) checkpoints.begin(state.rules);
     else checkpoints.drop();
   }

@@ -15,7 +15,10 @@ import { Call } from "../../state/calls.ts";
 
 /** Adds the output of `upgrade` to an entry that moves a machine with `previous` to its next version. */
 export class UpgradeOutput {
-  /** Every node proposes the upgrade before any command, so a slow one stays valid until some node has proposed it. */
+  /**
+   * The output of the last run of `upgrade`, kept so that a slow one need not run again. Every node proposes the
+   * upgrade before any command, so the output stays valid until some node has proposed the upgrade.
+   */
   #known: { readonly instanceNumber: number; readonly now: number; readonly output: Output } | null = null;
 
   constructor(
@@ -23,7 +26,10 @@ export class UpgradeOutput {
     private readonly isUnchangedSince: (instanceNumber: number) => boolean,
   ) {}
 
-  /** Returns `null` unless the entry has an upgrade beside which no update can be applied. */
+  /**
+   * If the entry has an upgrade that cannot share an instance with updates, returns the entry without its updates, and
+   * with the upgrade's output unless every node runs the upgrade. Otherwise returns `null`.
+   */
   complete(entry: Entry, now: number): Entry | null {
     const { state, state: { runner } } = this.parts.node;
     if (entry.machineVersion !== runner.version + 1 || state[DEFERS_UPGRADE]) return null;

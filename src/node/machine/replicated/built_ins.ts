@@ -1,5 +1,5 @@
-// The table of the calls that every keyed machine has besides its own. They run in a workspace, as its own do. With
-// `everyNode`, each replica runs the commands, so their effects may change only with the protocol version.
+// The table of the calls that every keyed machine has besides its own. They run in a workspace, like the machine's own
+// calls. With `everyNode`, each replica runs the commands, so their effects may change only with the protocol version.
 import { dropFailures } from "../timers/replicated/failed_timers.ts";
 import type { Program } from "./program.ts";
 import { setRecurrences } from "../timers/replicated/recurrences.ts";
@@ -27,13 +27,19 @@ export interface BuiltIn {
   /** Clients send a `query` or a `command`. Only nodes can propose `maintenance`. */
   readonly kind: "query" | "command" | "maintenance";
   /**
-   * Must validate the argument. What it returns is the call's result. If that has `after`, the command line repeats the
-   * call with that option.
+   * Must validate the argument. What it returns is the call's result. If the result has the cursor `after`, the command
+   * line repeats the call with that cursor, to get the next page.
    */
   readonly run: (keys: Workspace, argument: never, now: number, program: Program, place: CommandPlace) => unknown;
-  /** Before this rule, the call goes to the machine, which refuses the unknown name as it does on an older node. */
+  /**
+   * The rule that enables the call. Until the cluster has that rule, the call goes to the machine, which refuses the
+   * unknown name as it does on an older node.
+   */
   readonly needs?: Rule;
-  /** The key to which an HTTP token needs the right. By default it is the header, which only a restore may write. */
+  /**
+   * The key that an HTTP token must have the right to, in order to make the call. The default is the machine's header,
+   * which only a restore may write.
+   */
   readonly right?: string | ((argument: Fields) => string);
   /** Returns the names of the machine's commands that the call will cause to run. A token needs their rights too. */
   readonly causes?: (argument: Fields) => readonly unknown[];
@@ -45,13 +51,15 @@ export interface BuiltIn {
    * maintenance always run.
    */
   readonly inMigration?: "runs" | "if halted";
-  /** Set if it is meant to use the node's spare time, so that it is not reported for keeping the node busy. */
+  /** Set if the call is meant to use the node's spare time, so that it is not reported for keeping the node busy. */
   readonly usesSpareTime?: true;
-  /** Set if the build may be unable to run calls afterwards, so that no update may follow it in its entry. */
+  /**
+   * Set if this node's build may be unable to run calls after this one, so that no update may follow it in its entry.
+   */
   readonly endsEntry?: true;
-  /** Set if it adds many timers that are due at once, so that the next entry must have room for them. */
+  /** Set if the call adds many timers that are due at once, so that the next entry must have room for them. */
   readonly addsDueTimers?: true;
-  /** Set if it runs the user's code for the `name` in its argument. It is then timed and suspended by that name. */
+  /** Set if the call runs the user's code for the `name` in its argument. It is then timed and suspended per name. */
   readonly runsPerName?: true;
 }
 
@@ -65,11 +73,12 @@ export const BUILT_INS: ReadonlyMap<unknown, BuiltIn> = new Map<string, BuiltIn>
   // Cancelling a timer and repairing an item are the means to get a failed migration going again.
   [".timers.cancel", { ...ON_TIMERS, run: cancelTimers, inMigration: "runs" }],
   [REPAIR, { ...COMMAND, run: repair, inMigration: "if halted" }],
-  // A retry adds a few bytes to each row, and lets the workers delete those rows.
+  // A retry may exceed the quota, because it adds only a few bytes to each row, and lets the workers delete those rows.
   [".timers.retry", { ...ON_TIMERS, run: retryTimers, causes: retriedAs, inFullStore: "hasActionLifecycle" }],
   [".actions.due", { kind: "query", run: actionsDue, right: rightToAction }],
   [".actions.claim", { ...WORKER, run: takeActions, runsPerName: true }],
-  // These two run none of the machine's code, and refusing them would repeat the side effects that are under way.
+  // Renewing and finishing go on during a migration. They run none of the machine's code, and if they were refused, the
+  // claims would lapse, and other workers would repeat the side effects that are under way.
   [".actions.renew", { ...WORKER, run: renewClaims, inMigration: "runs" }],
   [".actions.finish", {
     ...WORKER,
@@ -91,7 +100,10 @@ export function looksBuiltIn(call: Call): boolean {
   return call.form === "reserved" && call.binding === null && call.isSingle;
 }
 
-/** Returns the call's row, unless it is no built-in call of its kind, or the given rules lack it. */
+/**
+ * Returns the call's row of `BUILT_INS`; `undefined` if there is no row with its name and kind, or if `rules` lacks the
+ * rule that the row `needs`.
+ */
 export function builtInOf(call: Call, rules?: Partial<Rules>): BuiltIn | undefined {
   const builtIn = looksBuiltIn(call) ? BUILT_INS.get(call.name) : undefined;
   if (builtIn?.kind !== (call.kind === "timer" ? "command" : call.kind)) return undefined;

@@ -12,7 +12,7 @@ const NUMBER_OR_STRING = /(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?|"(?:[^"\\]|\\.)*
 export interface Fingerprint {
   /** A hash of the call as it is parsed. Release 0.7 keeps and compares only this. */
   readonly call: string;
-  /** A hash with all the digits, if parsing may round a whole number. */
+  /** A hash that keeps every digit of large numbers. Present only if parsing the call may round one. */
   readonly exact?: string;
 }
 
@@ -36,12 +36,15 @@ function normalize(call: string): string {
   try {
     return call.length > MAX_NORMALIZED_UNITS ? call : JSON.stringify(fromJson(call), sortProperties);
   } catch {
-    // It is malformed, or too deep for the stack.
+    // The call is malformed, or nested too deeply for the stack.
     return call;
   }
 }
 
-/** Turns the numbers from 2^53 on into strings, which are equal however a number is spelled. */
+/**
+ * Turns the numbers from 2^53 on into canonical strings, so that parsing does not round them, and different spellings
+ * of one number stay equal.
+ */
 function quoteLargeNumbers(call: string): string {
   return call.replace(NUMBER_OR_STRING, (token, sign, whole?: string, fraction = "", exponent = "0") => {
     if (whole === undefined || Math.abs(Number(token)) <= Number.MAX_SAFE_INTEGER) return token;

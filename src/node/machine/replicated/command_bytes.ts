@@ -1,16 +1,17 @@
-// Estimates how much of a machine's data each token's commands have added. Items have no owner, so it counts by
-// collection. The result is replicated, and thus survives restarts and transfers.
+// Estimates how much of a machine's data the commands of each HTTP token have added. Items do not record who wrote
+// them, so the bytes are counted per collection and token, as a `Share`. The result is replicated, and thus survives
+// restarts and transfers.
 import { MACHINE_PREFIX } from "../../state/machine_keys.ts";
 import { rowBytes } from "../../state/store/row.ts";
 import type { Row } from "../../state/store/steps.ts";
 import type { Share } from "../../state/store/store.ts";
 import type { Table } from "../../state/store/table.ts";
 
-/** Every snapshot has all shares, so their number and their names are limited. */
+/** Every snapshot contains all shares, so their number and the length of their collection names are limited. */
 const MAX_SHARES = 64;
 const MAX_NAME_UNITS = 64;
 
-/** Returns the shares after `token` has added `total` bytes to `rows`, and has `replaced` these. */
+/** Returns the shares after `token` has added `total` bytes to `rows`. `replaced` has each changed key's old row. */
 export function chargeChanges(
   shares: readonly Share[],
   rows: Table<Row>,
@@ -54,8 +55,8 @@ function charge(shares: readonly Share[], collection: string, token: string, gro
 }
 
 /**
- * Makes room by subtracting the smallest share from all (Misra and Gries, *Finding Repeated Elements*). If it were only
- * replaced, two new shares would evict each other forever.
+ * Makes room by subtracting the smallest share from all (Misra and Gries, *Finding Repeated Elements*). If the smallest
+ * were only replaced, two new shares would evict each other forever.
  */
 function limit(shares: readonly Share[]): readonly Share[] {
   if (shares.length <= MAX_SHARES) return shares;
@@ -65,7 +66,10 @@ function limit(shares: readonly Share[]): readonly Share[] {
   );
 }
 
-/** What a token deletes beyond its own share, as a queue's consumer does, reduces the others in proportion. */
+/**
+ * A token may delete more than it has added, as a queue's consumer does. The excess is taken from the other shares of
+ * the collection, in proportion to their size.
+ */
 function deduct(shares: readonly Share[], collection: string, freed: number): readonly Share[] {
   let total = shares.reduce((sum, [name, , bytes]) => name === collection ? sum + bytes : sum, 0);
   return shares.map((share): Share => {

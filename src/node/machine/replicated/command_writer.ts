@@ -32,26 +32,30 @@ import { APPLIED } from "../../state/store/transactions.ts";
 import { arePlainWrites, commitPlainWrites } from "../../state/store/plain_writes.ts";
 import { KeyedStore } from "./keyed_store.ts";
 
-/** The share of the room for leases beyond which results are refused, so that they cannot block locks. */
+/**
+ * Long results are stored as leases. They are refused once the leases fill this share of their limit, so that results
+ * cannot take the room that locks need.
+ */
 const MAX_RESULT_SHARE = 0.75;
 /**
  * The share of the store that a migration may fill, so that commands and other writes go on while it waits for room.
  */
 const MAX_PAGE_SHARE = 0.95;
-/** The reserve in which a full store records a version and a cursor. */
+/** Extra room beyond the quota, so that a migration can record its version and its cursor in a full store. */
 const LAYOUT_BYTES = 2000;
 
 /**
- * Changes the store beside a keyed machine. It turns each command into a transaction, and keeps other writes from the
- * machine's keys.
+ * The store's writer while a keyed machine is active. It turns each command into a transaction, and refuses plain
+ * writes to the machine's keys, except those of a restore.
  */
 export class CommandWriter extends DirectWriter {
-  /** What the current entry says about the members' disks and memory. */
+  /** Set if the current entry says that no quorum has disk space or memory to spare. */
   shortage: Entry["shortage"];
   readonly keyed: KeyedStore;
   readonly keepsLongResults = true;
   /**
-   * Who makes the current changes. An `exempt` call is maintenance, or a built-in command that runs in a full store.
+   * Who makes the current changes. A `page` is one batch of a migration. An `exempt` call may exceed the quota: it is
+   * other maintenance, or a built-in command with `inFullStore`.
    */
   #origin: "client" | "restore" | "command" | "upgrade" | "exempt" | "page" = "client";
   #token: string | undefined;
@@ -72,14 +76,18 @@ export class CommandWriter extends DirectWriter {
     this.keyed = new KeyedStore(store, limits, program, header);
   }
 
-  /** Whether a restore or `migrations` has taken the data away from the version that the chain has chosen. */
+  /**
+   * Whether an upgrade with `previous` must wait, because a restore or `migrations` now determines the data's version,
+   * which may then differ from the one that the chain has chosen.
+   */
   get defersUpgrade(): boolean {
     const { header = this.header, layout } = this.store.contents.machine;
     return header !== this.header || (this.limits.rules.hasBuiltIns === true && layout !== undefined);
   }
 
   /**
-   * Under protocol version 6, the header may have any version, because the proposer has checked it against its file.
+   * Returns whether commands may be applied, given the stored header. From protocol version 6 on, a command with an
+   * output is applied whatever version the header has, because the proposer has checked that version against its file.
    */
   #isOpen(header: string | undefined, hasOutput: boolean): boolean {
     if (header === undefined || header === this.header) return true;
@@ -87,7 +95,7 @@ export class CommandWriter extends DirectWriter {
     return this.limits.rules.hasBuiltIns === true && versionIn(header) !== null;
   }
 
-  /** Runs a command, unless the proposer has. */
+  /** Applies an update. A command runs here only if the proposer has not `given` its output. */
   override apply(update: Update, place: CommandPlace, revision: number, given?: Output): Outcome {
     this.#origin = isCommand(update) ? "command" : update.restores ? "restore" : "client";
     this.#token = update.token;
@@ -100,7 +108,7 @@ export class CommandWriter extends DirectWriter {
     else if (isMaintenance(update) || runsInFullStore(callOf(update), this.limits.rules)) this.#origin = "exempt";
     if (this.#origin === "page") this.#layoutBytesBefore = this.#layoutBytes;
     const { writes = [], result, refusal, code, data } = given ?? this.#run(update, place);
-    // Kept answers alone must not use the reserve of a command that may exceed the quota.
+    // An `exempt` command that only stores its answer for an idempotency key gets the limits of an ordinary command.
     const keepsOnlyAnswer = update.idempotencyKey !== undefined &&
       writes.every(([key]) => key.startsWith(IDEMPOTENCY_PREFIX));
     if (keepsOnlyAnswer) this.#origin = "command";
@@ -118,13 +126,14 @@ export class CommandWriter extends DirectWriter {
     if (outcome.applied) return result === undefined ? outcome : { applied: true, result };
     const lacksRoom = refusal === undefined ? causeOfCode(outcome.code) === "no_room" : given?.lacksRoom;
     if (timer !== undefined && !lacksRoom && code !== "unavailable") {
-      // If each node has run the command, their errors may differ, as in a path or a runtime's wording.
+      // The stored error must be the same on every replica. If each node has run the command itself, their errors may
+      // differ, as in a file path or a runtime's wording, so a fixed text is stored.
       this.#failTimer(timer, given === undefined ? "see the log of a node" : outcome.result ?? "", place, revision);
     }
     return outcome;
   }
 
-  /** Ends a timer, and records as much of its failure as the store takes: a row, or else a count. */
+  /** Ends a timer whose command has failed. Stores the failure as a row if that fits, and otherwise only counts it. */
   #failTimer(timer: string, error: string, place: CommandPlace, revision: number): void {
     const { limits: { rules }, store: { rows } } = this;
     const ending = writesToEnd(rows, timer, place.now, rules);
@@ -132,7 +141,8 @@ export class CommandWriter extends DirectWriter {
       this.#commit([...ending, ...record], this.store.contents.machine.header, place, revision).applied;
     if (rules.hasBuiltIns) {
       const failed = failedRow(rows.get(timer)!, place.now, error, rules);
-      // The result of an action rather waits for room.
+      // The result of an action must never be dropped, so if its failure cannot be stored, its timer stays and waits
+      // for room.
       if (endWith(failed) || failed[0].startsWith(KEPT_PREFIX)) return;
       this.#origin = "exempt";
       if (endWith(countDropped(this.#workspace(), 1))) return;
@@ -144,11 +154,13 @@ export class CommandWriter extends DirectWriter {
     if (update.idempotencyKey !== undefined && !update.mayIgnoreKey) return refusedOutput(REFUSALS.noIdempotency());
     const keys = this.#workspace();
     try {
-      // The maintenance of a deploy is what makes the file fit the data.
+      // With `migrations`, maintenance skips the version check, because it is what brings the data to the file's
+      // version.
       if (!isMaintenance(update) || this.program.build === undefined) this.keyed.checkVersion();
       return runCommand(this.program, keys, update, place);
     } catch (error) {
-      // The stack overflows at a different depth on each node, and all must find the instance equally full.
+      // A stack overflow happens at a different depth on each node, so the weight read until then differs. Charging the
+      // maximum makes all nodes agree on when the instance is full.
       if (error instanceof RangeError) keys.weight = MAX_CALL_WEIGHT;
       return refusedOutput(this.refusalFor(error, update));
     } finally {
@@ -168,7 +180,7 @@ export class CommandWriter extends DirectWriter {
     return keys;
   }
 
-  /** Runs the program's `upgrade`, unless the proposer has. Throws, and changes nothing, if that fails. */
+  /** Runs the program's `upgrade`, or applies the proposer's output of it. Throws, and changes nothing, on failure. */
   upgrade(old: unknown, { instanceNumber, now }: Omit<CommandPlace, "position">, given?: Output): void {
     this.#origin = "upgrade";
     this.#token = undefined;
@@ -208,8 +220,8 @@ export class CommandWriter extends DirectWriter {
   }
 
   /**
-   * Refuses a prefix that covers the machine's keys before checking its size. After "too large", a client would delete
-   * it in batches.
+   * Refuses a prefix that covers the machine's keys before checking its size. A client that was told "too large" would
+   * go on to delete the prefix in batches.
    */
   override keys(prefix: string): Iterable<string> {
     const isGuarded = this.#origin === "client" && MACHINE_PREFIX.startsWith(prefix) && this.row(MACHINE_PREFIX);
@@ -218,8 +230,9 @@ export class CommandWriter extends DirectWriter {
   }
 
   /**
-   * A restore from before 0.7 closes the machine without recording the data's version. It would then reopen it with the
-   * chain's, and the items would be migrated again.
+   * Returns whether a restore's write would lose the data's version. A restore from before 0.7 closes the machine
+   * without recording that version, and reopens it with the one that the chain has chosen. If the two differ, the items
+   * would be migrated again.
    */
   #losesVersion({ key, value }: Command): boolean {
     const closed = key === MACHINE_PREFIX && this.limits.rules.hasBuiltIns ? parseClosedHeader(value) : null;
@@ -234,9 +247,10 @@ export class CommandWriter extends DirectWriter {
   }
 
   /**
-   * Freeing space often takes a step that grows an item, such as claiming a job. An upgrade may bring the command that
-   * frees it, and so may a recurrence. Maintenance adds only one counter, and two rows for each recurrence. A retry
-   * adds a few bytes to each row, and lets the workers delete those rows.
+   * Returns how far the current changes may exceed the quota. A command that adds no key gets a reserve, because
+   * freeing space often takes a step that grows an item, such as claiming a job. An upgrade has no limit, because it
+   * may bring the command that frees space, and so may a new recurrence. Exempt calls need no limit, because they add
+   * little: maintenance adds one counter and two rows for each recurrence, and `.timers.retry` a few bytes to each row.
    */
   reserveBytes(before: StoreSize): number {
     if (this.#origin === "upgrade" || this.#origin === "exempt") return Infinity;

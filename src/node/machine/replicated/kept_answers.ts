@@ -14,14 +14,14 @@ import { type MaintenanceUpdate, maintenanceUpdate } from "./maintenance_updates
 import { type Call, callOf } from "../../state/calls.ts";
 
 export const IDEMPOTENCY_PREFIX = `${MACHINE_PREFIX}.idempotency/`;
-/** `TOKEN/KEY` has a hash of the call, its answer, and the version for which that is meant. */
+/** The row `TOKEN/KEY` holds a hash of the call, its answer, and the machine version for which the answer is meant. */
 const ANSWERS = `${IDEMPOTENCY_PREFIX}a/`;
-/** `TIME/TOKEN/KEY` has the size that was charged for that answer. */
+/** The row `TIME/TOKEN/KEY` says when an answer expires, and holds the size that was charged for it. */
 const EXPIRIES = `${IDEMPOTENCY_PREFIX}e/`;
-/** The sum of those sizes. `/TOKEN` has that of one token. */
+/** This row holds the sum of all charged sizes. With the suffix `/TOKEN`, it holds the sum for one token. */
 const USAGE = `${IDEMPOTENCY_PREFIX}bytes`;
 
-/** Expiries are rounded up to this, so that they are deleted in batches. */
+/** Expiry times are rounded up to a multiple of this, so that answers are deleted in batches. */
 const EXPIRY_STEP_MS = 1000;
 const MAX_EXPIRED = 500;
 /** About what the store counts for two rows besides their text. */
@@ -51,7 +51,7 @@ export class KeptAnswers {
     private readonly program: Pick<Program, "build" | "calls"> = {},
   ) {}
 
-  /** Returns the output of a command that must not run because of its key; `null` if it may. */
+  /** Returns the kept answer or a refusal if the idempotency key keeps the command from running; otherwise `null`. */
   screen(update: Update): Output | null {
     const id = idOf(callOf(update));
     const kept = this.rows.get(ANSWERS + id);
@@ -64,12 +64,13 @@ export class KeptAnswers {
       if (call !== given.call || (exact !== undefined && exact !== given.exact)) {
         return refusedOutput(REFUSALS.keyReused());
       }
-      // A restore can write any value, and peers would drop an entry with a field of another type.
+      // The types are checked because a restore can write any value, and peers drop an entry whose output is malformed.
       if (typeof refusal !== "string") return { writes: [], ...(typeof result === "string" && { result }) };
       return { refusal, code: "machine", ...(typeof data === "string" && { data }) };
     }
     if (this.ttlMs === 0) return update.mayIgnoreKey ? null : refusedOutput(REFUSALS.noIdempotency());
-    // A token may take as much as stays free of half the store. Alone it gets a quarter, and it leaves room for others.
+    // Answers may fill half the quota, and a token may use only as much as is still free of that half. A single token
+    // thus gets a quarter of the quota, which leaves room for other tokens.
     const [total = 0, own = 0] = usageKeysOf(id).map((key) => Number(this.rows.get(key)?.[1] ?? 0));
     return own >= this.quota / 2 - total ? refusedOutput(REFUSALS.answersFull(own, update.token)) : null;
   }
@@ -92,7 +93,7 @@ export class KeptAnswers {
     const answer = JSON.stringify({ ...fingerprintOf(callOf(update)), result, refusal, data, version });
     const expiresAt = Math.ceil((now + this.ttlMs) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
     const expiryKey = `${EXPIRIES}${paddedTime(expiresAt)}/${id}`;
-    // The minimum makes the share of the quota a share of the number of keys too.
+    // An answer takes two keys. Charging at least their share of the quota makes the limit on bytes limit the keys too.
     const minBytes = Math.ceil(2 * this.quota / MAX_KEYS);
     const bytes = Math.max(valueBytes([ANSWERS + id, answer, expiryKey]) + OVERHEAD_BYTES, minBytes);
     const keys = new Workspace(this.rows, true);

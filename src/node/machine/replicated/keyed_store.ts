@@ -12,13 +12,17 @@ import { DerivedIndexes } from "../indexes/derived/derived_indexes.ts";
 import { runBound } from "../deploys/replicated/bound_calls.ts";
 import type { Call } from "../../state/calls.ts";
 
-/** A keyed machine's rows, as this node's file sees them. It runs queries, and `CommandWriter` changes the rows. */
+/**
+ * A keyed machine's rows, as this node's file sees them. This class runs queries and opens workspaces, and leaves every
+ * change of the rows to `CommandWriter`.
+ */
 export class KeyedStore {
   readonly dataVersion: () => DataVersion;
   readonly indexes: DerivedIndexes;
   /**
-   * Set while a command's writes are committed. It stays set if a time limit interrupts that (see `StepStatus`),
-   * because a program may query its own replica before the host notices the interruption.
+   * Set while `CommandWriter` commits a command's writes. If a time limit interrupts the commit (see `StepStatus`), the
+   * flag stays set and `query` throws. A program could otherwise read half a command from its own replica before the
+   * host notices the interruption.
    */
   isCommitting = false;
 

@@ -20,7 +20,9 @@ const DEFAULT_POLICY: Policy = { timeLimitMs: DEFAULT_TIME_LIMIT_MS, everyNode: 
 
 /** Knows the versions of a state machine and which of them is active, and collects its mistakes for the log. */
 export class MachineRunner {
-  /** What holds the state of the active version: a plain `Values` if that has a `program`. */
+  /**
+   * Holds the state of the active version: a plain `Values` if that version is keyed, otherwise the `given` machine.
+   */
   machine!: StateMachine;
   program: Program | null = null;
   /** What the log should say about the machine in the last entry, besides its mistakes. */
@@ -28,7 +30,10 @@ export class MachineRunner {
   /** The last upgrade by `previous` that has failed. */
   failedUpgrade: { readonly from: number; readonly text: string } | null = null;
   readonly #mistakes: string[] = [];
-  /** The built-in `Values` restores exactly what it saves, so it skips the JSON round trip. */
+  /**
+   * Whether the machine uses the `save` and `restore` of the built-in `Values`. Those lose nothing, so `Checkpoints`
+   * skips the JSON round trip.
+   */
   #isBuiltIn!: boolean;
   /** The store that all keyed versions share. */
   #keyedValues: Values | undefined;
@@ -44,7 +49,8 @@ export class MachineRunner {
   select(version: number): void {
     if (this.versions !== null) this.versions.current = version;
     this.program = programOf(this.given);
-    // After a return to an earlier state, the next migration must find an empty store.
+    // A node can return to a version that is not keyed, as after a failed upgrade. The next upgrade to a keyed version
+    // must then find an empty store.
     if (this.program === null) this.#keyedValues = undefined;
     const machine = this.program === null ? this.given : this.#keyedValues ??= new Values();
     if (machine !== this.machine) this.#isBuiltIn = storeOf(machine) !== null && !overrides(machine, "save", "restore");
@@ -64,7 +70,10 @@ export class MachineRunner {
     return this.versions?.policyOf?.(version) ?? (this.isKeyed(version) ? DEFAULT_POLICY : null);
   }
 
-  /** What the newest version in this node's file declares, or 0. The active one may be older while the node lags. */
+  /**
+   * The value that the newest version in this node's file declares, or 0. The active version is not used, because it
+   * may be older while the node lags.
+   */
   get idempotencyTtlMs(): number {
     return this.policyOf(this.versions?.newest)?.idempotencyTtlMs ?? 0;
   }
@@ -132,7 +141,9 @@ export class MachineRunner {
   }
 }
 
-/** Returns whether the machine has commands and queries. Any other would take a call for a value or a key. */
+/**
+ * Returns whether the machine has commands and queries. Any other machine would mistake a call for a value or a key.
+ */
 export function takesCalls({ state }: { state: { runner: MachineRunner; machine: object } }): boolean {
   return state.runner.program !== null || "definition" in state.machine;
 }

@@ -1,6 +1,6 @@
-// Maintenance is the work that nodes propose to maintain a machine's rows. No client sends it, and unlike a timer it
-// has no row. In an entry it has a reserved key in the field `timer`, because nodes accept that field without a
-// session.
+// Maintenance is work on a machine's rows that the nodes propose by themselves, such as a migration's page. No client
+// sends it, and unlike a timer it has no row. In an entry it has a reserved key in the field `timer`, because nodes
+// accept an update with that field without a session.
 import type { Periods } from "./program.ts";
 import type { Update } from "../../state/entry.ts";
 import { callOf, MAINTENANCE_KEY } from "../../state/calls.ts";

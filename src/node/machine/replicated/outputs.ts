@@ -18,17 +18,21 @@ import { TIMER_PREFIX } from "../../state/machine_keys.ts";
 import { withoutVersion } from "../timers/replicated/timer_rows.ts";
 import { callOf } from "../../state/calls.ts";
 
-/** Reading is this much cheaper than a change, when it comes to filling an instance. */
+/** The weight of a read is divided by this before it counts towards a full instance, because reads are cheaper. */
 export const READS_PER_CHANGE = 10;
 
-/** Runs a command, or a timer, which deletes itself and has no client for a result. Throws what the command throws. */
+/**
+ * Runs a command or a timer, and throws what that throws. A timer's output also ends the timer, and has no result,
+ * because no client waits for one.
+ */
 export function runCommand(program: Program, keys: Workspace, update: Update, place: CommandPlace): Output {
   const { timer, value } = update;
   const call = callOf(update);
-  // The program refuses a command with a condition, which a built-in one would ignore.
+  // A built-in command would ignore a condition, so a call that has one goes to the program, which refuses it.
   const hasCondition = update.expect !== undefined || update.expectInstance !== undefined;
   const builtIn = hasCondition ? undefined : builtInOf(call, keys.rules);
-  // Ending a timer counts as a write, which would move the end of a migration's page.
+  // A migration sets `timer` too, but has no row to delete. The deletion would count as a write, and so change where
+  // its page ends.
   if (timer !== undefined && !isMigration(update)) {
     if (keys.rules.hasBuiltIns) endTimer(keys, timer, place.now);
     else keys.set(timer, null);
@@ -37,7 +41,7 @@ export function runCommand(program: Program, keys: Workspace, update: Update, pl
   const run = (text: string): string | undefined => {
     if (keys.rules.versionsTimers && program.calls === undefined) {
       endTimerVersions(keys);
-      // Such a file would take the version for a second argument.
+      // A file without `program.calls` would mistake the version in a timer's row for a second argument.
       const stored = timer && call.json;
       if (Array.isArray(stored) && stored.length > 2) text = JSON.stringify(withoutVersion(stored));
     }

@@ -1,5 +1,5 @@
-// How a node calls a keyed machine. The user's file may import another copy of the library, so the two share only these
-// interfaces.
+// How a node calls a keyed machine. The user's file may import another copy of the library, so the node and the machine
+// share only these interfaces.
 import type { Update } from "../../state/entry.ts";
 import type { CommandPlace, RunningMachine } from "../../state/state_machine.ts";
 import type { Row } from "../../state/store/steps.ts";
@@ -16,7 +16,8 @@ export interface Keys {
   /** Set before protocol version 5. A command that uses timers must then fail, as it does on a node of 0.5. */
   readonly lacksTimers?: boolean;
   /**
-   * Unless this is set, a node before 0.8 may run the same call, so a scan with a `cursor` must fail as it does there.
+   * Whether a scan may have a `cursor`. If not, a node before 0.8 may run the same call, and the scan must fail here as
+   * it does on that node.
    */
   readonly hasCursors?: boolean;
   get(key: string): string | null;
@@ -28,21 +29,27 @@ export interface Keys {
   scan(start: string, within: (key: string) => boolean, limit: number, end?: string): readonly Item[];
   /** Like `scan`, for the items before `end`, last first. Nodes before 0.7 lack this and the following methods. */
   scanBefore(end: string, within: (key: string) => boolean, limit: number, start?: string): readonly Item[];
-  /** Like `get`, but does not count towards the limit of the call, which a migration must not lower. */
+  /**
+   * Like `get`, but does not count towards the call's limit, so that the extra reads during a migration do not reduce
+   * how much a call may read.
+   */
   peek(key: string): string | null;
   /** Returns whether a migration must leave the rest of its work to another call. */
   isPageFull(): boolean;
   /** Ends the call as `unavailable`. A timer then waits, and does not fail. */
   defer(reason: string): never;
-  /** Undoes the writes of `write` if it throws, because the call may catch that. Nodes before 0.8 lack this. */
+  /**
+   * Undoes the writes of `write` if it throws, because the machine's code may catch the error and go on. Nodes before
+   * 0.8 lack this.
+   */
   atomically?(write: () => void): void;
   /** Returns how many keys are within the bounds. Nodes before 0.8 lack this and the following members. */
   count?(bounds: Bounds): number;
   /** Like `scan`, for the first item and a few short ones after it. */
   scanAhead?(start: string, within: (key: string) => boolean): readonly Item[];
-  /** Returns the entries that the node has computed, or why they cannot be read now. */
+  /** Returns the entries that the node has computed for an index, or why they cannot be read now. */
   openIndex?(index: IndexFunction): IndexReader | IndexOutage;
-  /** These two repeat `rules`, for the nodes and libraries of 0.8. */
+  /** This field and `hasActions` duplicate those in `rules`, because the nodes and libraries of 0.8 lack `rules`. */
   readonly derivesIndexes?: boolean;
   readonly hasActions?: boolean;
   /** The rules of the current protocol version. Nodes before 0.9 lack this. */
@@ -59,10 +66,10 @@ export interface IndexReader {
 
 export type IndexOutage = "building" | "failed";
 
-/** The `code` of an error from an `IndexFunction` for which a conversion is to blame, and not the index. */
+/** The `code` of an error from an `IndexFunction` if a migration's conversion has thrown, not the index's function. */
 export const CONVERSION_FAILED = "conversion_failed";
 
-/** What a node needs to compute an index. It only sorts the entries, so their format belongs to the library. */
+/** What a node needs to compute an index. The node only sorts the entries, so their format is up to the library. */
 export interface IndexFunction {
   /** `COLLECTION.INDEX`. */
   readonly name: string;
@@ -77,35 +84,44 @@ export interface IndexFunction {
 
 /** A step of a migration. It is stored until it has finished. */
 export interface PlannedStep {
-  /** Changes if its migration gains, loses or reorders steps. */
+  /** The ID changes if the step's migration gains, loses or reorders steps. */
   readonly id: string;
   readonly version: number;
-  /** `run` is a plain function. `index` is not declared: it fills the stored indexes of a collection. */
+  /** `run` is a plain function. Users do not declare `index` steps, which fill the stored indexes of a collection. */
   readonly kind: "run" | "walk" | "eachTimer" | "each" | "index";
   /** The name of its collection or command. */
   readonly target: string;
-  /** The only collections that a `walk` closes, and `TIMERS` if it uses those. */
+  /** The collections that calls cannot use until a `walk` has finished, which may include `TIMERS`. By default, all. */
   readonly uses?: readonly string[];
 }
 
-/** Stands for the timers among the names of collections, which start with a letter. */
+/** Stands for the timers in a list of collection names. It cannot collide, because those names start with a letter. */
 export const TIMERS = ".timers";
 
 export type CallTable = "commands" | "queries";
 
-/** What the deploys so far have left for later ones. Any part may be absent, as in the data of 0.7. */
+/** What past deploys have recorded in the layout row. Any part may be absent, as in the data of 0.7. */
 export interface DeployRecord {
-  /** The only build that may run the pending steps, and calls beside them. */
+  /** The only build that may run the pending steps, and that may run calls while steps are pending. */
   readonly buildId?: string | undefined;
   /** For each version, a hash of the IDs of the steps with which it has taken effect. */
   readonly applied?: Readonly<Record<number, number>>;
-  /** The oldest version whose calls the switching build could all run. */
+  /** `CallHistory.oldest` of the build that made the last version switch. */
   readonly oldestCaller?: number;
-  /** The version of the timers that do not state one. While it is absent, that is the data's, and new ones omit it. */
+  /**
+   * The version that is assumed for timers that do not state one. While this field is absent, the data's version is
+   * assumed, and new timers state none.
+   */
   readonly timerVersion?: number | undefined;
-  /** If that is this version, it is certain for the timers from this revision on. Older ones may predate it. */
+  /**
+   * While the assumed version equals `version`, the assumption is certain for the timers written from `revision` on.
+   * Earlier timers may be from an older version.
+   */
   readonly timersSince?: Readonly<{ version: number; revision: number }>;
-  /** The latest versions that have changed calls. An older timer must not run in a file that has lost their lists. */
+  /**
+   * The latest versions that have changed calls. A timer from before such a version must not run in a file whose
+   * `calls` no longer lists that version's changes.
+   */
   readonly changedCalls?: readonly number[];
 }
 
@@ -126,7 +142,10 @@ export interface CallHistory {
   ): string | undefined;
   /** Returns whether the file can run a timer once these steps have finished. */
   canRunTimer(value: string, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
-  /** Returns whether a timer that is taken for this version would run differently if it were older. Since 0.9. */
+  /**
+   * Returns whether a timer that is assumed to have this version would run differently if it were in fact older. Since
+   * 0.9.
+   */
   changesOlderTimers?(command: string, version: number): boolean;
 }
 
@@ -135,7 +154,7 @@ export interface DeclaredActions {
   readonly names: readonly string[];
   /** Throws unless a worker of this version may claim now. Returns a function from a stored call to its argument. */
   open(keys: Keys, name: string, version: number): (call: unknown) => unknown;
-  /** Like `canRunTimer`. */
+  /** Like `CallHistory.canRunTimer`, for the stored call of an action. */
   canRun(call: unknown, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
 }
 
@@ -149,7 +168,7 @@ export interface Build {
   readonly steps: readonly PlannedStep[];
 }
 
-/** The property that has a machine's `Program` while a keyed version is active. */
+/** The property that holds a machine's `Program` while a keyed version is active. */
 export const PROGRAM: unique symbol = Symbol.for("paxos.program") as never;
 
 /** The recurring commands of a machine. */
@@ -157,24 +176,24 @@ export type Periods = readonly (readonly [name: string, everyMs: number])[];
 
 /** One version of a keyed machine. Results are JSON. */
 export interface Program {
-  /** Reads from the node that runs the machine, if one does. */
+  /** Set by the node that runs the machine, if any. Reads a key or runs a query on that node's replica. */
   readAtNode?: (key: string) => string | null;
   /** Absent if the machine has a copy of the library from before 0.7. */
   readonly recurring?: Periods;
-  /** Absent in the same case. Former names count, here and in `code`. */
+  /** Absent before 0.7 too. The former names of renamed calls count, here and in `code`. */
   hasCommand?(name: string): boolean;
-  /** Absent in the same case. The sorted names of its calls, their text, and since 0.8 that of its indexes. */
+  /** Absent before 0.7 too. The sorted names of the calls, their source text, and since 0.8 that of the indexes. */
   readonly code?: Readonly<
     { commands: readonly string[]; queries: readonly string[]; source: string; indexSource?: string }
   >;
-  /** Absent in the same case. Replaces or deletes one item, by its key in the store. */
+  /** Absent before 0.7 too. Replaces or deletes one item, by its key in the store. */
   repair?(keys: Keys, key: string, value: string | null): void;
   /** Present if the machine has `migrations`. */
   readonly build?: Build | undefined;
-  /** Present in the same case, since 0.8. */
+  /** Present if the machine has `migrations`, and a library from 0.8 on. */
   readonly calls?: CallHistory | undefined;
   readonly actions?: DeclaredActions | undefined;
-  /** Tells apart the files of one version (see `build_id.ts`). Without a declared one, the host may set it. */
+  /** Tells apart the files of one version (see `build_id.ts`). If the file declares no ID, the host may set one. */
   buildId?: string | undefined;
   /** Switches the data to the build's version if need be, and runs one page of the pending steps. */
   migrate?(keys: Keys, place: CommandPlace): void;
@@ -194,7 +213,7 @@ export function programOf(machine: object | null): Program | null {
   return (machine as { readonly [PROGRAM]?: Program } | null)?.[PROGRAM] ?? null;
 }
 
-/** Makes a write of the machine's code all or nothing, on a node that can. */
+/** Makes a write of the machine's code all or nothing, if the node supports `Keys.atomically`. */
 export function atomically(keys: Keys, write: () => void): void {
   if (keys.atomically === undefined) write();
   else keys.atomically(write);

@@ -18,7 +18,8 @@ export function repair(keys: Keys, argument: unknown, _now: number, program: Pro
   }
   if (program.repair === undefined) throw machineFailure("the machine has a library from before 0.7: bundle it again");
   const stored = keys.get(key);
-  // This validates the key, so that the refusal below can quote nothing but an item.
+  // `program.repair` validates the key. It comes first, because the refusal below quotes the stored value, and must not
+  // reveal a key that is no item.
   program.repair(keys, key, value);
   if (expect !== undefined && expect !== stored) throw new RefusalError(REFUSALS.otherValue(stored, expect));
   return { existed: stored !== null };

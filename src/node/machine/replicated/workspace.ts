@@ -26,7 +26,7 @@ const MACHINE_END = endOfPrefix(MACHINE_PREFIX);
 
 /** Where a page of a migration ends. Each limit leaves room in the call for one more item of the largest size. */
 const PAGE = { writtenWeight: 60_000, writtenBytes: 180_000, weight: 1_000_000 };
-/** Only short items are read ahead, so that they cannot add up to the limit of a call. */
+/** The limits of `scanAhead`. It reads ahead only a few short items, so that they cannot reach a call's limit. */
 const AHEAD = { items: 32, length: 1000 };
 
 /**
@@ -42,15 +42,18 @@ export class Workspace implements Keys {
   derivesIndexes = true;
   hasActions = false;
   dataVersion = 1;
-  /** The indexes of `rows`. A workspace for the machine's code needs them, also to count its items. */
+  /** The indexes of `rows`. They must be set before the machine's code runs, because `count` uses them too. */
   indexes: IndexSource | undefined;
   /** Lets the node end a page of a migration sooner. */
   endsPage: ((writes: number) => boolean) | undefined;
-  /** Lets a page grow up to this size as JSON. Without it, only lengths count, which may be a third of the size. */
+  /**
+   * Lets a migration's page grow beyond `PAGE.writtenWeight`, until its writes have this many bytes as JSON. That
+   * weight is a cautious limit, because it counts string lengths, which may be a third of the size in bytes.
+   */
   pageBytes = 0;
   /** Set for a live query. */
   reads: ReadSet | undefined;
-  /** The indexes with this call's writes, once it has read one. */
+  /** The indexes including this call's writes. Created when the call first reads an index. */
   #ownIndexes: IndexOverlay | undefined;
   #writtenWeight = 0;
   #writtenBytes = 0;
@@ -61,8 +64,8 @@ export class Workspace implements Keys {
   /** The written items that exist. Only scans need them in order. */
   #sorted: SortedMap<Item> | undefined;
   /**
-   * For the start of a scan, the last of the replaced rows that follow it. Removing the first item again and again thus
-   * takes linear time.
+   * Maps the direction and start of a scan to the last of the leading rows that this call has overwritten or deleted.
+   * The next such scan resumes there, so removing the first item again and again takes linear time.
    */
   #skips: Map<string, string> | undefined;
   /** During `atomically`, what each write has replaced in `#written`. */
@@ -127,7 +130,7 @@ export class Workspace implements Keys {
     try {
       write();
     } catch (error) {
-      // The error may be a stack overflow, so this must need less stack than the writes did.
+      // The error may be a stack overflow, so the undo must need less stack than the writes did.
       while (this.#undoLog.length > 0) {
         const { key, old } = this.#undoLog.pop()!;
         if (old === undefined) this.#written.delete(key);
@@ -222,7 +225,7 @@ export class Workspace implements Keys {
     throw this.#deferral = new RefusalError(REFUSALS.unavailable(reason));
   }
 
-  /** Runs a call. If that was deferred, it throws so, even if the machine has caught the error. */
+  /** Runs a call. If the call has used `defer`, throws that error, even if the machine's code has caught it. */
   run<T>(call: () => T): T {
     try {
       const result = call();

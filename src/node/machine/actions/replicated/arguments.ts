@@ -47,12 +47,14 @@ export function checkFields(given: unknown, required: Fields, optional: Fields =
   }
 }
 
-/** Returns the key to which a worker needs the right. An invalid name needs the right to all actions. */
+/**
+ * Returns the key that a worker's HTTP token must have the right to. An invalid name needs the right to all actions.
+ */
 export function rightToAction({ name }: Readonly<{ name?: unknown }>): string {
   return QUEUE_PREFIX + (isActionName(name) ? `${name}/` : "");
 }
 
-/** Returns the names of the commands with which a worker records its results. It needs the right to those too. */
+/** Returns the names of the commands with which a worker records its results. Its token needs their rights too. */
 export function resultCommands({ results }: Readonly<{ results?: unknown }>): unknown[] {
   const commands = (Array.isArray(results) ? results : []).map((result) => result?.command);
   return commands.filter(Array.isArray).map(([name]) => name);

@@ -1,4 +1,4 @@
-// The built-in calls with which a worker waits for actions, takes them, and keeps them.
+// The built-in calls with which a worker waits for actions, claims them, and renews its claims.
 import { type Claim, CLAIM_MS, type ClaimAnswer, MAX_ACTION_BATCH, MAX_CLAIM_MS } from "./worker_protocol.ts";
 import { fnv1a } from "../../../state/hash.ts";
 import { MAX_KEYED_RESULT_BYTES, utf8Bytes } from "../../../state/limits.ts";
@@ -10,14 +10,14 @@ import { checkFields } from "./arguments.ts";
 import { abandon, beginAttempt, renewClaim } from "./lifecycle.ts";
 import { type Action, type ActionState, CLAIMABLE_STATES, isRunning, queueKeyOf, queueOf, readAction } from "./rows.ts";
 
-/** A batch ends after this size, which leaves room for one more action. */
+/** A batch of claims ends once it has this size, so that the action that crosses it still fits in the result. */
 const BATCH_BYTES = MAX_KEYED_RESULT_BYTES / 2;
 
 type Failure = Readonly<{ id: string; error: string }>;
 type Request = Readonly<{ name: string; limit?: number; version?: number; suspects?: boolean }>;
 type Renewal = Readonly<{ name: string; claims: readonly string[]; lease_ms?: number }>;
 
-/** C18 in safety.md. Returns the action and the worker's version; `null` unless this is its current claim. */
+/** C18 in safety.md. Returns the action and the worker's version; `null` unless `claim` is current. */
 export function findClaimed(keys: Keys, name: string, claim: string): readonly [Action, version: number] | null {
   const [, id, token, version] = /^([\w-]{36})\.(\w+)\.([1-9]\d{0,14})$/.exec(claim) ?? [];
   const action = id === undefined ? null : readAction(keys, id);
@@ -27,11 +27,12 @@ export function findClaimed(keys: Keys, name: string, claim: string): readonly [
 function dueKeys(keys: Keys, name: string, state: ActionState, now: number, limit: number): string[] {
   const start = queueOf(name, state);
   const end = start + paddedTime(Math.floor(now) + 1);
-  // A live query must also depend on the later rows, because those of the next command have a later time.
+  // The recorded range covers the whole queue (`:` sorts after the digits). A live query must notice the rows that
+  // later commands add, and their times lie beyond `end`.
   return keys.scan(start, (key) => key < end, limit, `${start}:`).map(([key]) => key);
 }
 
-/** Returns `null` if no action is due, and otherwise a number that changes with the first of each queue. */
+/** Returns `null` if no action is due, and otherwise a hash of the first due key of each queue. */
 export function actionsDue(keys: Keys, request: Request, now: number): number | null {
   checkFields(request, ["name"]);
   const first = CLAIMABLE_STATES.flatMap((state) => dueKeys(keys, request.name, state, now, 1));
@@ -45,7 +46,7 @@ export function takeActions(keys: Keys, request: Request, now: number, { actions
   const due = CLAIMABLE_STATES.flatMap((state) =>
     dueKeys(keys, name, state, now, state === "suspect" ? +suspects : maxCount)
   );
-  // A file that lacks the action, as during a deploy or after a rollback, can still hand it out.
+  // Due actions are handed out even if the file does not declare their name, as during a deploy or after a rollback.
   if (actions === undefined || (due.length === 0 && !actions.names.includes(name))) {
     throw new RefusalError({ code: "unknown_name", text: `${name} is no action of this machine: add it to actions` });
   }
@@ -55,7 +56,7 @@ export function takeActions(keys: Keys, request: Request, now: number, { actions
   let bytes = 0;
   for (const key of due.slice(0, maxCount)) {
     const action = readAction(keys, key.slice(key.lastIndexOf("/") + 1));
-    // Only an edited backup has such a row, and it would block the queue.
+    // A queue row without a matching record comes only from an edited backup. Left in place, it would block the queue.
     if (action === null || action.held || queueKeyOf(action) !== key) {
       keys.set(key, null);
       continue;

@@ -31,7 +31,7 @@ import { type Action, ACTION_PREFIX, deleteAction, isRunning, RESULT_PREFIX, upd
 /** The longest pause before a retry, unless `retryMs` is longer. */
 export const MAX_BACKOFF_MS = 3_600_000;
 
-/** The time keeps a restored cluster from repeating the tokens of its predecessor. */
+/** The hash includes the time, so that a cluster restored from a backup does not repeat the original's claim tokens. */
 export function nextToken({ id, token }: Pick<Action, "id" | "token">, now: number): string {
   return (fnv1a(`${token} ${now} ${id}`) >>> 0).toString(16).padStart(8, "0");
 }
@@ -40,13 +40,17 @@ export function nextToken({ id, token }: Pick<Action, "id" | "token">, now: numb
 export function beginAttempt(keys: Keys, action: Action, now: number): string {
   const left = action.left - 1;
   const token = nextToken(action, now);
-  // Most workers die for other reasons, so a batch is split up only after its second lapse, or for its last attempt.
+  // If a claim lapses in the state `suspect`, the next attempt runs apart from other suspects. Most workers die for
+  // reasons other than the action, so that happens only after two lapses in a row, or before the last attempt.
   const state = isRunning(action) || left === 1 ? "suspect" : "running";
   updateAction(keys, action, { state, at: now + CLAIM_MS, left, token });
   return token;
 }
 
-/** The token stays, for a worker that is only late. No error is stored, because a full store could refuse it. */
+/**
+ * Marks an action as failed without a report from its worker. The token stays, so that a worker that is only late can
+ * still finish. No error is stored, because a full store could refuse the larger record.
+ */
 export function abandon(keys: Keys, action: Action, now: number): void {
   updateAction(keys, action, { state: "failed", at: now, error: undefined });
 }
@@ -66,12 +70,15 @@ export function failAttempt(keys: Keys, action: Action, now: number, error: stri
   const token = nextToken(action, now);
   if (!retry || left <= 0) return updateAction(keys, action, { state: "failed", at: now, token, error });
   const backoffMs = Math.min(retryMs * 2 ** (attempts - left - 1), Math.max(MAX_BACKOFF_MS, retryMs));
-  // Actions that have failed together must not return together.
+  // Actions that have failed together must not be retried together. The token serves as a deterministic random number.
   const jitter = 0.5 + parseInt(token, 16) / 2 ** 33;
   updateAction(keys, action, { state: "pending", at: now + Math.ceil(backoffMs * jitter), token, error });
 }
 
-/** `result` is the value of the timer that records it. One transaction replaces the action, so that runs once. */
+/**
+ * Ends an action that has succeeded. `result` is the value of the timer that will run the worker's command. One
+ * transaction replaces the action by that timer, so the command runs only once.
+ */
 export function complete(keys: Keys, { id }: Action, now: number, result: string | undefined): void {
   deleteAction(keys, id);
   if (result === undefined) return;
@@ -85,13 +92,16 @@ export function resultTimerOf(keys: Keys, id: string): string | null {
   return keys.rules?.hasActionLifecycle ? keys.peek(RESULT_PREFIX + id) : null;
 }
 
-/** Call this whenever a timer runs or is cancelled. It does nothing unless the timer is a result. */
+/** Call this whenever a timer runs or is cancelled. It does nothing unless the timer has an action's result. */
 export function endRecording(keys: Keys, timerId: string): void {
   const id = actionOfResult(timerId);
   if (id !== null && resultTimerOf(keys, id) === timerId) keys.set(RESULT_PREFIX + id, null);
 }
 
-/** Gives a failed action all its attempts again, or ends the pause after a failed attempt. Returns whether it has. */
+/**
+ * Gives a failed action all its attempts again, or ends the pause after a failed attempt. Returns whether it did
+ * either.
+ */
 export function retryAction(keys: Keys, action: Action, now: number): boolean {
   const { state, at, left, attempts } = action;
   if (state !== "failed" && !(state === "pending" && left < attempts && at > now)) return false;
@@ -99,14 +109,20 @@ export function retryAction(keys: Keys, action: Action, now: number): boolean {
   return true;
 }
 
-/** An attempt that was running at the time of the backup does not count, and its claim ends. */
+/**
+ * Lets workers claim a held action. An attempt that was running at the time of the backup does not count, and its claim
+ * ends.
+ */
 export function releaseHold(keys: Keys, action: Action, now: number): void {
   const unheld = { ...action, held: undefined };
   if (isRunning(action)) release(keys, unheld, now);
   else updateAction(keys, unheld, {});
 }
 
-/** The action keeps its ID. If an attempt has begun, it starts afresh, and otherwise it keeps its time. */
+/**
+ * The action keeps its ID. If an attempt has begun, the action becomes due now with all its attempts. Otherwise it
+ * keeps its due time.
+ */
 export function renameAction(keys: Keys, action: Action, now: number, call: Action["call"]): void {
   const hasBegun = action.state !== "pending" || action.left < action.attempts;
   const restart = { state: "pending", at: now, left: action.attempts, token: nextToken(action, now) } as const;

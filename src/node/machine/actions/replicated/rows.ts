@@ -1,5 +1,6 @@
 // An action is a call that a worker runs, outside the nodes. It has a record under its ID, which never changes, and an
-// empty row in the queue for its name and state, unless it is held. Neither is among the timers that nodes search.
+// empty row in the queue for its name and state, unless it is held. Neither row is under `TIMER_PREFIX`, where nodes
+// look for due timers.
 import { tryParse } from "../../../state/json.ts";
 import type { Keys } from "../../replicated/program.ts";
 import { MACHINE_PREFIX } from "../../../state/machine_keys.ts";
@@ -7,12 +8,15 @@ import { ALL_TIMERS, paddedTime } from "../../timers/replicated/timer_rows.ts";
 
 export const ACTION_PREFIX = `${ALL_TIMERS}_actions/`;
 export const QUEUE_PREFIX = `${MACHINE_PREFIX}.actions/`;
-/** Leads from the ID of a finished action to that of the timer with its result, which starts with a time. */
+/**
+ * Maps the ID of a finished action to the ID of the timer with its result. The timer's ID starts with a time, so it
+ * cannot be derived from the action's.
+ */
 export const RESULT_PREFIX = `${MACHINE_PREFIX}.results/`;
 
 /**
  * A `suspect` is running too, but if its claim lapses, it must not share a worker with another suspect. The first three
- * have the same length, so that claiming and renewing need no room in a full store.
+ * names have the same length, so that claiming and renewing need no room in a full store.
  */
 const STATES = ["pending", "running", "suspect", "failed"] as const;
 
@@ -22,12 +26,12 @@ export type ActionState = typeof STATES[number];
 export const CLAIMABLE_STATES: readonly ActionState[] = ["suspect", "running", "pending"];
 
 export interface ActionRecord {
-  /** As in a timer that states its version. */
+  /** `[NAME, ARGUMENT, { version }]`, as in a timer that states its version. */
   readonly call: readonly [name: string, ...rest: unknown[]];
   readonly state: ActionState;
   /** When it is due, when its claim lapses, or when it has failed. */
   readonly at: number;
-  /** How many attempts may still begin. It counts down, so that a claim adds no digit. */
+  /** How many attempts may still begin. It counts down, so that a claim never makes the record longer. */
   readonly left: number;
   readonly attempts: number;
   readonly retryMs: number;
@@ -36,7 +40,8 @@ export interface ActionRecord {
   /** Why the last attempt has failed. */
   readonly error?: string | undefined;
   /**
-   * Set by a restore. It is not a value of `state`, because a machine's library of 0.8 must still migrate the record.
+   * Set by a restore, so that no worker claims the action until an operator releases it. It is not a value of `state`,
+   * because a machine's library of 0.8 must still migrate the record.
    */
   readonly held?: true | undefined;
 }
@@ -45,7 +50,7 @@ export interface Action extends ActionRecord {
   readonly id: string;
 }
 
-/** Names become part of keys, and of the prefixes of tokens. */
+/** Names are restricted because they become part of keys, and of the prefixes that HTTP tokens have rights to. */
 export function isActionName(name: unknown): name is string {
   return typeof name === "string" && /^[a-zA-Z][\w-]{0,99}$/.test(name);
 }

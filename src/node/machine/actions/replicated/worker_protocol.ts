@@ -2,10 +2,10 @@
 
 /** How long a claim lasts unless it is renewed. It outlasts an election, and a command with the default time limit. */
 export const CLAIM_MS = 10_000;
-/** The longest term that a renewal can ask for. It is also the longest delay by a dead worker. */
+/** The longest term that a renewal can ask for. A dead worker delays its actions by at most this long. */
 export const MAX_CLAIM_MS = 300_000;
 
-/** Maximum number of actions in one call. So many of the largest records still fit in a transaction. */
+/** Maximum number of actions in one call. This many of the largest records still fit in a transaction. */
 export const MAX_ACTION_BATCH = 64;
 
 /** The longest error that is stored, in UTF-16 units. */
@@ -19,31 +19,36 @@ export interface Claim {
   readonly argument?: unknown;
   readonly attempt: number;
   readonly attempts: number;
-  /** Set if it may have killed its last worker. */
+  /** Set if the action may have crashed its last worker. */
   readonly suspect?: true;
 }
 
 export interface ClaimAnswer {
   readonly actions: readonly Claim[];
   readonly lease_ms: number;
-  /** Present with actions, if a renewal may have a `lease_ms` of its own. */
+  /**
+   * The longest `lease_ms` that a renewal may ask for. Absent if there are no `actions`, or if a renewal cannot ask.
+   */
   readonly max_lease_ms?: number;
   /** The actions that have no attempt left, or cannot be converted. */
   readonly failed?: readonly Readonly<{ id: string; error: string }>[];
 }
 
-/** How an attempt has ended. With none of these, it has succeeded, and has no result. */
+/** How an attempt has ended. With none of these fields, it has succeeded and has no result. */
 export interface AttemptEnd {
   /** The call that records its result. */
   readonly command?: unknown;
   readonly error?: string;
   /** Set to `false` if the error would recur. */
   readonly retry?: boolean;
-  /** Returns the action without counting the attempt. */
+  /** Gives the action back without counting the attempt. */
   readonly release?: boolean;
 }
 
-/** Refuses a built-in command, which would run with more rights than the worker has. */
+/**
+ * Returns whether a worker may record its result with this call. A built-in command is refused, because it would run
+ * with more rights than the worker has.
+ */
 export function isResultCall(call: unknown): call is readonly [name: string, argument?: unknown] {
   return Array.isArray(call) && call.length <= 2 && typeof call[0] === "string" && /^[^.]/.test(call[0]);
 }

@@ -28,7 +28,8 @@ import { isPromise } from "../../../state/realm.ts";
 type Call = readonly [command: Command, place: CommandPlace];
 
 /**
- * Runs a state machine and contains its failures, so that a bad command or an exception cannot crash the node.
+ * Runs a machine of an older kind and contains its failures, so that a bad command or an exception cannot crash the
+ * node.
  *
  * The machine is restored from a JSON checkpoint after each entry, as it is after a restart. Long-running and restarted
  * nodes therefore agree even if `save` omits a field or JSON alters a value.
@@ -38,7 +39,7 @@ type Call = readonly [command: Command, place: CommandPlace];
  * it.
  */
 export class Checkpoints {
-  /** Whether a machine with `initial` may hold changes that are not chosen. */
+  /** Whether a speculation may have left changes that are not chosen in a machine with `initial`. */
   needsRevert = false;
   /** The state after the last entry, as JSON. */
   #checkpoint: string;
@@ -65,19 +66,19 @@ export class Checkpoints {
     return this.#checkpoint;
   }
 
-  /** Whether the machine has `initial`, and its state is still that. */
+  /** Whether the machine saves its own state, and that state is still the one with which it was created. */
   get isInitial(): boolean {
     return this.runner.hasOwnState && this.#checkpoint === this.#initial;
   }
 
-  /** Undoes what a speculation has done to a machine with `initial`, whose version this was. */
+  /** Undoes what a speculation has done to a machine with `initial`. `version` is the one that was active before. */
   revert(version: number = this.runner.version): void {
     this.runner.select(version);
     if (this.runner.hasOwnState) this.drop();
     this.needsRevert = false;
   }
 
-  /** Calls `apply`, which uses `applyOutput`, and then gives the machine its new state. */
+  /** Calls `apply`, which passes an entry's outputs to `applyOutput`, and then loads the patched state once. */
   patching<T>(apply: () => T): T {
     this.#patched = this.#checkpoint;
     const result = apply();
@@ -92,8 +93,8 @@ export class Checkpoints {
   }
 
   /**
-   * Replaces the state with the proposer's JSON. A patch garbles that only on a replica that differs, which the
-   * checksums find.
+   * Replaces the state with the proposer's JSON. Patched JSON can be invalid only on a replica that has already
+   * diverged, which the state checksums detect.
    */
   load(text: string): void {
     try {
@@ -185,7 +186,7 @@ export class Checkpoints {
     return null;
   }
 
-  /** Like `refusalFor`, for an error from saving the state. */
+  /** Like `MachineRunner.refusalFor`, for an error from saving the state. */
   unsavable(error: unknown, rules: Rules): Refusal {
     this.runner.noteMistake(`its state cannot be saved and restored: ${describeThrown(error)}`);
     return REFUSALS.unsavable(refusalOf(error, rules).text);
@@ -218,8 +219,8 @@ export class Checkpoints {
   }
 
   /**
-   * Migrates to the next version, or stays on the current one if the migration or its checkpoint fails. A keyed one
-   * needs `migrate`.
+   * Migrates to the next version, or stays on the current one if the migration or its checkpoint fails. If the next
+   * version is keyed, pass `migrate`, which gets the saved state unless the current version is keyed too.
    */
   upgrade(rules: Rules, migrate?: (old: unknown) => void, output?: Output): void {
     const versions = this.runner.versions;

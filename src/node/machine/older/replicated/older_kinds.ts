@@ -30,7 +30,7 @@ export class OlderKinds {
     this.checkpoints = new Checkpoints(state.runner);
   }
 
-  /** Returns the writer for a subclass of `Values`, which may be the `current` one; `null` if the machine is none. */
+  /** Returns the writer for a subclass of `Values`, reusing `current` if possible; `null` for any other machine. */
   writerFor(current: StoreRunner | null): StoreRunner | null {
     if (current instanceof SubclassWriter) return current;
     const backend = backendOf(this.state.runner.machine);
@@ -48,7 +48,8 @@ export class OlderKinds {
     const applyAll = (keepsEach: boolean): UpdateResult[] => batch.apply(this.#batchWriter(subclass, keepsEach));
     if (batch.outputs !== undefined) return checkpoints.patching(() => applyAll(false));
     checkpoints.begin(rules);
-    // Transactions often fail, and `keep` checks what each has written.
+    // A batch with a transaction takes a checkpoint per update from the start, because transactions often fail, and
+    // because `keep` must check the attributes that each one has written.
     if (subclass !== null && batch.updates.some(({ steps }) => steps !== undefined)) return applyAll(true);
     before ??= state.saveContent();
     const undo = subclass?.store.mark();
@@ -70,7 +71,8 @@ export class OlderKinds {
       store: null,
       apply(update, place, _revision, output) {
         if (output !== undefined) return checkpoints.applyOutput(output);
-        // No correct member proposes a transaction here. As a command, it would delete the default key.
+        // No correct member proposes a transaction to a machine without the store. Its `value` is `null`, so as a
+        // command it would delete the default key.
         if (update.steps !== undefined) return refused(REFUSALS.noTransactions());
         return keepsEach ? checkpoints.applyAndKeep(update, place, rules) : checkpoints.apply(update, place, rules);
       },

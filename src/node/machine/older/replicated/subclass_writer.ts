@@ -58,7 +58,7 @@ export class SubclassWriter implements StoreRunner, Writer {
     return this.limits.rules;
   }
 
-  /** Call this before the updates that `keep` will follow. */
+  /** Call this before the updates of which `keep` will take a checkpoint. */
   begin(): void {
     this.hasRolledBack = false;
     this.#ownBytes = this.checkpoints.bytes - jsonBytes(this.store.rows.list);
@@ -93,14 +93,15 @@ export class SubclassWriter implements StoreRunner, Writer {
       special.every((row) => JSON.stringify(attributesOf(rows.get(row[0]))) === JSON.stringify(attributesOf(row)))
         ? null
         : REFUSALS.attributesNotSaved();
-    // Only growth is refused, because an expiry may have exceeded the limit.
+    // An expiry cannot be refused, so the subclass's state may already exceed its limit. Only further growth is
+    // refused.
     const maxStateBytes = Math.max(rules.maxStateBytes, this.#ownBytes) + jsonBytes(list);
     return this.checkpoints.keep({ ...rules, maxStateBytes }, keepsAttributes);
   }
 
   /**
-   * Ends the leases that the entry names, whatever a subclass does. If that cannot save the result, their keys are only
-   * released.
+   * Ends the leases that the entry names, whatever a subclass does. If the subclass cannot save its state after the
+   * deletions, the keys are released from their lease and stay.
    */
   expire(expired: NonNullable<Entry["expired"]>, instanceNumber: number, now: number): void {
     const { store, checkpoints, rules } = this;
@@ -127,8 +128,8 @@ export class SubclassWriter implements StoreRunner, Writer {
   }
 
   /**
-   * Returns a page of a key or prefix as `read` presents them, including keys that a subclass computes. Throws if that
-   * does. A prefix shows what reading all values does, because backups have always held that.
+   * Returns a page of a key or prefix as `read` presents them, including keys that a subclass computes. Throws if
+   * `read` does. For a prefix, the values come from reading `ALL_VALUES`, because backups must hold those.
    */
   list(selection: Selection, maxBytes: number, place: CommandPlace): Listing {
     const { store, checkpoints } = this;
@@ -144,7 +145,7 @@ export class SubclassWriter implements StoreRunner, Writer {
     return { ...takeRows(seekIn(rows.filter((row) => row !== undefined)), selection, maxBytes), revision };
   }
 
-  /** Returns a key as `read` presents it, or with the value that is `known` from reading all. */
+  /** Returns a key as `read` presents it, or with the value that is `known` from reading `ALL_VALUES`. */
   #rowAsRead(key: string, known?: string | null): Row | undefined {
     const row = this.store.rows.get(key);
     if (attributesOf(row).binary) return row;
@@ -153,7 +154,7 @@ export class SubclassWriter implements StoreRunner, Writer {
     return row ? withValue(row, value) : [key, value, this.checkpoints.runner.machine.decidedBy?.(key) ?? 0];
   }
 
-  /** Returns `null` if the subclass answers with something else than keys and their texts. */
+  /** Reads `ALL_VALUES`. Returns `null` unless the subclass answers with a map from keys to strings. */
   #allValues(): Map<string, string> | null {
     const all = tryParse(this.checkpoints.read(ALL_VALUES, this.#place) ?? "");
     if (all === null) return null;
@@ -175,7 +176,7 @@ export class SubclassWriter implements StoreRunner, Writer {
     ) {
       throw new RefusalError(REFUSALS.noRevision(key));
     }
-    // No text equals the value of a hidden key.
+    // A stored key that `read` hides gets the value `undefined`, so that it equals no text in a condition.
     return shown ?? row?.with(1, undefined) as Row | undefined;
   }
 
@@ -194,8 +195,8 @@ export class SubclassWriter implements StoreRunner, Writer {
 
   write(pending: Command, attributes?: KeyAttributes): Outcome {
     const { store, backend } = this;
-    // `Values.apply` has no parameters for the revision and the attributes. The subclass may change the command, or add
-    // others.
+    // `Values.apply` has no parameters for the revision and the attributes, so this callback supplies them. The
+    // subclass may change the command or add others, and only a write to the given key may get the attributes.
     backend.redirect = (command) => {
       const isAsGiven = (command.key ?? "") === pending.key && (!attributes?.binary || command.value === pending.value);
       store.write(command, this.revision, isAsGiven ? attributes : undefined);
@@ -216,8 +217,8 @@ export class SubclassWriter implements StoreRunner, Writer {
   }
 
   /**
-   * The lease must end whatever the subclass does. A key that remains is only released, for the reason that `remove`
-   * returns.
+   * The lease must end whatever the subclass does. `remove` tries to delete a key. If the key remains, it is only
+   * released from the lease, and a warning gives the reason that `remove` has returned.
    */
   #endLease(lease: StoredLease, remove: (key: string) => string): void {
     const { store, revision } = this;
