@@ -24,7 +24,7 @@ export interface Update extends Command {
    */
   readonly restores?: boolean;
   /**
-   * Marks a command without a client: the key of its timer, or the reserved one of an `MaintenanceUpdate`. The session
+   * Marks a command without a client: the key of its timer, or the reserved one of a `MaintenanceUpdate`. The session
    * is then a placeholder. Since protocol version 5.
    *
    * @internal
