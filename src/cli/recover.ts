@@ -90,7 +90,7 @@ export const recover: Command = command(
       if (named !== null && local[0] !== undefined && local[0].instanceNumber > source.instanceNumber) {
         print(`${local[0].path} is newer, at instance ${local[0].instanceNumber}: to use it, leave out --from`);
       }
-      for (const line of describeActions(source.actions ?? [], config)) note(line);
+      for (const line of describeActions(source.actions ?? [], config, isDryRun)) note(line);
       if (source.actions === undefined && source.snapshot.runs !== undefined) {
         note("if the state machine has actions, workers will run those in this copy, even if they have run since");
       }

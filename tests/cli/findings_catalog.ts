@@ -249,7 +249,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   },
   missing_command: {
     meaning:
-      "The node's file has neither the command of some timers, nor a [conversion](machines.md#calls-across-versions) for them.",
+      "The node's file lacks the name of some waiting timers or actions, or a [conversion](machines.md#calls-across-versions) for them.",
     fails: WARNING,
     next: "Deploy the command again, or [redirect or cancel them](machines-operation.md#list-cancel-and-retry).",
   },

@@ -49,7 +49,10 @@ Deno.test(".timers.retry gives actions another name, with their IDs and times, b
   const post = standalone();
   const { failed, running, waiting, pending } = oneOfEach(post);
   const { at } = post.listed({ id: pending })[0]!;
-  assertEquals(post.do(".timers.retry", { name: "mail", as: "mailAll" }), { retried: 3 });
+  assertEquals(post.do(".timers.retry", { name: "mail", as: "mailAll" }), {
+    retried: 3,
+    skipped: [{ id: running, reason: "it is running: try again when it has ended" }],
+  });
   const claimed = post.claim({ name: "mailAll", limit: 9 }).map(({ id, argument, attempt }) => [id, argument, attempt]);
   assertEquals(claimed, [[failed, "private", 1], [waiting, "hi", 1]]);
   assertEquals(post.listed({ name: "mailAll", state: "pending" }).map(({ id, at }) => [id, at]), [[pending, at]]);
@@ -128,7 +131,8 @@ systemTest("the actions of a restored backup run again with their IDs, and later
   assertEquals((await send(".actions.claim", {})).actions[0].id, id);
 });
 
-Deno.test("an action that gets another name is converted under its old one first", () => {
+/** Schedules `pay` with these amounts in euros, and deploys a version in which `converted` takes cents. */
+function afterDeploy(amounts: unknown[], converted: string, names: string[]): StandalonePost {
   const order = (_: unknown, euros: number, { now }: { now: number }, timers) => timers.schedule(now, "pay", euros);
   const Euros = defineMachine({
     name: "post",
@@ -138,15 +142,28 @@ Deno.test("an action that gets another name is converted under its old one first
     commands: { order },
   });
   const post = new StandalonePost(new Euros());
-  post.do("order", 25);
+  for (const amount of amounts) post.do("order", amount);
   post.deploy(defineMachine({
     ...Euros.definition,
     version: 2,
     migrations: { 2: [] },
-    calls: { 2: { pay: { argument: (euros: number) => euros * 100 } } },
-    actions: { pay: action(), payOut: action() },
+    calls: { 2: { [converted]: { argument: (euros: number) => Number(euros.toFixed(2)) * 100 } } },
+    actions: Object.fromEntries(names.map((name) => [name, action()])),
   }));
-  assertThrows(() => post.do(".timers.retry", { name: "pay", as: "payOtu" }), Error, "payOtu is no action");
-  assertEquals(post.do(".timers.retry", { name: "pay", as: "payOut" }), { retried: 1 });
-  assertEquals(post.claim({ name: "payOut" })[0].argument, 2500);
+  return post;
+}
+
+Deno.test("a renamed action is converted once, whether the file lists that under its old name or its new one", () => {
+  for (const post of [afterDeploy([25], "pay", ["pay", "payOut"]), afterDeploy([25], "payOut", ["payOut"])]) {
+    assertThrows(() => post.do(".timers.retry", { name: "pay", as: "payOtu" }), Error, "payOtu is no action");
+    assertEquals(post.do(".timers.retry", { name: "pay", as: "payOut" }), { retried: 1 });
+    assertEquals(post.claim({ name: "payOut" })[0].argument, 2500);
+  }
+});
+
+Deno.test("an action that cannot be converted keeps its name and is listed, while the others are renamed", () => {
+  const post = afterDeploy([25, null, 26], "pay", ["pay", "payOut"]);
+  const { retried, skipped } = post.do(".timers.retry", { name: "pay", as: "payOut" });
+  assertEquals([retried, skipped.map(({ id }) => id)], [2, post.listed({ name: "pay" }).map(({ id }) => id)]);
+  assertEquals(post.claim({ name: "payOut", limit: 9 }).map(({ argument }) => argument).sort(), [2500, 2600]);
 });

@@ -57,7 +57,7 @@ export function strandedActionFindings({ name }: KeyedNode, actions: readonly st
     code: "missing_command",
     text: `the file of node ${name} cannot run the waiting actions ${listOf(actions)}`,
     next: "keep the name in actions, with a conversion if its argument has changed, cancel them with .timers.cancel, " +
-      `or rename them: paxos propose '[".timers.retry",{"name":"OLD","as":"NEW"}]'`,
+      `or rename them: paxos propose '[".timers.retry",{"name":"${shortName(actions[0]!)}","as":"NEW"}]'`,
   }];
 }
 

@@ -1,6 +1,6 @@
 // The built-in calls with which an operator lists, cancels and retries timers and actions, one page at a time.
 import { invalidArgument } from "../../../state/refusals.ts";
-import { fromJson, tryParse } from "../../../state/json.ts";
+import { tryParse } from "../../../state/json.ts";
 import type { Item, Keys, Program } from "../../replicated/program.ts";
 import { endTimer, recurrenceOf } from "./recurrences.ts";
 import { ALL_TIMERS, DROPPED_KEY, KEPT_PREFIX, pageOf, timeOf, withoutVersion, withVersion } from "./timer_rows.ts";
@@ -12,13 +12,15 @@ import {
   cancelAction,
   endRecording,
   releaseHold,
-  renameAction,
   resultTimerOf,
   retryAction,
 } from "../../actions/replicated/lifecycle.ts";
+import { rename } from "../../actions/replicated/renaming.ts";
 
 const STATES: readonly string[] = ["pending", "waiting", "running", "held", "failed", "all"];
 const NO_REASON = "its worker has died, its conversion has failed, or the store was full: see the workers' logs";
+/** How many of the actions that a page could not rename are listed. */
+const MAX_SKIPPED = 10;
 const SELECTORS: readonly string[] = ["id", "name", "state", "after"];
 
 type Options = Readonly<Partial<Record<"id" | "name" | "state" | "after" | "as" | "version", string>>>;
@@ -99,15 +101,15 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
     );
   }
   let retried = 0;
+  const skipped: { id: string; reason: string }[] = [];
   for (const timer of timers) {
     const action = timer.action ? readAction(keys, timer.id) : null;
     if (action !== null) {
-      // A rename would make a running worker lose its claim, and repeat the side effect.
       if (as === undefined) retried += Number(resume(keys, action, now, options));
-      else if (isAction && timer.state !== "running") {
-        const current = { ...timer, call: convertedCall(keys, action, program) };
-        renameAction(keys, action, now, fromJson(redirected(keys, current, as, program)));
-        retried++;
+      else if (isAction) {
+        const reason = rename(keys, action, now, as, program);
+        if (reason === null) retried++;
+        else if (skipped.length < MAX_SKIPPED) skipped.push({ id: action.id, reason });
       }
     } else if (!timer.action && (timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)))) {
       deleteFailure(keys, timer);
@@ -116,7 +118,7 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
       retried++;
     }
   }
-  return { retried, after };
+  return { retried, ...(skipped.length > 0 && { skipped }), after };
 }
 
 /**
@@ -136,18 +138,11 @@ function deleteFailure(keys: Keys, { id }: Timer): void {
   keys.set(keys.peek(KEPT_PREFIX + id) === null ? FAILED_PREFIX + id : KEPT_PREFIX + id, null);
 }
 
-/** The conversions of an action are listed under its old name, so they must run before it gets another one. */
-function convertedCall(keys: Keys, { call, call: [name] }: Action, { actions, build }: Program): readonly unknown[] {
-  if (!actions!.names.includes(name)) return call;
-  const argument = actions!.open(keys, name, build!.version)(call);
-  return argument === undefined ? [name] : [name, argument];
-}
-
 /** Returns a timer's call under another name. That name refers to the current file, so the call gets its version. */
-function redirected(keys: Keys, { call: [, ...rest], action }: Timer, name: string, { build, calls }: Program): string {
+function redirected(keys: Keys, { call: [, ...rest] }: Timer, name: string, { build, calls }: Program): string {
   const statesVersions = calls !== undefined &&
     (keys.rules?.versionsTimers || parseLayout(keys.peek(LAYOUT_KEY)).deploy?.timerVersion !== undefined);
-  if (!statesVersions && !action) return JSON.stringify([name, ...rest]);
+  if (!statesVersions) return JSON.stringify([name, ...rest]);
   const hasArgument = rest.length > 0 && !Object(rest[1]).omitted;
   return withVersion(JSON.stringify(hasArgument ? [name, rest[0]] : [name]), hasArgument, build!.version);
 }

@@ -1,0 +1,32 @@
+// Moves an action to another name, for `.timers.retry` with `as`.
+import { fromJson } from "../../../state/json.ts";
+import type { Keys, Program } from "../../replicated/program.ts";
+import { withVersion } from "../../timers/replicated/timer_rows.ts";
+import { type Action, isRunning } from "./rows.ts";
+import { renameAction } from "./lifecycle.ts";
+import { refusalOf } from "../../../state/machine_errors.ts";
+
+/** Returns why the action has kept its name; `null` if it has the new one. */
+export function rename(keys: Keys, action: Action, now: number, name: string, program: Program): string | null {
+  // A rename would make the worker lose its claim, and another one would repeat the side effect.
+  if (isRunning(action) && !action.held && action.at > now) return "it is running: try again when it has ended";
+  const { actions, build } = program;
+  const [oldName, ...rest] = action.call;
+  // A file that lacks the old name lists the conversions under the new one. The call keeps its version, so they run
+  // when a worker claims it.
+  let call: Action["call"] = [name, ...rest];
+  if (actions!.names.includes(oldName)) {
+    const argumentOf = actions!.open(keys, oldName, build!.version);
+    try {
+      const argument = argumentOf(action.call);
+      const hasArgument = argument !== undefined;
+      call = fromJson(
+        withVersion(JSON.stringify(hasArgument ? [name, argument] : [name]), hasArgument, build!.version),
+      );
+    } catch (error) {
+      return `it cannot be converted: ${refusalOf(error).text}`;
+    }
+  }
+  renameAction(keys, action, now, call);
+  return null;
+}
