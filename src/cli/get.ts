@@ -50,7 +50,7 @@ export const get: Command = command({
     const options = { local, timeoutMs: waitMs, ...(node && { node }), ...(wanted !== undefined && { key: wanted }) };
     let found = await explained(client.get(options)).catch(hintKey("get", node, given.key));
     for (let call = key ?? null; found.outcome === "value";) {
-      call = nextPageCall(call, found.value);
+      call = nextPageCall("query", call, found.value);
       if (call === null) break;
       if (!terminal.print(json ? toJson(found) : found.value!)) return EXIT.unknown;
       found = await explained(client.get({ ...options, key: call }));

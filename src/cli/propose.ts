@@ -104,7 +104,7 @@ export const propose: Command = command({
       if (value === null) hintPrefix("del", key, terminal);
       if (given.json) terminal.print(JSON.stringify(outcomeToJson(sent, mayBeCommand ? withKind(outcome) : outcome)));
       else terminal.print(escapeLine(outcomeText(sent, outcome), terminal.isInteractive));
-      sent = outcome.outcome === "chosen" ? nextPageCall(sent, outcome.result) : null;
+      sent = outcome.outcome === "chosen" ? nextPageCall("command", sent, outcome.result) : null;
       // The exit code reports the outcome even if printing failed.
       if (sent === null) return WRITE_EXIT[outcome.outcome];
     }

@@ -35,7 +35,7 @@ function pages(cluster: MachineCluster, ...call: unknown[]): number[] {
     const { text } = cluster.write({ value });
     const { retried, cancelled } = JSON.parse(text!);
     counts.push(retried ?? cancelled);
-    value = nextPageCall(value, text);
+    value = nextPageCall("command", value, text);
   }
   return counts;
 }

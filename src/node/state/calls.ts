@@ -1,5 +1,5 @@
 // A call travels and is stored as text: `["add",{"item":"chair"}]`, a list of those, or a bare name. This file tells
-// calls from other writes and reads, and is the only one in which a node or a client takes their text apart.
+// calls from other writes and reads, and takes their text apart for nodes and clients.
 import type { Update } from "./entry.ts";
 import { tryParse } from "./json.ts";
 
@@ -17,7 +17,7 @@ export function isQuery(key: string): boolean {
  * A `timer` and `maintenance` are commands without a client. An `index` or `migration` is no call, but runs the user's
  * code, so its time is measured in the same way.
  */
-export type CallKind = "command" | "timer" | "maintenance" | "query" | "migration" | "index";
+type CallKind = "command" | "timer" | "maintenance" | "query" | "migration" | "index";
 
 /** An update with this key in its field `timer` is maintenance. No row has the key. */
 export const MAINTENANCE_KEY = "_machine/.upkeep";
@@ -26,6 +26,15 @@ export const MAINTENANCE_KEY = "_machine/.upkeep";
  * Matches the start of a call. It captures the second bracket of a list of calls, and the first name with its quotes.
  */
 const HEAD = /^\s*\[\s*(\[\s*)?("[^"\\]*(?:\\.[^"\\]*)*")/;
+
+/**
+ * Only the last parsed call keeps its JSON. A node holds many updates, and limits them by their text, but parsed JSON
+ * can take twenty times as much memory.
+ */
+let lastParsed: Readonly<{ call: Call; json: unknown }> | undefined;
+
+/** The built-in calls whose result has the cursor `after` while rows are left. */
+const PAGED = { query: [".timers"], command: [".timers.cancel", ".timers.retry"] };
 
 /**
  * A command or query. Its name and version are read at once. Its argument may be long, and is parsed on demand. The
@@ -42,7 +51,6 @@ export class Call {
   readonly binding: Binding | null = null;
   /** The text without the binding. */
   readonly unbound: string;
-  #json: unknown;
 
   /** `token` is the name of the HTTP token that has sent the call. */
   constructor(
@@ -62,7 +70,8 @@ export class Call {
 
   /** The parsed text; `null` if it is not JSON. It is shared, so it must not be changed or reach the user's code. */
   get json(): unknown {
-    return this.#json === undefined ? this.#json = tryParse(this.unbound) : this.#json;
+    if (lastParsed?.call !== this) lastParsed = { call: this, json: tryParse(this.unbound) };
+    return lastParsed.json;
   }
 
   /** Whether the text is well-formed, and has one name with at most one argument. */
@@ -88,7 +97,7 @@ export class Call {
 
 const CALLS = new WeakMap<Update, Call>();
 
-/** Returns the call in a command. It is parsed once, however many parts of the node ask. */
+/** Returns the call in a command. Its name and version are read once, however many parts of the node ask. */
 export function callOf(update: Update): Call {
   let call = CALLS.get(update);
   if (call !== undefined) return call;
@@ -106,11 +115,11 @@ export function withoutArgument(query: string): string {
 
 /**
  * Returns the call that gets the next page of a keyed machine's built-in call; `null` if `result` is the last page, or
- * if `text` is no built-in call.
+ * if `text` is no call with pages.
  */
-export function nextPageCall(text: string | null, result: string | null): string | null {
-  const call = new Call("command", text ?? "");
-  if (result === null || call.form !== "reserved" || call.binding !== null || !call.isSingle) return null;
+export function nextPageCall(kind: keyof typeof PAGED, text: string | null, result: string | null): string | null {
+  const call = new Call(kind, text ?? "");
+  if (result === null || !PAGED[kind].includes(call.name) || call.binding !== null || !call.isSingle) return null;
   const { after } = Object(tryParse(result));
   const options = call.argument as { after?: unknown } | undefined;
   return after === undefined || after === options?.after ? null : JSON.stringify([call.name, { ...options, after }]);

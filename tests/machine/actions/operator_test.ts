@@ -74,7 +74,7 @@ Deno.test("the pages of an operator's call reach each action, failed timer and f
     for (let value: string | null = JSON.stringify(call); value !== null;) {
       const answer: { retried?: number; cancelled?: number } = post.do(...JSON.parse(value));
       counts.push(answer.retried ?? answer.cancelled!);
-      value = nextPageCall(value, JSON.stringify(answer));
+      value = nextPageCall("command", value, JSON.stringify(answer));
     }
     assert(counts.length > 2, `${counts.length} pages`);
     return counts.reduce((a, b) => a + b);

@@ -1,5 +1,13 @@
 import { Random } from "../../../src/machine/random.ts";
-import { bind, Call, callOf, MAINTENANCE_KEY, unbind, withoutArgument } from "../../../src/node/state/calls.ts";
+import {
+  bind,
+  Call,
+  callOf,
+  MAINTENANCE_KEY,
+  nextPageCall,
+  unbind,
+  withoutArgument,
+} from "../../../src/node/state/calls.ts";
 import { refusesBindings } from "../../../src/node/state/rules.ts";
 import { assert, assertEquals } from "../../assert.ts";
 
@@ -75,4 +83,18 @@ Deno.test("an update is parsed once, and keeps its token and idempotency key", (
   assertEquals([kind, token, idempotencyKey, binding?.version], ["command", "t", "k", 2]);
   assert(callOf(update).argument === argument);
   assertEquals([MAINTENANCE_KEY, "t"].map((timer) => callOf({ ...update, timer }).kind), ["maintenance", "timer"]);
+});
+
+Deno.test("only the last parsed call keeps its argument in memory", () => {
+  const [first, second] = [1, 2].map((number) => new Call("command", `["add",{"a":${number}}]`));
+  const { argument } = first;
+  assertEquals([second.argument, first.argument], [{ a: 2 }, { a: 1 }]);
+  assert(first.argument !== argument);
+});
+
+Deno.test("the command line continues only the built-in calls that have pages", () => {
+  const next = (kind, name: string) => nextPageCall(kind, JSON.stringify([name, { state: "all" }]), '{"after":"k"}');
+  assertEquals(next("command", ".timers.cancel"), '[".timers.cancel",{"state":"all","after":"k"}]');
+  assertEquals(next("query", ".timers"), '[".timers",{"state":"all","after":"k"}]');
+  assertEquals([next("command", ".bump"), next("command", ".timers"), next("query", "list")], [null, null, null]);
 });

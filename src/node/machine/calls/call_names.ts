@@ -1,6 +1,6 @@
 import { fnv1a } from "../../state/hash.ts";
 import type { Call } from "../../state/calls.ts";
-import { builtInOf } from "../replicated/built_ins.ts";
+import { rowNamedBy } from "../replicated/built_ins.ts";
 
 const MAX_LENGTH = 100;
 
@@ -27,6 +27,6 @@ export function shortName(name: string): string {
  * action. If those are slow or crash, the claims of other actions must not be suspended too.
  */
 function subjectOf(call: Call): string | null {
-  const name: unknown = builtInOf(call)?.runsPerName && Object(call.argument).name;
+  const name: unknown = rowNamedBy(call)?.runsPerName && Object(call.argument).name;
   return typeof name === "string" ? name : null;
 }

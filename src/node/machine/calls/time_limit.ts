@@ -121,7 +121,8 @@ export class TimeLimit {
    */
   isSuspended(call: Call): boolean {
     if (this.node.options.callGuard?.isSuspended(kindOf(call), call.text)) return true;
-    return this.#strikes.size > 0 && this.suspended.includes(titleOf(call));
+    // The title needs the whole call parsed, so it is computed only while some name is suspended.
+    return this.#strikes.size > 0 && this.suspended.some((title) => title === titleOf(call));
   }
 
   /** The kinds and names of the calls that are suspended now. */

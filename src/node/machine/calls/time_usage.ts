@@ -3,7 +3,7 @@ import { setBounded } from "../../replica/bounded_map.ts";
 import type { NodeView } from "../../replica/node_view.ts";
 import type { Call } from "../../state/calls.ts";
 import { nameOf } from "./call_names.ts";
-import { builtInOf } from "../replicated/built_ins.ts";
+import { rowNamedBy } from "../replicated/built_ins.ts";
 
 const WINDOW_MS = 10_000;
 /**
@@ -36,7 +36,7 @@ export class TimeUsage {
 
   add(account: string, call: Call, tookMs: number): void {
     // A migration is meant to use the spare time, and the status shows it separately.
-    if (builtInOf(call)?.usesSpareTime) return;
+    if (rowNamedBy(call)?.usesSpareTime) return;
     const nowMs = this.node.env.now();
     if (nowMs >= this.#window.untilMs) this.#window = { untilMs: nowMs + WINDOW_MS, ms: 0, uses: new Map() };
     const window = this.#window;

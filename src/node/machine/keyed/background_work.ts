@@ -17,7 +17,7 @@ import { isMaintenance } from "../replicated/maintenance_updates.ts";
 import { TIMERS } from "../replicated/program.ts";
 import { isClosedBy, isExclusive } from "../deploys/replicated/layout.ts";
 import { callOf, isCommand } from "../../state/calls.ts";
-import { builtInOf } from "../replicated/built_ins.ts";
+import { rowNamedBy } from "../replicated/built_ins.ts";
 
 const MAX_PER_ENTRY = 256;
 /**
@@ -208,7 +208,7 @@ export class BackgroundWork {
   /** Call this after each entry. */
   applied({ lease }: Entry, results: readonly UpdateResult[]): void {
     const { env, name, out, paxos, promisedEarlier } = this.node;
-    this.#followsResults = results.some(({ update }) => isCommand(update) && builtInOf(callOf(update))?.addsDueTimers);
+    this.#followsResults = results.some(({ update }) => isCommand(update) && rowNamedBy(callOf(update))?.addsDueTimers);
     let hasWork = false;
     for (const result of results) {
       const { timer, value } = result.update;

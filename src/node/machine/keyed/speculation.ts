@@ -17,7 +17,7 @@ import { invariant } from "../../../paxos/chain/invariant.ts";
 import { isMaintenance, isMigration } from "../replicated/maintenance_updates.ts";
 import { IndexOverlay } from "../indexes/derived/overlay.ts";
 import { callOf } from "../../state/calls.ts";
-import { builtInOf, looksBuiltIn } from "../replicated/built_ins.ts";
+import { looksBuiltIn, rowNamedBy } from "../replicated/built_ins.ts";
 
 export type PageLimits = Readonly<{ ms: number; writes: number; bytes: number }>;
 
@@ -61,7 +61,7 @@ export class KeyedSpeculation implements Speculation {
   endsAfter(update: Update, output: Output | null, bytes: number): boolean {
     if (output?.writes?.some(([, value]) => value !== null)) this.#freeBytes -= bytes;
     const mayOpen = isMigration(update) && this.rollout.blocker !== null;
-    if (isMaintenance(update) && builtInOf(callOf(update))?.endsEntry) return true;
+    if (isMaintenance(update) && rowNamedBy(callOf(update))?.endsEntry) return true;
     return this.#weight >= FULL_INSTANCE_WEIGHT || this.#freeBytes < 0 || mayOpen;
   }
 

@@ -27,8 +27,8 @@ export interface BuiltIn {
   /** Clients send a `query` or a `command`. Only nodes can propose `maintenance`. */
   readonly kind: "query" | "command" | "maintenance";
   /**
-   * Must validate the argument. What it returns is the call's result. If the result has the cursor `after`, the command
-   * line repeats the call with that cursor, to get the next page.
+   * Must validate the argument. What it returns is the call's result. If that has pages, also list the call in `PAGED`
+   * in calls.ts, so that the command line follows them.
    */
   readonly run: (keys: Workspace, argument: never, now: number, program: Program, place: CommandPlace) => unknown;
   /**
@@ -37,18 +37,21 @@ export interface BuiltIn {
    */
   readonly needs?: Rule;
   /**
-   * The key that an HTTP token must have the right to, in order to make the call. The default is the machine's header,
-   * which only a restore may write.
+   * The key that an HTTP token must have the right to, in order to make the call. The default is `_machine/`, which
+   * a token has only if it may also restore the machine.
    */
   readonly right?: string | ((argument: Fields) => string);
   /** Returns the names of the machine's commands that the call will cause to run. A token needs their rights too. */
   readonly causes?: (argument: Fields) => readonly unknown[];
-  /** From this rule on, the command may exceed the quota. Maintenance always may, except for a migration. */
+  /**
+   * Any command that adds no keys may exceed the quota by a small reserve. From this rule on, this one has no limit, so
+   * it must add little. Maintenance never has one, except for a migration.
+   */
   readonly inFullStore?: Rule;
   /**
-   * By default, a command waits while this node's file cannot run the machine's calls, as during some migrations. With
-   * `runs`, it never waits. With `if halted`, it is refused during any migration that has not failed. A query and
-   * maintenance always run.
+   * By default, a command is `unavailable`, so that its client waits, while this node's file cannot run the machine's
+   * calls, as during some migrations. With `runs`, it never waits. With `if halted`, it is refused during any migration
+   * that has not failed. This applies only to commands.
    */
   readonly inMigration?: "runs" | "if halted";
   /** Set if the call is meant to use the node's spare time, so that it is not reported for keeping the node busy. */
@@ -100,19 +103,25 @@ export function looksBuiltIn(call: Call): boolean {
   return call.form === "reserved" && call.binding === null && call.isSingle;
 }
 
+/** Like `builtInOf`, but does not parse the argument, so the call may be malformed. Use it only for scheduling. */
+export function rowNamedBy({ kind, form, name }: Call): BuiltIn | undefined {
+  const builtIn = form === "reserved" ? BUILT_INS.get(name) : undefined;
+  return builtIn?.kind === (kind === "timer" ? "command" : kind) ? builtIn : undefined;
+}
+
 /**
  * Returns the call's row of `BUILT_INS`; `undefined` if there is no row with its name and kind, or if `rules` lacks the
  * rule that the row `needs`.
  */
 export function builtInOf(call: Call, rules?: Partial<Rules>): BuiltIn | undefined {
-  const builtIn = looksBuiltIn(call) ? BUILT_INS.get(call.name) : undefined;
-  if (builtIn?.kind !== (call.kind === "timer" ? "command" : call.kind)) return undefined;
+  const builtIn = rowNamedBy(call);
+  if (builtIn === undefined || !looksBuiltIn(call)) return undefined;
   return rules === undefined || builtIn.needs === undefined || rules[builtIn.needs] ? builtIn : undefined;
 }
 
 export function runsInFullStore(call: Call, rules: Rules): boolean {
-  const rule = builtInOf(call)?.inFullStore;
-  return rule !== undefined && Boolean(rules[rule]);
+  const rule = rowNamedBy(call)?.inFullStore;
+  return rule !== undefined && Boolean(rules[rule]) && looksBuiltIn(call);
 }
 
 /** Returns the result as JSON. */

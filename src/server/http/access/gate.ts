@@ -6,6 +6,7 @@ import type { Audit } from "./audit.ts";
 import { keyOfCall } from "./calls.ts";
 import { covers } from "./rights.ts";
 import type { TokenLimits } from "./token_limits.ts";
+import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
 
 export const NEEDS_HTTP_WRITE =
   "the cluster has a secret, but HTTP clients are not authenticated: start this node with --http-write to allow writes";
@@ -58,7 +59,7 @@ export class Gate {
   visibleCalls(secret: string | null): (kind: "commands" | "queries", name: string) => boolean {
     if (this.rules.tokens === undefined) return () => true;
     const token = this.closedBecause === null ? this.identify(secret) : null;
-    return (kind, name) => token !== null && covers(token, "read", { key: keyOfCall(kind, name)! });
+    return (kind, name) => token !== null && covers(token, "read", { key: keyOfCall(kind, name) ?? MACHINE_PREFIX });
   }
 }
 
