@@ -33,8 +33,10 @@ const JOBS = "client/jobs";
 const HOST = "server/host";
 const HTTP = "server/http";
 
+/** The replicated state, and the code that applies entries to it. */
+const STORED = [STATE, REPLICATED, APPLY];
 /** The node and the layers whose types appear in its interface. */
-const NODE = [CHAIN, STATE, REPLICATED, APPLY, PROTOCOL, REPLICA];
+const NODE = [CHAIN, ...STORED, PROTOCOL, REPLICA];
 const COMPOSED = [INSTANCE, STRATEGIES, ...NODE, "node/service", "node/strategies"];
 const CONSENSUS = [...COMPOSED, "mod.ts", WIRE, "node/flow"];
 /** The layers that use the operating system and that servers and clients share. */
@@ -73,12 +75,12 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "client/diagnosis": [STATE, PROTOCOL, "node/service", ...SYSTEM, "client"],
   [HOST]: [...CONSENSUS, ...SYSTEM, STORAGE, "version.ts"],
   "server/user_code": [STATE, "mod.ts", "machine", PLATFORM, CONFIG, HOST],
-  [HTTP]: [INSTANCE, ...NODE, "node/service", WIRE, ...SYSTEM, HOST, "client", JOBS, "version.ts"],
+  [HTTP]: [INSTANCE, ...STORED, PROTOCOL, REPLICA, "node/service", WIRE, ...SYSTEM, HOST, "client", JOBS, "version.ts"],
   "server/consul": [STATE, PROTOCOL, WIRE, NET, SECURITY, "client", HTTP, "version.ts"],
-  "server/logs": [...NODE, "node/service", PLATFORM, HOST, HTTP],
+  "server/logs": [...STORED, PROTOCOL, REPLICA, "node/service", PLATFORM, HOST, HTTP],
   "server/ui": [STATE, JOBS],
   // Of HTTP, it uses only health and metrics. The server itself would fail the check for Node.js.
-  "embed": [...NODE, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "machine", "client", "client/backup"],
+  "embed": [...STORED, REPLICA, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "machine", "client", "client/backup"],
   "sim": [...CONSENSUS, MACHINE, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
   "sim/model_checker": [...CONSENSUS, "machine", "sim"],

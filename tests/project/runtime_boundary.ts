@@ -2,8 +2,11 @@
 
 const MACHINE = "src/node/machine/";
 const OLDER = `${MACHINE}older/`;
-/** The folders of the keyed runtime. What the runtimes share must not depend on them. */
-const KEYED = /^src\/node\/machine\/(keyed|actions|timers|indexes|deploys)\//;
+
+/** Returns whether a file belongs to the keyed runtime. What the runtimes share must not depend on it. */
+function isKeyedOnly(path: string): boolean {
+  return /^src\/node\/machine\/(keyed|actions|timers|indexes|deploys)\/(?!machine_versions)/.test(path);
+}
 
 /**
  * Returns whether a file is in the part of `node/machine` that every replica applies. That cannot use the node or a
@@ -24,6 +27,9 @@ const OLDER_ENTRANCES: Readonly<Record<string, RegExp>> = {
   // The dry run of `sim` saves and restores every machine as a whole.
   "replicated/checkpoints.ts": /^src\/cli\/sim\/replica\.ts$/,
 };
+
+/** The files that may reach the older kinds through the state. */
+const OLDER_USERS = /^src\/node\/(machine\/(older\/|calls\/invariants)|apply\/|state\/(deprecated|state_machine))/;
 
 /** The files that may be imported from outside, and by whom. The simulator, which plants bugs, may import any. */
 const ENTRANCES: Readonly<Record<string, RegExp>> = {
@@ -63,13 +69,14 @@ export function checkMachineImport(path: string, target: string): string | null 
   }
   if (isReplicated(path) || (isReplicated(target) && !isBesideRuntime(path))) return undefined;
   const isAllowed = path.startsWith(MACHINE)
-    ? !KEYED.test(target) || KEYED.test(path) || /machine\/runtime(s|_node)\.ts$/.test(path)
+    ? !isKeyedOnly(target) || isKeyedOnly(path) || path === `${MACHINE}runtimes.ts`
     : ENTRANCES[target.slice(MACHINE.length)]?.test(path);
   return isAllowed ? null : `it imports ${target}: use the Runtime`;
 }
 
 /** The machine can also be reached without an import. `owner` is the name before a dot. */
 export function bypassesRuntime(path: string, name: string, owner?: string): boolean {
+  if (name === "OLDER_KINDS") return !OLDER_USERS.test(path);
   if (!isBesideRuntime(path)) return false;
   if (name === "runner") return !RUNNER_READERS.includes(path);
   if (owner === "runner") return !RUNNER_FACTS.test(name);

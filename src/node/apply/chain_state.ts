@@ -427,7 +427,11 @@ export class ChainState {
    * @internal
    */
   saveContent(): SessionsState {
-    return this.#contentOf(this[OLDER_KINDS].checkpoints.save(this.rules), false);
+    const { runner, rules } = this;
+    return this.#contentOf(
+      runner.hasOwnState ? this[OLDER_KINDS].checkpoints.save(rules) : runner.machine.save(),
+      false,
+    );
   }
 
   #contentOf(machine: unknown, isHead: boolean): SessionsState {
@@ -448,7 +452,9 @@ export class ChainState {
    */
   restoreContent(content: SessionsState, machineVersion?: number): void {
     this.sessions.restoreTable(content);
-    this[OLDER_KINDS].checkpoints.restore(content.machine, machineVersion);
+    this.runner.select(machineVersion ?? this.runner.version);
+    if (this.runner.program === null) this[OLDER_KINDS].checkpoints.restore(content.machine);
+    else this.runner.machine.restore(content.machine);
     this.#storeRunner?.store.restore(content.store);
   }
 
