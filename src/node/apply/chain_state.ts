@@ -24,7 +24,7 @@ import { OlderKinds } from "../machine/older/replicated/older_kinds.ts";
 import { DirectWriter } from "../state/store/direct_writer.ts";
 import { headerOf } from "../machine/replicated/program.ts";
 import type { Refusal } from "../state/refusals.ts";
-import type { ParsedQuery } from "../machine/replicated/read_set.ts";
+import type { ReadSet } from "../machine/replicated/read_set.ts";
 
 export type { Snapshot };
 
@@ -313,14 +313,14 @@ export class ChainState {
 
   /**
    * Returns the value for a key before this instance. Throws if the state machine cannot read it. `now` is the time of
-   * a query. A node also passes the `query` that it has parsed from the key.
+   * a query, and `reads` records the rows that a keyed machine's query reads. A node passes the query as `parsed` too.
    */
-  read(key: string, instanceNumber = 0, now: number = this.now, query?: ParsedQuery): string | null {
+  read(key: string, instanceNumber = 0, now: number = this.now, reads?: ReadSet, parsed?: object): string | null {
     const place = { instanceNumber, position: 0, now };
     if (this.#commands !== null && isQuery(key)) {
       // A subclass that overrides `read` may pass on another key than the one from which `query` was parsed.
-      const call = query?.call.text === key ? query.call : new Call("query", key);
-      return this.#commands.keyed.query(call, place, query?.reads);
+      const call = parsed instanceof Call && parsed.text === key ? parsed : new Call("query", key);
+      return this.#commands.keyed.query(call, place, reads);
     }
     return isPlain(this.machine) ? this.machine.read(key) : this[OLDER_KINDS].read(key, place);
   }

@@ -7,7 +7,7 @@ import type { TimeLimit } from "./time_limit.ts";
 import { describeThrown, refusalOf } from "../../state/machine_errors.ts";
 import { setBounded } from "../../replica/bounded_map.ts";
 import { InFlightMap } from "../../state/in_flight_map.ts";
-import type { ParsedQuery } from "../replicated/read_set.ts";
+import type { ReadSet } from "../replicated/read_set.ts";
 
 /**
  * Maximum number of queries in a turn. All of them are announced to the `CallGuard` before the first runs, so this
@@ -18,7 +18,10 @@ const MAX_PER_TURN = 64;
 const LOG_INTERVAL_MS = 10_000;
 const MAX_LOGGED_NAMES = 1000;
 
-export interface QueryJob extends ParsedQuery {
+export interface QueryJob {
+  readonly call: Call;
+  /** Records what a live query reads. */
+  readonly reads?: ReadSet;
   /** Called when the query's turn has come. The query runs only if this returns `true`. */
   readonly isWanted: () => boolean;
   /** Gets `null` if the query was no longer wanted. */
@@ -86,7 +89,8 @@ export class QueryRunner {
     const { node: { instanceNumber, state, time: { forQuery } }, scheduler } = this;
     const ranAt = [instanceNumber, Math.floor(forQuery)] as const;
     const calls = jobs.map(({ call }) => call);
-    const read = (at: number): string | null => state.read(calls[at]!.text, instanceNumber, forQuery, jobs[at]);
+    const read = (at: number): string | null =>
+      state.read(calls[at]!.text, instanceNumber, forQuery, jobs[at]!.reads, calls[at]);
     return this.timeLimit.queries(calls, read, scheduler.leftMs).map(({ answer, tookMs }, position, { length }) => {
       const { call } = jobs[position]!;
       scheduler.charge(call, tookMs, position === length - 1);

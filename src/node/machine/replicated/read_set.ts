@@ -1,12 +1,4 @@
 import type { CommandPlace } from "../../state/state_machine.ts";
-import type { Call } from "../../state/calls.ts";
-
-/**
- * A query that is about to run. `reads` is set for a live query, and records what it reads.
- *
- * @internal
- */
-export type ParsedQuery = Readonly<{ call: Call; reads?: ReadSet }>;
 
 /** The keys from `start` up to just before `end`. */
 export interface KeyRange {
