@@ -48,7 +48,7 @@ export class Call {
   /** A `reserved` call is a single one whose name starts with a dot, as that of a built-in call does. */
   readonly form: "single" | "reserved" | "list" | "bare";
   /** The versions of the machine for which the call is meant; `null` if it is meant for any. */
-  readonly binding: Binding | null = null;
+  readonly binding: Binding | null;
   /** The text without the binding. */
   readonly unbound: string;
 
@@ -59,13 +59,19 @@ export class Call {
     readonly token?: string,
     readonly idempotencyKey?: string,
   ) {
-    const [suffix, since, version] = text.endsWith("]") ? [] : BINDING.exec(text.slice(-MAX_BINDING_LENGTH)) ?? [];
-    if (suffix !== undefined) this.binding = { since: Number(since ?? version), version: Number(version) };
-    this.unbound = suffix === undefined ? text : text.slice(0, 1 - suffix.length);
-    const head = HEAD.exec(text);
-    const quoted = head?.[2];
-    this.name = quoted === undefined ? text : quoted.includes("\\") ? String(tryParse(quoted)) : quoted.slice(1, -1);
-    this.form = quoted === undefined ? "bare" : head![1] ? "list" : quoted[1] === "." ? "reserved" : "single";
+    const suffix = text.endsWith("]") ? null : BINDING.exec(text.slice(-MAX_BINDING_LENGTH));
+    this.binding = suffix && { since: Number(suffix[1] ?? suffix[2]), version: Number(suffix[2]) };
+    this.unbound = suffix === null ? text : text.slice(0, 1 - suffix[0].length);
+    // Every replica parses every command, so the usual spelling of a name avoids the slower `HEAD`.
+    const plain = text.startsWith('["') ? text.slice(2, Math.max(text.indexOf('"', 2), 2)) : "";
+    if (plain !== "" && !plain.includes("\\")) {
+      this.name = plain;
+      this.form = plain[0] === "." ? "reserved" : "single";
+      return;
+    }
+    const [, list, quoted] = HEAD.exec(text) ?? [];
+    this.name = quoted === undefined ? text : String(tryParse(quoted));
+    this.form = quoted === undefined ? "bare" : list ? "list" : quoted[1] === "." ? "reserved" : "single";
   }
 
   /** The parsed text; `null` if it is not JSON. It is shared, so it must not be changed or reach the user's code. */
