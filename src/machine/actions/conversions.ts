@@ -32,7 +32,7 @@ export function declaredActions(catalog: Catalog, build: DeclaredBuild): Declare
         keys.defer("the timers and actions are being migrated: try again later, and see paxos status");
       }
       return (stored) => {
-        const call = new TimerCall(calls, catalog.deployIn(keys), stored).in(build.version);
+        const call = new TimerCall(calls, catalog.deployIn(keys), stored).in(build.version, build.steps);
         if (call === null) throw new Error("add a conversion to calls, and retry it");
         // The converted argument has the same limits.
         timerCall(name, call[1], [name]);

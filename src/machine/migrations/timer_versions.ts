@@ -50,13 +50,16 @@ export class TimerCall {
   #name: string;
   #version: number;
   #argument: unknown;
-  /** Whether it records the result of an action. An older worker can add one after `eachTimer` has passed. */
-  readonly #isResult: boolean;
+  /**
+   * Whether an `eachTimer` may have missed the call: an older worker can add a result after the step has passed, and a
+   * renamed action had another name then.
+   */
+  readonly #mayHaveMissedSteps: boolean;
 
   constructor(private readonly calls: CallConversions, private readonly deploy: DeployRecord, row: unknown) {
     const [name, argument, stated] = Array.isArray(row) ? row : [];
     this.#name = name;
-    this.#isResult = stated?.result === true;
+    this.#mayHaveMissedSteps = stated?.result === true || stated?.renamed === true;
     this.#argument = stated?.omitted ? undefined : argument;
     this.#version = Number.isInteger(stated?.version) ? stated.version : deploy.timerVersion ?? calls.version;
     if (calls.isCurrent("commands", name) || calls.actions.has(name)) return;
@@ -73,10 +76,10 @@ export class TimerCall {
     return isLost || path.version < version ? null : path;
   }
 
-  /** Returns `null` if it must wait for another file. A result catches up on the `steps` that it has missed. */
+  /** Returns `null` if it must wait for another file. The call catches up on any `steps` that it has missed. */
   in(version: number, steps: readonly DeclaredStep[] = []): Call | null {
     const from = this.#version;
-    for (const step of this.#isResult ? steps : []) {
+    for (const step of this.#mayHaveMissedSteps ? steps : []) {
       if (step.version <= from || step.version > version || !this.isTargetOf(step)) continue;
       const old = this.in(step.version - 1);
       if (old === null) return null;

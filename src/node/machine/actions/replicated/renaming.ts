@@ -11,21 +11,20 @@ export function rename(keys: Keys, action: Action, now: number, name: string, pr
   // A rename would make the worker lose its claim, and another one would repeat the side effect.
   if (isRunning(action) && !action.held && action.at > now) return "it is running: try again when it has ended";
   const { actions, build } = program;
-  const [oldName, ...rest] = action.call;
-  // A file that lacks the old name lists the conversions under the new one. The call keeps its version, so they run
-  // when a worker claims it.
-  let call: Action["call"] = [name, ...rest];
-  if (actions!.names.includes(oldName)) {
-    const argumentOf = actions!.open(keys, oldName, build!.version);
-    try {
-      const argument = argumentOf(action.call);
-      const hasArgument = argument !== undefined;
-      call = fromJson(
-        withVersion(JSON.stringify(hasArgument ? [name, argument] : [name]), hasArgument, build!.version),
-      );
-    } catch (error) {
-      return `it cannot be converted: ${refusalOf(error).text}`;
-    }
+  const [oldName, argument, stated] = action.call;
+  // A file that lacks the old name has the conversions under the new one, including any `eachTimer` that has passed
+  // this action by.
+  const source = actions!.names.includes(oldName)
+    ? action.call
+    : [name, argument, { ...Object(stated), renamed: true }];
+  const argumentOf = actions!.open(keys, source[0], build!.version);
+  let call: Action["call"];
+  try {
+    const converted = argumentOf(source);
+    const hasArgument = converted !== undefined;
+    call = fromJson(withVersion(JSON.stringify(hasArgument ? [name, converted] : [name]), hasArgument, build!.version));
+  } catch (error) {
+    return `it cannot be converted: ${refusalOf(error).text}`;
   }
   renameAction(keys, action, now, call);
   return null;
