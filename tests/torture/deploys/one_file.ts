@@ -48,7 +48,9 @@ async function checkTimers({ cluster: { client } }: Deployment, billed: number):
   const timers = await client.kv.list(ALL_TIMERS, PATIENT);
   assert(timers.outcome === "value", "the timers could not be listed");
   const others = timers.entries.map(({ text }) => text).filter((text) => !text?.startsWith('["tick",'));
-  assert.deepEqual(others, [JSON.stringify(["bill", billed])]);
+  // A timer states its version once the `eachTimer` of version 3 has converted it.
+  const stated = billed === BILL_CENTS ? [{ version: 3 }] : [];
+  assert.deepEqual(others, [JSON.stringify(["bill", billed, ...stated])]);
 }
 
 async function scenario(deployment: Deployment, old: Program): Promise<void> {
