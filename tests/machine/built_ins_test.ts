@@ -4,7 +4,7 @@ import { NEWEST_VERSION, rulesOf } from "../../src/node/state/rules.ts";
 import { assert, assertEquals } from "../assert.ts";
 
 Deno.test("only a well-formed, unbound call of the right kind is built in, as on the nodes of 0.8", () => {
-  const isBuiltIn = (text: string, kind = "command") => builtInOf(new Call(kind, text)) !== undefined;
+  const isBuiltIn = (text: string, kind: Call["kind"] = "command") => builtInOf(new Call(kind, text)) !== undefined;
   for (const text of ['[".timers.cancel"]', ' [ ".timers.cancel" , {} ] ', '[".timers\\u002ecancel"]']) {
     assert(isBuiltIn(text) && isBuiltIn(text, "timer") && !isBuiltIn(text, "query"), text);
   }

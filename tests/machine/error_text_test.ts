@@ -81,5 +81,5 @@ Deno.test("a failed migration is reported with the causes of its error, once eac
 });
 
 systemTest("a file name that is too long is a bug, whose message with the path stays in the log", () => {
-  assertEquals(refusalOf(assertThrows(() => Deno.readFileSync("x".repeat(300)))).code, "machine_failed");
+  assertEquals(refusalOf(assertThrows(() => Deno.readFileSync("x".repeat(300)), Error)).code, "machine_failed");
 });

@@ -56,7 +56,7 @@ function shops({ action, collection, defineMachine, each, Refusal }: Library) {
 }
 
 /** Uses each part of the interface between a node and a library, and returns the answers. */
-function answersWith(library: Library, nodeClass): unknown[] {
+function answersWith(library: Library, nodeClass: typeof MODES[keyof typeof MODES]): unknown[] {
   const { Euros, Cents } = shops(library);
   const cluster = new DeployCluster(Euros, { nodeClass });
   const post = new ClusterPost(cluster);

@@ -18,6 +18,7 @@ import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { read, sectionOf } from "../support/documents.ts";
 import { pathsFor } from "../../src/server/http/routes.ts";
+import { LoadReport } from "../../src/cli/backup/load_report.ts";
 
 const jsonPage = () => read("src/docs/reference/json.md");
 const namesIn = (cell: string): string[] => [...cell.matchAll(/`(\w+)`/g)].map(([, name]) => name!);
@@ -101,7 +102,12 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
     ],
     backup: await ask("backup", `${steps}.backup`),
     verify: await json("verify", `${steps}.backup`),
-    restore: await ask("restore", `${steps}.backup`, "--dry-run"),
+    restore: [
+      await ask("restore", `${steps}.backup`, "--dry-run"),
+      Object.assign(new LoadReport({} as never, true, false, () => {}, () => {}), {
+        actions: [{ name: "mail", runnable: 1, held: 0 }],
+      }).toJson(),
+    ],
     remove: await ask("remove", "Z"),
     version: await json("version"),
     lease: [

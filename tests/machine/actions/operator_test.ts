@@ -7,7 +7,7 @@ import { ALL_WELL } from "../deploys/deploy_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";
 import { ClusterPost } from "./cluster_post.ts";
 import { FINAL, Post, type PostCalls, recording, standalone, StandalonePost } from "./post.ts";
-import { action, defineMachine, eachTimer } from "../../../src/machine/machine.ts";
+import { action, defineMachine, eachTimer, type Timers } from "../../../src/machine/machine.ts";
 
 /** Returns the ID of a new action in each state. */
 function oneOfEach(post: PostCalls): Record<"failed" | "running" | "waiting" | "pending", string> {
@@ -134,7 +134,8 @@ systemTest("the actions of a restored backup run again with their IDs, and later
 /** Schedules `pay` with these amounts in euros, and deploys a version in which `converted` takes cents. */
 function afterDeploy(amounts: unknown[], converted: string, names: string[], isStep = false): StandalonePost {
   const toCents = (euros: number) => Number(euros.toFixed(2)) * 100;
-  const order = (_: unknown, euros: number, { now }: { now: number }, timers) => timers.schedule(now, "pay", euros);
+  const order = (_: unknown, euros: number, { now }: { now: number }, timers: Timers) =>
+    timers.schedule(now, "pay", euros);
   const Euros = defineMachine({
     name: "post",
     migrations: {},
@@ -155,20 +156,24 @@ function afterDeploy(amounts: unknown[], converted: string, names: string[], isS
 }
 
 Deno.test("a renamed action is converted once, whether the file lists that under its old name or its new one", () => {
-  const files = [false, true].flatMap((
-    isStep,
-  ) => [afterDeploy([25], "pay", ["pay", "payOut"], isStep), afterDeploy([25], "payOut", ["payOut"], isStep)]);
+  const declared = { pay: ["pay", "payOut"], payOut: ["payOut"] };
+  const files = Object.entries(declared).flatMap(([converted, names]) =>
+    [false, true].map((isStep) => afterDeploy([25], converted, names, isStep))
+  );
   for (const post of files) {
     assertThrows(() => post.do(".timers.retry", { name: "pay", as: "payOtu" }), Error, "payOtu is no action");
     assertEquals(post.do(".timers.retry", { name: "pay", as: "payOut" }), { retried: 1 });
-    assertEquals(post.claim({ name: "payOut" })[0].argument, 2500);
+    assertEquals(post.claim({ name: "payOut" })[0]!.argument, 2500);
   }
 });
 
 Deno.test("an action that cannot be converted keeps its name and is listed, while the others are renamed", () => {
   for (const names of [["pay", "payOut"], ["payOut"]]) {
-    const post = afterDeploy([25, null, 26], names[0], names);
-    const { retried, skipped } = post.do(".timers.retry", { name: "pay", as: "payOut" });
+    const post = afterDeploy([25, null, 26], names[0]!, names);
+    const { retried, skipped } = post.do<{ retried: number; skipped: { id: string }[] }>(".timers.retry", {
+      name: "pay",
+      as: "payOut",
+    });
     assertEquals([retried, skipped.map(({ id }) => id)], [2, post.listed({ name: "pay" }).map(({ id }) => id)]);
     assertEquals(post.claim({ name: "payOut", limit: 9 }).map(({ argument }) => argument).sort(), [2500, 2600]);
   }

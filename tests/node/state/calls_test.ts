@@ -1,13 +1,5 @@
 import { Random } from "../../../src/machine/random.ts";
-import {
-  bind,
-  Call,
-  callOf,
-  MAINTENANCE_KEY,
-  nextPageCall,
-  unbind,
-  withoutArgument,
-} from "../../../src/node/state/calls.ts";
+import { bind, Call, callOf, MAINTENANCE_KEY, nextPageCall, withoutArgument } from "../../../src/node/state/calls.ts";
 import { refusesBindings } from "../../../src/node/state/rules.ts";
 import { assert, assertEquals } from "../../assert.ts";
 
@@ -86,14 +78,16 @@ Deno.test("an update is parsed once, and keeps its token and idempotency key", (
 });
 
 Deno.test("only the last parsed call keeps its argument in memory", () => {
-  const [first, second] = [1, 2].map((number) => new Call("command", `["add",{"a":${number}}]`));
+  const first = new Call("command", '["add",{"a":1}]');
+  const second = new Call("command", '["add",{"a":2}]');
   const { argument } = first;
   assertEquals([second.argument, first.argument], [{ a: 2 }, { a: 1 }]);
   assert(first.argument !== argument);
 });
 
 Deno.test("the command line continues only the built-in calls that have pages", () => {
-  const next = (kind, name: string) => nextPageCall(kind, JSON.stringify([name, { state: "all" }]), '{"after":"k"}');
+  const next = (kind: "query" | "command", name: string) =>
+    nextPageCall(kind, JSON.stringify([name, { state: "all" }]), '{"after":"k"}');
   assertEquals(next("command", ".timers.cancel"), '[".timers.cancel",{"state":"all","after":"k"}]');
   assertEquals(next("query", ".timers"), '[".timers",{"state":"all","after":"k"}]');
   assertEquals([next("command", ".bump"), next("command", ".timers"), next("query", "list")], [null, null, null]);
