@@ -11,7 +11,8 @@ import { PLACE, type StateMachine } from "../node/state/state_machine.ts";
  * `now`, or else the modification time of the file. No timer runs before `setTime`. With `holdActions`, `claimActions`
  * gets none of the backup's actions until `.timers.retry` releases them.
  *
- * @throws {Error} If the file is invalid or does not fit the machine, or if a migration or an index fails.
+ * @throws {Error} If the file is invalid or does not fit the machine, if a migration or an index fails, or if an item
+ * does not fit a schema or a unique index.
  */
 export function load<M extends StateMachine>(
   machine: M,
@@ -35,5 +36,6 @@ export function load<M extends StateMachine>(
   versions[PLACE] = { instanceNumber: instance, position: 0, now };
   versions.restore(rows);
   runMaintenance(versions);
+  standaloneOf(machine).checkItems();
   return machine;
 }

@@ -5,6 +5,7 @@ import type { Command, CommandPlace } from "../node/state/state_machine.ts";
 import { type Call, parseCommands, parseQuery } from "./calls.ts";
 import type { Moment } from "./definition.ts";
 import type { Timers } from "./keyed/definition.ts";
+import { isStrict } from "./strict/options.ts";
 import { Random } from "./random.ts";
 import { timersArgument } from "./timers/timers_argument.ts";
 import { isPromise } from "../node/state/realm.ts";
@@ -16,10 +17,11 @@ export class Handlers {
   readonly #commands: Table;
   readonly #queries: Table;
   readonly #takesKeys: boolean;
+  readonly #isStrict: boolean;
 
   /** `isObject` says that the state is one object, which arguments are likely to index. */
   constructor(
-    { commands, queries = {}, idempotencyTtlMs }: {
+    definition: {
       readonly commands: object;
       readonly queries?: object;
       readonly idempotencyTtlMs?: number;
@@ -27,6 +29,8 @@ export class Handlers {
     private readonly maxResultBytes: number,
     private readonly isObject: boolean,
   ) {
+    const { commands, queries = {}, idempotencyTtlMs } = definition;
+    this.#isStrict = isStrict(definition);
     this.#commands = commands as Table;
     this.#queries = queries as Table;
     this.#takesKeys = idempotencyTtlMs !== undefined;
@@ -36,13 +40,11 @@ export class Handlers {
   command(state: unknown, command: Command, place: CommandPlace, timers?: Timers): string | undefined {
     const { calls, isList } = parseCommands(command, Object.keys(this.#commands), this.isObject);
     if (this.#takesKeys) this.#refuseMisplacedKey(calls[0]!, command);
-    const moment = momentAt(place);
-    const results = calls.map(([name, argument]) =>
-      synchronous(
-        name,
-        this.#commands[name]!(state, argument, moment, ...timersArgument(this.#commands[name]!, timers)),
-      )
-    );
+    const moment = this.#isStrict ? Object.assign(momentAt(place), { timers }) : momentAt(place);
+    const results = calls.map(([name, argument]) => {
+      const fourth = this.#isStrict ? [] as const : timersArgument(this.#commands[name]!, timers);
+      return synchronous(name, this.#commands[name]!(state, argument, moment, ...fourth));
+    });
     if (place.onResult) calls.forEach(([name], index) => place.onResult!(name, results[index]));
     return withinResultLimit(JSON.stringify(isList ? results : results[0]), this.maxResultBytes);
   }

@@ -109,11 +109,14 @@ import { tieUpgradeToVersion, withOwnUpgrade } from "./older/own_upgrade.ts";
 import { DUE } from "./timers/due.ts";
 import { Versions } from "./versions.ts";
 import { applyWithinLimits, readWithinLimits } from "./node_limits.ts";
+import type * as strict from "./strict/definition.ts";
+import { strictDefinition } from "./strict/options.ts";
 import { fromJson } from "../node/state/json.ts";
 
 export type * from "./definition.ts";
 export type * from "./keyed/definition.ts";
 export type * from "./actions/definition.ts";
+export type * from "./strict/definition.ts";
 export { action } from "./actions/declaration.ts";
 export { claimActions } from "./actions/testing.ts";
 export { collectionsOf } from "./keyed/standalone.ts";
@@ -130,9 +133,43 @@ export interface ClassDefinition extends Edition {
   readonly class: new () => StateMachine;
 }
 
-/** Declares a {@link Collection} with these types of keys and values. */
-export function collection<K extends keyed.Key, Value>(): keyed.CollectionDeclaration<K, Value> {
-  return new Declaration() as unknown as keyed.CollectionDeclaration<K, Value>;
+/**
+ * Declares a {@link Collection}. Give it schemas, as in `collection({ key: z.string(), value: Order })`, so that a node
+ * can compare the code with the stored items. `collection<string, Order>()` has only types, which nothing checks.
+ */
+export function collection<K extends keyed.Key, Value>(
+  options?: keyed.CollectionOptions<K, Value>,
+): keyed.CollectionDeclaration<K, Value> {
+  return new Declaration(options) as unknown as keyed.CollectionDeclaration<K, Value>;
+}
+
+/**
+ * Creates a state machine. A command receives each {@link Collection} by name, then its argument, and then the
+ * {@link CommandContext}.
+ *
+ * ```ts
+ * import { collection, machine } from "@paxos/paxos/machine";
+ *
+ * const Votes = machine({
+ *   name: "votes",
+ *   collections: { votes: collection<string, number>() },
+ *   commands: { vote: ({ votes }, drink: string) => votes.set(drink, (votes.get(drink) ?? 0) + 1) },
+ *   queries: { all: ({ votes }) => votes.scan() },
+ * });
+ * const votes = new Votes();
+ * votes.do("vote", "tea");
+ * console.log(votes.ask("all")); // [ [ "tea", 1 ] ]
+ * ```
+ */
+export function machine<
+  S extends keyed.Schema,
+  Calls extends strict.CommandsOf<S, Actions>,
+  Asks extends strict.QueriesOf<S>,
+  Actions = unknown,
+>(
+  definition: strict.MachineDefinition<S, Calls, Asks, Actions>,
+): keyed.KeyedMachineClass<S, strict.CommandSignatures<Calls>, Asks, Actions> {
+  return defineMachine(strictDefinition(definition as never) as never) as never;
 }
 
 /**

@@ -1,8 +1,8 @@
-// Validates arguments with any library that implements Standard Schema v1 (https://standardschema.dev).
+// Validates arguments and items with any library that implements Standard Schema v1 (https://standardschema.dev).
 import { invalidArgument, machineFailure } from "../node/state/refusals.ts";
 import { isPromise } from "../node/state/realm.ts";
 
-/** The part of a Standard Schema that `withSchema` uses. Zod, Valibot and ArkType implement it. */
+/** The part of a Standard Schema that `withSchema` and `collection` use. Zod, Valibot and ArkType implement it. */
 export interface StandardSchema<Input = unknown, Output = Input> {
   /** The properties that the standard defines. */
   readonly "~standard": {
@@ -12,9 +12,11 @@ export interface StandardSchema<Input = unknown, Output = Input> {
   };
 }
 
+export type Path = readonly (PropertyKey | { readonly key: PropertyKey })[];
+
 interface Issue {
   readonly message: string;
-  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[];
+  readonly path?: Path;
 }
 
 type Validation = { readonly value?: unknown; readonly issues?: readonly Issue[] };
@@ -32,8 +34,7 @@ export function withSchema<Input, Output, State, Rest extends unknown[], Result>
   schema: StandardSchema<Input, Output>,
   run: (state: State, argument: Output, ...rest: Rest) => Result,
 ): (state: State, argument: Input, ...rest: Rest) => Result {
-  const standard = schema?.["~standard"];
-  if (standard?.version !== 1 || typeof standard.validate !== "function" || typeof run !== "function") {
+  if (!isSchema(schema) || typeof run !== "function") {
     throw new Error("withSchema needs a Standard Schema of version 1, such as one of Zod or Valibot, and a function");
   }
   function validated(this: unknown, state: State, argument: Input, ...rest: Rest): Result {
@@ -41,6 +42,11 @@ export function withSchema<Input, Output, State, Rest extends unknown[], Result>
   }
   // Nodes compare the source text of their commands.
   return Object.assign(validated, { toString: () => `withSchema(${run})` });
+}
+
+export function isSchema(schema: unknown): boolean {
+  const standard = (schema as Partial<StandardSchema> | null | undefined)?.["~standard"];
+  return standard?.version === 1 && typeof standard.validate === "function";
 }
 
 function parse(schema: StandardSchema, argument: unknown): unknown {
@@ -53,16 +59,16 @@ function parse(schema: StandardSchema, argument: unknown): unknown {
   throw invalidArgument(`invalid argument${path.length === 0 ? "" : ` at ${formatPath(path)}`}: ${message}`);
 }
 
-function validate(schema: StandardSchema, argument: unknown): Validation {
-  const result = schema["~standard"].validate(argument);
+export function validate(schema: StandardSchema, input: unknown, subject = "the argument's schema"): Validation {
+  const result = schema["~standard"].validate(input);
   if (!isPromise(result)) return result as Validation;
   result.catch(() => {});
   // Zod also returns a promise if a refinement throws.
-  throw machineFailure("the argument's schema returned a promise: its checks must neither be async nor throw");
+  throw machineFailure(`${subject} returned a promise: its checks must neither be async nor throw`);
 }
 
 /** Formats a path as in `guests[1].name`. */
-function formatPath(path: NonNullable<Issue["path"]>): string {
+export function formatPath(path: Path): string {
   const text = Array.from(path, (segment) => {
     const key = typeof segment === "object" ? segment.key : segment;
     if (typeof key !== "string") return `[${String(key)}]`;

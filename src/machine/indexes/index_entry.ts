@@ -16,6 +16,7 @@ export interface DeclaredIndex {
   /** `COLLECTION.INDEX`. */
   readonly fullName: string;
   readonly keyOf: (value: unknown, key: Key) => unknown;
+  readonly isUnique: boolean;
   /** The hash of its source text. */
   readonly hash: number;
 }
@@ -55,6 +56,11 @@ export function entryOf(
     `in the index ${fullName}, the key has ${entry.length} UTF-16 code units together with the item's, ` +
       `and ${MAX_ENTRY_LENGTH} is the limit: use a shorter one`,
   );
+}
+
+/** Returns the part of an entry before the item's ID. Items with the same index key have the same part. */
+export function indexKeyIn(entry: string): string {
+  return entry.slice(0, itemIn(entry)[1]);
 }
 
 /** Returns the ID of an entry's item, and where it starts. */

@@ -1,16 +1,25 @@
 import type { Key, Range } from "../keyed/definition.ts";
 import type { Items } from "../keyed/items.ts";
-import type { Bounds, IndexOutage, IndexReader } from "../../node/machine/replicated/program.ts";
-import { ENTRY_START, itemIn } from "./index_entry.ts";
-import { boundsOf } from "../keyed/range.ts";
+import type { Bounds, IndexOutage, IndexReader, Keys } from "../../node/machine/replicated/program.ts";
+import { ENTRY_START, indexKeyIn, itemIn } from "./index_entry.ts";
+import { boundsOf, refuseMissingPrefix } from "../keyed/range.ts";
 import { decodeKey, encodeIndexPart, encodeKey } from "../keyed/key_encoding.ts";
 import { endOfPrefix } from "../../node/state/store/key_order.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { machineFailure } from "../../node/state/refusals.ts";
 
+/** Returns the entries of an index, or ends the call as `unavailable`. */
+export function readerOrDefer(keys: Keys, fullName: string, reader: IndexReader | IndexOutage): IndexReader {
+  // The caller may have no right to read the item, so it gets neither the key nor the error.
+  if (reader === "failed") return keys.defer(`the index ${fullName} has failed: see paxos status`);
+  if (reader !== "building") return reader;
+  return keys.defer(`the index ${fullName} is being filled: try again later, and see paxos status`);
+}
+
 /** Returns an index as the machine's code sees it. `open` returns its current entries. */
-export function indexView(items: Items, fullName: string, open: () => IndexReader | IndexOutage): object {
+export function indexView(items: Items, fullName: string, open: () => IndexReader, isStrict: boolean): object {
   const read = (range: Range<Key> | undefined): readonly [IndexReader, Bounds, prefixEnd: number] => {
+    if (isStrict) refuseMissingPrefix(range);
     for (const bound of [range?.prefix, range?.from, range?.after, range?.before, range?.cursor]) {
       if (Array.isArray(bound ?? [])) continue;
       throw machineFailure(
@@ -19,11 +28,6 @@ export function indexView(items: Items, fullName: string, open: () => IndexReade
       );
     }
     const reader = open();
-    // The caller may have no right to read the item, so it gets neither the key nor the error.
-    if (reader === "failed") return items.keys.defer(`the index ${fullName} has failed: see paxos status`);
-    if (reader === "building") {
-      return items.keys.defer(`the index ${fullName} is being filled: try again later, and see paxos status`);
-    }
     const prefix = encodeKey(range?.prefix ?? [], true, encodeIndexPart);
     const encodeCursor = (cursor: unknown): string => {
       const parts = encodeKey(cursor, false, encodeIndexPart);
@@ -67,7 +71,7 @@ function firstWith(reader: IndexReader, prefix: string): string | undefined {
 /** Returns the number of parts in the index keys with this prefix, or 0 if there are none. */
 function keyLengthAt(reader: IndexReader, prefix: string): number {
   const entry = firstWith(reader, prefix);
-  return entry === undefined ? 0 : entry.slice(0, itemIn(entry)[1]).split("!").length - 1;
+  return entry === undefined ? 0 : indexKeyIn(entry).split("!").length - 1;
 }
 
 /**

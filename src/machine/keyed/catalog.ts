@@ -10,40 +10,58 @@ import {
   CONVERSION_FAILED,
   type DeployRecord,
   type IndexFunction,
-  type IndexOutage,
   type IndexReader,
   type Keys,
 } from "../../node/machine/replicated/program.ts";
 import { buildOf, type DeclaredBuild } from "../migrations/build.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
 import { StoredCollection } from "./collection.ts";
-import { indexesOf } from "./declaration.ts";
+import { type DeclaredCollection, declaredCollections } from "./declaration.ts";
 import type { KeyedDefinition, Schema } from "./definition.ts";
 import { Items } from "./items.ts";
 import { type DeclaredIndex, entryOf } from "../indexes/index_entry.ts";
-import { indexView } from "../indexes/indexes.ts";
+import { indexView, readerOrDefer } from "../indexes/indexes.ts";
+import { refuseDuplicate, splitUnique } from "../indexes/unique.ts";
+import { machineFailure } from "../../node/state/refusals.ts";
+import { isStrict } from "../strict/options.ts";
+import { misfitOf } from "./item_schemas.ts";
 import { storedIndexesOf } from "../indexes/stored/rows.ts";
 import { CallConversions } from "../migrations/call_conversions.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 
 /** The collections, indexes and migrations of a definition. */
 export class Catalog {
-  readonly collections: ReadonlyMap<string, readonly DeclaredIndex[]>;
+  /** By their stored names. */
+  readonly collections: ReadonlyMap<string, DeclaredCollection>;
+  readonly isStrict: boolean;
   readonly calls: CallConversions;
   readonly build: DeclaredBuild | undefined;
   readonly indexFunctions = new Map<DeclaredIndex, IndexFunction>();
+  /** See `Program.checks`. */
+  readonly checks: IndexFunction[] = [];
   #cached: { readonly text: string | null; readonly layout: Layout } = { text: null, layout: parseLayout(null) };
 
   constructor(readonly definition: KeyedDefinition<Schema, object, object>) {
     if (!definition.collections) throw new Error(`${definition.name} has no state: give it collections or initial`);
-    this.collections = indexesOf(definition.collections);
+    this.collections = declaredCollections(definition.collections);
+    this.isStrict = isStrict(definition);
     this.calls = new CallConversions(definition);
-    this.build = buildOf(definition, [...this.collections.values()].flat(), [
+    this.build = buildOf(definition, this.collections, [
       ...this.calls.names.commands,
       ...this.calls.actions.keys(),
     ]);
-    for (const [name, declared] of this.collections) {
-      for (const index of declared) this.indexFunctions.set(index, this.#functionOf(name, index));
+    for (const collection of this.collections.values()) {
+      const { storedName, indexes, schemas } = collection;
+      for (const index of indexes) {
+        const plain = this.#functionOf(storedName, index.fullName, (id, text) => entryOf(index, id, text));
+        this.indexFunctions.set(index, index.isUnique ? { ...plain, splitUnique } : plain);
+      }
+      if (schemas === null) continue;
+      this.checks.push(this.#functionOf(storedName, `${storedName}.(schema)`, (id, text) => {
+        const misfit = misfitOf(schemas, id, text);
+        if (misfit !== null) throw machineFailure(misfit);
+        return null;
+      }));
     }
   }
 
@@ -64,7 +82,7 @@ export class Catalog {
     return this.#cached.layout;
   }
 
-  #functionOf(collection: string, index: DeclaredIndex): IndexFunction {
+  #functionOf(collection: string, name: string, compute: (id: string, text: string) => string | null): IndexFunction {
     const build = this.build!;
     const prefix = `${MACHINE_PREFIX}${collection}/`;
     const open: IndexFunction["open"] = (keys) => {
@@ -74,10 +92,10 @@ export class Catalog {
       const items = steps.length === 0 ? null : new ConvertingItems(keys as Keys, collection, build, steps);
       return (key, text) => {
         const id = key.slice(prefix.length);
-        return entryOf(index, id, items === null ? text : convertForIndex(items, id, text));
+        return compute(id, items === null ? text : convertForIndex(items, id, text));
       };
     };
-    return { name: index.fullName, prefix, open };
+    return { name, prefix, open };
   }
 
   /** Returns the collections for a command or query. */
@@ -87,34 +105,48 @@ export class Catalog {
     const collections: Record<string, object> = {};
     for (const [name, declared] of this.collections) {
       const items = steps.length === 0 ? new Items(keys, name) : new ConvertingItems(keys, name, this.build!, steps);
-      collections[name] = isClosedBy(steps, name)
-        ? closedCollection(keys, name, declared)
+      collections[declared.name] = isClosedBy(steps, name)
+        ? closedCollection(keys, declared.name, declared.indexes)
         : this.#withIndexes(items, declared, layout);
     }
     return collections;
   }
 
-  #withIndexes(items: Items, declared: readonly DeclaredIndex[], layout: Layout): StoredCollection {
-    const stored = storedIndexesOf(items, declared, layout);
-    const collection = new StoredCollection(items, (id, text) => {
+  #withIndexes(items: Items, declared: DeclaredCollection, layout: Layout): StoredCollection {
+    const stored = storedIndexesOf(items, declared.indexes, layout);
+    const open = (index: DeclaredIndex): IndexReader => {
+      const derived = items.keys.openIndex?.(this.indexFunctions.get(index)!) ?? "failed";
+      // A node of 0.7 computes no indexes, and a host that was sized for it may lack the memory for both kinds.
+      const reader = derived === "failed" && stored !== null ? stored.open(index, layout) : derived;
+      return readerOrDefer(items.keys, index.fullName, reader);
+    };
+    const collection = new StoredCollection(items, this.isStrict, (id, text) => {
       if (text !== null) {
-        if (stored !== null) stored.checkFunctions(layout);
-        // An item on which a function fails would close its index on every node.
-        else for (const index of declared) entryOf(index, id, text);
+        stored?.checkFunctions(layout);
+        checkSchemas(declared, id, text);
+        for (const index of declared.indexes) {
+          // An item on which a function fails would close its index on every node. A stored index runs it on writing.
+          const entry = stored === null || index.isUnique ? entryOf(index, id, text) : null;
+          if (entry !== null && index.isUnique) refuseDuplicate(open(index), entry, declared.name, index.name);
+        }
       }
       (stored ?? items).write(id, text);
     });
-    for (const index of declared) {
-      const open = (): IndexReader | IndexOutage => {
-        const derived = items.keys.openIndex?.(this.indexFunctions.get(index)!) ?? "failed";
-        // A node of 0.7 computes no indexes, and a host that was sized for it may lack the memory for both kinds.
-        return derived === "failed" && stored !== null ? stored.open(index, layout) : derived;
-      };
+    for (const index of declared.indexes) {
       // This hides the collection's `count` if an index has that name.
-      Reflect.set(collection, index.name, indexView(items, index.fullName, open));
+      Reflect.set(collection, index.name, indexView(items, index.fullName, () => open(index), this.isStrict));
     }
     return collection;
   }
+}
+
+/** Throws unless an item that is about to be stored fits the schemas of its collection. */
+export function checkSchemas({ name, schemas }: DeclaredCollection, id: string, text: string): void {
+  const misfit = schemas && misfitOf(schemas, id, text);
+  if (misfit === null) return;
+  throw machineFailure(
+    `the item does not fit the schema of ${name}, because ${misfit}: correct the item or the schema`,
+  );
 }
 
 function convertForIndex(items: ConvertingItems, id: string, text: string): string {

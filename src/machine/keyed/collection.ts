@@ -4,7 +4,7 @@ import type { Collection, Key, Range } from "./definition.ts";
 import type { Items } from "./items.ts";
 import { decodeKey, encodeKey } from "./key_encoding.ts";
 import { toJson } from "./plain_json.ts";
-import { boundsOf, countRows, scanRange } from "./range.ts";
+import { boundsOf, countRows, refuseMissingPrefix, scanRange } from "./range.ts";
 
 /** Replaces or deletes an item, with whatever depends on it. */
 type Write = (id: string, text: string | null) => void;
@@ -12,10 +12,12 @@ type Write = (id: string, text: string | null) => void;
 /** A collection as the machine's code sees it. */
 export class StoredCollection implements Collection<Key, unknown> {
   readonly #items: Items;
+  readonly #isStrict: boolean;
   readonly #write: Write;
 
-  constructor(items: Items, write: Write = (id, text) => items.write(id, text)) {
+  constructor(items: Items, isStrict: boolean, write: Write) {
     this.#items = items;
+    this.#isStrict = isStrict;
     this.#write = (id, text) => atomically(items.keys, () => write(id, text));
   }
 
@@ -37,11 +39,13 @@ export class StoredCollection implements Collection<Key, unknown> {
   }
 
   count(range?: Range<Key>): number {
+    if (this.#isStrict) refuseMissingPrefix(range);
     const { keys, prefix } = this.#items;
     return countRows(keys, boundsOf(keys, prefix, range));
   }
 
   scan(range?: Range<Key>): [Key, unknown][] {
+    if (this.#isStrict) refuseMissingPrefix(range);
     const items = this.#items;
     return scanRange(items.keys, items.prefix, range).map(([key, text]) => {
       const id = key.slice(items.prefix.length);

@@ -1,5 +1,6 @@
 import type { Arguments, Commands, Edition, Machine, Moment, Names, Queries, RunPolicy } from "../definition.ts";
 import type { ActionArgument } from "../actions/definition.ts";
+import type { StandardSchema } from "../schema.ts";
 
 /** Text, a whole number, or a list of them. Numbers sort by value, text by code point, and lists part by part. */
 export type Key = string | number | readonly (string | number)[];
@@ -73,7 +74,8 @@ export interface Collection<K extends Key, Value> {
   /**
    * Stores a value.
    *
-   * @throws {Error} If the value is not plain JSON, such as `NaN` or a `Map`, or if the item is too large.
+   * @throws {Error} If the value is not plain JSON, such as `NaN` or a `Map`, does not fit its schema, or is too large.
+   * @throws {Refusal} If another item has the same key in a unique index.
    */
   set(key: K, value: Stored<Value>): void;
   /** Deletes an item, and returns whether it existed. */
@@ -105,13 +107,26 @@ export interface Index<Parts extends IndexKey, K extends Key, Value> {
   scan(range?: Range<IndexBound<Parts, K>>): [key: K, value: Stored<Value>][];
 }
 
+/** The options of `collection`. A schema only checks: its defaults and transformations are never applied. */
+export interface CollectionOptions<K extends Key, Value> {
+  /** A Standard Schema for the keys. */
+  readonly key?: StandardSchema<unknown, K>;
+  /** A Standard Schema for the values. `set` checks it, and so does a starting node for the stored items. */
+  readonly value?: StandardSchema<unknown, Value>;
+  /** The name under which the items are stored. To rename a collection, give its first name here. */
+  readonly storedAs?: string;
+}
+
 /** What `collection` returns. */
 export interface CollectionDeclaration<K extends Key, Value, Indexes = unknown> {
   /** Exists only for the compiler. */
   readonly type?: Collection<K, Value> & Countable<K> & Indexes;
   /**
    * Adds an {@link Index}, which becomes a property of the collection. `keyOf` returns `undefined` to leave an item
-   * out. It must depend only on its arguments. Each node computes the index, so changing it needs no new `version`.
+   * out. It must depend only on its arguments. Each node computes the index, so changing it needs no new version.
+   *
+   * With `unique`, `set` refuses a second item with the same index key. The `data` of that `Refusal` is
+   * `{ code: "duplicate", collection, index }`.
    *
    * ```ts
    * import { collection, defineMachine } from "@paxos/paxos/machine";
@@ -134,6 +149,7 @@ export interface CollectionDeclaration<K extends Key, Value, Indexes = unknown> 
   index<Name extends string, Parts extends readonly [IndexKey[number], ...IndexKey]>(
     name: Name,
     keyOf: (value: Stored<Value>, key: K) => Parts | undefined | null,
+    options?: { readonly unique?: boolean },
   ): CollectionDeclaration<
     K,
     Value,

@@ -43,6 +43,8 @@ import { changesOlderTimers, TimerCall } from "../migrations/timer_versions.ts";
 import { declaredBuildId } from "../../node/machine/deploys/replicated/build_id.ts";
 import { unchangedSince } from "../migrations/call_changes.ts";
 import { tryParse } from "../../node/state/json.ts";
+import { misfitsIn } from "../../node/machine/indexes/derived/misfits.ts";
+import { describeSchemas } from "./item_schemas.ts";
 import { declaredActions } from "../actions/conversions.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
@@ -66,11 +68,13 @@ function createProgram(catalog: Catalog): Program {
   }
   return {
     build: catalog.build,
+    isStrict: catalog.isStrict,
     buildId: buildId && declaredBuildId(buildId),
     calls: catalog.build && {
       oldest: calls.oldest,
       lastChange: calls.changed.at(-1) ?? 0,
       unchangedSince: (...call) => unchangedSince(calls.changes, ...call),
+      changedIn: (table, name) => calls.changedIn(table, name),
       convert: calls.convert,
       canRunTimer: (value, deploy, steps) => {
         const name = new TimerCall(calls, deploy, tryParse(value)).nameAfter(steps);
@@ -95,6 +99,10 @@ function createProgram(catalog: Catalog): Program {
       new Kind(catalog, keys, place).run();
     },
     indexes: [...catalog.indexFunctions.values()],
+    collections: [...catalog.collections.keys()],
+    checks: catalog.checks,
+    describeSchemas: () =>
+      [...catalog.collections.values()].map(({ schemas }) => schemas && describeSchemas(schemas)).join(),
     changedIndex: (keys) => changedIndex(catalog.collections, keys, catalog.layoutIn(keys)),
     repair: (keys, key, value) => repair(catalog, keys, key, value),
     recurring: periodsOf(definition.commands, definition.recurring),
@@ -211,6 +219,14 @@ export class KeyedMachine implements PlacedMachine {
     if (blocker !== null) throw new Error(unavailable(blocker).text);
     keyed.indexes.finish();
     return this.catalog.open(keyed.open(false, Infinity));
+  }
+
+  /** Throws if a stored item does not fit a schema or a unique index. */
+  checkItems(): void {
+    const { indexes } = this.#writer.keyed;
+    indexes.finish(indexes.tasks);
+    const [misfit] = misfitsIn(indexes);
+    if (misfit !== undefined) throw new Error(`${misfit.summary} (${misfit.example}): ${misfit.next}`);
   }
 
   save(): readonly Row[] {

@@ -20,6 +20,18 @@ export function countRows(keys: Keys, bounds: Bounds): number {
   return keys.count!(bounds);
 }
 
+/** Throws for a range that was meant to select some items, but selects all, as after a caller has omitted an ID. */
+export function refuseMissingPrefix(range: Range<Key> | undefined): void {
+  if (range === undefined) return;
+  if (typeof range !== "object" || range === null || Array.isArray(range)) {
+    throw machineFailure("the argument of scan or count is not a range: use an object, such as { prefix }");
+  }
+  if (!("prefix" in range) || (range.prefix ?? null) !== null) return;
+  throw machineFailure(
+    `the prefix is ${range.prefix}, which would select every item: validate the argument, or leave the option out`,
+  );
+}
+
 /** An option of `null` counts as absent, because that is how an `undefined` argument arrives. */
 export function boundsOf(
   keys: Keys,

@@ -6,7 +6,7 @@ import { describeThrown } from "../../node/state/machine_errors.ts";
 import { invalidArgument, quote } from "../../node/state/refusals.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
 import { withUnfilled } from "../indexes/stored/plan.ts";
-import type { Catalog } from "./catalog.ts";
+import { type Catalog, checkSchemas } from "./catalog.ts";
 import { Items } from "./items.ts";
 import { decodeKey, encodeKey } from "./key_encoding.ts";
 import { toJson } from "./plain_json.ts";
@@ -27,7 +27,7 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
   if (build === undefined) return new Items(keys, name).write(id, text);
   const layout = catalog.layoutIn(keys);
   const items = new ConvertingItems(keys, name, build, layout.steps);
-  const declared = collections.get(name) ?? [];
+  const declared = collections.get(name)?.indexes ?? [];
   const stored = storesIndexes(layout, keys) ? new StoredIndexes(items, declared) : null;
   if (text === null) return (stored ?? items).write(id, null);
   if (items.stored(id) === null && layout.steps.some(({ kind, target }) => kind !== "index" && target === name)) {
@@ -45,11 +45,14 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
   try {
     keys.set(key, text);
     const converted = items.converted(id, text);
+    checkSchemas(collections.get(name)!, id, converted);
     for (const index of declared) entryOf(index, id, converted);
     stored?.refresh(id, converted);
   } catch (error) {
     throw invalidArgument(
-      `the value cannot be converted or indexed, so give it the stored shape: ${describeThrown(error)}`,
+      `the value cannot be converted or indexed, or does not fit, so give it the stored shape: ${
+        describeThrown(error)
+      }`,
     );
   }
 }

@@ -39,7 +39,7 @@ export function collectionsOf<
   Actions,
 >(machine: KeyedInstance<S, Calls, Asks, Actions>): ReadonlyCollections<S> {
   const collections: Record<string, object> = {};
-  for (const [name, indexes] of standaloneOf(machine).catalog.collections) {
+  for (const { name, indexes } of standaloneOf(machine).catalog.collections.values()) {
     const open = (): object => standaloneOf(machine).openCollections()[name]!;
     const views = indexes.map(({ name }) => [name, reopening(() => Reflect.get(open(), name), ["scan", "count"])]);
     collections[name] = { ...reopening(open, ["get", "scan", "count"]), ...Object.fromEntries(views) };

@@ -1,10 +1,11 @@
 // Validates the `migrations` of a definition.
 import { type Build, type PlannedStep, TIMERS } from "../../node/machine/replicated/program.ts";
 import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
-import type { DeclaredIndex } from "../indexes/index_entry.ts";
+import { type DeclaredCollection, storedNameOf } from "../keyed/declaration.ts";
 import { changeIn, isNewName } from "./call_changes.ts";
 
 type Definition = KeyedDefinition<Schema, object, object>;
+type Collections = ReadonlyMap<string, DeclaredCollection>;
 
 export type DeclaredStep = PlannedStep & { readonly run: (...given: unknown[]) => unknown };
 
@@ -15,13 +16,18 @@ export interface DeclaredBuild extends Build {
 /** Returns `undefined` for a definition without `migrations`. `commands` includes the former names. */
 export function buildOf(
   definition: Definition,
-  indexes: readonly DeclaredIndex[],
+  collections: Collections,
   commands: readonly string[],
 ): DeclaredBuild | undefined {
   const { name, version = 1, migrations } = definition;
+  const indexes = [...collections.values()].flatMap(({ indexes }) => indexes);
   if (migrations === undefined) {
-    if (indexes.length === 0) return undefined;
-    throw new Error(`the index ${indexes[0]!.fullName} needs migrations: add migrations: {} to ${name}`);
+    const withOptions = collections.values().find(({ name, storedName, schemas }) => schemas || name !== storedName);
+    if (indexes.length === 0 && withOptions === undefined) return undefined;
+    const subject = withOptions
+      ? `a collection with options, as ${withOptions.name},`
+      : `the index ${indexes[0]!.fullName}`;
+    throw new Error(`${subject} needs migrations: add migrations: {} to ${name}`);
   }
   for (const other of ["previous", "upgrade", "everyNode"] as const) {
     if (definition[other]) throw new Error(`${name} cannot have both migrations and ${other}: remove ${other}`);
@@ -38,24 +44,30 @@ export function buildOf(
     );
   }
   const oldest = version - versions.length;
-  const steps = versions.flatMap((_, count) => stepsOf(definition, oldest + 1 + count, commands));
+  const steps = versions.flatMap((_, count) => stepsOf(definition, oldest + 1 + count, collections, commands));
   return { version, oldest, steps, indexes: Object.fromEntries(indexes.map(({ fullName, hash }) => [fullName, hash])) };
 }
 
-function stepsOf(definition: Definition, version: number, commands: readonly string[]): DeclaredStep[] {
-  const { name, migrations, collections } = definition;
+function stepsOf(
+  definition: Definition,
+  version: number,
+  collections: Collections,
+  commands: readonly string[],
+): DeclaredStep[] {
+  const { name, migrations } = definition;
   const subject = `migration ${version} of ${name}`;
   const given = migrations![version];
   if (given === undefined) throw new Error(`${subject} is missing: add it; it can be [] if no item changes`);
   return [given].flat().map((step, position, { length }) => {
-    const { kind, target, run, uses } = typeof step === "function"
-      ? { kind: "run", target: "", run: step }
-      : Object(step);
+    const { kind, run, ...named } = typeof step === "function" ? { kind: "run", target: "", run: step } : Object(step);
+    // With stored names, a step keeps its ID when its collection is renamed.
+    const target = kind === "eachTimer" ? named.target : storedNameOf(collections, named.target);
+    const uses: string[] | undefined = named.uses?.map((used: string) => storedNameOf(collections, used));
     if (typeof run !== "function" || !["run", "each", "walk", "eachTimer"].includes(kind)) {
       throw new Error(`${subject} is invalid: use each, walk or eachTimer with a name and a function, or a function`);
     }
     // A misspelled name would convert nothing, and leave old data to new code.
-    const [what, known] = kind === "eachTimer" ? ["command", commands] : ["collection", Object.keys(collections)];
+    const [what, known] = kind === "eachTimer" ? ["command", commands] : ["collection", [...collections.keys()]];
     for (const needed of kind === "run" ? [] : [target, ...uses ?? []]) {
       if (known.includes(needed) || (needed === TIMERS && needed !== target)) continue;
       throw new Error(`${subject} needs the ${what} ${JSON.stringify(needed)}: correct the name, or declare it again`);

@@ -42,6 +42,8 @@ export class CallConversions {
   readonly names: Readonly<Record<CallTable, string[]>>;
   /** In `calls`, they count as commands. */
   readonly actions: ReadonlyMap<string, RetryPolicy>;
+  /** The versions whose lists have entries, in order. */
+  readonly changed: readonly number[];
 
   constructor(private readonly definition: Definition) {
     const { version = 1, calls = {}, commands, queries = {}, migrations } = definition;
@@ -63,6 +65,7 @@ export class CallConversions {
       }
       for (const [key, change] of Object.entries(list)) this.#declare(Number(number), key, change);
     }
+    this.changed = Object.keys(calls).map(Number).filter((version) => Object.keys(calls[version]!).length > 0);
   }
 
   #declare(version: number, key: string, change: CallConversion | null): void {
@@ -115,9 +118,9 @@ export class CallConversions {
     return Object.values(this.changes).some((list) => changeIn(list, "commands", command)?.as !== undefined);
   }
 
-  /** The versions whose lists have entries, in order. */
-  get changed(): number[] {
-    return Object.keys(this.changes).map(Number).filter((version) => Object.keys(this.changes[version]!).length > 0);
+  /** See `CallHistory`. */
+  changedIn(table: CallTable, name: string): number | undefined {
+    return this.changed.findLast((version) => changeIn(this.changes[version], table, name) !== undefined);
   }
 
   /** The oldest version whose calls can all be converted. */

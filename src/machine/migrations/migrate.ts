@@ -3,6 +3,8 @@ import { MACHINE_PREFIX, TIMER_PREFIX } from "../../node/state/machine_keys.ts";
 import { TIME_DIGITS, withVersion } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { PLACE, type StateMachine, VERSIONS } from "../../node/state/state_machine.ts";
 import type { Key, KeyedDefinition, Schema } from "../keyed/definition.ts";
+import { storedNameOf } from "../keyed/declaration.ts";
+import type { KeyedMachine } from "../keyed/keyed_machine.ts";
 import { encodeKey } from "../keyed/key_encoding.ts";
 import { toJson } from "../keyed/plain_json.ts";
 import { DUE } from "../timers/due.ts";
@@ -25,7 +27,7 @@ export interface OldData {
 /**
  * Gives old data to a machine without a cluster, runs its migrations, and returns it. {@link each} has an example.
  *
- * @throws {Error} If a migration fails or is missing.
+ * @throws {Error} If a migration fails or is missing, or if its result does not fit a schema or a unique index.
  */
 export function migrate<M extends StateMachine>(machine: M, { version, items = {}, timers = [] }: OldData): M {
   if (programOf(machine)?.build === undefined) throw new Error("pass an instance of a machine with migrations");
@@ -33,10 +35,12 @@ export function migrate<M extends StateMachine>(machine: M, { version, items = {
   const versions = machine as StateMachine as Versions & {
     readonly definition: KeyedDefinition<Schema, object, object>;
   };
+  const own = versions.own as KeyedMachine;
   const rows = new Map([[MACHINE_PREFIX, headerOf({ name: versions[VERSIONS].name, version })]]);
   for (const [name, pairs] of Object.entries(items)) {
-    if (!Object.hasOwn(versions.definition.collections, name)) throw new Error(`the machine has no collection ${name}`);
-    for (const [key, value] of pairs) rows.set(`${MACHINE_PREFIX}${name}/${encodeKey(key)}`, toJson(value));
+    const storedName = storedNameOf(own.catalog.collections, name);
+    if (!own.catalog.collections.has(storedName)) throw new Error(`the machine has no collection ${name}`);
+    for (const [key, value] of pairs) rows.set(`${MACHINE_PREFIX}${storedName}/${encodeKey(key)}`, toJson(value));
   }
   const actions = policiesOf(versions.definition);
   for (const [at, ...call] of timers) {
@@ -54,6 +58,7 @@ export function migrate<M extends StateMachine>(machine: M, { version, items = {
   }
   machine.restore([...rows].map(([key, value]) => [key, value, 0]));
   runMaintenance(versions);
+  own.checkItems();
   return machine;
 }
 

@@ -18,7 +18,7 @@ import { describeThrown } from "../../node/state/machine_errors.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
 import type { Moment } from "../definition.ts";
 import { momentAt, synchronous } from "../handlers.ts";
-import type { Catalog } from "../keyed/catalog.ts";
+import { type Catalog, checkSchemas } from "../keyed/catalog.ts";
 import { StoredCollection } from "../keyed/collection.ts";
 import type { Timers } from "../keyed/definition.ts";
 import { Items } from "../keyed/items.ts";
@@ -79,7 +79,7 @@ export class Page {
         this.layout = { ...this.layout, steps: rest === null ? steps.slice(1) : steps.with(0, rest) };
         // After a later page, the failure would keep the collections closed.
         if (from !== version && !this.layout.steps.some(isExclusive)) {
-          for (const [name, id] of this.#unchecked.splice(0)) this.#checkIndexes(name, id, this.layout.steps);
+          for (const [name, id] of this.#unchecked.splice(0)) this.#checkItem(name, id, this.layout.steps);
         }
       } catch (error) {
         const where = this.#key === null ? `migration ${step.version}` : `the migration of ${this.#key}`;
@@ -159,21 +159,22 @@ export class Page {
     return (id, text, isFirst) => {
       const stored = items.advance(id, text, isFirst);
       if (isClosedBy(steps, target)) this.#unchecked.push([target, id]);
-      else if (stored !== text) this.#checkIndexes(target, id, steps.slice(1));
+      else if (stored !== text) this.#checkItem(target, id, steps.slice(1));
       return stored;
     };
   }
 
-  /** Throws as `set` would. An item that cannot be indexed may have been converted wrongly, so its old value stays. */
-  #checkIndexes(collection: string, id: string, remaining: readonly PendingStep[]): void {
+  /** Throws as `set` would. Such an item may have been converted wrongly, so its old value stays. */
+  #checkItem(collection: string, id: string, remaining: readonly PendingStep[]): void {
     const declared = this.catalog.collections.get(collection)!;
-    if (declared.length === 0) return;
+    if (declared.indexes.length === 0 && declared.schemas === null) return;
     const items = new ConvertingItems(this.keys, collection, this.build, remaining);
     this.#key = items.keyOf(id);
     const text = this.keys.peek(this.#key);
     if (text === null) return;
     const converted = items.converted(id, text);
-    for (const index of declared) entryOf(index, id, converted);
+    checkSchemas(declared, id, converted);
+    for (const index of declared.indexes) entryOf(index, id, converted);
   }
 
   #convertTimer(step: PendingStep, key: string, text: string): void {
@@ -206,10 +207,10 @@ export class Page {
     return { ...this.#moment, id: `${this.#moment.id}.${this.#calls++}` };
   }
 
-  /** The collections have no indexes, because those functions expect the items of the newest version. */
+  /** The collections have no indexes or schemas, because those expect the items of the newest version. */
   #collections(walked?: string): Record<string, StoredCollection> {
     const open = (items: Items): StoredCollection =>
-      new StoredCollection(items, (id, text) => {
+      new StoredCollection(items, this.catalog.isStrict, (id, text) => {
         if (items.name === walked && text !== null && items.keyOf(id) !== this.#key) {
           throw new Error(
             `walk cannot set other keys of ${walked}, which it might visit again: use another collection`,
@@ -218,7 +219,12 @@ export class Page {
         this.write(items, id, text);
         this.#unchecked.push([items.name, id]);
       });
-    const names = [...this.catalog.collections.keys()];
-    return Object.fromEntries(names.map((name) => [name, open(new Items(this.keys, name))]));
+    const collections: Record<string, StoredCollection> = {};
+    for (const { name, storedName } of this.catalog.collections.values()) {
+      const value = collections[name] = open(new Items(this.keys, storedName));
+      // Steps from before a rename use the stored name.
+      if (storedName !== name) Object.defineProperty(collections, storedName, { value, configurable: true });
+    }
+    return collections;
   }
 }

@@ -5,12 +5,18 @@ import { type Build, TIMERS } from "../../node/machine/replicated/program.ts";
 import { isClosedBy, type PendingStep } from "../../node/machine/deploys/replicated/layout.ts";
 
 /** Returns the collections and timers for a step. Those that it has not declared throw. */
-export function onlyUsed({ uses }: PendingStep, collections: object, timers: Timers): readonly [object, Timers] {
+export function onlyUsed(
+  { uses }: PendingStep,
+  collections: Readonly<Record<string, object>>,
+  timers: Timers,
+): readonly [object, Timers] {
   if (uses === undefined) return [collections, timers];
   const refuse = (what: string, remedy: string) => (): never => {
     throw new Error(`walk has not declared ${what}: add ${remedy}`);
   };
-  for (const name of Object.keys(collections).filter((name) => !uses.includes(name))) {
+  // A renamed collection is there under both names.
+  const used = uses.map((name) => collections[name]);
+  for (const name of Object.getOwnPropertyNames(collections).filter((name) => !used.includes(collections[name]))) {
     Object.defineProperty(collections, name, {
       enumerable: false,
       get: refuse(`the collection ${name}`, "it to uses"),

@@ -36,7 +36,7 @@ export class StoredIndexPage extends Page {
   protected override visitorOf(step: PendingStep): Visitor {
     const { kind, target } = step;
     const { steps } = this.layout;
-    const declared = this.catalog.collections.get(target) ?? [];
+    const declared = this.catalog.collections.get(target)?.indexes ?? [];
     const remaining = new ConvertingItems(this.keys, target, this.build, steps.slice(1));
     const indexes = new StoredIndexes(remaining, declared);
     if (kind === "index") {

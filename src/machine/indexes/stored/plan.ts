@@ -47,7 +47,7 @@ export function withUnfilled(layout: Layout, version: number, collection: string
 export function withSource(step: PendingStep, { build, collections }: Catalog): PendingStep {
   const { id, version, kind, target } = step;
   const functions = [
-    ...(collections.get(target) ?? []).map(({ keyOf }) => keyOf),
+    ...(collections.get(target)?.indexes ?? []).map(({ keyOf }) => keyOf),
     ...build!.steps.filter((other) => other.kind === "each" && other.target === target).map(({ run }) => run),
   ];
   const source = fnv1a(functions.join("\n").replace(COMMENTS_AND_PUNCTUATION, ""));

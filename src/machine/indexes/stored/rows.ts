@@ -8,6 +8,7 @@ import { type Layout, storesIndexes } from "../../../node/machine/deploys/replic
 import type { Bounds, IndexOutage, IndexReader, Keys } from "../../../node/machine/replicated/program.ts";
 import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
 import { keyError } from "../../../node/state/limits.ts";
+import type { DeclaredCollection } from "../../keyed/declaration.ts";
 import type { Key } from "../../keyed/definition.ts";
 import { Items } from "../../keyed/items.ts";
 import { decodeKey, encodeKey } from "../../keyed/key_encoding.ts";
@@ -141,13 +142,13 @@ function storedEntryOf(index: DeclaredIndex, id: string, text: string): string |
  * corrected function may differ there, and the node that has the correction must stay able to run the pages.
  */
 export function changedIndex(
-  collections: ReadonlyMap<string, readonly DeclaredIndex[]>,
+  collections: ReadonlyMap<string, DeclaredCollection>,
   keys: Keys,
   layout: Layout,
 ): string | undefined {
-  for (const [name, declared] of collections) {
+  for (const [name, { indexes }] of collections) {
     if (layout.steps.some(({ target }) => target === name)) continue;
-    for (const index of declared) {
+    for (const index of indexes) {
       try {
         new StoredIndexes(new Items(keys, name), [index]).checkFunctions(layout);
       } catch {

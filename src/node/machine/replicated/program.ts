@@ -80,6 +80,8 @@ export interface IndexFunction {
    * item as the file's conversions will leave it, and throws what the machine's code throws.
    */
   open(keys: Pick<Keys, "peek">): (key: string, text: string) => string | null;
+  /** Present if the index is unique. Splits an entry into the start that no other may have, and its item. Since 0.9. */
+  readonly splitUnique?: (entry: string) => readonly [indexKey: string, id: string];
 }
 
 /** A step of a migration. It is stored until it has finished. */
@@ -133,6 +135,8 @@ export interface CallHistory {
   readonly lastChange: number;
   /** Returns the version since which a call of this version has meant the same. */
   unchangedSince(table: CallTable, name: string, version: number): number;
+  /** Returns the latest version that lists a call of this name as changed, renamed or removed. Since 0.9. */
+  changedIn?(table: CallTable, name: string): number | undefined;
   /** Converts a call of an earlier version, passes it to `run`, and converts its result back. */
   convert(
     table: CallTable,
@@ -199,6 +203,14 @@ export interface Program {
   migrate?(keys: Keys, place: CommandPlace): void;
   /** Absent if the machine has a copy of the library from before 0.8, which stores its indexes. */
   readonly indexes?: readonly IndexFunction[];
+  /** Whether `machine` has defined it, so that a node refuses what it would otherwise only report. Since 0.9. */
+  readonly isStrict?: boolean;
+  /** The stored names of its collections. Since 0.9. */
+  readonly collections?: readonly string[];
+  /** The schemas, each as an index without entries, whose function throws if an item does not fit. Since 0.9. */
+  readonly checks?: readonly IndexFunction[];
+  /** Returns text that usually changes with the schemas. It runs the machine's code. Since 0.9. */
+  describeSchemas?(): string;
   /** Returns an index whose function disagrees with a sample of its stored entries. */
   changedIndex?(keys: Keys): string | undefined;
   command(keys: Keys, update: Omit<Update, "session">, place: CommandPlace): string | undefined;

@@ -1,4 +1,4 @@
-// One index on one node. C14 in safety.md rests on these invariants:
+// One index on one node, or the check of a schema, which is an index without entries. C14 in safety.md rests on these invariants:
 //
 // - An item that is neither marked nor beyond the build's cursor has the entry that the function gives for it.
 // - Applying an entry only marks items, so it runs none of the machine's code.
@@ -10,11 +10,14 @@ import type { Table } from "../../../state/store/table.ts";
 import type { IndexFunction, Keys } from "../../replicated/program.ts";
 import { type IndexEntries, type IndexEntry, IndexLayer } from "./layer.ts";
 import { IndexOverlay } from "./overlay.ts";
+import { Duplicates } from "./duplicates.ts";
 import { heapBytes } from "../../../state/sizes.ts";
 
 /** What an entry or an error takes in the heap, besides its text. */
 const ENTRY_BYTES = 60;
 const MAX_ERROR_LENGTH = 300;
+/** A check pauses at this many misfits, because a schema takes far longer to reject an item than to accept one. */
+export const MAX_MISFITS = 100;
 
 /** An item whose entry must be computed. It has no row if it was deleted. */
 export interface DueItem {
@@ -47,6 +50,8 @@ export class DerivedIndex {
   isComputing = false;
   /** Set if the marked items have exceeded a time limit. Scans then leave them to the slices. */
   isLagging = false;
+  /** Set if the index is unique. */
+  duplicates: Duplicates | undefined;
   #entries = new IndexLayer();
   readonly #marked = new Set<string>();
   readonly #errors = new Map<string, string>();
@@ -64,11 +69,13 @@ export class DerivedIndex {
   #changed: string[] = [];
   readonly #keys: Pick<Keys, "peek"> = { peek: (key) => this.rows.get(key)?.[1] ?? null };
 
-  constructor(readonly definition: IndexFunction, private readonly rows: Table<Row>) {
+  constructor(readonly definition: IndexFunction, private readonly rows: Table<Row>, readonly isCheck = false) {
+    this.#watchDuplicates();
     this.build();
   }
 
   get isBuilding(): boolean {
+    if (this.isCheck && (this.awaitsMigration || this.#errors.size >= MAX_MISFITS)) return false;
     return this.#cursor !== null && !this.#isPaused;
   }
 
@@ -104,6 +111,7 @@ export class DerivedIndex {
     this.#isPaused = true;
     this.#cursor = this.definition.prefix;
     this.#entries = new IndexLayer();
+    this.#watchDuplicates();
     this.#recent = null;
     this.#marked.clear();
     this.#errors.clear();
@@ -167,6 +175,10 @@ export class DerivedIndex {
       if (entry === undefined) break;
       const old = this.#entries.put(row?.[0] ?? key, entry);
       this.bytes += bytesOf(entry) - bytesOf(old);
+      if (this.duplicates !== undefined && old !== entry) {
+        this.duplicates.update(old);
+        this.duplicates.update(entry);
+      }
       if (entry === false || old === false) this.#setError(key, entry === false ? error : undefined);
       if (this.#cursor === null) this.#noteChange(old, entry);
       if (this.#marked.size === 0 || !this.#marked.delete(key)) this.#cursor = `${key}\0`;
@@ -176,6 +188,10 @@ export class DerivedIndex {
     this.#followProbe();
     if (this.#marked.size === 0) this.isLagging = false;
     return this.#changed.splice(0);
+  }
+
+  #watchDuplicates(): void {
+    if (this.definition.splitUnique !== undefined) this.duplicates = new Duplicates(this.#entries, this.definition);
   }
 
   #followProbe(): void {

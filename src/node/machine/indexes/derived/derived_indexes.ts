@@ -6,7 +6,7 @@ import { blockerOf, isClosedBy, type PendingStep, stepsAhead } from "../../deplo
 import type { IndexFunction, IndexOutage, Program } from "../../replicated/program.ts";
 import { MACHINE_PREFIX } from "../../../state/machine_keys.ts";
 import { ALL_KEYS, keysOf } from "./all_keys.ts";
-import { DerivedIndex } from "./derived_index.ts";
+import { DerivedIndex, MAX_MISFITS } from "./derived_index.ts";
 import type { IndexEntries } from "./layer.ts";
 import { type IndexSource, itemKeyOf } from "./overlay.ts";
 
@@ -20,6 +20,7 @@ const MAX_BACKLOG = 100_000;
  * @internal
  */
 export class DerivedIndexes implements IndexSource {
+  #tasks: readonly DerivedIndex[] = [];
   #all: readonly DerivedIndex[] = [];
   /** What the indexes were last brought in line with. */
   #seen: Readonly<{ contents: Contents; data: DataVersion; conversions: readonly PendingStep[] }> | null = null;
@@ -30,10 +31,19 @@ export class DerivedIndexes implements IndexSource {
     private readonly dataVersion: () => DataVersion,
   ) {}
 
-  /** The list is empty while this node's file cannot use the data. */
+  /** The indexes, without the checks. The list is empty while this node's file cannot use the data. */
   get all(): readonly DerivedIndex[] {
-    if (this.program.indexes?.length) this.#followStore();
-    return this.#all;
+    return this.tasks.length === 0 ? this.tasks : this.#all;
+  }
+
+  get checks(): readonly DerivedIndex[] {
+    return this.tasks.filter(({ isCheck }) => isCheck);
+  }
+
+  /** The indexes and the checks of schemas. */
+  get tasks(): readonly DerivedIndex[] {
+    if (this.program.indexes?.length || this.program.checks?.length) this.#followStore();
+    return this.#tasks;
   }
 
   get bytes(): number {
@@ -55,11 +65,14 @@ export class DerivedIndexes implements IndexSource {
   }
 
   /** Does all the work at once, for a machine without a node. */
-  finish(): void {
-    for (const index of this.all) {
-      const items = index.due(Infinity);
-      index.compute(items, () => true);
-      index.commit(items);
+  finish(indexes: readonly DerivedIndex[] = this.all): void {
+    for (const index of indexes) {
+      do {
+        // Small batches let a check pause at its limit.
+        const items = index.due(index.isCheck ? MAX_MISFITS : Infinity);
+        index.compute(items, () => true);
+        index.commit(items);
+      } while (index.isBuilding || index.backlog > 0);
     }
   }
 
@@ -73,7 +86,7 @@ export class DerivedIndexes implements IndexSource {
   }
 
   readonly #mark = (key: string): void => {
-    for (const index of this.#all) {
+    for (const index of this.#tasks) {
       const item = itemKeyOf(index.definition, key);
       if (item !== null) index.mark(item);
     }
@@ -87,14 +100,20 @@ export class DerivedIndexes implements IndexSource {
     if (contents === seen?.contents && data === seen.data) return;
     const steps = this.#stepsAhead(data);
     const conversions = steps?.filter(({ kind }) => kind === "each") ?? [];
-    const isProgress = contents === seen?.contents && this.#all.length > 0 &&
+    const isProgress = contents === seen?.contents && this.#tasks.length > 0 &&
       conversions.every((step) => seen.conversions.some((old) => continues(step, old)));
-    if (steps === null) this.#all = [];
-    else if (!isProgress) this.#all = this.program.indexes!.map((index) => new DerivedIndex(index, contents.rows));
+    if (steps === null) this.#tasks = [];
+    else if (!isProgress) this.#tasks = this.#create(contents);
     else for (const old of seen.conversions) this.#markPassed(old, conversions.find(({ id }) => id === old.id));
-    for (const index of this.#all) index.awaitsMigration = isClosedBy(steps!, index.definition.name.split(".")[0]!);
+    this.#all = this.#tasks.filter(({ isCheck }) => !isCheck);
+    for (const index of this.#tasks) index.awaitsMigration = isClosedBy(steps!, index.definition.name.split(".")[0]!);
     contents.onRowChanged = this.#mark;
     this.#seen = { contents, data, conversions };
+  }
+
+  #create({ rows }: Contents): DerivedIndex[] {
+    const { indexes = [], checks = [] } = this.program;
+    return [...indexes, ...checks].map((definition) => new DerivedIndex(definition, rows, checks.includes(definition)));
   }
 
   /** Returns `null` if no steps lead from the data to the file. */
@@ -111,7 +130,7 @@ export class DerivedIndexes implements IndexSource {
    */
   #markPassed(old: PendingStep, rest: PendingStep | undefined): void {
     const prefix = `${MACHINE_PREFIX}${old.target}/`;
-    if (!this.#all.some(({ definition }) => definition.prefix === prefix)) return;
+    if (!this.#tasks.some(({ definition }) => definition.prefix === prefix)) return;
     const mark = (first = "", last?: string): void => {
       for (const [key] of this.store.rows.from(prefix + first)) {
         if (!key.startsWith(prefix) || (last !== undefined && isBefore(prefix + last, key))) return;

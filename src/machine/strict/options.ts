@@ -1,0 +1,81 @@
+// Turns the options of `machine` into an ordinary definition. A mark on that definition turns on the refusals that
+// `defineMachine` cannot have, because they would break programs that work today.
+import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
+import type { MachineDefinition, MachineVersion } from "./definition.ts";
+
+/** An enumerable symbol, so that a spread of the definition keeps it. */
+const STRICT: unique symbol = Symbol.for("paxos.strict") as never;
+
+const OPTIONS = [
+  ...["name", "collections", "commands", "queries", "actions", "recurring", "versions"],
+  ...["buildId", "timeLimitMs", "idempotencyTtlMs", "cutsLongArguments", "sample", "check"],
+];
+const REPLACED_BY_VERSIONS = ["version", "migrations", "calls"];
+const EXAMPLE = "versions: { 2: { data: each(...), calls: {} } }";
+
+/** A client waits for five seconds, which leaves room for a command that has to run twice. */
+const DEFAULT_TIME_LIMIT_MS = 1000;
+const DEFAULT_IDEMPOTENCY_TTL_MS = 3_600_000;
+
+export function isStrict(definition: object): boolean {
+  return STRICT in definition;
+}
+
+export function strictDefinition(
+  given: MachineDefinition<Schema, object, object>,
+): KeyedDefinition<Schema, object, object> {
+  checkOptions(given);
+  const { versions = {}, timeLimitMs, idempotencyTtlMs, ...rest } = given;
+  const entries = entriesOf(given.name, versions);
+  return {
+    ...rest,
+    version: entries.at(-1)?.[0] ?? 1,
+    migrations: Object.fromEntries(entries.map(([number, { data = [] }]) => [number, data])),
+    calls: Object.fromEntries(entries.map(([number, { calls }]) => [number, calls])),
+    timeLimitMs: timeLimitMs ?? DEFAULT_TIME_LIMIT_MS,
+    idempotencyTtlMs: idempotencyTtlMs ?? DEFAULT_IDEMPOTENCY_TTL_MS,
+    ...{ [STRICT]: true },
+  } as KeyedDefinition<Schema, object, object>;
+}
+
+function checkOptions(given: MachineDefinition<Schema, object, object>): void {
+  const { name = "a machine", collections, commands } = Object(given);
+  for (const option of Object.keys(Object(given)).filter((option) => !OPTIONS.includes(option))) {
+    const advice = REPLACED_BY_VERSIONS.includes(option) ? EXAMPLE : OPTIONS.join(", ");
+    throw new Error(`${name} cannot have the option ${option}: use ${advice}`);
+  }
+  if (!isRecord(collections) || !isRecord(commands)) {
+    throw new Error(`${name} needs collections and commands: give each as an object, which may be empty`);
+  }
+  for (const [command, run] of Object.entries(commands)) {
+    if (typeof run !== "function" || run.length <= 3) continue;
+    throw new Error(`the command ${command} has four parameters: take the timers from the third, as in { timers }`);
+  }
+}
+
+function entriesOf(name: string, versions: object): (readonly [number, MachineVersion])[] {
+  if (!isRecord(versions)) throw new Error(`the versions of ${name} must be an object, as in ${EXAMPLE}`);
+  return Object.entries(versions).map(([key, version], position, all) => {
+    const number = Number(all[0]![0]) + position;
+    if (!Number.isSafeInteger(number) || number < 2 || key !== String(number)) {
+      throw new Error(`${name} cannot have version ${key}: number the versions from 2, without gaps`);
+    }
+    const { data, calls, ...others } = Object(version);
+    // A step that is `undefined`, as after a circular import, would leave the old items to the new code.
+    const hasLostData = data === undefined && "data" in Object(version);
+    if (!isRecord(version) || Object.keys(others).length > 0 || hasLostData) {
+      throw new Error(`version ${key} of ${name} is invalid: give it calls, and any steps as data, as in ${EXAMPLE}`);
+    }
+    if (!isRecord(calls)) {
+      throw new Error(
+        `version ${key} of ${name} does not say which calls it has changed: ` +
+          "list them in calls: { NAME: { argument, answer } }, or write calls: {} for none",
+      );
+    }
+    return [number, version as MachineVersion];
+  });
+}
+
+function isRecord(value: unknown): boolean {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}

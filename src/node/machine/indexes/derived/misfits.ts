@@ -1,0 +1,52 @@
+// Sums up the stored items that a node's file would not have written.
+import { type DerivedIndex, MAX_MISFITS } from "./derived_index.ts";
+import type { DerivedIndexes } from "./derived_indexes.ts";
+
+/** The items that do not fit one collection's schemas, or one unique index. */
+export interface Misfits {
+  /** That of the `IndexFunction`. */
+  readonly name: string;
+  /** How many items fail a schema, or how many keys of an index are shared. It is at most `MAX_MISFITS`. */
+  readonly count: number;
+  readonly summary: string;
+  /** It has the keys of items, so only an operator may see it. */
+  readonly example: string;
+  readonly next: string;
+}
+
+const REPAIR = "with a command or `paxos kv put|del --repair KEY`";
+
+/** Leaves out the collections that a step such as `walk` has yet to give their new shape. */
+export function misfitsIn({ all, checks }: DerivedIndexes): Misfits[] {
+  return [...checks.flatMap(schemaMisfits), ...all.flatMap(duplicatesIn)];
+}
+
+function schemaMisfits({ definition: { name }, failure, failedItems, halt }: DerivedIndex): Misfits[] {
+  if (failure === null) return [];
+  const count = halt === null ? Math.min(failedItems, MAX_MISFITS) : MAX_MISFITS;
+  const items = halt !== null || count === 1 ? "an item" : `${atLeast(count)} items`;
+  return [{
+    name,
+    count,
+    summary: `the schema of ${name.split(".")[0]} rejects ${items}`,
+    example: `${failure.key}: ${failure.error}`,
+    next: "let the schema accept the stored shape, as by making a new field optional, or add a version whose data " +
+      `converts the items; correct a few wrong ones ${REPAIR}`,
+  }];
+}
+
+function duplicatesIn({ definition: { name }, duplicates, awaitsMigration }: DerivedIndex): Misfits[] {
+  if (!duplicates?.size || awaitsMigration) return [];
+  const count = Math.min(duplicates.size, MAX_MISFITS);
+  return [{
+    name,
+    count,
+    summary: `the unique index ${name} has duplicates for ${count === 1 ? "one key" : `${atLeast(count)} keys`}`,
+    example: duplicates.example.join(" and "),
+    next: `change or delete the duplicates ${REPAIR}, or let the index's function leave them out`,
+  }];
+}
+
+function atLeast(count: number): string {
+  return count === MAX_MISFITS ? `${count} or more` : String(count);
+}
