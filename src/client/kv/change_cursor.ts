@@ -4,7 +4,7 @@ import { revisionOf } from "../../node/state/store/steps.ts";
 import { pause } from "../transport/call_timers.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import type { ChangesOptions, ChangesOutcome } from "./changes.ts";
-import { RETRY_MS } from "./transport.ts";
+import { BUSY_PAUSE_MS } from "../transport/retry_timing.ts";
 
 /** How often a watcher asks while no node has room for it to wait. */
 const POLL_MS = 1000;
@@ -71,7 +71,7 @@ export class ChangeCursor {
     if (found.kind !== "changes" && found.kind !== "stalled") return found;
     const changes = found.kind === "changes" ? found.changes : [];
     if (changes.length === 0 && !isTimeout(first) && (isRefused || this.position === after)) {
-      await pause(isRefused && waits ? POLL_MS : RETRY_MS);
+      await pause(isRefused && waits ? POLL_MS : BUSY_PAUSE_MS);
     }
     return { kind: "changes", changes };
   }

@@ -11,7 +11,8 @@ import { encodeValue } from "./encoding.ts";
 import { LeaseLists } from "./lease_lists.ts";
 import { Lists } from "./lists.ts";
 import { deleteInBatches } from "./prefix_deletion.ts";
-import { RETRY_MS, type Transport } from "./transport.ts";
+import { BUSY_PAUSE_MS } from "../transport/retry_timing.ts";
+import type { Transport } from "./transport.ts";
 import { KvWatch } from "./watch.ts";
 import { withoutFailedStep } from "../../node/protocol/legacy_wording.ts";
 import type * as Kv from "./types.ts";
@@ -240,8 +241,8 @@ export function createKvClient(transport: Transport): KvClient {
       else if (failure.outcome === "unknown" || failure.cause !== "busy" || options.local) return failure;
       // The client's own node is stopping.
       else if (failure.code === "unavailable") return failure;
-      else if (untilMs - performance.now() < 2 * RETRY_MS) return failure;
-      else await pause(RETRY_MS);
+      else if (untilMs - performance.now() < 2 * BUSY_PAUSE_MS) return failure;
+      else await pause(BUSY_PAUSE_MS);
       leftMs = Math.max(Math.ceil(untilMs - performance.now()), 1);
     }
     return await call(withTimeLeft({ ...options, [COMPLETES]: true }, timeoutMs, leftMs));

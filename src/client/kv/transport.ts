@@ -9,9 +9,6 @@ import type { OutageMonitor } from "../calls/outages.ts";
 import type { ProposeOutcome, ReadFailure, WatchEvent } from "../api/outcomes.ts";
 import type { ChangesOptions, ChangesOutcome } from "./changes.ts";
 
-/** The pause before a starting cluster or a busy node is asked again. */
-export const RETRY_MS = 100;
-
 /** What the store's methods need from a client. */
 export interface Transport {
   /** Asks nodes until one gives a final answer. Resolves with an unknown outcome if none answers. */

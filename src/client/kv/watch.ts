@@ -5,10 +5,10 @@ import { refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
 import { type ReadFailure, WatchGapError, WatchRefusedError } from "../api/outcomes.ts";
 import { pause } from "../transport/call_timers.ts";
-import { WATCH_MS } from "../transport/retry_timing.ts";
+import { BUSY_PAUSE_MS, WATCH_MS } from "../transport/retry_timing.ts";
 import { ChangeCursor, type ChangeSource } from "./change_cursor.ts";
 import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, oldestRevision, REPLACED, updatesOf } from "./changes.ts";
-import { RETRY_MS, type Transport } from "./transport.ts";
+import type { Transport } from "./transport.ts";
 import type { Lists } from "./lists.ts";
 import { difference, Mirror } from "./mirror.ts";
 import type * as Kv from "./types.ts";
@@ -247,7 +247,7 @@ export class KvWatch {
       if (!isFailure(found)) return found;
       const isFinal = found.outcome === "refused" && found.cause !== undefined && found.cause !== "busy";
       if (isFinal) throw new WatchRefusedError(`The keys cannot be watched: ${found.reason}.`);
-      await pause(RETRY_MS);
+      await pause(BUSY_PAUSE_MS);
     }
   }
 }

@@ -8,6 +8,9 @@ import { Call, isQuery } from "../../node/state/calls.ts";
  */
 export const WATCH_MS = 30_000;
 
+/** The pause before a call of the store asks a starting cluster or a busy node again. */
+export const BUSY_PAUSE_MS = 100;
+
 const MIN_RETRY_MS = 50;
 /** Cap on the exponential backoff, unless the measured latency is higher. */
 const MAX_RETRY_MS = 500;
