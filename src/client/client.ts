@@ -1,5 +1,9 @@
 /**
- * The client library for Deno, Node and Bun. It reports each write as chosen, not chosen or unknown.
+ * The client library for Deno, Node and Bun.
+ *
+ * {@link PaxosClient.connect} calls a state machine that you have defined with `machine()`. Its calls return the
+ * answer, or throw a {@link CallError}. {@link PaxosClient.kv} is the built-in store, which reports each write as
+ * chosen, not chosen or unknown.
  *
  * @module
  */
@@ -55,6 +59,7 @@ import { advanceInstance, askProtocolVersion, proposeUpdate, removeMember } from
 export type * from "./public_types.ts";
 export type { ExplainedResult, GetOutcome, NodeAddress, ProposeOutcome, RefusalCause, StatusResult, WatchEvent };
 export { type HeldLease, LeaseError, type LeaseOptions } from "./leases/lease.ts";
+export { CallError } from "./calls/connection.ts";
 export type { KvClient };
 export type { AuthFailure, AuthFailure as Objection };
 export type { Straggler, Trouble, TroubleKind } from "../deprecated.ts";

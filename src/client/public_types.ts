@@ -1,5 +1,6 @@
 // Types that the entry point re-exports.
 export type { ComposedCalls } from "./calls/composed.ts";
+export type { CallErrorKind, Connection, ListedTimer, TimerCalls, TimerSelection } from "./calls/connection.ts";
 export type {
   CommandOutcome,
   MachineClient,

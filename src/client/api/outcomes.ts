@@ -168,6 +168,9 @@ export type WatchEvent =
     readonly to: number;
   };
 
+/** The key under which the error of a live query has the read that failed. It is not part of the API. */
+export const FAILED_READ: unique symbol = Symbol("failed read");
+
 /** Thrown when every node refuses a watch. */
 export class WatchRefusedError extends ReportedError {
   /** Why the query of a live query has failed. */

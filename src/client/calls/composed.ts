@@ -21,6 +21,7 @@ import {
   type MachineProxy,
   type MachineType,
 } from "./machine_proxy.ts";
+import { type Connection, createConnection, requireVersion, type UntypedProxy } from "./connection.ts";
 import type { ProtocolSource } from "./binding.ts";
 
 /** The method that follows the answers of a query. It is a symbol, because it is not part of the API. */
@@ -160,26 +161,59 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   }
 
   /**
-   * Returns a typed proxy for the cluster's state machine: `client.machine(Stock)`. If that has `migrations`, the
-   * calls are bound to its version, so no other version can misread them.
+   * Returns the typed calls of the cluster's state machine. They return the answer, or throw a `CallError`. They are
+   * bound to the machine's version, so no other version can misread them. This sends no request, and needs no closing.
    *
    * ```ts
-   * import { collection, defineMachine } from "@paxos/paxos/machine";
+   * import { collection, machine } from "@paxos/paxos/machine";
    * import { runNode } from "@paxos/paxos/server";
    *
-   * const Votes = defineMachine({
+   * const Votes = machine({
    *   name: "votes",
-   *   migrations: {},
    *   collections: { votes: collection<string, number>() },
    *   commands: { vote: ({ votes }, drink: string) => votes.set(drink, (votes.get(drink) ?? 0) + 1) },
    *   queries: { count: ({ votes }, drink: string) => votes.get(drink) ?? 0 },
    * });
    * await using node = await runNode({ machine: Votes });
-   * const votes = node.client.machine(Votes);
+   * const votes = node.client.connect(Votes);
    *
-   * console.log((await votes.do("vote", "tea")).outcome); // chosen
-   * const found = await votes.ask("count", "tea");
-   * if (found.outcome === "value") console.log(found.answer); // 1
+   * await votes.do("vote", "tea");
+   * console.log(await votes.ask("count", "tea")); // 1
+   * console.log(await votes.timers.list({ state: "failed" })); // []
+   * ```
+   *
+   * @throws {TypeError} If the machine has no versions, like one from `defineMachine` without `migrations`.
+   */
+  connect<Machine extends MachineType>(machine: Machine, options?: MachineOptions): Connection<Machine>;
+  /** Needs only the machine's type: `client.connect<typeof Votes>({ version: 2 })`. */
+  connect<Machine extends MachineType>(options: MachineOptions & { readonly version: number }): Connection<Machine>;
+  connect<Machine extends MachineType>(
+    given: Machine | MachineOptions,
+    more: MachineOptions = {},
+  ): Connection<Machine> {
+    if (typeof given === "function") requireVersion((given as Machine).definition, more);
+    else requireVersion(undefined, { ...given as MachineOptions });
+    return createConnection(this.machine<Machine, UntypedProxy>(given as Machine, more));
+  }
+
+  /**
+   * Like {@link ComposedCalls.connect}, but its calls return an outcome, which you must check. Prefer `connect`, unless
+   * you need a command's instance number, or the machine comes from `defineMachine` and has no `migrations`. The calls
+   * of such a machine are not bound to a version.
+   *
+   * ```ts
+   * import { collection, machine } from "@paxos/paxos/machine";
+   * import { runNode } from "@paxos/paxos/server";
+   *
+   * const Notes = machine({
+   *   name: "notes",
+   *   collections: { notes: collection<string, string>() },
+   *   commands: { write: ({ notes }, text: string) => notes.set("last", text) },
+   * });
+   * await using node = await runNode({ machine: Notes });
+   *
+   * const written = await node.client.machine(Notes).do("write", "hello");
+   * console.log(written.outcome); // chosen
    * ```
    *
    * @throws {TypeError} If the machine's `calls` do not list what its version has changed.

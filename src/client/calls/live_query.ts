@@ -3,7 +3,7 @@ import { BRIEF_STATUS, type ClientResponse } from "../../node/protocol/requests.
 import { Call, isQuery } from "../../node/state/calls.ts";
 import { queryTooLong } from "../../node/state/limits.ts";
 import type { WatchOptions } from "../api/options.ts";
-import { WatchRefusedError } from "../api/outcomes.ts";
+import { FAILED_READ, WatchRefusedError } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
 import { kindOf } from "../transport/answers.ts";
 import { type AnswerCursor, type LiveAnswer, LiveAnswers } from "./live_answers.ts";
@@ -21,7 +21,10 @@ export async function* watchQuery(
   while (true) {
     const found = await LiveAnswers.of(router).next(key, seen, options);
     if (found === null) return;
-    if (found.outcome === "refused") throw failure(found.reason, { kind: kindOf(found), data: found.data });
+    if (found.outcome === "refused") {
+      const error = failure(found.reason, { kind: kindOf(found), data: found.data });
+      throw Object.defineProperty(error, FAILED_READ, { value: found });
+    }
     seen = found.cursor;
     yield found;
   }

@@ -14,7 +14,7 @@ const UNCOUNTED_WAIT_MS = 500;
 const CALL_OPTIONS = ["node", "timeoutMs", "version"];
 const COMMAND_OPTIONS = ["idempotencyKey", ...CALL_OPTIONS];
 
-/** The options of a {@link MachineProxy}, or of one of its calls. */
+/** The options of `connect` and `machine`, or of one of their calls. */
 export interface MachineOptions extends CallOptions {
   /**
    * The version of the machine for which the argument was written, and the answer is expected. A server that forwards
@@ -23,7 +23,7 @@ export interface MachineOptions extends CallOptions {
   readonly version?: number | undefined;
 }
 
-/** The type of a class returned by `defineMachine`. */
+/** The type of a class returned by `machine` or `defineMachine`. */
 export interface MachineType {
   /** Its commands and queries. */
   readonly definition: { readonly commands: object; readonly queries?: object };
@@ -215,7 +215,7 @@ async function* answersOf(
 }
 
 /** Returns `undefined` for a machine without `migrations`, whose calls stay unbound. */
-function versionOf(definition: object | undefined): number | undefined {
+export function versionOf(definition: object | undefined): number | undefined {
   const { name, version = 1, migrations, calls } = Object(definition);
   if (migrations === undefined) return undefined;
   if (version === 1 || calls?.[version] !== undefined) return version;
@@ -226,7 +226,7 @@ function versionOf(definition: object | undefined): number | undefined {
   );
 }
 
-function versionError(version: unknown): string | null {
+export function versionError(version: unknown): string | null {
   if (version === undefined || (Number.isSafeInteger(version) && Number(version) >= 1)) return null;
   return "the option version is invalid: give the version of the machine as a whole number from 1";
 }
