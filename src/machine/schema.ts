@@ -26,6 +26,8 @@ type Validation = { readonly value?: unknown; readonly issues?: readonly Issue[]
  */
 const MAX_PATH = 150;
 
+const PARAMETERS: unique symbol = Symbol.for("paxos.parameters") as never;
+
 /**
  * Returns a command or query that refuses an argument unless it matches the schema. Callers pass the schema's input,
  * and `run` gets its output. The schema must be synchronous.
@@ -41,7 +43,12 @@ export function withSchema<Input, Output, State, Rest extends unknown[], Result>
     return run.call(this, state, parse(schema, argument) as Output, ...rest);
   }
   // Nodes compare the source text of their commands.
-  return Object.assign(validated, { toString: () => `withSchema(${run})` });
+  return Object.assign(validated, { toString: () => `withSchema(${run})`, [PARAMETERS]: parametersOf(run) });
+}
+
+/** Like a function's `length`, but for the result of `withSchema`, that of the function inside. */
+export function parametersOf(run: { readonly length: number; readonly [PARAMETERS]?: number }): number {
+  return run[PARAMETERS] ?? run.length;
 }
 
 export function isSchema(schema: unknown): boolean {

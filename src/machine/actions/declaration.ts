@@ -27,9 +27,13 @@ export function action<Argument = void>(options: ActionOptions<Argument> = {}): 
   return { [POLICY]: { attempts, retryMs }, sample } as ActionDeclaration<Argument>;
 }
 
+export function isAction(value: unknown): boolean {
+  return POLICY in Object(value);
+}
+
 /** Validates the `actions` of a definition. One for 0.7 may have a property of that name for its own purposes. */
 export function policiesOf(definition: KeyedDefinition<Schema, object, object>): ReadonlyMap<string, RetryPolicy> {
-  const declared = Object.entries(Object(definition.actions)).filter(([, value]) => POLICY in Object(value));
+  const declared = Object.entries(Object(definition.actions)).filter(([, value]) => isAction(value));
   return new Map(declared.map(([name, declaration]) => {
     if (definition.migrations === undefined) {
       throw new Error(`the action ${name} needs collections and migrations: add migrations: {} to ${definition.name}`);

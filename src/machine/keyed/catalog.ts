@@ -43,8 +43,8 @@ export class Catalog {
 
   constructor(readonly definition: KeyedDefinition<Schema, object, object>) {
     if (!definition.collections) throw new Error(`${definition.name} has no state: give it collections or initial`);
-    this.collections = declaredCollections(definition.collections);
     this.isStrict = isStrict(definition);
+    this.collections = declaredCollections(definition.collections, this.isStrict);
     this.calls = new CallConversions(definition);
     this.build = buildOf(definition, this.collections, [
       ...this.calls.names.commands,

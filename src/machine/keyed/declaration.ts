@@ -7,9 +7,10 @@ import type { ItemSchemas } from "./item_schemas.ts";
 const INDEXES: unique symbol = Symbol.for("paxos.indexes") as never;
 const OPTIONS: unique symbol = Symbol.for("paxos.collection") as never;
 const NAME = /^[a-zA-Z][\w-]*$/;
+const COLLECTION_OPTIONS = ["key", "value", "storedAs"];
 
 type Options = CollectionOptions<Key, unknown>;
-type GivenIndex = readonly [name: string, keyOf: DeclaredIndex["keyOf"], isUnique?: boolean];
+type GivenIndex = readonly [name: string, keyOf: DeclaredIndex["keyOf"], options?: unknown];
 
 export interface DeclaredCollection {
   /** Its name in commands and queries. */
@@ -20,18 +21,17 @@ export interface DeclaredCollection {
   readonly schemas: ItemSchemas | null;
 }
 
-/** What `collection` returns. */
+/** What `collection` returns. Its options are validated later, when the collection's name is known. */
 export class Declaration {
-  readonly #options: Options;
+  readonly #options: unknown;
   readonly #indexes: readonly GivenIndex[];
 
-  constructor(options?: Options, indexes: readonly GivenIndex[] = []) {
-    // Earlier releases ignored the argument, which may be a name, as in `names.map(collection)`.
-    this.#options = options instanceof Function || typeof options === "object" ? checkOptions(options ?? {}) : {};
+  constructor(options?: unknown, indexes: readonly GivenIndex[] = []) {
+    this.#options = options;
     this.#indexes = indexes;
   }
 
-  get [OPTIONS](): Options {
+  get [OPTIONS](): unknown {
     return this.#options;
   }
 
@@ -39,7 +39,7 @@ export class Declaration {
     return this.#indexes;
   }
 
-  index(name: string, keyOf: DeclaredIndex["keyOf"], options?: { readonly unique?: boolean }): Declaration {
+  index(name: string, keyOf: DeclaredIndex["keyOf"], options?: unknown): Declaration {
     const taken = ["get", "set", "delete", "scan", ...this.#indexes.map(([other]) => other)];
     if (typeof name !== "string" || !NAME.test(name) || taken.includes(name)) {
       throw new Error(
@@ -50,46 +50,63 @@ export class Declaration {
     if (typeof keyOf !== "function") {
       throw new Error(`the index ${name} needs a function, such as (item) => [item.owner]`);
     }
-    const { unique = false, ...others } = options ?? {};
-    if (typeof (options ?? {}) !== "object" || typeof unique !== "boolean" || Object.keys(others).length > 0) {
-      throw new Error(`the options of the index ${name} are invalid: use { unique: true }, or none`);
-    }
-    return new Declaration(this.#options, [...this.#indexes, [name, keyOf, unique]]);
+    return new Declaration(this.#options, [...this.#indexes, [name, keyOf, options]]);
   }
 }
 
-function checkOptions(options: Options): Options {
-  if (isSchema(options)) throw new Error("collection takes its schema as an option: use collection({ value: SCHEMA })");
-  for (const [name, value] of Object.entries(options)) {
-    if (name === "storedAs") continue;
-    if (name !== "key" && name !== "value") {
-      throw new Error(`a collection has no option ${name}: use key, value or storedAs`);
-    }
-    // An `undefined` is refused too, because it is what a circular import gives, and would turn the check off.
-    if (!isSchema(value)) {
-      throw new Error(`${name} of a collection must be a Standard Schema of version 1, such as one of Zod or Valibot`);
-    }
-  }
-  return options;
-}
-
-/** Validates the names of the collections, and returns each under its stored name. */
-export function declaredCollections(collections: Schema): ReadonlyMap<string, DeclaredCollection> {
+/** Validates the names and options of the collections, and returns each under its stored name. */
+export function declaredCollections(collections: Schema, isStrict: boolean): ReadonlyMap<string, DeclaredCollection> {
   const declared = new Map<string, DeclaredCollection>();
   for (const [name, declaration] of Object.entries<Partial<Declaration> | undefined>(collections as never)) {
-    const { key, value, storedAs: storedName = name } = declaration?.[OPTIONS] ?? {};
     checkName(name);
+    if (isStrict && declaration?.[INDEXES] === undefined) {
+      throw new Error(`${name} is not a collection: declare it as collection({ key, value }), or as collection()`);
+    }
+    const { key, value, storedAs: storedName = name } = optionsOf(name, declaration?.[OPTIONS], isStrict);
     checkName(storedName);
     // Migrations may use either name, so no name may stand for two collections.
     if (storedName !== name && (declared.has(storedName) || Object.hasOwn(collections, storedName))) {
       throw new Error(`${name} is stored as ${storedName}, and another collection has that name: rename the other one`);
     }
-    const indexes = (declaration?.[INDEXES] ?? []).map(([index, keyOf, isUnique = false]) => (
-      { name: index, fullName: `${storedName}.${index}`, keyOf, isUnique, hash: fnv1a(String(keyOf)) }
-    ));
+    const indexes = (declaration?.[INDEXES] ?? []).map(([index, keyOf, options]) => ({
+      name: index,
+      fullName: `${storedName}.${index}`,
+      keyOf,
+      isUnique: isUnique(`${name}.${index}`, options, isStrict),
+      hash: fnv1a(String(keyOf)),
+    }));
     declared.set(storedName, { name, storedName, indexes, schemas: key || value ? { key, value } : null });
   }
   return declared;
+}
+
+/** Up to 0.8, any argument in the place of the options was ignored. `defineMachine` still ignores one that has none. */
+function isIgnored(given: unknown, options: readonly string[], isStrict: boolean): boolean {
+  return given === undefined || (!isStrict && !options.some((option) => Object.hasOwn(Object(given), option)));
+}
+
+function optionsOf(collection: string, given: unknown, isStrict: boolean): Options {
+  if (isIgnored(given, COLLECTION_OPTIONS, isStrict)) return {};
+  if (isSchema(given) || typeof given !== "object" || given === null) {
+    throw new Error(`the collection ${collection} needs an object with options: use collection({ value: SCHEMA })`);
+  }
+  for (const [name, value] of Object.entries(given)) {
+    if (!COLLECTION_OPTIONS.includes(name)) {
+      throw new Error(`the collection ${collection} cannot have the option ${name}: use key, value or storedAs`);
+    }
+    // An `undefined` is refused too, because it is what a circular import gives, and would turn the option off.
+    if (name === "storedAs" ? typeof value === "string" : isSchema(value)) continue;
+    const expected = name === "storedAs" ? "a name" : "a Standard Schema of version 1, such as one of Zod or Valibot";
+    throw new Error(`${name} of the collection ${collection} must be ${expected}`);
+  }
+  return given;
+}
+
+function isUnique(index: string, given: unknown, isStrict: boolean): boolean {
+  if (isIgnored(given, ["unique"], isStrict)) return false;
+  const { unique = false, ...others } = Object(given);
+  if (typeof given === "object" && typeof unique === "boolean" && Object.keys(others).length === 0) return unique;
+  throw new Error(`the options of the index ${index} are invalid: use { unique: true }, or none`);
 }
 
 function checkName(name: unknown): void {

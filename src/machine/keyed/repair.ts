@@ -49,10 +49,9 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
     for (const index of declared) entryOf(index, id, converted);
     stored?.refresh(id, converted);
   } catch (error) {
+    const failure = collections.get(name)!.schemas ? "does not fit, or cannot be" : "cannot be";
     throw invalidArgument(
-      `the value cannot be converted or indexed, or does not fit, so give it the stored shape: ${
-        describeThrown(error)
-      }`,
+      `the value ${failure} converted or indexed, so give it the stored shape: ${describeThrown(error)}`,
     );
   }
 }

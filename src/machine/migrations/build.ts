@@ -59,7 +59,8 @@ function stepsOf(
   const given = migrations![version];
   if (given === undefined) throw new Error(`${subject} is missing: add it; it can be [] if no item changes`);
   return [given].flat().map((step, position, { length }) => {
-    const { kind, run, ...named } = typeof step === "function" ? { kind: "run", target: "", run: step } : Object(step);
+    const named = typeof step === "function" ? { kind: "run", target: "", run: step } : Object(step);
+    const { kind, run } = named;
     // With stored names, a step keeps its ID when its collection is renamed.
     const target = kind === "eachTimer" ? named.target : storedNameOf(collections, named.target);
     const uses: string[] | undefined = named.uses?.map((used: string) => storedNameOf(collections, used));

@@ -1,6 +1,8 @@
 // Turns the options of `machine` into an ordinary definition. A mark on that definition turns on the refusals that
 // `defineMachine` cannot have, because they would break programs that work today.
+import { isAction } from "../actions/declaration.ts";
 import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
+import { parametersOf } from "../schema.ts";
 import type { MachineDefinition, MachineVersion } from "./definition.ts";
 
 /** An enumerable symbol, so that a spread of the definition keeps it. */
@@ -39,7 +41,7 @@ export function strictDefinition(
 }
 
 function checkOptions(given: MachineDefinition<Schema, object, object>): void {
-  const { name = "a machine", collections, commands } = Object(given);
+  const { name = "a machine", collections, commands, queries, actions } = Object(given);
   for (const option of Object.keys(Object(given)).filter((option) => !OPTIONS.includes(option))) {
     const advice = REPLACED_BY_VERSIONS.includes(option) ? EXAMPLE : OPTIONS.join(", ");
     throw new Error(`${name} cannot have the option ${option}: use ${advice}`);
@@ -47,9 +49,16 @@ function checkOptions(given: MachineDefinition<Schema, object, object>): void {
   if (!isRecord(collections) || !isRecord(commands)) {
     throw new Error(`${name} needs collections and commands: give each as an object, which may be empty`);
   }
-  for (const [command, run] of Object.entries(commands)) {
-    if (typeof run !== "function" || run.length <= 3) continue;
-    throw new Error(`the command ${command} has four parameters: take the timers from the third, as in { timers }`);
+  for (const [kind, table] of [["command", commands], ["query", queries]]) {
+    for (const [call, run] of Object.entries(table ?? {})) {
+      if (typeof run !== "function") throw new Error(`the ${kind} ${call} is not a function: check its import`);
+      if (kind === "query" || parametersOf(run) <= 3) continue;
+      throw new Error(`the command ${call} has four parameters: take the timers from the third, as in { timers }`);
+    }
+  }
+  for (const [action, declaration] of Object.entries(actions ?? {})) {
+    if (isAction(declaration)) continue;
+    throw new Error(`${action} is not an action: declare it as action(), and pass its function to work, in a client`);
   }
 }
 
