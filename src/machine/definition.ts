@@ -1,7 +1,7 @@
 // The types that `defineMachine` infers from a definition.
 import type { StateMachine } from "../node/state/state_machine.ts";
 
-/** The name and the versions of a machine. */
+/** The name and the versions of a machine from `defineMachine`. */
 export interface Edition {
   /** The machine's name, which must be the same on all nodes. */
   readonly name: string;
@@ -16,7 +16,7 @@ export interface Edition {
   upgrade?(old: never): unknown;
 }
 
-/** How nodes run the functions of one version of a machine. */
+/** How nodes run the functions of one version of a machine from `defineMachine`. */
 export interface RunPolicy {
   /**
    * How long a command, a query or `upgrade` may run, in milliseconds. The node does nothing else meanwhile. The
@@ -28,14 +28,13 @@ export interface RunPolicy {
 }
 
 /**
- * The context of a command.
+ * The ID, the time and the random numbers of a command or a migration step.
  *
  * ```ts
- * import { collection, defineMachine, setTime } from "@paxos/paxos/machine";
+ * import { collection, machine, setTime } from "@paxos/paxos/machine";
  *
- * const Doors = defineMachine({
+ * const Doors = machine({
  *   name: "doors",
- *   migrations: {},
  *   collections: { openedAt: collection<string, number>() },
  *   commands: { open: ({ openedAt }, door: string, { now }) => openedAt.set(door, now) },
  *   queries: { openedAt: ({ openedAt }, door: string) => openedAt.get(door) },
@@ -58,7 +57,7 @@ export interface Moment {
 /**
  * Functions that mutate the state. If one throws, its changes are rolled back and the client gets the error message. A
  * command is also refused if it is `async` or exceeds a limit. With `initial`, so is an argument that names a property
- * such as `constructor`.
+ * such as `constructor`. This type is for `defineMachine`; with `machine`, use `CommandsOf`.
  */
 export type Commands<State, More extends unknown[] = []> = Readonly<
   Record<string, (state: State, argument: never, moment: Moment, ...more: More) => unknown>
@@ -66,7 +65,7 @@ export type Commands<State, More extends unknown[] = []> = Readonly<
 
 /**
  * Functions that read the state. If one throws, the read is refused. In a machine with `initial`, `now` is the time of
- * the last command, and changes to the state are undone.
+ * the last command, and changes to the state are undone. With `machine`, use `QueriesOf`.
  */
 export type Queries<State> = Readonly<
   Record<string, (state: State, argument: never, moment: Pick<Moment, "now">) => unknown>
@@ -88,7 +87,7 @@ export type Answer<Call> = Call extends (...all: never) => infer Result
 /** The names in `Calls`, which is a machine's `commands` or `queries`. A machine without queries has none. */
 export type Names<Calls> = string extends keyof Calls ? never : keyof Calls & string;
 
-/** A state machine definition. State, arguments and results must be JSON-serializable. */
+/** The options of `defineMachine` with `initial`. State, arguments and results must be JSON-serializable. */
 export interface Definition<State, Calls extends Commands<State>, Asks extends Queries<State>>
   extends Edition, RunPolicy {
   /** The initial state. */
@@ -117,7 +116,7 @@ export interface Machine<State, Calls extends Commands<State, [timers: never]>, 
   ask<Name extends Names<Asks>>(name: Name, ...argument: Arguments<Asks[Name]>): Answer<Asks[Name]>;
 }
 
-/** The class returned by `defineMachine`. */
+/** The class that `defineMachine` returns for a definition with `initial`. */
 export interface MachineClass<State, Calls extends Commands<State>, Asks extends Queries<State>> {
   /** Creates a machine in its initial state. */
   new (): Machine<State, Calls, Asks>;

@@ -3,11 +3,10 @@
  * One node runs each command, and all apply its writes in the same order.
  *
  * ```ts
- * import { collection, defineMachine, Refusal, setTime } from "@paxos/paxos/machine";
+ * import { collection, machine, Refusal, setTime } from "@paxos/paxos/machine";
  *
- * const Stock = defineMachine({
+ * const Stock = machine({
  *   name: "stock",
- *   migrations: {},
  *   collections: { stock: collection<string, number>() },
  *   commands: {
  *     add({ stock }, { item, count }: { item: string; count: number }) {
@@ -30,41 +29,43 @@
  * `paxos serve A --node stock.ts` runs the machine that `stock.ts` exports by default, and `paxos sim --node stock.ts`
  * tests it.
  *
- * `withSchema` validates an argument. The schema usually comes from a library such as Zod or Valibot:
+ * Schemas, usually from a library such as Zod or Valibot, check the stored items and the arguments:
  *
  * ```ts
- * import { collection, defineMachine, type StandardSchema, withSchema } from "@paxos/paxos/machine";
+ * import { collection, machine, type StandardSchema, withSchema } from "@paxos/paxos/machine";
  *
- * const directory = (email: StandardSchema<string>) =>
- *   defineMachine({
+ * const directory = (Member: StandardSchema<{ email: string }>) =>
+ *   machine({
  *     name: "directory",
- *     migrations: {},
- *     collections: { members: collection<string, true>() },
- *     commands: { join: withSchema(email, ({ members }, address) => members.set(address, true)) },
+ *     collections: {
+ *       members: collection({ value: Member }).index("byEmail", (member) => [member.email], { unique: true }),
+ *     },
+ *     commands: { join: withSchema(Member, ({ members }, member, { id }) => members.set(id, member)) },
  *   });
  * ```
  *
- * `migrations` convert the data of earlier versions, and `migrate` runs them in a test:
+ * `versions` convert the data and the calls of earlier releases, and `migrate` converts data in a test:
  *
  * ```ts
- * import { collection, defineMachine, each, eachTimer, migrate, setTime, walk } from "@paxos/paxos/machine";
+ * import { collection, each, eachTimer, machine, migrate, setTime, walk } from "@paxos/paxos/machine";
  *
- * const Shop = defineMachine({
+ * const Shop = machine({
  *   name: "shop",
- *   version: 2,
- *   migrations: {
- *     2: [
- *       walk("prices", ({ prices }, [item, euros]: [string, number]) => {
- *         if (euros === 0) prices!.delete(item);
- *       }),
- *       eachTimer("withdraw", (item: string) => ({ item })),
- *       each("prices", (euros: number) => Math.round(euros * 100)),
- *     ],
- *   },
- *   calls: { 2: { withdraw: {}, all: {} } }, // Both have changed, so callers of version 1 are refused.
  *   collections: { prices: collection<string, number>() },
  *   commands: { withdraw: ({ prices }, { item }: { item: string }) => prices.delete(item) },
  *   queries: { all: ({ prices }) => prices.scan() },
+ *   versions: {
+ *     2: {
+ *       data: [
+ *         walk("prices", ({ prices }, [item, euros]: [string, number]) => {
+ *           if (euros === 0) prices!.delete(item);
+ *         }),
+ *         eachTimer("withdraw", (item: string) => ({ item })),
+ *         each("prices", (euros: number) => Math.round(euros * 100)),
+ *       ],
+ *       calls: { withdraw: {}, all: {} }, // Both have changed, so callers of version 1 are refused.
+ *     },
+ *   },
  * });
  * const shop = migrate(new Shop(), {
  *   version: 1,
@@ -78,15 +79,14 @@
  * A test can apply a node's limits, play the worker of an action, and read the collections:
  *
  * ```ts
- * import { action, claimActions, collection, collectionsOf, defineMachine, enforceLimits } from "@paxos/paxos/machine";
+ * import { action, claimActions, collection, collectionsOf, enforceLimits, machine } from "@paxos/paxos/machine";
  *
- * const Office = defineMachine({
+ * const Office = machine({
  *   name: "office",
- *   migrations: {},
  *   collections: { printed: collection<string, true>() },
  *   actions: { print: action<string>() },
  *   commands: {
- *     submit: (_, file: string, { now }, timers) => timers.schedule(now, "print", file),
+ *     submit: (_, file: string, { now, timers }) => timers.schedule(now, "print", file),
  *     record: ({ printed }, file: string) => printed.set(file, true),
  *   },
  * });
@@ -98,20 +98,11 @@
  *
  * @module
  */
-import { type CommandPlace, PLACE, type StateMachine } from "../node/state/state_machine.ts";
-import type { Commands, Definition, Edition, MachineClass, Queries } from "./definition.ts";
-import { FunctionMachine, type Functions } from "./older/functions.ts";
-import type * as keyed from "./keyed/definition.ts";
+import { defineMachine } from "./define_machine.ts";
 import { Declaration } from "./keyed/declaration.ts";
-import { runMaintenance } from "./migrations/migrate.ts";
-import { type KeyedFunctions, KeyedMachine } from "./keyed/keyed_machine.ts";
-import { tieUpgradeToVersion, withOwnUpgrade } from "./older/own_upgrade.ts";
-import { DUE } from "./timers/due.ts";
-import { Versions } from "./versions.ts";
-import { applyWithinLimits, readWithinLimits } from "./node_limits.ts";
+import type * as keyed from "./keyed/definition.ts";
 import type * as strict from "./strict/definition.ts";
 import { strictDefinition } from "./strict/options.ts";
-import { fromJson } from "../node/state/json.ts";
 
 export type * from "./definition.ts";
 export type * from "./keyed/definition.ts";
@@ -119,28 +110,28 @@ export type * from "./actions/definition.ts";
 export type * from "./strict/definition.ts";
 export { action } from "./actions/declaration.ts";
 export { claimActions } from "./actions/testing.ts";
+export { type ClassDefinition, defineMachine } from "./define_machine.ts";
 export { collectionsOf } from "./keyed/standalone.ts";
 export { enforceLimits } from "./node_limits.ts";
 export { migrate, type OldData } from "./migrations/migrate.ts";
 export { each, eachTimer, walk } from "./migrations/steps.ts";
 export { Refusal } from "./refusal.ts";
 export { type StandardSchema, withSchema } from "./schema.ts";
+export { setTime } from "./timers/set_time.ts";
 export type { Applied, Command, StateMachine } from "../node/state/state_machine.ts";
-
-/** Gives a name and versions to a custom `StateMachine` class. */
-export interface ClassDefinition extends Edition {
-  /** The class to wrap. */
-  readonly class: new () => StateMachine;
-}
 
 /**
  * Declares a {@link Collection}. Give it schemas, as in `collection({ key: z.string(), value: Order })`, so that a node
- * can compare the code with the stored items. `collection<string, Order>()` has only types, which nothing checks.
+ * can compare the code with the stored items. The types of the keys and values are inferred from them.
  */
 export function collection<K extends keyed.Key, Value>(
-  options?: keyed.CollectionOptions<K, Value>,
-): keyed.CollectionDeclaration<K, Value> {
-  return new Declaration(options) as unknown as keyed.CollectionDeclaration<K, Value>;
+  options: keyed.CollectionOptions<K, Value>,
+): keyed.CollectionDeclaration<K, Value>;
+/** Declares a {@link Collection} without schemas, as in `collection<string, Order>()`. Nothing checks its items. */
+export function collection<K extends keyed.Key, Value>(): keyed.CollectionDeclaration<K, Value>;
+// With one signature, `names.map(collection)` would no longer compile.
+export function collection(options?: unknown): unknown {
+  return new Declaration(options);
 }
 
 /**
@@ -166,122 +157,15 @@ export function machine<
   Calls extends strict.CommandsOf<S, Actions>,
   Asks extends strict.QueriesOf<S>,
   Actions = unknown,
+  CommandName extends PropertyKey = never,
+  QueryName extends PropertyKey = never,
 >(
-  definition: strict.MachineDefinition<S, Calls, Asks, Actions>,
-): keyed.KeyedMachineClass<S, strict.CommandSignatures<Calls>, Asks, Actions> {
+  definition: strict.MachineDefinition<S, Calls, Asks, Actions, CommandName, QueryName>,
+): keyed.KeyedMachineClass<
+  S,
+  strict.CommandSignatures<strict.InferredCalls<Calls, CommandName>>,
+  strict.InferredCalls<Asks, QueryName>,
+  Actions
+> {
   return defineMachine(strictDefinition(definition as never) as never) as never;
-}
-
-/**
- * Creates the older kind of machine, whose state is a single object of up to 300 kB that replaces the key-value store.
- * Give a new machine `collections` and `migrations: {}` instead of `initial`, as the next overload shows.
- */
-export function defineMachine<
-  State extends object,
-  Calls extends Commands<State>,
-  Asks extends Queries<State>,
->(definition: Definition<State, Calls, Asks>): MachineClass<State, Calls, Asks>;
-/**
- * Creates a state machine whose state is collections in the key-value store. Give it `migrations`, even if that is
- * empty, so that you can deploy changed code without a new version.
- *
- * A command receives each {@link Collection} by name, then its argument, the {@link Moment} and the {@link Timers}.
- *
- * ```ts
- * import { collection, defineMachine } from "@paxos/paxos/machine";
- *
- * const Votes = defineMachine({
- *   name: "votes",
- *   migrations: {},
- *   collections: { votes: collection<string, number>() },
- *   commands: { vote: ({ votes }, drink: string) => votes.set(drink, (votes.get(drink) ?? 0) + 1) },
- *   queries: { all: ({ votes }) => votes.scan() },
- * });
- * const votes = new Votes();
- * votes.do("vote", "tea");
- * console.log(votes.ask("all")); // [ [ "tea", 1 ] ]
- * ```
- */
-export function defineMachine<
-  S extends keyed.Schema,
-  Calls extends Commands<keyed.Collections<S>, [timers: keyed.TimersWith<Actions>]>,
-  Asks extends Queries<keyed.ReadonlyCollections<S>>,
-  Actions = unknown,
->(
-  definition: keyed.KeyedDefinition<S, Calls, Asks, NoInfer<Calls>, NoInfer<keyof S>, Actions>,
-): keyed.KeyedMachineClass<S, Calls, Asks, Actions>;
-/** Wraps a custom `StateMachine` class with a name and versions. */
-export function defineMachine(definition: ClassDefinition): new () => StateMachine;
-export function defineMachine(
-  given: Edition & Functions | KeyedFunctions | ClassDefinition,
-): new () => StateMachine {
-  const definition = tieUpgradeToVersion(given);
-  if ("migrations" in given && given.migrations !== undefined && ("class" in given || "initial" in given)) {
-    throw new Error(`${definition.name} cannot have migrations without collections: use previous and upgrade`);
-  }
-  if ("class" in definition) {
-    const { class: Custom } = definition;
-    return class extends Versions {
-      constructor() {
-        super(withOwnUpgrade(definition) as Edition, new Custom());
-      }
-    };
-  }
-  if (definition.previous && "initial" in definition && "collections" in definition) {
-    throw new Error(`${definition.name} has both initial and collections: do not spread a definition with initial`);
-  }
-  if ("initial" in definition && "recurring" in definition) {
-    throw new Error(`${definition.name} cannot have recurring commands with initial: timers need collections`);
-  }
-  const functions = withOwnUpgrade(definition);
-  return class extends Versions {
-    static readonly definition = definition;
-    readonly definition = definition;
-
-    constructor() {
-      const own = "initial" in functions ? new FunctionMachine(functions) : new KeyedMachine(functions);
-      super(functions as Edition, own);
-    }
-
-    do(...call: unknown[]): unknown {
-      // A keyed machine rolls back a failed command itself, so it needs no copy of its state.
-      const before = "initial" in functions ? JSON.stringify(this.save()) : null;
-      const { instanceNumber } = this[PLACE];
-      this[PLACE] = { ...this[PLACE], instanceNumber: instanceNumber + 1 };
-      try {
-        const { applied, result = "null" } = applyWithinLimits(this, JSON.stringify(call), instanceNumber);
-        if (!applied) throw new Error(result);
-        return fromJson(result);
-      } catch (error) {
-        if (before !== null) this.restore(fromJson(before));
-        throw error;
-      }
-    }
-
-    ask(...call: unknown[]): unknown {
-      return fromJson(readWithinLimits(this, JSON.stringify(call)) ?? "null");
-    }
-  };
-}
-
-/**
- * Sets the `now` of a machine without a cluster, in Unix milliseconds. Its clock starts at 0, and moves only when it is
- * set.
- *
- * The timers and recurring commands that are due then run once, with this `now`. If some fail, the first error is
- * thrown after the last timer. {@link Timers} has an example.
- */
-export function setTime(machine: StateMachine, now: number): void {
-  if (!Number.isSafeInteger(now)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);
-  if (!(PLACE in machine)) throw new Error("this has no clock: pass an instance of a class from defineMachine");
-  // Recurrences begin before the clock moves, as they would in a cluster that has been running.
-  if (DUE in machine) runMaintenance(machine as Versions);
-  machine[PLACE] = { ...machine[PLACE] as CommandPlace, now };
-  const failures = ((machine as Partial<Versions>)[DUE]?.(now) ?? []).flatMap((timer) => {
-    const { instanceNumber } = machine[PLACE] as CommandPlace;
-    machine[PLACE] = { instanceNumber: instanceNumber + 1, position: 0, now };
-    const { applied, result } = machine.apply(timer, instanceNumber);
-    return applied || result === undefined ? [] : [`the timer ${timer.value} has failed: ${result}`];
-  });
-  if (failures.length > 0) throw new Error(failures[0]);
 }

@@ -20,11 +20,10 @@ const SESSION = "x".repeat(80);
  * or state. Returns the machine. It does not limit the time of a call.
  *
  * ```ts
- * import { collection, defineMachine, enforceLimits } from "@paxos/paxos/machine";
+ * import { collection, enforceLimits, machine } from "@paxos/paxos/machine";
  *
- * const Notes = defineMachine({
+ * const Notes = machine({
  *   name: "notes",
- *   migrations: {},
  *   collections: { notes: collection<string, string>() },
  *   commands: { add: ({ notes }, text: string, { id }) => notes.set(id, text) },
  * });

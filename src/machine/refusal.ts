@@ -3,14 +3,14 @@ import { MAX_REFUSAL_DATA_BYTES, utf8Bytes } from "../node/state/limits.ts";
 import { machineFailure, markRefusal, REFUSALS } from "../node/state/refusals.ts";
 
 /**
- * Refuses a command or query with data for the caller, whose outcome then has `kind: "refusal"` and this `data`.
+ * Refuses a command or query with data for the caller, whose error or outcome then has `kind: "refusal"` and this
+ * `data`.
  *
  * ```ts
- * import { collection, defineMachine, Refusal } from "@paxos/paxos/machine";
+ * import { collection, machine, Refusal } from "@paxos/paxos/machine";
  *
- * const Stock = defineMachine({
+ * const Stock = machine({
  *   name: "stock",
- *   migrations: {},
  *   collections: { stock: collection<string, number>() },
  *   commands: {
  *     take({ stock }, { item, count }: { item: string; count: number }) {
@@ -32,7 +32,7 @@ export class Refusal extends Error {
   readonly data: unknown;
 
   /**
-   * `message` becomes the outcome's `reason`.
+   * `message` becomes the `message` of the caller's error, or the `reason` of its outcome.
    *
    * @throws If the message is no string, or the data takes more than 4,000 bytes as JSON, or contains a cycle or a
    * `bigint`.

@@ -18,15 +18,14 @@ import { resultKey, timerUpdate } from "../../node/machine/timers/replicated/tim
  * ten seconds later.
  *
  * ```ts
- * import { action, claimActions, collection, defineMachine } from "@paxos/paxos/machine";
+ * import { action, claimActions, collection, machine } from "@paxos/paxos/machine";
  *
- * const Club = defineMachine({
+ * const Club = machine({
  *   name: "club",
- *   migrations: {},
  *   collections: { greeted: collection<string, true>() },
  *   actions: { greet: action<string>() },
  *   commands: {
- *     join: (_, email: string, { now }, timers) => timers.schedule(now, "greet", email),
+ *     join: (_, email: string, { now, timers }) => timers.schedule(now, "greet", email),
  *     confirm: ({ greeted }, email: string) => greeted.set(email, true),
  *   },
  *   queries: { greeted: ({ greeted }) => greeted.count() },

@@ -15,7 +15,10 @@ export type KeyStart<K extends Key | IndexKey> = K extends readonly unknown[] ? 
 
 /** Selects items. A bound with only the first parts of a list stands for all keys that start with them. */
 export interface Range<K extends Key | IndexKey> {
-  /** Only keys that start with this text, or with these parts. */
+  /**
+   * Only keys that start with this text, or with these parts. To select all, leave it out. `undefined` and `null`
+   * throw, because they usually come from a missing argument; only `defineMachine` lets them select all.
+   */
   readonly prefix?: KeyStart<K> | undefined;
   /** Only this key and later ones. */
   readonly from?: KeyStart<K> | undefined;
@@ -43,12 +46,11 @@ export type Stored<Value> = unknown extends Value ? Value : Readonly<Value>;
  * An ordered map in the store.
  *
  * ```ts
- * import { collection, defineMachine } from "@paxos/paxos/machine";
+ * import { collection, machine } from "@paxos/paxos/machine";
  *
  * type Line = [user: string, item: string];
- * const Carts = defineMachine({
+ * const Carts = machine({
  *   name: "carts",
- *   migrations: {},
  *   collections: { lines: collection<Line, number>() },
  *   commands: {
  *     add: ({ lines }, line: Line) => lines.set(line, (lines.get(line) ?? 0) + 1),
@@ -129,11 +131,10 @@ export interface CollectionDeclaration<K extends Key, Value, Indexes = unknown> 
    * `{ code: "duplicate", collection, index }`.
    *
    * ```ts
-   * import { collection, defineMachine } from "@paxos/paxos/machine";
+   * import { collection, machine } from "@paxos/paxos/machine";
    *
-   * const Shop = defineMachine({
+   * const Shop = machine({
    *   name: "shop",
-   *   migrations: {},
    *   collections: { orders: collection<number, { email: string }>().index("byEmail", (order) => [order.email]) },
    *   commands: { buy: ({ orders }, { id, email }: { id: number; email: string }) => orders.set(id, { email }) },
    *   queries: {
@@ -158,18 +159,17 @@ export interface CollectionDeclaration<K extends Key, Value, Indexes = unknown> 
 }
 
 /**
- * Commands that the cluster runs later. They are part of the state, so a command that throws schedules and cancels
- * nothing.
+ * Commands that the cluster runs later. A command finds them in its third parameter. They are part of the state, so a
+ * command that throws schedules and cancels nothing.
  *
  * ```ts
- * import { collection, defineMachine, setTime } from "@paxos/paxos/machine";
+ * import { collection, machine, setTime } from "@paxos/paxos/machine";
  *
- * const Presence = defineMachine({
+ * const Presence = machine({
  *   name: "presence",
- *   migrations: {},
  *   collections: { timerIds: collection<string, string>() },
  *   commands: {
- *     ping({ timerIds }, user: string, { now }, timers) {
+ *     ping({ timerIds }, user: string, { now, timers }) {
  *       timers.cancel(timerIds.get(user));
  *       timerIds.set(user, timers.schedule(now + 60_000, "expire", user));
  *     },
@@ -252,7 +252,7 @@ export interface CallConversion {
   readonly answer?: (answer: never) => unknown;
 }
 
-/** A state machine whose state is in the store. Values, arguments and results must be JSON. */
+/** The options of `defineMachine` with collections. `machine` builds such a definition from its own options. */
 export interface KeyedDefinition<
   S extends Schema,
   Calls,
@@ -326,7 +326,7 @@ export interface KeyedInstance<
   _Actions = unknown,
 > extends Machine<never, Calls, Asks> {}
 
-/** The class that `defineMachine` returns for collections. */
+/** The class that `machine` returns, as does `defineMachine` for collections. */
 export interface KeyedMachineClass<
   S extends Schema,
   Calls extends Commands<never, [timers: never]>,
@@ -335,6 +335,6 @@ export interface KeyedMachineClass<
 > {
   /** Creates a machine with an empty store of its own. */
   new (): KeyedInstance<S, Calls, Asks, Actions>;
-  /** The definition passed to `defineMachine`. */
+  /** The definition, from which clients take the version and the types of the calls. */
   readonly definition: KeyedDefinition<S, Calls, Asks, Record<string, () => void>, never, Actions>;
 }

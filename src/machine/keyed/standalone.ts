@@ -19,11 +19,10 @@ export function standaloneOf(machine: StateMachine): KeyedMachine {
  * too, and a scan can have any size.
  *
  * ```ts
- * import { collection, collectionsOf, defineMachine } from "@paxos/paxos/machine";
+ * import { collection, collectionsOf, machine } from "@paxos/paxos/machine";
  *
- * const Votes = defineMachine({
+ * const Votes = machine({
  *   name: "votes",
- *   migrations: {},
  *   collections: { votes: collection<string, number>() },
  *   commands: { vote: ({ votes }, drink: string) => votes.set(drink, (votes.get(drink) ?? 0) + 1) },
  * });

@@ -25,12 +25,15 @@ export interface OldData {
 }
 
 /**
- * Gives old data to a machine without a cluster, runs its migrations, and returns it. {@link each} has an example.
+ * Gives old data to a machine without a cluster, runs the steps of its `versions`, and returns it. {@link each} has
+ * an example.
  *
  * @throws {Error} If a migration fails or is missing, or if its result does not fit a schema or a unique index.
  */
 export function migrate<M extends StateMachine>(machine: M, { version, items = {}, timers = [] }: OldData): M {
-  if (programOf(machine)?.build === undefined) throw new Error("pass an instance of a machine with migrations");
+  if (programOf(machine)?.build === undefined) {
+    throw new Error("pass an instance of a machine with migrations, such as any class from machine()");
+  }
   if (!Number.isSafeInteger(version) || version < 1) throw new Error(`the old version is ${version}: use 1 or higher`);
   const versions = machine as StateMachine as Versions & {
     readonly definition: KeyedDefinition<Schema, object, object>;

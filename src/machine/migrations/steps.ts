@@ -5,22 +5,26 @@ import { TIMERS } from "../../node/machine/replicated/program.ts";
 
 /**
  * Converts each item of a collection, while the machine keeps serving. Calls convert what they read until the migration
- * has reached it, so `convert` must always give the same value for the same item.
+ * has reached it, so `convert` must always give the same value for the same item. A result that does not fit the
+ * collection's schema halts the migration, as an exception does.
  *
  * ```ts
- * import { collection, defineMachine, each, migrate } from "@paxos/paxos/machine";
+ * import { collection, each, machine, migrate } from "@paxos/paxos/machine";
  *
- * const Shop = defineMachine({
+ * const Shop = machine({
  *   name: "shop",
- *   version: 2,
- *   migrations: { 2: each("prices", (euros: number) => Math.round(euros * 100)) },
- *   calls: { 2: {} },
  *   collections: { prices: collection<string, number>() },
  *   commands: {},
- *   queries: { cents: ({ prices }, item: string) => prices.get(item) },
+ *   queries: { price: ({ prices }, item: string) => prices.get(item) },
+ *   versions: {
+ *     2: {
+ *       data: each("prices", (euros: number) => Math.round(euros * 100)),
+ *       calls: { price: { answer: (cents: number | null) => cents && cents / 100 } },
+ *     },
+ *   },
  * });
  * const shop = migrate(new Shop(), { version: 1, items: { prices: [["tea", 2.5]] } });
- * console.log(shop.ask("cents", "tea")); // 250
+ * console.log(shop.ask("price", "tea")); // 250
  * ```
  */
 export function each<Old, K extends Key = Key>(

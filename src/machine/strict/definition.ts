@@ -9,11 +9,12 @@ import type {
   TimersWith,
 } from "../keyed/definition.ts";
 
+// If this were an interface, `withSchema` could not infer it in a machine without actions.
 /** The third parameter of a command. `Actions` is the type of the machine's `actions`. */
-export interface CommandContext<Actions = unknown> extends Moment {
+export type CommandContext<Actions = unknown> = Moment & {
   /** Schedules and cancels commands and actions. */
   readonly timers: TimersWith<Actions>;
-}
+};
 
 /** The commands of a machine with these collections and actions. Use it with `satisfies`, which keeps their types. */
 export type CommandsOf<S extends Schema, Actions = unknown> = Readonly<
@@ -30,6 +31,17 @@ export type CommandSignatures<Calls> = {
     : never;
 };
 
+/** Demands nothing, but lets the compiler infer the names of an object's properties. See {@link InferredCalls}. */
+export type InferNames<Name extends PropertyKey> = [Name] extends [PropertyKey] ? unknown : Record<Name, unknown>;
+
+/**
+ * `Calls`, if the compiler has inferred it. After a mistake in the options of `machine`, it infers only the names. The
+ * calls then take any argument, and their answers fit any type, or every caller would have an error too.
+ */
+export type InferredCalls<Calls, Name extends PropertyKey> = string extends keyof Calls
+  ? Readonly<Record<Name, (collections: never, argument?: unknown) => never>>
+  : Calls;
+
 /** What a version has changed since the one before it. */
 export interface MachineVersion<Name extends PropertyKey = string> {
   /** The step or steps that convert the stored data. Leave it out if no item changes. */
@@ -42,7 +54,14 @@ export interface MachineVersion<Name extends PropertyKey = string> {
 }
 
 /** The options of `machine`. Values, arguments and results must be JSON. */
-export interface MachineDefinition<S extends Schema, Calls, Asks, Actions = unknown> {
+export interface MachineDefinition<
+  S extends Schema,
+  Calls,
+  Asks,
+  Actions = unknown,
+  CommandName extends PropertyKey = never,
+  QueryName extends PropertyKey = never,
+> {
   /** The machine's name, which must be the same on all nodes. */
   readonly name: string;
   /** The data, each part declared with `collection`. It starts empty. */
@@ -50,9 +69,9 @@ export interface MachineDefinition<S extends Schema, Calls, Asks, Actions = unkn
   /** The side effects that commands can schedule, each declared with `action`. */
   readonly actions?: Actions;
   /** The functions that change the collections. One that throws changes nothing. */
-  readonly commands: Calls;
+  readonly commands: Calls & InferNames<CommandName>;
   /** The functions that read the collections. */
-  readonly queries?: Asks;
+  readonly queries?: Asks & InferNames<QueryName>;
   /**
    * The commands that the cluster runs periodically, without an argument. Each is due whenever `now` reaches a multiple
    * of `everyMs`, so `{ report: { everyMs: 86_400_000 } }` runs `report` at midnight UTC.

@@ -1,4 +1,4 @@
-// `/commands/NAME` and `/queries/NAME`: the calls of a machine from `defineMachine`.
+// `/commands/NAME` and `/queries/NAME`: the calls of a state machine.
 import { queryTooLong } from "../../node/state/limits.ts";
 import type { Access, Route } from "./access/access.ts";
 import { keyOfCall } from "./access/calls.ts";
@@ -70,7 +70,7 @@ function failureResponse(found: ReadFailure): HttpResponse {
 
 function nameOf(access: Access, pathname: string): string {
   if (!takesCalls(access.cluster().node)) {
-    throw new RequestError("this cluster has no commands or queries: they need defineMachine and serve --node", 501);
+    throw new RequestError("this cluster has no commands or queries: they need machine() and serve --node", 501);
   }
   const name = decodeKey(pathname.slice(pathname.indexOf("/", 1) + 1));
   if (!name) throw new RequestError("give a name in percent-encoded UTF-8, as in /commands/add or /queries/size");

@@ -32,7 +32,7 @@ export async function loadComposition(path: string | undefined, master: boolean)
   throw new ConfigurationError(
     `The default export of ${path} is neither a state machine (a class with apply, read, save and restore) ` +
       "nor a node class (as in: export default class MyNode extends Resolution(...) {}). " +
-      "A minimal state machine: export default { name, initial, commands }.",
+      "A minimal state machine: export default machine({ name, collections, commands }).",
   );
 }
 
