@@ -104,7 +104,13 @@ export async function untilReady({ node, finished }: Server): Promise<void> {
 export async function untilIndexed({ node, finished }: Server): Promise<void> {
   let hasEnded = false;
   finished.then(() => hasEnded = true);
-  while (!hasEnded && keyedRuntimeOf(node)?.rollout.indexes.indexState === "building") await sleep(1);
+  const rollout = keyedRuntimeOf(node)?.rollout;
+  while (!hasEnded && rollout !== undefined && isIndexing(rollout)) await sleep(1);
+}
+
+/** A node is also unready while it checks the items for a new build. */
+function isIndexing({ indexes, trial }: NonNullable<ReturnType<typeof keyedRuntimeOf>>["rollout"]): boolean {
+  return indexes.indexState === "building" || (trial.isPending && trial.isChecking);
 }
 
 /**
@@ -123,7 +129,7 @@ async function untilMigrated({ node, finished }: Pick<Server, "node" | "finished
   const hasWork = () =>
     rollout.storedIndexes.isDue || rollout.blocker?.kind === "other" ||
     (rollout.work !== null && rollout.failures.current === null);
-  while (!hasEnded && (rollout.indexes.indexState === "building" || (hasWork() && isUnavailable()))) await sleep(1);
+  while (!hasEnded && (isIndexing(rollout) || (hasWork() && isUnavailable()))) await sleep(1);
   const { failures: { current: failure }, blocker } = rollout;
   if (blocker?.kind === "older" || blocker?.kind === "mistake") {
     throw new ConfigurationError(`The node cannot start, because ${blocker.text}: ${blocker.next}.`);

@@ -15,12 +15,11 @@
  * `load` reads a backup into a machine, and needs no node:
  *
  * ```ts
- * import { collection, collectionsOf, defineMachine } from "@paxos/paxos/machine";
+ * import { collection, collectionsOf, machine } from "@paxos/paxos/machine";
  * import { load } from "@paxos/paxos/server";
  *
- * const Stock = defineMachine({
+ * const Stock = machine({
  *   name: "stock",
- *   migrations: {},
  *   collections: { stock: collection<string, number>() },
  *   commands: {},
  * });
@@ -47,6 +46,7 @@ import { Resources } from "../system/platform/resources.ts";
 import { absolutePath } from "../system/platform/runtime.ts";
 import { serverPlatform } from "../system/platform/server_platform.ts";
 import { temporaryDirectory } from "../system/storage/temporary_directory.ts";
+import { MACHINE_NOTICE } from "../server/host/capacity_monitor.ts";
 import { ClusterLog } from "../server/host/cluster_log.ts";
 import { COMMANDS_RUN_ONCE } from "../server/host/execution_notice.ts";
 import { Server } from "../server/host/server.ts";
@@ -202,10 +202,10 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     if (event.kind === "retired") removal = event.text;
     // Copying runs the event's getters now, before the node's state changes.
     if (options.log) log({ ...event });
-    else if (event.kind === "notice" && event.change === COMMANDS_RUN_ONCE) {
+    else if (event.kind === "notice" && (event.change === COMMANDS_RUN_ONCE || event.change === MACHINE_NOTICE)) {
       console.error(`Node ${name}: ${event.text}`);
-    } else if (event.kind === "trouble" && event.code === "query_failed") {
-      // Its caller does not get the cause.
+    } else if (event.kind === "trouble" && (event.code === "query_failed" || event.code === "misfit")) {
+      // Neither a caller nor a health check gets the cause.
       console.error(escapeForTerminal(`Node ${name}: ${event.text}`));
     }
   };

@@ -95,6 +95,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: UNHEALTHY,
     next: "Run it with `paxos serve` or `runNode`, and with no machine that overrides `save` or `restore`.",
   },
+  checking_items: {
+    meaning: "The node is comparing a new build of its machine with the stored items.",
+    fails: NOT_READY,
+    next: "Wait a moment.",
+  },
   clock_jump: {
     meaning: "The wall clock jumped by a second or more within the last ten minutes.",
     fails: UNHEALTHY,
@@ -247,6 +252,17 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: NOT_READY,
     next: "Correct the file as the finding says, or go back to the old one. The data is unchanged.",
   },
+  misfit_items: {
+    meaning: "Stored items fail a schema or a unique index. The node serves, but `set` refuses an item that still " +
+      "fails its schema.",
+    fails: PROBLEM,
+    next: "The same as for `unfit_file`.",
+  },
+  missing_build_id: {
+    meaning: "An embedded node has a version to deploy, and no `buildId`.",
+    fails: [],
+    next: "Set it to the commit.",
+  },
   missing_command: {
     meaning:
       "The node's file lacks the name of some waiting timers or actions, or a [conversion](machines.md#calls-across-versions) for them.",
@@ -327,6 +343,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
       "collections is also kept out of decisions, and so has `no_quorum`.",
     fails: UNHEALTHY,
     next: "Start all with the same file, and make each change in a new version.",
+  },
+  other_schema: {
+    meaning: "Stored items fail this node's schema or unique index, but not another node's.",
+    fails: [],
+    next: "Finish the deploy or the rollback.",
   },
   other_source: {
     meaning:
@@ -451,6 +472,22 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     meaning: "A token has used its part of the [reserve for locks](../guides/applications.md#the-reserve-for-locks).",
     fails: WARNING,
     next: "Delete keys, or revoke the leases that it has leaked.",
+  },
+  unbound_calls: {
+    meaning: "In the last two hours, a call that a version has changed has run without stating its version.",
+    fails: [],
+    next: "Bind the caller.",
+  },
+  undeclared_collection: {
+    meaning: "A collection has items, but the machine's file lacks it.",
+    fails: [],
+    next: "After a rename, add `storedAs`. Otherwise delete the items with `walk`.",
+  },
+  unfit_file: {
+    meaning: "A new build's schemas or unique indexes reject more stored items than another node's, or it seems to" +
+      " rename a collection. That node runs the calls.",
+    fails: NOT_READY,
+    next: "Go back to the old file, make the field optional, add a version or `storedAs`, or repair the items.",
   },
   unreachable: {
     meaning: "A node does not answer.",

@@ -63,6 +63,7 @@ const cut = (...links: string[]): Setup => () => ({
 const low = (resource: string): Setup =>
   having({ capacity: [{ resource, level: "warning", limitBytes: 1, neededBytes: 1, neededAtQuotaBytes: 2 }] });
 const refused: Setup = (code) => ({ status: { refusals: [{ code, text: "what", next: "advice" }] } });
+const noticed: Setup = (code) => ({ status: { notices: [{ code, text: "what", next: "advice" }] } });
 
 const TIMERS = { failed: 0, dropped: 0, names: [], waiting: [] };
 
@@ -73,6 +74,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   busy_machine: refused,
   call_suspended: refused,
   cannot_hold_quota: about("A"),
+  checking_items: about("A"),
   clock_jump: about("A"),
   credentials: having({
     credentials: { tokens: null, certificateExpiresMs: null, warnings: [{ text: "", next: "" }] },
@@ -115,6 +117,8 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   migration_halted: about(null),
   migration_mistake: about("A"),
   waiting_actions: having({ timers: { ...TIMERS, waiting: [{ name: "a", reason: "no_worker" }] } }),
+  misfit_items: about("A"),
+  missing_build_id: noticed,
   missing_command: having({ timers: { ...TIMERS, waiting: [{ name: "a", reason: "missing" }] } }),
   newer_copy: about("C"),
   newer_file: refused,
@@ -131,6 +135,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   other_file: refused,
   other_machine: about("A", NO_VOTE),
   other_machine_code: about("A"),
+  other_schema: noticed,
   other_source: refused,
   outdated_release: about("A", NO_VOTE),
   outvoted: about("A", { ...NO_VOTE, outvoted: true }),
@@ -146,6 +151,9 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   switch_due: about("A"),
   switch_failed: about(null),
   time_ahead: having({ timeAheadMs: 60_000 }),
+  unbound_calls: noticed,
+  undeclared_collection: noticed,
+  unfit_file: about("A"),
   unreachable: down({ port: "elsewhere" }),
   unusable_secret: about("A"),
   unused_segments: null,

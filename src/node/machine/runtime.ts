@@ -115,6 +115,8 @@ export interface Routing {
 export interface Reports {
   status(awaited: readonly string[]): Pick<StatusResult, "machine" | "timers"> & { readonly troubles: Diagnostic[] };
   findings(awaited: readonly string[]): ShortageReport<ShortageCode>[];
+  /** See `StatusResult.notices`. */
+  notices?(awaited: readonly string[]): ShortageReport<ShortageCode>[];
   usage(): Pick<StoreUsage, "reclaimable" | "commandBytes" | "indexBytes">;
   /** Returns `null` if the machine has no commands and queries. */
   activity(isVisible: (type: CallType, name: string) => boolean, hasQuorum: boolean): Activity | null;

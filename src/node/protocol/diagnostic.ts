@@ -28,6 +28,7 @@ export interface Diagnostic {
   readonly code?:
     | Exclude<DiagnosticKind, "other">
     | "cannot_hold_quota"
+    | "checking_items"
     | "diverged"
     | "duplicate_node"
     | "index_building"
@@ -39,6 +40,7 @@ export interface Diagnostic {
     | "majority_unknown"
     | "migration_halted"
     | "migration_mistake"
+    | "misfit_items"
     | "newer_copy"
     | "older_majority"
     | "other_machine"
@@ -52,6 +54,7 @@ export interface Diagnostic {
     | "stalled"
     | "switch_due"
     | "switch_failed"
+    | "unfit_file"
     | "unusable_secret"
     | "upgrade_failed"
     | "waits_for_all";
@@ -97,12 +100,16 @@ export type ShortageCode =
   | "different_builds"
   | "edited_migration"
   | "fatal_call"
+  | "missing_build_id"
   | "missing_command"
   | `${"held" | "waiting"}_actions`
   | `${"failed" | "unversioned" | "waiting"}_timers`
   | `${"newer" | "older" | "other" | "no_usable"}_file`
   | "no_room"
+  | "other_schema"
   | "other_source"
+  | "unbound_calls"
+  | "undeclared_collection"
   | "volatile_state"
   | "write_refused"
   | `full_${"store" | "keys" | "leases"}`
@@ -141,7 +148,7 @@ export function isLaterCluster({ code }: Diagnostic): boolean {
 export function stopsRollout({ code }: Diagnostic): boolean {
   return code === "migration_mistake" || code === "older_majority" || code === "switch_due" ||
     code === "switch_failed" ||
-    code === "index_building" || code === "index_failed";
+    code === "index_building" || code === "index_failed" || code === "checking_items" || code === "unfit_file";
 }
 
 /** Returns whether the problem is that a node's updates are not being decided. */

@@ -296,6 +296,11 @@ export interface StatusResult extends Result<"status"> {
   readonly noRoom?: readonly { readonly name: string; readonly resource: string }[];
   /** Present if the node has refused requests within the last minute for lack of something. Absent before 0.6. */
   readonly refusals?: readonly Readonly<{ code: string; token?: string; text: string; next: string }>[];
+  /**
+   * Findings that must fail no check. Clients before 0.9 ignore this field, and would take an unknown code among the
+   * `refusals` for a problem.
+   */
+  readonly notices?: readonly Readonly<{ code: string; text: string; next: string }>[];
   /** Present while the node receives the store from a peer. */
   readonly transfer?: TransferReport;
   /**

@@ -133,6 +133,18 @@ export interface NodeOptions {
    */
   readonly hasRoomForIndexes?: () => boolean;
   /**
+   * Whether the node runs inside an application, whose files the host cannot turn into a build ID.
+   *
+   * @internal
+   */
+  readonly isEmbedded?: boolean;
+  /**
+   * Remembers across restarts which builds of the state machine have been found to fit this node's data.
+   *
+   * @internal
+   */
+  readonly servedBuilds?: { readonly hasOwn: boolean; addOwn(): void };
+  /**
    * Calls `run`, and returns how long it took, in milliseconds. At the limit it interrupts it, and returns `Infinity`,
    * or `null` if the process was paused for most of that time. Without it, a state machine's calls have no time limit.
    *
@@ -197,7 +209,7 @@ export type Effect =
     readonly kind: "trouble";
     readonly text: string;
     /** Identifies the warnings that a host may want to act on. */
-    readonly code?: "other_keys" | "overlong_call" | "query_failed";
+    readonly code?: "misfit" | "other_keys" | "overlong_call" | "query_failed";
     /** For `overlong_call`, the refusal that the caller gets. */
     readonly reason?: string;
     /** Whether the node is about to replace a store that may be the only right one. */

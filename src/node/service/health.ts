@@ -156,14 +156,15 @@ export class Health {
    *
    * @internal
    */
-  get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals"> {
+  get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals" | "notices"> {
     const transfer = this.node.transfer.report;
     const usage = this.#usage();
     const { room, runtime } = partsOf(this.node);
     const noRoom = room.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES);
     const refusals = [...partsOf(this.node).refusals.list(), ...runtime.reports.findings(this.#awaitedPeers)];
     const lacks = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
-    return { usage, ...(transfer !== null && { transfer }), ...lacks };
+    const notices = runtime.reports.notices?.(this.#awaitedPeers) ?? [];
+    return { usage, ...(transfer !== null && { transfer }), ...lacks, ...(notices.length > 0 && { notices }) };
   }
 
   /** The peers whose first heartbeat may still be on its way. */

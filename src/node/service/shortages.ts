@@ -30,7 +30,10 @@ export interface ShortageFinding extends ShortageReport {
   readonly source: "store" | "timers" | "host" | "file system" | "refusals";
 }
 
-export type Levels = Pick<StatusResult, "usage" | "timers" | "noRoom" | "capacity" | "refusals" | "volatileFileSystem">;
+export type Levels = Pick<
+  StatusResult,
+  "usage" | "timers" | "noRoom" | "capacity" | "refusals" | "notices" | "volatileFileSystem"
+>;
 
 type Host = Pick<Levels, "capacity"> & { readonly name: string };
 
@@ -53,6 +56,7 @@ export function shortageFindings(
     ...refusals.map((report): ShortageFinding => (
       { ...report, level: NOTICES.includes(report.code) ? "notice" : "warning", source: "refusals" }
     )),
+    ...(status.notices ?? []).map((report): ShortageFinding => ({ ...report, level: "notice", source: "refusals" })),
   ];
 }
 

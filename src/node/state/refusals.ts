@@ -191,6 +191,11 @@ export const REFUSALS = {
       `the call is for version ${version} of the state machine, and version ${changedIn} has no conversion for it: ` +
       "update the caller, use the name that the call had then, or add a conversion to calls",
   }),
+  unboundCall: (name: string, changedIn: number) => ({
+    code: "argument",
+    text: `version ${changedIn} of the state machine has changed ${quote(name)}, so state the version for which the ` +
+      "call was written: use client.connect, the header Machine-Version: N, or a suffix, as in [NAME,ARGUMENT]@N",
+  }),
   noIdempotency: () => ({
     code: "machine_failed",
     text: "the state machine takes no idempotency keys: deploy it with collections and idempotencyTtlMs",

@@ -135,6 +135,12 @@ export interface Rules {
    */
   readonly versionsTimers?: boolean;
   /**
+   * Whether a status may name the items that do not fit a schema. An older node would relay them to any caller.
+   *
+   * @internal
+   */
+  readonly namesMisfits?: boolean;
+  /**
    * Whether an error of Deno or Node.js is recognized by its type and code, because its stack may differ between nodes.
    *
    * @internal
@@ -225,7 +231,13 @@ const VERSION_7: Rules = {
 };
 
 /** Protocol version 8, which is not released yet, and may still get rules. Its state is saved in format 5 too. */
-const VERSION_8: Rules = { ...VERSION_7, ignoresStacks: true, hasActionLifecycle: true, versionsTimers: true };
+const VERSION_8: Rules = {
+  ...VERSION_7,
+  ignoresStacks: true,
+  hasActionLifecycle: true,
+  versionsTimers: true,
+  namesMisfits: true,
+};
 
 /** The rules in version order. Never change a released version; append a new one. */
 const VERSIONS: readonly Rules[] = [

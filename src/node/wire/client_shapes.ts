@@ -237,6 +237,7 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
       programs: listOf(openRecord({ name, version: text() })),
       noRoom: listOf(openRecord({ name, resource: text() })),
       refusals: listOf(openRecord({ code: text(), text: text(), next: text() }, { token: text() })),
+      notices: listOf(openRecord({ code: text(), text: text(), next: text() })),
       transfer,
       tcp: openRecord({ links: listOf(tcpLink) }, { listens: flag }),
     }],

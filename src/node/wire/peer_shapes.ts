@@ -163,6 +163,10 @@ const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks:
     indexState: text(16),
     id: text(32),
     lastConversion: whole(),
+    collections: listOf(whole()),
+    misfits: listOf(tuple([whole(), whole()])),
+    isChecking: flag,
+    isOnTrial: flag,
   }),
   file: openRecord({ shape: whole(), source: whole() }, {
     indexSource: whole(),

@@ -128,6 +128,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const sizes = { ...DEFAULT_SIZES };
   const isApart = [...nodes.values()].some(({ host }) => !isLoopbackHost(host));
   const callGuard = createMachine && new (await import("./fatal_calls.ts")).FatalCalls(name, path);
+  const servedBuilds = createMachine && new (await import("./served_builds.ts")).ServedBuilds(path);
   // Imported lazily, so that a node without a state machine spends no memory on it.
   const timeLimit = createMachine && await import("../../system/platform/run_within.ts");
   const runtimeWarning = timeLimit?.interruptionWarning();
@@ -149,7 +150,9 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     sizes,
     measureRoom: () => gauge.room(),
     hasRoomForIndexes: () => gauge.hasRoomForIndexes(),
+    isEmbedded: options.isEmbedded === true,
     ...(callGuard && { callGuard }),
+    ...(servedBuilds && { servedBuilds }),
     ...(timeLimit && { createMachine, runWithin: timeLimit.runWithin }),
   });
   const { program } = node.state.runner;
@@ -160,6 +163,8 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   if (upgradeWarning !== null) warn(upgradeWarning);
   const store = StateStore.open(path, options.machine);
   const saver = resources.adopt(new StateSaver(node, store, owner), (saver) => saver.close());
+  const sourcePath = options.sourcePath ?? process.argv[1] ?? "";
+  servedBuilds?.open(program, sourcePath);
   const large = largeStoreOf(path);
   if (large !== null) {
     log.event({ kind: "notice", text: `node ${name} loads ${large}, and then opens its port` });
@@ -191,7 +196,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     const hasLimit = [runner.version, runner.identity.newest].some((at) => runner.policyOf(at)?.everyNode === false);
     // An embedded node must not kill its application, whose own code may be what blocks the event loop.
     const watchdog = hasLimit && !options.isEmbedded ? new (await import("./watchdog.ts")).Watchdog() : null;
-    resources.adopt(callGuard, () => callGuard.close()).open(options.sourcePath ?? process.argv[1] ?? "", watchdog);
+    resources.adopt(callGuard, () => callGuard.close()).open(sourcePath, watchdog);
   }
   const timers = new Timers();
   const drops = new Drops((counts, routine) => log.event({ kind: "dropped", counts, routine }), timers);

@@ -12,7 +12,10 @@ const QUIET_MS = 600_000;
 /** How long no write must have been refused for lack of room before the log says that the store can grow again. */
 const SETTLED_MS = 10_000;
 
-type Usage = Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals">;
+/** The `change` of a notice about a mistake in a deploy of the state machine. */
+export const MACHINE_NOTICE = "machine_mistake";
+
+type Usage = Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals" | "notices">;
 
 /** Compares the store and its quota with the limits of the host, for the status and the log. */
 export class CapacityMonitor {
@@ -51,7 +54,9 @@ export class CapacityMonitor {
       const isNew = code === "no_room"
         ? this.#noRoomAtMs === null
         : nowMs - (this.#seenAtMs.get(key) ?? -Infinity) > QUIET_MS;
-      if (isNew) this.log({ kind: level === "warning" ? "trouble" : "notice", text: `${text}; ${next}` });
+      const change = status.notices?.some((notice) => notice.code === code) ? { change: MACHINE_NOTICE } : {};
+      const line = { text: `${text}; ${next}` };
+      if (isNew) this.log(level === "warning" ? { kind: "trouble", ...line } : { kind: "notice", ...line, ...change });
       this.#seenAtMs.set(key, nowMs);
     }
     if (status.noRoom !== undefined) this.#noRoomAtMs = nowMs;

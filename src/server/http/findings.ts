@@ -63,6 +63,9 @@ function problemOf({ kind, code, text, next = RUN_DOCTOR }: Diagnostic): NodeFin
   return { ...codes, level: "problem", text, next };
 }
 
+/** The problems whose text has the keys of items in parentheses. */
+const NAMES_ITEMS: readonly Diagnostic["code"][] = ["index_failed", "index_halted", "misfit_items", "unfit_file"];
+
 /**
  * Removes the value from a status, and the error of a failed migration or index, which can quote the machine's state.
  */
@@ -79,7 +82,7 @@ export function publicStatus<T extends StatusResult>(status: T): T {
         text: "a migration of the state machine cannot go on: the node's log says why",
       };
     }
-    if (trouble.code === "index_failed" || trouble.code === "index_halted") {
+    if (NAMES_ITEMS.includes(trouble.code)) {
       return { ...trouble, text: trouble.text.replace(/\(.*\)/s, "(see the node's log)") };
     }
     const text = trouble.code === "upgrade_failed" && machine !== undefined

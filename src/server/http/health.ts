@@ -32,6 +32,12 @@ const SYSTEM_CLOCK: Clock = { now: () => performance.now(), sleep: (ms) => withi
  */
 type ReadinessCheck = "readyz" | "serving";
 
+/**
+ * The problems with which a node counts as healthy: a restore, which may need a load balancer to keep the node, a file
+ * that waits for the operator, and faults in some items, which leave the machine open.
+ */
+const HARMLESS: readonly (string | undefined)[] = ["restoring", "kept_state", "index_halted", "misfit_items"];
+
 /** Answers `/healthz`, `/livez`, `/readyz` and `/serving`. */
 export class Health {
   constructor(readonly client: PaxosClient, readonly name: string, private readonly clock: Clock = SYSTEM_CLOCK) {}
@@ -62,10 +68,9 @@ export class Health {
     const unusable = noUsableFile(status);
     if (unusable !== undefined) return text(503, [unusable.text, ...reasons].join("\n"));
     // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
-    // Nor does a restore, which may need a load balancer to keep the node, a file that waits for the operator, or a
-    // halted index or migration that leaves the machine open.
+    // Nor does a halted migration that leaves the machine open.
     const isHealthy = status.troubles.every(({ about, code }) =>
-      (about ?? this.name) !== this.name || code === "restoring" || code === "kept_state" || code === "index_halted" ||
+      (about ?? this.name) !== this.name || HARMLESS.includes(code) ||
       (code === "migration_halted" && !status.machine?.migration?.closed)
     );
     return isHealthy ? text(200, "ok") : text(503, reasons.join("\n"));

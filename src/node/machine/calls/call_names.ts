@@ -30,3 +30,10 @@ function subjectOf(call: Call): string | null {
   const name: unknown = rowNamedBy(call)?.runsPerName && Object(call.argument).name;
   return typeof name === "string" ? name : null;
 }
+
+/** A status must fit in a datagram. */
+const MAX_LISTED = 5;
+
+export function listOf(names: readonly string[]): string {
+  return names.slice(0, MAX_LISTED).map(shortName).join(", ");
+}

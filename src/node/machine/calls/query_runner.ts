@@ -5,6 +5,7 @@ import type { QueryRun } from "../runtime.ts";
 import type { RuntimeNode } from "../runtime_node.ts";
 import type { TimeLimit } from "./time_limit.ts";
 import { describeThrown, refusalOf } from "../../state/machine_errors.ts";
+import { type Refusal, RefusalError } from "../../state/refusals.ts";
 import { setBounded } from "../../replica/bounded_map.ts";
 import { InFlightMap } from "../../state/in_flight_map.ts";
 import type { ReadSet } from "../replicated/read_set.ts";
@@ -36,6 +37,8 @@ export interface QueryJob {
  * @internal
  */
 export class QueryRunner {
+  /** Set by a runtime that refuses some queries without running them. */
+  screen: ((call: Call) => Refusal | null) | undefined;
   readonly #byAccount = new InFlightMap<string, Set<QueryJob>>();
   /** The first query of each account that the scheduler does not know yet. */
   readonly #unscheduled: Call[] = [];
@@ -89,8 +92,11 @@ export class QueryRunner {
     const { node: { instanceNumber, state, time: { forQuery } }, scheduler } = this;
     const ranAt = [instanceNumber, Math.floor(forQuery)] as const;
     const calls = jobs.map(({ call }) => call);
-    const read = (at: number): string | null =>
-      state.read(calls[at]!.text, instanceNumber, forQuery, jobs[at]!.reads, calls[at]);
+    const refusals = calls.map((call) => this.screen?.(call));
+    const read = (at: number): string | null => {
+      if (refusals[at]) throw new RefusalError(refusals[at]);
+      return state.read(calls[at]!.text, instanceNumber, forQuery, jobs[at]!.reads, calls[at]);
+    };
     return this.timeLimit.queries(calls, read, scheduler.leftMs).map(({ answer, tookMs }, position, { length }) => {
       const { call } = jobs[position]!;
       scheduler.charge(call, tookMs, position === length - 1);

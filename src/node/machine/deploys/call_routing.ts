@@ -22,6 +22,7 @@ import type { KeyedNode } from "../runtime_node.ts";
 import type { Routing } from "../runtime.ts";
 import { codeDuringUpgrade } from "../older/unknown_names.ts";
 import { shortName } from "../calls/call_names.ts";
+import { UnboundCalls } from "./unbound_calls.ts";
 import { builtInOf } from "../replicated/built_ins.ts";
 
 /** A heartbeat stays valid for seconds after its sender dies, so a redirecting node asks for new ones this often. */
@@ -46,6 +47,7 @@ function describeFile({ code, build }: Program): File | undefined {
 
 /** @internal */
 export class CallRouting implements Routing {
+  readonly unbound: UnboundCalls;
   readonly #unanswered = new Map<string, number>();
   #probedAtMs = -Infinity;
   #described: readonly [Program | null, File | undefined] = [null, undefined];
@@ -54,7 +56,9 @@ export class CallRouting implements Routing {
     private readonly node: KeyedNode,
     private readonly rollout: Rollout,
     private readonly background: BackgroundWork,
-  ) {}
+  ) {
+    this.unbound = new UnboundCalls(node);
+  }
 
   get #file(): File | undefined {
     const { program } = this.node.state.runner;
@@ -238,10 +242,18 @@ export class CallRouting implements Routing {
     return codeDuringUpgrade(this.node, code, kind, call);
   }
 
+  /** Returns why this node must not run a query, apart from the reasons that the replica itself knows. */
+  screenQuery(call: Call): Refusal | null {
+    if (call.form === "reserved") return null;
+    const { safeguard } = this.rollout;
+    if (safeguard !== null) return unavailable(safeguard);
+    return this.node.state[DATA_VERSION].blocker === null ? this.unbound.screen(call) : null;
+  }
+
   /** Returns why this node must not run a command or timer now. */
   refusalOf(update: Update): Refusal | null {
     const blocker = this.rollout.blockerFor(update);
-    if (blocker === null) return this.#refusalOfName(callOf(update));
+    if (blocker === null) return this.unbound.screen(callOf(update)) ?? this.#refusalOfName(callOf(update));
     // A repair must not be refused as `unavailable`. Its client would repeat it, and after the migration it would store
     // the item's old shape in the new version.
     if (builtInOf(callOf(update))?.inMigration === "if halted") return REFUSALS.untimelyRepair(blocker);

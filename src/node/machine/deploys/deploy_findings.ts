@@ -5,12 +5,10 @@ import { DATA_VERSION } from "../../apply/chain_state.ts";
 import type { Rollout } from "./rollout.ts";
 import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
 import { editedVersions } from "./replicated/deploy_record.ts";
-import { shortName } from "../calls/call_names.ts";
+import { SET_BUILD_ID } from "./member_files.ts";
+import { listOf, shortName } from "../calls/call_names.ts";
 
 type Finding = ShortageReport<ShortageCode>;
-
-/** A status must fit in a datagram. */
-const MAX_NAMES = 5;
 
 export function editFindings({ name, state }: KeyedNode): Finding[] {
   const { build } = state.runner.program;
@@ -42,6 +40,12 @@ export function buildFindings(node: KeyedNode, rollout: Rollout): Finding[] {
   return [{ code: "different_builds", text: `${text}, so it cannot take effect`, next }];
 }
 
+export function buildIdFindings({ name }: KeyedNode, rollout: Rollout): Finding[] {
+  if (!rollout.files.lacksBuildId) return [];
+  const text = `node ${name} has a version to deploy, but no buildId, so an abandoned build could convert the data`;
+  return [{ code: "missing_build_id", text, next: SET_BUILD_ID }];
+}
+
 export function strandedTimerFindings({ name }: KeyedNode, commands: readonly string[]): Finding[] {
   if (commands.length === 0) return [];
   return [{
@@ -69,8 +73,4 @@ export function unversionedTimerFindings({ name }: KeyedNode, commands: readonly
       "although they may be older than their entry in calls",
     next: 'list them with .timers, and give .timers.retry their "id" or "name", and the "version" that scheduled them',
   }];
-}
-
-function listOf(commands: readonly string[]): string {
-  return commands.slice(0, MAX_NAMES).map(shortName).join(", ");
 }

@@ -8,6 +8,8 @@ import { indexRank } from "../indexes/index_health.ts";
 /** How long after its start a node expects each peer's first heartbeat, in units of `syncIntervalMs`. */
 const FIRST_HEARTBEAT_INTERVALS = 3;
 
+export const SET_BUILD_ID = "set the machine's option buildId to text that changes with the code, such as the commit";
+
 /**
  * Compares the members' files, as their heartbeats describe them, with the machine's data.
  *
@@ -46,6 +48,12 @@ export class MemberFiles {
   get lastConversion(): number {
     const { build, calls } = this.node.state.runner.program;
     return Math.max(build?.steps.at(-1)?.version ?? 0, calls?.lastChange ?? 0);
+  }
+
+  /** Whether this node has conversions ahead, and would count any peer with its version as having the same ones. */
+  get lacksBuildId(): boolean {
+    const { options, peers, state: { runner: { program } } } = this.node;
+    return options.isEmbedded === true && program.buildId === undefined && peers.length > 0 && this.hasStepsAhead;
   }
 
   /** Whether this node's file has conversions, of items or calls, that have yet to take effect on the data. */

@@ -18,7 +18,9 @@ import { isSameBuild } from "./replicated/build_id.ts";
 import { callOf } from "../../state/calls.ts";
 import { builtInOf } from "../replicated/built_ins.ts";
 import { IndexHealth, indexRank, type IndexState } from "../indexes/index_health.ts";
-import { MemberFiles } from "./member_files.ts";
+import { BuildTrial } from "./build_trial.ts";
+import { fnv1a } from "../../state/hash.ts";
+import { MemberFiles, SET_BUILD_ID } from "./member_files.ts";
 import { MigrationFailures } from "./migration_failures.ts";
 
 /** The highest version that a heartbeat can name. */
@@ -28,6 +30,19 @@ const MIGRATING: Blocker = {
   kind: "closed",
   text: "a migration is running, and may convert the item at any time",
   next: "wait until that has finished or failed, and see paxos status",
+};
+
+/** It counts as a mistake, so that peers of any release route calls around the node, and do not count it as ready. */
+export const ON_TRIAL: Blocker = {
+  kind: "mistake",
+  text: "the node's new file is not known to fit the data",
+  next: "try again, and see paxos status",
+};
+
+const NO_BUILD_ID: Blocker = {
+  kind: "mistake",
+  text: "its version converts items or calls, and an embedded node has no buildId by default",
+  next: SET_BUILD_ID,
 };
 
 /** The part of a heartbeat's `build` that changes while the node runs. Peers route calls and the lease by it. */
@@ -43,6 +58,7 @@ export class Rollout {
   readonly storedIndexes: StoredIndexUpgrade;
   readonly files: MemberFiles;
   readonly failures: MigrationFailures;
+  readonly trial: BuildTrial;
   #announced: BuildStatus = { hasMistake: false, wantsLease: false, indexState: "ready" };
 
   constructor(protected readonly node: KeyedNode) {
@@ -50,6 +66,7 @@ export class Rollout {
     this.storedIndexes = new StoredIndexUpgrade(node, this.indexes);
     this.files = new MemberFiles(node, this.storedIndexes);
     this.failures = new MigrationFailures(node);
+    this.trial = new BuildTrial(node, this.files);
   }
 
   get #build(): Build | undefined {
@@ -58,7 +75,17 @@ export class Rollout {
 
   /** Why this node's file cannot run the machine's calls now; `null` if it can. */
   get blocker(): Blocker | null {
-    return this.node.state[DATA_VERSION].blocker ?? this.storedIndexes.mistake;
+    return this.safeguard ?? this.node.state[DATA_VERSION].blocker ?? this.storedIndexes.mistake;
+  }
+
+  /** Why this node holds back a file that could use the data, now or after a switch; `null` if it does not. */
+  get safeguard(): Blocker | null {
+    const { state } = this.node;
+    if (state.runner.program.isStrict && this.files.lacksBuildId) {
+      const { blocker, isRestoring } = state[DATA_VERSION];
+      if (!isRestoring && blocker?.kind !== "older" && blocker?.kind !== "mistake") return NO_BUILD_ID;
+    }
+    return this.trial.holdsCalls ? ON_TRIAL : null;
   }
 
   /** Whether timers and a switch must wait for this node's indexes, or be left to a peer. */
@@ -71,7 +98,7 @@ export class Rollout {
   tell(): Pick<Hello, "build" | "machine"> {
     const build = this.#build;
     if (build === undefined) return {};
-    const { buildId: id } = this.node.state.runner.program;
+    const { buildId: id, collections } = this.node.state.runner.program;
     return {
       // A node with `migrations` can replicate whichever version the chain has chosen.
       machine: { ...this.node.state.runner.identity, newest: ANY_VERSION },
@@ -80,6 +107,8 @@ export class Rollout {
         indexes: indexesHash(build),
         ...(id && { id }),
         lastConversion: this.files.lastConversion,
+        ...(collections && { collections: collections.map(fnv1a) }),
+        ...this.trial.tell(),
         ...this.#status,
       },
     };
@@ -91,16 +120,18 @@ export class Rollout {
     return { hasMistake: blocker?.kind === "mistake", ...(indexState && { indexState }), wantsLease };
   }
 
-  /** Sends heartbeats at once if the peers must route differently. */
-  announce(): void {
-    if (this.#build === undefined) return;
+  /** Sends heartbeats at once if the peers must route differently. Returns whether `hasMistake` has changed. */
+  announce(): boolean {
+    if (this.#build === undefined) return false;
     this.files.startedAtMs ??= this.node.env.now();
     this.indexes.review();
+    this.trial.review();
     const known = this.#announced;
     const { hasMistake, wantsLease, indexState } = this.#announced = this.#status;
-    if (hasMistake !== known.hasMistake || wantsLease !== known.wantsLease || indexState !== known.indexState) {
-      this.node.heartbeats.renew();
-    }
+    const isNews = hasMistake !== known.hasMistake || wantsLease !== known.wantsLease ||
+      indexState !== known.indexState;
+    if (isNews) this.node.heartbeats.renew();
+    return hasMistake !== known.hasMistake;
   }
 
   /** The peers that are not known to be ready for this node's version. */
@@ -140,7 +171,8 @@ export class Rollout {
     const { state, state: { members, rules } } = this.node;
     if (this.#build === undefined || !rules.hasBuiltIns || this.storedIndexes.holdsMigration) return null;
     const work = dueWork(state[DATA_VERSION]);
-    if (work !== "switch") return work;
+    if (work === null || this.safeguard !== null) return null;
+    if (work === "page") return work;
     if (this.awaitsIndexes || this.storedIndexes.holdsSwitch) return null;
     const { unreadyPeers } = this;
     return members.hasQuorum((name) => !unreadyPeers.includes(name)) ? work : null;

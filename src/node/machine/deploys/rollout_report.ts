@@ -4,7 +4,7 @@ import { type Diagnostic, diagnostic, type ShortageCode, type ShortageReport } f
 import type { StatusResult } from "../../protocol/requests.ts";
 import { indexRank } from "../indexes/index_health.ts";
 import type { MigrationFailure } from "./migration_failures.ts";
-import type { Rollout } from "./rollout.ts";
+import { ON_TRIAL, type Rollout } from "./rollout.ts";
 import { DATA_VERSION, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../../apply/chain_state.ts";
 import { type Blocker, closesMachine, type PendingStep, plainBuild } from "./replicated/layout.ts";
 import { MACHINE_PREFIX } from "../../state/machine_keys.ts";
@@ -109,6 +109,8 @@ export function rolloutTroubles(node: KeyedNode, rollout: Rollout, awaited: read
   const { name, state } = node;
   const { failures: { recent: failure }, work } = rollout;
   const blocker = blockerOf(node, rollout);
+  // `trialTroubles` says why.
+  if (blocker === ON_TRIAL) return [];
   if (blocker?.kind === "mistake") {
     const text = `the file of node ${name} has a mistake: ${blocker.text}`;
     return [diagnostic("migration_mistake", name, text, blocker.next)];

@@ -36,7 +36,7 @@ type Retry = Readonly<{ atMs: number; repairedAtMs: number; pauseMs: number }>;
 type ItemRetry = Readonly<{ atMs: number; pauseMs: number; failedItems: number }>;
 
 /**
- * Builds the indexes in slices, keeps them up to date, and halts one that would harm the node.
+ * Builds the indexes and runs the checks of schemas in slices, keeps them up to date, and halts one that would harm the node.
  *
  * @internal
  */
@@ -64,11 +64,11 @@ export class Indexer {
 
   /** Call this whenever the state has changed, and periodically. */
   review(): void {
-    const { env, out, state: { [INDEXES]: { all } } } = this.node;
+    const { env, out, state: { [INDEXES]: { tasks: all } } } = this.node;
     for (const index of all) {
       this.#retryIfDue(index);
       this.#retryItemsIfDue(index);
-      this.#report(index);
+      if (!index.isCheck) this.#report(index);
     }
     if (this.#isScheduled || !all.some(hasWork)) return;
     this.#isScheduled = true;
@@ -79,7 +79,7 @@ export class Indexer {
 
   /** Call this after each entry. */
   applied(results: readonly UpdateResult[]): void {
-    for (const index of this.node.state[INDEXES].all) {
+    for (const index of this.node.state[INDEXES].tasks) {
       const key = index.halt?.key;
       if (!key || !results.some((result) => repairs(result, key))) continue;
       this.#repaired.set(index, key);
@@ -89,10 +89,10 @@ export class Indexer {
 
   /** Call this when the timer expires, and then `review`. */
   run(): void {
-    const { env, options, state: { [INDEXES]: { all } } } = this.node;
+    const { env, options, state: { [INDEXES]: { tasks: all } } } = this.node;
     this.#isScheduled = false;
     this.#ranAtMs = env.now();
-    const [largest] = all.filter(({ isBuilding }) => isBuilding).sort((a, b) => b.bytes - a.bytes);
+    const [largest] = all.filter(({ isBuilding, isCheck }) => isBuilding && !isCheck).sort((a, b) => b.bytes - a.bytes);
     if (largest !== undefined && options.hasRoomForIndexes?.() === false) {
       this.#halt(largest, { key: null, error: "it does not fit in the node's memory" });
     }

@@ -15,11 +15,14 @@ import { indexTroubles } from "../indexes/index_report.ts";
 import type { TimerAudit } from "../timers/timer_audit.ts";
 import {
   buildFindings,
+  buildIdFindings,
   editFindings,
   strandedActionFindings,
   strandedTimerFindings,
   unversionedTimerFindings,
 } from "../deploys/deploy_findings.ts";
+import { lostCollectionFindings } from "../deploys/lost_collections.ts";
+import { otherSchemaFindings, trialTroubles } from "../deploys/trial_report.ts";
 
 export function keyedReports(
   node: KeyedNode,
@@ -46,9 +49,19 @@ export function keyedReports(
   const common = callReports(node, calls, deployFindings);
   return {
     ...common,
+    notices: (awaited) => [
+      ...buildIdFindings(node, rollout),
+      ...routing.unbound.findings,
+      ...rollout.trial.holdsCalls ? [] : lostCollectionFindings(node, awaited),
+      ...otherSchemaFindings(node, rollout.trial),
+    ],
     status(awaited) {
       const timers = timerReport(node, background.waiting);
-      const troubles = [...rolloutTroubles(node, rollout, awaited), ...indexTroubles(node, rollout, awaited)];
+      const troubles = [
+        ...rolloutTroubles(node, rollout, awaited),
+        ...indexTroubles(node, rollout, awaited),
+        ...trialTroubles(node, rollout.trial, node.state.rules.namesMisfits === true),
+      ];
       return { ...machineReport(node, rollout), ...(timers && { timers }), troubles };
     },
     usage() {

@@ -20,6 +20,7 @@ import { Indexer } from "../indexes/indexer.ts";
 import type { TimerName } from "../../replica/outbox.ts";
 import { TimerAudit } from "../timers/timer_audit.ts";
 import { handOverUpdate } from "../deploys/builds.ts";
+import { TrialLog } from "../deploys/trial_report.ts";
 import { mayCut } from "../calls/long_arguments.ts";
 
 const NO_IDEMPOTENCY = "idempotency keys need protocol version 6: start or upgrade all nodes, and see paxos status";
@@ -40,6 +41,7 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
   readonly #maintenance = new Maintenance(this.node);
   readonly #indexer = new Indexer(this.node, this.calls);
   readonly #timerAudit = new TimerAudit(this.node);
+  readonly #trialLog: TrialLog;
   readonly #source: CommandSource = {
     due: (now, maxBytes, others) => this.background.due(now, maxBytes, others),
     refusalOf: (update) => this.routing.refusalOf(update),
@@ -53,6 +55,8 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
     super(node, calls);
     this.background = new BackgroundWork(node, time, calls.timeLimit, this.#maintenance, calls.scheduler, rollout);
     this.routing = new CallRouting(node, rollout, this.background);
+    calls.queryRunner.screen = (call) => this.routing.screenQuery(call);
+    this.#trialLog = new TrialLog(node, rollout.trial);
     this.reports = keyedReports(node, calls, rollout, this.routing, this.background, this.#timerAudit);
   }
 
@@ -94,12 +98,17 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
     this.node.time.review?.();
     this.#indexer.review();
     this.rollout.storedIndexes.sample(this.calls.timeLimit);
-    this.rollout.announce();
+    // A live query that was refused has read nothing, so no write would run it again.
+    if (this.rollout.announce()) this.calls.live.invalidateAll();
     this.background.review();
   }
 
   override timerFired(name: TimerName): void {
-    if (name === "sync") this.#timerAudit.advance(this.routing.isMixed);
+    if (name === "sync") {
+      this.#timerAudit.advance(this.routing.isMixed);
+      this.rollout.trial.announce();
+      this.#trialLog.review();
+    }
     if (name !== "index slice") return super.timerFired(name);
     this.#indexer.run();
     this.review();
@@ -113,7 +122,8 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
     this.routing.heard(peer);
     // Each step of a deploy checked here depends on the members' heartbeats, and this heartbeat may be the last one
     // that it was waiting for.
-    if (this.rollout.work === "switch" || this.rollout.storedIndexes.isDue || handOverUpdate(this.node) !== null) {
+    const { work, storedIndexes, trial } = this.rollout;
+    if (work === "switch" || storedIndexes.isDue || trial.isPending || handOverUpdate(this.node) !== null) {
       this.node.out.setTimer("machine timer", 0);
     }
   }

@@ -225,6 +225,11 @@ export function programOf(machine: object | null): Program | null {
   return (machine as { readonly [PROGRAM]?: Program } | null)?.[PROGRAM] ?? null;
 }
 
+/** Returns whether a new build of this machine must be compared with the stored data before it runs calls. */
+export function needsTrial({ build, isStrict, checks = [], indexes = [] }: Program): boolean {
+  return build !== undefined && (isStrict || checks.length > 0 || indexes.some(({ splitUnique }) => splitUnique));
+}
+
 /** Makes a write of the machine's code all or nothing, if the node supports `Keys.atomically`. */
 export function atomically(keys: Keys, write: () => void): void {
   if (keys.atomically === undefined) write();

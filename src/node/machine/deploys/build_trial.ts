@@ -1,0 +1,128 @@
+// Keeps a new file out of service until it is known to fit the stored data as well as the file that it replaces (C19 in
+// safety.md). The comparison is with a peer, so that an old misfit blocks no hotfix. A build that has passed is never
+// tried again, so that the items of a newer release can neither make it unready nor block a rollback to it.
+import { DATA_VERSION, INDEXES } from "../../apply/chain_state.ts";
+import type { Hello } from "../../protocol/heartbeat.ts";
+import { fnv1a } from "../../state/hash.ts";
+import type { DerivedIndex } from "../indexes/derived/derived_index.ts";
+import { type Misfits, misfitsIn } from "../indexes/derived/misfits.ts";
+import { needsTrial } from "../replicated/program.ts";
+import type { KeyedNode } from "../runtime_node.ts";
+import { type Rename, seemingRename } from "./lost_collections.ts";
+import type { MemberFiles } from "./member_files.ts";
+
+type PeerBuild = Hello["build"];
+
+/** Why a file fits the data less well than a peer's. */
+export type Objection = { readonly misfits: Misfits } | { readonly rename: Rename };
+
+/** @internal */
+export class BuildTrial {
+  #hasPassed = false;
+  #announced: string | undefined;
+
+  constructor(private readonly node: KeyedNode, private readonly files: MemberFiles) {}
+
+  /** Whether the build has yet to pass. Data that the file cannot use at all, as during a restore, proves nothing. */
+  get isPending(): boolean {
+    const { options, state } = this.node;
+    this.#hasPassed ||= !needsTrial(state.runner.program) || options.servedBuilds?.hasOwn === true;
+    if (this.#hasPassed) return false;
+    const { blocker, isRestoring } = state[DATA_VERSION];
+    return !isRestoring && blocker?.kind !== "older" && blocker?.kind !== "mistake";
+  }
+
+  /** Whether this node must leave all calls to its peers. If no peer can take them, it serves whatever it has found. */
+  get holdsCalls(): boolean {
+    if (!this.isPending) return false;
+    // A node that is cut off must not run a call when it is back, before it has heard a heartbeat.
+    return this.#servingPeers.length > 0 || this.files.isUninformed || (!this.#hearsQuorum && this.misfits.length > 0);
+  }
+
+  /** Whether some stored items have not been checked once. */
+  get isChecking(): boolean {
+    return this.#tasks.some(({ isBuilding }) => isBuilding);
+  }
+
+  get misfits(): Misfits[] {
+    return misfitsIn(this.node.state[INDEXES]);
+  }
+
+  /** It is `null` also while the counts are incomplete. */
+  get objection(): Objection | null {
+    for (const peer of this.#servingPeers) {
+      const rename = this.node.state.runner.program.isStrict ? seemingRename(this.node, peer) : null;
+      if (rename !== null) return { rename };
+      const misfits = this.isChecking || peer?.isChecking ? undefined : this.misfits.find((own) => exceeds(own, peer));
+      if (misfits !== undefined) return { misfits };
+    }
+    return null;
+  }
+
+  /** Returns whether a serving peer's file fits more of these items. */
+  fitsPeerBetter(misfits: Misfits): boolean {
+    return this.#servingPeers.some((peer) => !peer?.isChecking && exceeds(misfits, peer));
+  }
+
+  tell(): Pick<NonNullable<PeerBuild>, "isOnTrial" | "isChecking" | "misfits"> {
+    const misfits = this.misfits.map(({ name, count }) => [fnv1a(name), count] as const);
+    return {
+      ...(this.isPending && { isOnTrial: true }),
+      ...(this.isChecking && { isChecking: true }),
+      ...(misfits.length > 0 && { misfits }),
+    };
+  }
+
+  /** Call this whenever the state or a heartbeat has changed. */
+  review(): void {
+    if (!this.isPending || !this.#hasCheckedAll || !this.#mayPass) return;
+    this.#hasPassed = true;
+    this.node.options.servedBuilds?.addOwn();
+    this.announce();
+  }
+
+  /** Sends heartbeats if the counts have changed. Call this periodically, because they can change with every write. */
+  announce(): void {
+    if (!needsTrial(this.node.state.runner.program)) return;
+    const told = JSON.stringify(this.tell());
+    if (told !== this.#announced) this.node.heartbeats.renew();
+    this.#announced = told;
+  }
+
+  /** A node that was down, or has a new disk, must also check the items that it has missed. */
+  get #hasCheckedAll(): boolean {
+    const { hasVote, heartbeats, instanceNumber, peers } = this.node;
+    return hasVote && this.#tasks.every(({ isBuilding, backlog }) => !isBuilding && backlog === 0) &&
+      peers.every((peer) => (heartbeats.of(peer)?.progress?.instanceNumber ?? 0) <= instanceNumber);
+  }
+
+  get #mayPass(): boolean {
+    const { heartbeats, peers, state } = this.node;
+    const isClean = this.misfits.length === 0;
+    const serving = this.#servingPeers;
+    if (serving.length > 0) return this.objection === null && (isClean || !serving.some((peer) => peer?.isChecking));
+    // A silent peer may come back with a file that fits.
+    const hasHeardAll = peers.every((peer) => heartbeats.of(peer) !== null);
+    return hasHeardAll || state[DATA_VERSION].isEmpty || (isClean && this.#hearsQuorum && !this.files.isUninformed);
+  }
+
+  get #hearsQuorum(): boolean {
+    const { name: self, heartbeats, state: { members } } = this.node;
+    return members.hasQuorum((name) => name === self || heartbeats.of(name) !== null);
+  }
+
+  /** A peer on trial does not count, or two new nodes would each leave the calls to the other. */
+  get #servingPeers(): PeerBuild[] {
+    const hellos = this.node.peers.flatMap((peer) => this.node.heartbeats.of(peer) ?? []);
+    return hellos.filter((hello) => this.files.fitsData(hello) && !hello.build?.isOnTrial).map(({ build }) => build);
+  }
+
+  get #tasks(): DerivedIndex[] {
+    return this.node.state[INDEXES].tasks.filter(({ isCheck, duplicates }) => isCheck || duplicates !== undefined);
+  }
+}
+
+/** A peer without such a schema or index has no misfits. */
+function exceeds({ name, count }: Misfits, peer: PeerBuild): boolean {
+  return count > (peer?.misfits?.find(([hash]) => hash === fnv1a(name))?.[1] ?? 0);
+}

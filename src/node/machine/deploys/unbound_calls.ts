@@ -1,0 +1,47 @@
+import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
+import type { Call } from "../../state/calls.ts";
+import { type Refusal, REFUSALS } from "../../state/refusals.ts";
+import type { KeyedNode } from "../runtime_node.ts";
+import { listOf } from "../calls/call_names.ts";
+
+/** How long a call is reported after it last ran unbound. A script may run only once an hour. */
+const REPORTED_MS = 2 * 3_600_000;
+
+/**
+ * Finds clients' calls that state no version, although a version has changed them, so that their argument or answer may
+ * be misread. A strict machine refuses them. Any other runs them, and reports that.
+ *
+ * @internal
+ */
+export class UnboundCalls {
+  /** When each name last ran. Only the names in the file's `calls` get here. */
+  readonly #ranAtMs = new Map<string, number>();
+
+  constructor(private readonly node: KeyedNode) {}
+
+  /** Call this for each call that this node is about to run. Returns why it must not. */
+  screen(call: Call): Refusal | null {
+    const { env, state: { rules, runner: { program: { calls, isStrict } } } } = this.node;
+    const isClients = call.kind === "command" || call.kind === "query";
+    // Before protocol version 7, a client cannot state a version.
+    if (call.binding !== null || !isClients || !calls?.lastChange || !rules.checksDeploys) return null;
+    for (const name of call.form === "list" ? call.names : [call.name]) {
+      const version = calls.changedIn?.(call.kind === "query" ? "queries" : "commands", name);
+      if (version === undefined) continue;
+      if (isStrict) return REFUSALS.unboundCall(name, version);
+      this.#ranAtMs.set(name, env.now());
+    }
+    return null;
+  }
+
+  get findings(): ShortageReport<ShortageCode>[] {
+    const { env, name: self } = this.node;
+    const names = [...this.#ranAtMs].filter(([, atMs]) => env.now() < atMs + REPORTED_MS).map(([name]) => name);
+    if (names.length === 0) return [];
+    return [{
+      code: "unbound_calls",
+      text: `node ${self} has run unbound calls of ${listOf(names)}, which a version has changed, and may misread them`,
+      next: "let each caller state the version for which it was written, as with the header Machine-Version",
+    }];
+  }
+}

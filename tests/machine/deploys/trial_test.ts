@@ -1,0 +1,299 @@
+import { collection, defineMachine, each, machine, type StandardSchema, walk } from "../../../src/machine/machine.ts";
+import { assert, assertEquals } from "../../assert.ts";
+import { MODES, NAMES } from "../machine_cluster.ts";
+import { assertSeen, observe } from "../operator_view.ts";
+import { ALL_WELL, DeployCluster } from "./deploy_cluster.ts";
+
+type Order = Record<string, unknown>;
+type Rules = Record<string, (value: unknown) => boolean>;
+
+const isText = (value: unknown) => typeof value === "string";
+const isNumber = (value: unknown) => typeof value === "number";
+const oneOf = (...values: unknown[]) => (value: unknown) => values.includes(value);
+const FIRST: Rules = { email: isText, state: oneOf("open") };
+const WITH_TAX: Rules = { ...FIRST, tax: isNumber };
+
+let validations = 0;
+
+function schemaOf(rules: Rules): StandardSchema<Order> {
+  const validate = (value: unknown) => {
+    validations++;
+    const field = Object.keys(rules).find((field) => !rules[field]!((value as Order)[field]));
+    return field === undefined ? { value } : { issues: [{ message: "wrong", path: [field] }] };
+  };
+  return { "~standard": { version: 1, validate } };
+}
+
+interface Release {
+  readonly rules?: Rules;
+  readonly name?: string;
+  readonly storedAs?: string;
+  readonly unique?: boolean;
+  readonly more?: object;
+  readonly versions?: Parameters<typeof machine>[0]["versions"];
+  readonly buildId?: string;
+}
+
+/** Each call answers with the label of the release that has run it. */
+function partsOf(label: string, { rules = FIRST, name = "orders", storedAs, unique = false, more }: Release) {
+  const orders = collection<number, Order>({ value: schemaOf(rules), ...(storedAs && { storedAs }) })
+    .index("byEmail", (order) => [String(order.email)], { unique });
+  // deno-lint-ignore no-explicit-any
+  type Data = any;
+  return {
+    name: "shop",
+    collections: { [name]: orders, ...more },
+    commands: {
+      put: (data: Data, [id, order]: [number, Order]) => (data[name].set(id, order), label),
+      remove: (data: Data, id: number) => (data[name].delete(id), label),
+      note: (data: Data) => data.notes.set("a", 1),
+    },
+    queries: { count: (data: Data) => [label, data[name].count()] },
+  };
+}
+
+function release(label: string, options: Release = {}) {
+  const { versions = {}, buildId } = options;
+  return machine({ ...partsOf(label, options), versions, buildId });
+}
+
+/** Its hosts remember which classes have served, as real ones remember builds. */
+class Shop extends DeployCluster {
+  #served = new Set<string>();
+  #classes: unknown[] = [];
+  isEmbedded = false;
+
+  static with(Machine: DeployCluster["Machine"], nodeClass = MODES["without a master"], orders = 6): Shop {
+    const cluster = new Shop(Machine, { nodeClass });
+    cluster.deploy(Machine);
+    for (let id = 0; id < orders; id++) cluster.put(id);
+    return cluster;
+  }
+
+  override deploy(Machine: DeployCluster["Machine"], names: Iterable<string> = NAMES): void {
+    // The followers learn the last decision, as they would before a real node has restarted.
+    this.run(2000);
+    this.Machine = Machine;
+    if (!this.#classes.includes(Machine)) this.#classes.push(Machine);
+    for (const name of names) {
+      const id = `${name} ${this.#classes.indexOf(Machine)}`;
+      const servedBuilds = { hasOwn: this.#served.has(id), addOwn: () => void this.#served.add(id) };
+      this.restart([name], { servedBuilds, isEmbedded: this.isEmbedded });
+    }
+  }
+
+  put(id: number, fields: Order = {}, first = "A"): unknown {
+    return this.do(JSON.stringify(["put", [id, { email: `${id}@x`, state: "open", ...fields }]]), first);
+  }
+
+  /** Fails if the deploy would stall at a node. */
+  async roll(Machine: DeployCluster["Machine"]): Promise<void> {
+    for (const name of NAMES) {
+      this.deploy(Machine, name);
+      const { ready, text } = await observe(this);
+      assertEquals(ready, "ABC", text);
+    }
+  }
+}
+
+const STOPPED = "BC ready, status fails: unfit_file";
+const addTax = (order: Order) => ({ ...order, tax: 0 });
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`a required field stops the deploy at its first node, which runs no call, ${mode}`, async () => {
+    const First = release("first");
+    const cluster = Shop.with(First, nodeClass as never);
+    cluster.deploy(release("hurried", { rules: WITH_TAX }), "A");
+    await assertSeen(cluster, STOPPED, "orders rejects 6 items (_machine/orders/#a0: tax is missing)");
+    assertEquals(cluster.logged("tax is missing").length, 1);
+    assertEquals([cluster.put(9), cluster.ask('["count"]')], ["first", ["first", 7]]);
+    cluster.deploy(First, "A");
+    await assertSeen(cluster, ALL_WELL);
+  });
+
+  Deno.test(`a renamed collection stops the deploy, and deploys and rolls back with storedAs, ${mode}`, async () => {
+    const First = release("first");
+    const cluster = Shop.with(First, nodeClass as never);
+    cluster.deploy(release("hurried", { name: "sales" }), "A");
+    await assertSeen(cluster, `${STOPPED},other_source`, "does not declare orders", 'collection({ storedAs: "orders" })');
+    assertEquals(cluster.ask('["count"]'), ["first", 6]);
+    await cluster.roll(release("right", { name: "sales", storedAs: "orders" }));
+    assertEquals([cluster.put(9), cluster.ask('["count"]')], ["right", ["right", 7]]);
+    await cluster.roll(First);
+    assertEquals(cluster.ask('["count"]'), ["first", 7]);
+  });
+}
+
+Deno.test("a new node runs no call while it checks the items, even before it has heard a peer", () => {
+  const cluster = Shop.with(release("first"));
+  cluster.Machine = release("hurried", { rules: WITH_TAX });
+  cluster.reboot(["A"]);
+  for (let id = 10; id < 20; id++) assert(["first", "unavailable"].includes(cluster.put(id, { tax: 1 }) as string));
+  assertEquals(cluster.put(20), "first");
+});
+
+Deno.test("a stopped node becomes ready without a restart once the items are corrected", async () => {
+  const cluster = Shop.with(release("first"), undefined, 2);
+  cluster.deploy(release("next", { rules: WITH_TAX }), "A");
+  cluster.put(0, { tax: 1 });
+  await assertSeen(cluster, STOPPED, "rejects an item");
+  cluster.do('["remove",1]');
+  await assertSeen(cluster, ALL_WELL);
+});
+
+Deno.test("a new node checks the items that were written while it was down", async () => {
+  const cluster = Shop.with(release("first"), undefined, 0);
+  cluster.put(0, { tax: 1 });
+  cluster.crash("A");
+  cluster.put(1, {}, "B");
+  cluster.deploy(release("hurried", { rules: WITH_TAX }), "A");
+  await assertSeen(cluster, STOPPED);
+});
+
+Deno.test("a unique index over duplicates stops the deploy until they are gone", async () => {
+  const cluster = Shop.with(release("first"));
+  cluster.put(7, { email: "1@x" });
+  const Unique = release("unique", { unique: true });
+  cluster.deploy(Unique, "A");
+  await assertSeen(cluster, STOPPED, "duplicates for one key (_machine/orders/#a1 and _machine/orders/#a7)");
+  cluster.put(7);
+  await assertSeen(cluster, ALL_WELL);
+  // An old node can still add one.
+  assertEquals(cluster.put(8, { email: "2@x" }, "B"), "first");
+  await assertSeen(cluster, `${ALL_WELL}other_schema`);
+  cluster.do('["remove",8]');
+  await cluster.roll(Unique);
+  assertEquals(cluster.put(8, { email: "2@x" }), "machine");
+});
+
+Deno.test("a new value of an enumeration makes no old node unready, and does not block the rollback", async () => {
+  const First = release("first");
+  const Next = release("next", { rules: { ...FIRST, state: oneOf("open", "paid") } });
+  const cluster = Shop.with(First);
+  cluster.deploy(Next, "A");
+  assertEquals(cluster.put(0, { state: "paid" }), "next");
+  await assertSeen(cluster, `${ALL_WELL}other_schema`);
+  await cluster.roll(Next);
+  await cluster.roll(First);
+  await assertSeen(cluster, "ABC ready, status fails: misfit_items", "state is invalid");
+  assertEquals((await observe(cluster)).healthy, "ABC");
+
+  await cluster.roll(release("hotfix"));
+  // The old misfit does not let a further mistake through.
+  cluster.deploy(release("hurried", { rules: WITH_TAX }), "A");
+  await assertSeen(cluster, `${STOPPED},misfit_items`);
+});
+
+Deno.test("a new collection deploys and rolls back, and its items are then reported", async () => {
+  const First = release("first");
+  const Next = release("next", { more: { notes: collection() } });
+  const cluster = Shop.with(First);
+  cluster.deploy(Next, "A");
+  cluster.do('["note"]');
+  await assertSeen(cluster, ALL_WELL);
+  await cluster.roll(Next);
+  await cluster.roll(release("reverted"));
+  await assertSeen(cluster, `${ALL_WELL}undeclared_collection`, "does not declare notes");
+  // These items are no reason to take a later collection for a rename.
+  await cluster.roll(release("later", { more: { tags: collection() } }));
+});
+
+Deno.test("nodes that all get a file that does not fit serve, and report it", async () => {
+  const cluster = Shop.with(release("first"));
+  cluster.Machine = release("hurried", { rules: WITH_TAX });
+  cluster.restart(NAMES);
+  await assertSeen(cluster, "ABC ready, status fails: misfit_items");
+  assertEquals(cluster.ask('["count"]'), ["hurried", 6]);
+});
+
+Deno.test("stopped nodes serve while no old node runs, and stop again when one is back", async () => {
+  const First = release("first");
+  const cluster = Shop.with(First);
+  cluster.deploy(release("hurried", { rules: WITH_TAX }), "AB");
+  cluster.crash("C");
+  cluster.run(20_000);
+  assertEquals(cluster.ask('["count"]'), ["hurried", 6]);
+  cluster.deploy(First, "C");
+  await assertSeen(cluster, "C ready, status fails: unfit_file");
+});
+
+Deno.test("the first node checks the result of a pending each, before the version takes effect", async () => {
+  const withStep = (label: string, convert: (order: Order) => Order) =>
+    release(label, { rules: WITH_TAX, versions: { 2: { data: each("orders", convert), calls: {} } } });
+  const cluster = Shop.with(release("first"));
+  cluster.deploy(withStep("wrong", (order) => ({ ...order, taxes: 0 })), "AB");
+  await assertSeen(cluster, "C ready, status fails: unfit_file", "tax is missing");
+  assertEquals(cluster.data.version, 1);
+  const Right = withStep("right", addTax);
+  cluster.deploy(Right, "AB");
+  await cluster.roll(Right);
+  await assertSeen(cluster, ALL_WELL);
+  assertEquals(cluster.stored("orders").map((order) => (order as Order).tax), Array(6).fill(0));
+});
+
+for (const options of [undefined, { uses: [] }]) {
+  Deno.test(`a walk ${options ? "with" : "without"} uses deploys with new schemas, which are checked after it`, async () => {
+    const data = walk<Order, number>("orders", ({ orders }, [id, order]) => {
+      if (id !== 5) orders!.set(id, addTax(order));
+    }, options);
+    const cluster = Shop.with(release("first"));
+    await cluster.roll(release("next", { rules: WITH_TAX, versions: { 2: { data, calls: {} } } }));
+    await assertSeen(cluster, "ABC ready, status fails: misfit_items", "an item (_machine/orders/#a5");
+  });
+}
+
+Deno.test("a check pauses after a hundred misfits, and goes on once they are gone", async () => {
+  const bulk = (label: string, rules: Rules) => {
+    const { commands, ...parts } = partsOf(label, { rules });
+    const range = (from: number, to: number) => Array.from({ length: to - from }, (_, step) => from + step);
+    return machine({
+      ...parts,
+      commands: {
+        fill: (data) => range(0, 400).forEach((id) => commands.put(data, [id, { email: "a", state: "open" }])),
+        clear: (data) => range(0, 399).forEach((id) => commands.remove(data, id)),
+      },
+    });
+  };
+  const cluster = Shop.with(bulk("first", FIRST), undefined, 0);
+  cluster.do('["fill"]');
+  cluster.run(1000);
+  validations = 0;
+  cluster.deploy(bulk("hurried", WITH_TAX), "A");
+  await assertSeen(cluster, STOPPED, "100 or more items");
+  assert(validations < 150, `${validations} items were checked`);
+  cluster.do('["clear"]');
+  await assertSeen(cluster, STOPPED, "an item (_machine/orders/#c399");
+});
+
+Deno.test("defineMachine deploys a renamed collection, and reports it from the first node on", async () => {
+  const define = (name: string) =>
+    defineMachine({ ...partsOf(name, { name }), collections: { [name]: collection() }, migrations: {} });
+  const cluster = Shop.with(define("orders"));
+  cluster.deploy(define("sales"), "A");
+  await assertSeen(cluster, `${ALL_WELL}undeclared_collection`, "does not declare orders");
+  await cluster.roll(define("sales"));
+  await assertSeen(cluster, `${ALL_WELL}undeclared_collection`);
+});
+
+Deno.test("an embedded node without a buildId stops the deploy of a version, and only that", async () => {
+  const versions = { 2: { data: each("orders", addTax), calls: {} } };
+  const cluster = Shop.with(release("first"));
+  cluster.isEmbedded = true;
+  await cluster.roll(release("fix"));
+  cluster.deploy(release("next", { versions }), "AB");
+  await assertSeen(cluster, "C ready, status fails: migration_mistake,missing_build_id", "buildId");
+  assertEquals([cluster.data.version, cluster.put(9)], [1, "fix"]);
+  cluster.deploy(release("next", { versions, buildId: "1" }));
+  await cluster.roll(release("later", { versions }));
+  assertEquals(cluster.data.version, 2);
+});
+
+Deno.test("with defineMachine, a missing buildId is a notice", async () => {
+  const cluster = Shop.with(release("first"));
+  cluster.isEmbedded = true;
+  const Next = defineMachine({ ...partsOf("next", {}), version: 2, migrations: { 2: each("orders", addTax) } });
+  cluster.deploy(Next, "A");
+  await assertSeen(cluster, `${ALL_WELL}newer_file,missing_build_id`);
+  cluster.deploy(Next, "BC");
+  await assertSeen(cluster, ALL_WELL);
+});
