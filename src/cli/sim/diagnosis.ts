@@ -12,9 +12,13 @@ export interface Failure {
   readonly cause?: unknown;
   /** Set if real clients would meet the bug too, even though the commands were guessed. */
   readonly failsForAnyArgument?: true;
+  /** The saved state right after the deploy, if the failure has followed one. */
+  readonly migrated?: string | undefined;
 }
 
 export type Diagnosis = Omit<Failure, "commands">;
+
+export const CHECK_FAILED = "The state machine's check() failed";
 
 /** `globals` are the clocks and random sources that the command has called. */
 export function divergenceAdvice(globals: readonly string[], isKeyed: boolean, isClass: boolean): string {

@@ -8,10 +8,13 @@ import type { View } from "../../sim/storms/machine_view.ts";
 import { WORKERS } from "./action_steps.ts";
 import type { AlteredResults } from "./altered_results.ts";
 import { sampleInDeploy } from "./bound_samples.ts";
+import { DeployCheck } from "./deploy_check.ts";
 import type { Diagnosis, Failure } from "./diagnosis.ts";
 import type { FailedWrites } from "./failed_writes.ts";
 import { definitionOf } from "./machine_definition.ts";
-import { MIN_ROUND, PAUSES, ReplicaPair, UPGRADE, UPGRADE_RULE } from "./replica_pair.ts";
+import { oldDataAdvice } from "./old_data.ts";
+import { LONGEST_PAUSE, PAUSES } from "./pauses.ts";
+import { MIN_ROUND, ReplicaPair, UPGRADE, UPGRADE_RULE } from "./replica_pair.ts";
 import { upgraded } from "./replica.ts";
 import { newTally, type Tally } from "./tallies.ts";
 import { resetTimeLimit } from "./time_limit.ts";
@@ -32,6 +35,8 @@ export interface DryRunResult {
   /** Whether the failing commands were guessed, so that real clients might never send them. */
   readonly isGuessed: boolean;
   readonly tallies: ReadonlyMap<string, Tally>;
+  /** The state after each round, as JSON, if the run has passed. */
+  readonly states?: readonly string[];
 }
 
 /** Tests a state machine with commands from its definition or, without one, with numbers and edge-case strings. */
@@ -40,6 +45,8 @@ export function dryRun(
   createDeployed?: () => StateMachine,
   altered?: AlteredResults,
   writes?: FailedWrites,
+  deployCheck: DeployCheck | undefined = createDeployed && new DeployCheck(createMachine, createDeployed),
+  rounds: readonly number[] = ROUNDS,
 ): DryRunResult {
   resetTimeLimit();
   const definition = definitionOf(createMachine());
@@ -50,23 +57,35 @@ export function dryRun(
     const why = `upgrade(old) ${UPGRADE_RULE}`;
     return { mistake: { commands: [UPGRADE], what: replica.runner.upgradeFailure, why }, isGuessed: false, tallies };
   }
-  const createPair = (): ReplicaPair => new ReplicaPair(createMachine, createDeployed, altered, writes);
+  const createPair = (check?: DeployCheck) => new ReplicaPair(createMachine, createDeployed, altered, writes, check);
   const deployed = createDeployed && definitionOf(createDeployed());
-  const hasOldCallers = deployed && definition?.hasCalls && deployed.version < definition.version;
+  const hasOldCallers = deployed &&
+    (definition?.isStrict || (definition?.hasCalls && deployed.version < definition.version));
   const oldCall = hasOldCallers ? sampleInDeploy(createDeployed(), createMachine()) : null;
   const hasActions = actionSamples({ createMachine }).length > 0;
   const interludes = [...PAUSES.keys(), ...hasActions ? WORKERS : []];
-  for (const [round, length] of ROUNDS.entries()) {
-    const pair = createPair();
+  const states: string[] = [];
+  const failureOf = (commands: readonly string[], found: Diagnosis, length: number): Failure => {
+    // A check that can only warn would make shrinking slow for nothing.
+    const failure = shrink(() => createPair(definition?.isStrict ? deployCheck : undefined), commands, found);
+    if (failure.migrated === undefined) return failure;
+    // The deploy is to blame only if the new file alone passes rounds that are as long.
+    const alone = dryRun(createMachine, undefined, undefined, undefined, undefined, rounds.filter((n) => n <= length));
+    return alone.states ? { ...failure, why: oldDataAdvice(failure, alone.states, definition!, deployed!) } : failure;
+  };
+  for (const [round, length] of rounds.entries()) {
+    const pair = createPair(deployCheck);
     const commands: string[] = [];
     /** The old file cannot read migrated data, so its callers go on with the last state that they saw. */
     let oldView: View | undefined;
     while ((pair.count < length && !pair.isLarge) || (deployed && pair.isOld)) {
-      const isGuessed = definition === null ? round === ROUNDS.length - 1 : !definition.hasSample;
-      if (replica.runner.isKeyed() && random.chance(0.3)) {
-        commands.push(random.pick(interludes));
+      const isGuessed = definition === null ? round === rounds.length - 1 : !definition.hasSample;
+      // In every other round, the old timers meet the old items before new commands have replaced them.
+      const waits = definition?.isStrict && commands.at(-1) === UPGRADE && round % 2 === 1;
+      if (waits || (replica.runner.isKeyed() && random.chance(0.3))) {
+        commands.push(waits ? LONGEST_PAUSE : random.pick(interludes));
         const mistake = pair.run(commands.at(-1)!, tallies);
-        if (mistake !== null) return { mistake: shrink(createPair, commands, mistake), isGuessed, tallies };
+        if (mistake !== null) return { mistake: failureOf(commands, mistake, length), isGuessed, tallies };
       }
       // The first round upgrades the initial state.
       const upgrades = pair.isOld && (round === 0 || (deployed ? pair.hasDataFor(length) : random.chance(0.1)));
@@ -78,12 +97,13 @@ export function dryRun(
       commands.push(command);
       const mistake = pair.run(command, tallies);
       if (mistake === null) continue;
-      const shrunk = shrink(createPair, commands, mistake);
+      const shrunk = failureOf(commands, mistake, length);
       return { mistake: shrunk, isGuessed: isGuessed && !shrunk.failsForAnyArgument, tallies };
     }
     pair.tryQueries(commands);
+    states.push(pair.state);
   }
-  return { mistake: null, isGuessed: false, tallies };
+  return { mistake: null, isGuessed: false, tallies, states };
 }
 
 /** Shrinks a failing sequence by removing ever smaller chunks of commands (delta debugging). */

@@ -1,6 +1,8 @@
 // `set` calls the index functions, so an item on which one fails is never stored, and its command seems to be at fault.
+import { storedNameOf } from "../../machine/keyed/declaration.ts";
 import { encodeKey } from "../../machine/keyed/key_encoding.ts";
 import { toJson } from "../../machine/keyed/plain_json.ts";
+import { standaloneOf } from "../../machine/keyed/standalone.ts";
 import type { Key } from "../../machine/machine.ts";
 import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import { programOf } from "../../node/machine/replicated/program.ts";
@@ -18,9 +20,10 @@ export class FailedWrites {
   /** Tries the index functions on the item of that call. */
   diagnose(machine: StateMachine, limitMs: number): IndexMistake | null {
     const { collection, key, value } = this.unfinished!;
+    const storedName = storedNameOf(standaloneOf(machine).catalog.collections, collection);
     const rows: Row[] = [];
     // The key or the value itself may be invalid.
-    ignoreErrors(() => rows.push([`${MACHINE_PREFIX}${collection}/${encodeKey(key)}`, toJson(value), 0]));
+    ignoreErrors(() => rows.push([`${MACHINE_PREFIX}${storedName}/${encodeKey(key)}`, toJson(value), 0]));
     return programOf(machine)!.indexes!.values().map((index) => checkOf(index, limitMs)(rows)).find(Boolean) ?? null;
   }
 }

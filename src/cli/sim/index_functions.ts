@@ -10,10 +10,11 @@ import { bulkLimitMs, endsInTime } from "./time_limit.ts";
 const PURITY_RULE =
   "Each node computes its own indexes, so their functions must depend only on the item and its key: " +
   "let a command store any time, random number or variable in the item";
-const TOTALITY_RULE = "An index function must give a valid key for every item, or return undefined to leave it out";
+const TOTALITY_RULE =
+  "An index function must give a valid key for every item, or undefined if scans are not to find it";
 export const OLD_ITEM_RULE =
   "An index function must accept the items of the deployed file: if their shape has changed, " +
-  "raise the version and add a migration, or else return undefined to leave an item out";
+  "add a migration in a new version, because scans would miss an item for which the function returns undefined";
 
 export type IndexMistake = Readonly<{ what: string; why: string; cause?: unknown }>;
 

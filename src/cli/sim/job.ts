@@ -76,8 +76,8 @@ export async function loadSubject({ bug, nodeFile, fromFile, master, nodes, faul
   };
   return {
     ...(definition !== null && { sample: definition.sample, check, endsInTime }),
-    ...(fromFile !== undefined &&
-      { earlierBuilds: [await loadDeployed(fromFile, machine)], sample: sampleInDeploy(machine!, machine!) }),
+    ...(fromFile !== undefined && { earlierBuilds: [await loadDeployed(fromFile, machine)] }),
+    ...((fromFile !== undefined || definition?.isStrict) && { sample: sampleInDeploy(machine!, machine!) }),
     // No claim of an action would lapse in a short storm.
     ...(master && actionSamples(composition).length === 0 && { stormMs: MASTER_STORM_MS }),
     ...bug === null ? composition : findBug(bug)?.subject,

@@ -1,6 +1,7 @@
 // Extracts the command generator and invariant from a state machine built with `defineMachine`.
 import type { Edition } from "../../machine/definition.ts";
 import { synchronous } from "../../machine/handlers.ts";
+import { programOf } from "../../node/machine/replicated/program.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 
 /** The parts of a definition that the simulator uses. */
@@ -9,6 +10,10 @@ export interface TestedDefinition {
   readonly queries: object;
   readonly version: number;
   readonly hasCalls: boolean;
+  /** Whether it comes from `machine()`. */
+  readonly isStrict: boolean;
+  /** The names under which the collections are stored. */
+  readonly storedNames: readonly string[];
   /** Whether the definition has a `sample` function. Without one, command arguments are guessed. */
   readonly hasSample: boolean;
   /** Generates a random command, as JSON. */
@@ -41,6 +46,9 @@ export function definitionOf(machine: StateMachine): TestedDefinition | null {
     queries,
     version: newest,
     hasCalls: definition.calls !== undefined,
+    isStrict: programOf(machine)?.isStrict ?? false,
+    // The library of 0.8 has no `storedAs`, and does not list the names.
+    storedNames: programOf(machine)?.collections ?? Object.keys(Object(definition).collections ?? {}),
     hasSample: definition.sample !== undefined,
     sample: (random, state, version = newest) => {
       // Do not guess commands for an older version, because the upgrade need not accept the resulting state. Send "0"

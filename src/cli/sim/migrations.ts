@@ -14,7 +14,9 @@ import { awaitPromisesOf } from "./time_limit.ts";
 /** Loads the build that `machine` is to replace. */
 export async function loadDeployed(path: string, machine: StateMachine | undefined): Promise<Build> {
   if (programOf(machine ?? null)?.build === undefined) {
-    throw new UsageError("--from needs a state machine with migrations: name its file with --node");
+    throw new UsageError(
+      "--from needs a state machine with migrations, or one from machine(): name its file with --node",
+    );
   }
   const { name }: KeyedFunctions = Object(machine).definition;
   const { createMachine: createOriginal } = await loadComposition(path, false);

@@ -1,13 +1,19 @@
 // Tells the refusals that are bugs from the deliberate ones.
 import { RETURNED_PROMISE } from "../../machine/handlers.ts";
+import { describeThrown } from "../../node/state/machine_errors.ts";
 import { markOf } from "../../node/state/refusals.ts";
+import type { Diagnosis } from "./diagnosis.ts";
 import type { Replica } from "./replica.ts";
 import { Call } from "../../node/state/calls.ts";
 
 const ASYNC_RULE = "Remove async and await: do the waiting in the client, and pass the result as the argument";
-const TIMER_RULE = "A timer has no client to refuse, so it stays for an operator: return instead, or cancel the timer";
+const TIMER_RULE = "A timer that fails leaves its work undone, and stays for an operator: fix what makes it fail. " +
+  "If another command has made the timer obsolete, that command should cancel it";
 const OLD_TIMER_RULE = "The timer would wait for another file: convert it in calls, or with eachTimer";
-const OLD_CALL_RULE = "The new file must run the calls of the deployed one, or refuse them with an Error";
+const OLD_CALL_RULE = "The new file must run the calls of the deployed one, which old processes send during a deploy";
+const BUG_RULE =
+  "The caller would get a failure of kind bug: fix the command, or the one that has stored what it reads";
+const BUILT_IN_RULE = "Look for a missing item or field. To refuse a command whose argument is wrong, throw an Error";
 
 /** A timer that fails is set aside, and one that waits changes nothing. */
 export function timerRule(hasChangedState: boolean): string {
@@ -20,16 +26,18 @@ export function accidentalRefusal(
   replica: Replica,
   { response, mistakes: [fault] }: Readonly<{ response: string; mistakes: readonly string[] }>,
   hasSample: boolean,
-): Readonly<{ what: string; why: string; failsForAnyArgument?: true }> | null {
+): Diagnosis | null {
   if (Object(replica.runner.thrown).code === RETURNED_PROMISE && replica.runner.isKeyed()) {
     return { what: response, why: ASYNC_RULE, failsForAnyArgument: true };
   }
-  if (
-    new Call("command", command).binding !== null &&
-    (fault !== undefined || markOf(replica.runner.thrown).code === "machine_failed")
-  ) {
+  if (new Call("command", command).binding !== null && (fault !== undefined || libraryRefusal(replica) !== null)) {
     return { what: fault ?? response, why: OLD_CALL_RULE };
   }
-  if (fault === undefined || !hasSample) return null;
-  return { what: fault, why: "To refuse a command, throw an Error with a message for the client" };
+  return fault !== undefined && hasSample ? { what: fault, why: BUILT_IN_RULE } : null;
+}
+
+/** Returns the bug for which the library has refused the last command, such as an item that does not fit its schema. */
+export function libraryRefusal({ runner: { thrown } }: Replica): Diagnosis | null {
+  if (markOf(thrown).code !== "machine_failed") return null;
+  return { what: describeThrown(thrown), why: BUG_RULE, cause: thrown };
 }

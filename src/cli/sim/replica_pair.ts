@@ -2,7 +2,6 @@ import { formatCommand } from "../../node/state/entry_text.ts";
 import { DUE } from "../../machine/timers/due.ts";
 import type { Versions } from "../../machine/versions.ts";
 import { runMaintenance } from "../../machine/migrations/migrate.ts";
-import { ignoreErrors } from "../../system/platform/errors.ts";
 import { describeItems, type MachineView, machineView, type View } from "../../sim/storms/machine_view.ts";
 import { type Outcome, runWorker, WORKERS } from "./action_steps.ts";
 import type { Update } from "../../node/state/entry.ts";
@@ -14,13 +13,16 @@ import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { nameOf } from "../../node/machine/calls/call_names.ts";
 import type { AlteredResults } from "./altered_results.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
-import { type Diagnosis, divergenceAdvice } from "./diagnosis.ts";
+import type { DeployCheck } from "./deploy_check.ts";
+import { CHECK_FAILED, type Diagnosis, divergenceAdvice } from "./diagnosis.ts";
 import { FailedWrites } from "./failed_writes.ts";
 import { indexFunctionCheck, OLD_ITEM_RULE } from "./index_functions.ts";
-import { accidentalRefusal, timerRule } from "./refusals.ts";
+import { PAUSES } from "./pauses.ts";
+import { accidentalRefusal, libraryRefusal, timerRule } from "./refusals.ts";
 import { NO_RESTORE, Replica, upgraded } from "./replica.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
 import { bulkLimitMs, endsInTime } from "./time_limit.ts";
+import { writingQuery } from "./writing_queries.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { Call } from "../../node/state/calls.ts";
 
@@ -35,11 +37,6 @@ const MAX_KEYED_BYTES = 50_000;
 export const UPGRADE = "upgrade";
 const DEPLOY_RULE = "The new file must take over all data that the deployed one can write";
 export const UPGRADE_RULE = "must accept every state of the previous version, including its initial state";
-/** Steps that advance a keyed machine's clock, in ms. They are round, so that some commands hit a deadline exactly. */
-export const PAUSES: ReadonlyMap<string, number> = new Map<string, number>(
-  Object.entries({ ms: 1, s: 1_000, min: 60_000, h: 3_600_000, d: 86_400_000 })
-    .flatMap(([unit, ms]) => [1, 5, 50].map((count) => [`(${count} ${unit} later)`, count * ms] as const)),
-);
 
 type Step = Pick<Update, "value" | "timer">;
 
@@ -53,6 +50,7 @@ export class ReplicaPair {
   #first: Replica;
   #second: Replica;
   #count = 0;
+  #migrated: string | undefined;
   #lastOutcome: Outcome = { response: "", refusal: null };
   #now = 1_700_000_000_000;
   /** The global clocks and random sources that the last command called, each with the stack of its first call. */
@@ -64,6 +62,7 @@ export class ReplicaPair {
     createDeployed: () => StateMachine = createMachine,
     private readonly altered?: AlteredResults,
     private readonly writes: FailedWrites = new FailedWrites(),
+    private readonly deployCheck?: DeployCheck,
   ) {
     this.#definition = definitionOf(createMachine());
     this.#checkIndexes = indexFunctionCheck(createMachine());
@@ -75,6 +74,10 @@ export class ReplicaPair {
 
   get view(): View {
     return this.#view(this.#second.save(NO_RESTORE), this.#second.runner.version)!;
+  }
+
+  get state(): string {
+    return JSON.stringify(this.#second.save(NO_RESTORE));
   }
 
   get isOld(): boolean {
@@ -93,6 +96,11 @@ export class ReplicaPair {
 
   /** Applies a command to both replicas, or a pause with the timers that are then due. Returns the failure, if any. */
   run(command: string, tallies = new Map<string, Tally>()): Diagnosis | null {
+    const found = this.#run(command, tallies);
+    return found && this.#migrated !== undefined ? { ...found, migrated: this.#migrated } : found;
+  }
+
+  #run(command: string, tallies: Map<string, Tally>): Diagnosis | null {
     if (command === UPGRADE && this.#create !== this.createMachine) return this.#deploy();
     if (WORKERS.includes(command)) return this.#work(command, tallies);
     if (!PAUSES.has(command)) return this.#step({ value: command }, tallies);
@@ -123,7 +131,7 @@ export class ReplicaPair {
   tryQueries(commands: readonly string[]): void {
     const names = Object.keys(this.#definition?.queries ?? {});
     if (this.isOld || names.length === 0) return;
-    const copy = this.#restarted(JSON.stringify(this.#second.save(NO_RESTORE)), this.#second.runner.version);
+    const copy = this.#restarted(this.state, this.#second.runner.version);
     this.altered?.tryQueries(copy, names, commands, { instanceNumber: this.#count + 1, position: 0, now: this.#now });
   }
 
@@ -145,12 +153,16 @@ export class ReplicaPair {
       return { what: (error as Error).message, why: DEPLOY_RULE, ...ofIndex, failsForAnyArgument: true };
     }
     const state = JSON.stringify(machine.save());
+    const breakage = this.#checkIndexes(state, OLD_ITEM_RULE) ??
+      this.deployCheck?.run(this.state, state, machine[PLACE]);
+    if (breakage) return breakage;
+    this.#migrated = state;
     this.#count = machine[PLACE].instanceNumber;
     this.#create = this.createMachine;
     this.#view = machineView({ createMachine: this.createMachine });
     this.#first = this.#restarted(state, 1);
     this.#second = this.#restarted(state, 1);
-    return this.#checkIndexes(state, OLD_ITEM_RULE) ?? this.#checkState(state);
+    return this.#checkState(state);
   }
 
   #restarted(state: string, version: number): Replica {
@@ -162,7 +174,7 @@ export class ReplicaPair {
   #step(call: Step, tallies: Map<string, Tally>): Diagnosis | null {
     this.#nondeterministicCalls.clear();
     const command = call.value!;
-    const before = JSON.stringify(this.#second.save(NO_RESTORE));
+    const before = this.state;
     const { version } = this.#first.runner;
     const restarted = this.#second = this.#restarted(before, version);
     const wasOld = this.isOld;
@@ -217,10 +229,14 @@ export class ReplicaPair {
     }
     // The command may have caught the error of `set`, and thrown another.
     const ofSet = String(ofWrite?.cause) === String(restarted.runner.thrown) ? ofWrite : null;
-    const hasSample = this.#definition?.hasSample ?? false;
+    const { hasSample = false, isStrict = false } = this.#definition ?? {};
     const accident = accidentalRefusal(command, restarted, other, hasSample);
     if (accident !== null) return { ...accident, ...ofSet };
-    if (ofSet !== null && hasSample) this.writes.refusals.getOrInsert(nameOf(new Call("command", command)), ofSet);
+    const bug = hasSample ? libraryRefusal(restarted) : null;
+    // With `defineMachine`, such a run has passed in 0.8, so it only gets a warning.
+    if (bug !== null && isStrict) return ofSet ?? bug;
+    const refusal = hasSample ? ofSet ?? bug : null;
+    if (refusal !== null) this.writes.refusals.getOrInsert(nameOf(new Call("command", command)), refusal);
     return this.#checkState(other.state);
   }
 
@@ -253,18 +269,8 @@ export class ReplicaPair {
 
   /** Checks that queries leave the state unchanged and that the user's invariant holds. */
   #checkState(state: string): Diagnosis | null {
-    const place = this.#count + 1;
-    // Skip a keyed machine's queries, which get read-only collections and so cannot change the state.
-    for (const key of this.#first.runner.isKeyed() ? [] : ["", ...Object.keys(this.#definition?.queries ?? {})]) {
-      // Ignore errors, because the query may need an argument.
-      ignoreErrors(() => this.#first.read(key, { instanceNumber: place, position: 0, now: 0 }));
-      if (JSON.stringify(this.#first.save(NO_RESTORE)) === state) continue;
-      const what = key === "" ? "read" : `the query ${key}`;
-      return {
-        what: `then ${what} changes the state`,
-        why: "Only commands may change the state: copy an array before you sort or splice it",
-      };
-    }
+    const ofQuery = writingQuery(this.#first, Object.keys(this.#definition?.queries ?? {}), state, this.#count + 1);
+    if (ofQuery !== null) return ofQuery;
     try {
       this.#definition?.check(...this.view);
       return null;
@@ -272,7 +278,7 @@ export class ReplicaPair {
       const message = error instanceof Error ? error.message : String(error);
       return {
         what: `leaves ${this.#describe(state)}`,
-        why: `The state machine's check() failed: ${message}`,
+        why: `${CHECK_FAILED}: ${message}`,
         cause: error,
       };
     }
@@ -283,10 +289,7 @@ export class ReplicaPair {
   }
 
   get #divergenceAdvice(): string {
-    return divergenceAdvice(
-      [...this.#nondeterministicCalls.keys()],
-      this.#first.runner.isKeyed(),
-      this.#definition === null,
-    );
+    const globals = [...this.#nondeterministicCalls.keys()];
+    return divergenceAdvice(globals, this.#first.runner.isKeyed(), this.#definition === null);
   }
 }

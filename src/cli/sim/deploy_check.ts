@@ -1,0 +1,119 @@
+// Compares the two files of a deploy on the same data, to find what breaks although no command and no `check` fails.
+import { Random } from "../../machine/random.ts";
+import { type IndexFunction, programOf } from "../../node/machine/replicated/program.ts";
+import { excerpt } from "../../node/protocol/describe_messages.ts";
+import { Call } from "../../node/state/calls.ts";
+import { fromJson } from "../../node/state/json.ts";
+import { describeThrown } from "../../node/state/machine_errors.ts";
+import { kindOfCode } from "../../node/state/refusals.ts";
+import type { CommandPlace, StateMachine } from "../../node/state/state_machine.ts";
+import type { Row } from "../../node/state/store/steps.ts";
+import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
+import { describeItems, machineView } from "../../sim/storms/machine_view.ts";
+import { sampleInDeploy } from "./bound_samples.ts";
+import type { Diagnosis } from "./diagnosis.ts";
+import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
+import { lostCollections, versionExample } from "./old_data.ts";
+import { NO_RESTORE, Replica } from "./replica.ts";
+import { bulkLimitMs, endsInTime } from "./time_limit.ts";
+
+/** How many commands of the deployed file are tried on each state. */
+const OLD_CALLS = 50;
+const SCHEMA_RULE = "A node would stop the deploy. Make a new field optional, or add a version that converts the items";
+const DUPLICATE_RULE = "A node would stop the deploy if the deployed file has written duplicates. " +
+  "First deploy commands that refuse them, or add a version that resolves them";
+const BUG_RULE = "The new file must accept the old form of this call, and of the items that it reads";
+
+/** A diagnosis, with a key that its repetitions share. */
+type Breakage = readonly [key: string, diagnosis: Diagnosis];
+
+export class DeployCheck {
+  /** What `defineMachine` only gets warnings for, because such deploys have passed in 0.8. */
+  readonly warnings = new Map<string, Diagnosis>();
+  readonly #newest: TestedDefinition;
+  readonly #deployed: TestedDefinition;
+
+  constructor(private readonly createMachine: () => StateMachine, private readonly createDeployed: () => StateMachine) {
+    this.#newest = definitionOf(createMachine())!;
+    this.#deployed = definitionOf(createDeployed())!;
+  }
+
+  /** Takes the saved state before and after the migrations, as JSON. Returns what fails the run, if anything does. */
+  run(before: string, after: string, place: CommandPlace): Diagnosis | null {
+    for (const [key, diagnosis] of this.#breakages(before, after, place)) {
+      if (this.#newest.isStrict) return diagnosis;
+      this.warnings.getOrInsert(key, diagnosis);
+    }
+    return null;
+  }
+
+  /** The data comes first, because a mistake in it may also be why a call is rejected. */
+  *#breakages(before: string, after: string, place: CommandPlace): Generator<Breakage> {
+    for (const lost of lostCollections(after, this.#newest)) yield [lost.what, lost];
+    const { checks = [], indexes = [] } = programOf(this.createMachine())!;
+    for (const rule of [...checks, ...indexes.filter(({ splitUnique }) => splitUnique)]) {
+      const misfit = this.#firstMisfit(rule, fromJson(after));
+      if (misfit !== null) yield [rule.name, misfit];
+    }
+    yield* this.#rejectedCalls(before, after, place);
+  }
+
+  /** Takes a collection's schemas, or a unique index whose function is known to accept these items. */
+  #firstMisfit({ name, prefix, open, splitUnique }: IndexFunction, rows: readonly Row[]): Diagnosis | null {
+    const collection = name.split(".")[0]!;
+    const advice = (step: string) =>
+      versionExample(this.#newest, this.#deployed, "data", `${step}("${collection}", convert)`);
+    const entryOf = open({ peek: () => null });
+    const owners = new Map<string, string>();
+    for (const row of rows.filter(([key]) => key.startsWith(prefix))) {
+      const [key, text] = row;
+      try {
+        const entry = entryOf(key, text);
+        const owner = entry === null ? key : owners.getOrInsert(splitUnique!(entry)[0], key);
+        if (owner === key) continue;
+        const what = `the unique index ${name} has the same key for ${owner} and ${key}`;
+        return { what, why: `${DUPLICATE_RULE}: ${advice("walk")}` };
+      } catch (error) {
+        const what = `an old item does not fit the schema of ${collection}, because ${describeThrown(error)}`;
+        return { what: `${what}: ${describeItems([row])}`, why: `${SCHEMA_RULE}: ${advice("each")}` };
+      }
+    }
+    return null;
+  }
+
+  /** Runs each call on copies of both states. A call that the deployed file refuses too has never worked. */
+  *#rejectedCalls(before: string, after: string, place: CommandPlace): Generator<Breakage> {
+    const { createMachine, createDeployed } = this;
+    const sample = sampleInDeploy(createDeployed(), createMachine());
+    const view = machineView({ createMachine: createDeployed })(fromJson(before));
+    const tryNew = trial(createMachine, after, place);
+    const tryOld = trial(createDeployed, before, place);
+    // The seed depends on the state, so that the rounds try different calls, and a replay tries the same ones.
+    const random = new Random(before.length, 157);
+    for (let count = 0; view !== null && count < OLD_CALLS; count++) {
+      const call = new Call("command", sample(() => random.unit(), ...view));
+      const { code, error } = tryNew(call.text);
+      const kind = kindOfCode(code);
+      if ((kind !== "argument" && kind !== "bug") || !tryOld(call.unbound).applied) continue;
+      const what = `the new file rejects a call of ${call.name} that the deployed one accepts: ` +
+        `${describeThrown(error)}, for ${excerpt(call.unbound, 100)}`;
+      const change = code === "unknown_name" ? "{ as: NEW_NAME }" : "{ argument: convert }";
+      const example = versionExample(this.#newest, this.#deployed, "calls", `{ ${call.name}: ${change} }`);
+      const why = `Old processes send such calls during the deploy. If the call has changed, convert it: ${example}`;
+      yield [call.name, kind === "bug" ? { what, why: BUG_RULE, cause: error, migrated: after } : { what, why }];
+    }
+  }
+}
+
+/** Returns a function that runs a command on a copy of the state. */
+function trial(create: () => StateMachine, state: string, place: CommandPlace) {
+  const replica = new Replica(create());
+  const limitMs = bulkLimitMs(replica.runner.machine);
+  return (value: string) => {
+    replica.restore(fromJson(state));
+    let outcome: ReturnType<Replica["apply"]> = { applied: false };
+    const apply = () => outcome = replica.apply({ value }, place, NO_RESTORE);
+    withStubbedGlobals(0, () => {}, () => endsInTime(limitMs, apply));
+    return { ...outcome, error: replica.runner.thrown };
+  };
+}

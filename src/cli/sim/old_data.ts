@@ -1,0 +1,84 @@
+// Explains a failure that occurs only after a deploy. Its symptom is often far from its cause: a timer fails on an item
+// that the deployed file wrote a month ago.
+import { fromJson } from "../../node/state/json.ts";
+import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
+import type { Row } from "../../node/state/store/steps.ts";
+import { CHECK_FAILED, type Diagnosis } from "./diagnosis.ts";
+import type { TestedDefinition } from "./machine_definition.ts";
+
+/** Timers and bookkeeping have names that begin with a dot. */
+const ITEM_KEY = new RegExp(`^${MACHINE_PREFIX}([a-zA-Z][\\w-]*)/`);
+const PASSES_ALONE = "Similar runs pass without --from";
+const OTHER_CAUSE = "Look for an item, timer or call whose shape or meaning has changed, and convert it in a version";
+
+/** Returns the values in saved states, by the stored name of their collection. */
+function itemsByCollection(...states: readonly string[]): Map<string, unknown[]> {
+  const items = new Map<string, unknown[]>();
+  for (const [key, text] of states.flatMap((state) => fromJson<Row[]>(state))) {
+    const name = ITEM_KEY.exec(key)?.[1];
+    if (name !== undefined) items.getOrInsert(name, []).push(fromJson(text));
+  }
+  return items;
+}
+
+/** Shows a part of the version that this deploy adds or needs, in the form that the new file uses. */
+export function versionExample(
+  newest: TestedDefinition,
+  deployed: TestedDefinition,
+  part: "data" | "calls",
+  text: string,
+): string {
+  const version = Math.max(newest.version, deployed.version + 1);
+  if (newest.isStrict) return `versions: { ${version}: { ${part}: ${text}${part === "data" ? ", calls: {}" : ""} } }`;
+  return `version: ${version}, ${part === "data" ? "migrations" : "calls"}: { ${version}: ${text} }`;
+}
+
+/** Returns the collections that have items in a saved state, and that the new file cannot reach. */
+export function lostCollections(state: string, { storedNames }: TestedDefinition): Diagnosis[] {
+  return [...itemsByCollection(state).keys()].filter((name) => !storedNames.includes(name)).map((name) => ({
+    what: `the collection ${name} has items, but the new file does not declare it`,
+    why: `If ${name} was renamed, declare the new name with collection({ storedAs: "${name}" }). ` +
+      "To remove it, first deploy a version whose walk deletes its items",
+  }));
+}
+
+/** `ownStates` are states that the new file has built without a failure, and without the deployed file. */
+export function oldDataAdvice(
+  { why, migrated }: Diagnosis,
+  ownStates: readonly string[],
+  newest: TestedDefinition,
+  deployed: TestedDefinition,
+): string {
+  const ownItems = itemsByCollection(...ownStates);
+  const changes = [...itemsByCollection(migrated!)].map(([name, items]) => {
+    const example = versionExample(newest, deployed, "data", `each("${name}", convert)`);
+    return changedFields(name, items, ownItems.get(name) ?? [], example);
+  });
+  const cause = lostCollections(migrated!, newest)[0]?.why ?? changes.find(Boolean);
+  if (!cause) return `${why}. ${PASSES_ALONE}. ${OTHER_CAUSE}`;
+  // The message of `check` is the only symptom of its failure. Other advice is about the symptom, and would mislead.
+  return [...why.startsWith(CHECK_FAILED) ? [why] : [], PASSES_ALONE, cause].join(". ");
+}
+
+function changedFields(name: string, old: readonly unknown[], own: readonly unknown[], example: string): string | null {
+  const missing = [...commonFields(own).difference(commonFields(old))].join(", ");
+  if (missing === "") return null;
+  const unused = [...commonFields(old).difference(new Set(own.flatMap(fieldsOf)))].join(", ");
+  const lack = `Old items of ${name} lack ${missing}, which the new file always writes`;
+  // A default for a renamed field would hide the old values.
+  return unused === ""
+    ? `${lack}. Make it optional, with a default where it is read, or add a version that fills it in: ${example}`
+    : `${lack}, and have ${unused} instead. Keep the old name, or add a version that converts them: ${example}`;
+}
+
+/** Returns the fields that all these values have. */
+function commonFields(values: readonly unknown[]): Set<string> {
+  const fields = values.map((value) => new Set(fieldsOf(value)));
+  return fields.reduce((common, next) => common.intersection(next), fields[0] ?? new Set());
+}
+
+/** Includes the nested fields, as paths such as `address.city`. */
+function fieldsOf(value: unknown): string[] {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return [];
+  return Object.entries(value).flatMap(([name, part]) => [name, ...fieldsOf(part).map((path) => `${name}.${path}`)]);
+}

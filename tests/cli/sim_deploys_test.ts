@@ -1,0 +1,176 @@
+// `paxos sim --from` with deploys that break production, and `paxos sim` with a machine from `machine()`.
+import { fromFileUrl } from "@std/path";
+import type { Terminal } from "../../src/cli/shared/terminal.ts";
+import { sampleInDeploy } from "../../src/cli/sim/bound_samples.ts";
+import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
+import {
+  collection,
+  type CommandContext,
+  defineMachine,
+  each,
+  machine,
+  type StandardSchema,
+  type StateMachine,
+  walk,
+  withSchema,
+} from "../../src/machine/machine.ts";
+import { assert, assertEquals, assertMatch } from "../assert.ts";
+import { longTest, systemTest } from "../permissions.ts";
+
+type Item = Record<string, number>;
+type Db = Record<string, Map<string, Item>>;
+type Create = () => StateMachine;
+
+function numbers(...fields: string[]): StandardSchema<Item> {
+  const validate = (value: unknown) => {
+    const wrong = fields.find((field) => typeof Object(value)[field] !== "number");
+    return wrong === undefined ? { value } : { issues: [{ message: "not a number", path: [wrong] }] };
+  };
+  return { "~standard": { version: 1, validate } };
+}
+
+interface Release {
+  readonly name?: string;
+  readonly items?: unknown;
+  readonly argument?: string;
+  readonly write?: (units: number) => Item;
+  /** What the timer makes of an item. */
+  readonly bill?: (item: Item) => number;
+  readonly options?: object;
+  readonly isStrict?: boolean;
+}
+
+/** Records units in one of two items, and bills each an hour later. */
+function meter(release: Release = {}): Create {
+  const { name = "usage", items = collection(), argument = "units", isStrict = true, options } = release;
+  const { write = (units) => ({ units }), bill = () => 0 } = release;
+  const record = (db: Db, given: Item, { now, timers }: CommandContext, fourth = timers) => {
+    db[name]!.set(`u${given.id}`, write(given[argument]!));
+    fourth.schedule(now + 3_600_000, "bill", `u${given.id}`);
+  };
+  const definition = {
+    name: "meter",
+    collections: { [name]: items, bills: collection() },
+    commands: {
+      record: withSchema(numbers(argument), record),
+      bill: (db: Db, id: string) => db.bills!.set(id, { cents: bill(db[name]!.get(id) ?? write(0)) }),
+    },
+    // Every release refuses some of its own calls.
+    sample: (random: () => number) => ["record", { id: Math.round(random()), [argument]: random() < 0.8 ? 5 : "five" }],
+    ...options,
+  };
+  const Meter = isStrict ? machine(definition as never) : defineMachine({ migrations: {}, ...definition } as never);
+  return () => new Meter();
+}
+
+function run(create: Create, deployed?: Create, json = false): { hasFailed: boolean; output: string } {
+  const lines: string[] = [];
+  const print = (text: string): void => void lines.push(text);
+  const terminal = { print, note: print } as Terminal;
+  const failure = reportDryRun(create, fromFileUrl(import.meta.url), terminal, { json }, deployed);
+  return { hasFailed: failure !== null, output: lines.join(" ").replace(/\s+/g, " ") };
+}
+
+function failureOf(create: Create, deployed?: Create): string {
+  const { hasFailed, output } = run(create, deployed);
+  assert(hasFailed, output);
+  return output;
+}
+
+const withTax = (units: number) => ({ units, tax: 1 });
+const TAXED = collection({ value: numbers("units", "tax") });
+const BY_UNITS = collection<string, Item>().index("byUnits", ({ units }) => [units!], { unique: true });
+
+const BREAKING: Readonly<Record<string, readonly [Release, RegExp]>> = {
+  "a renamed argument": [
+    { argument: "quantity" },
+    /rejects a call of record that the deployed one accepts: invalid argument at quantity.*calls: .*record: { argument/,
+  ],
+  "a renamed command": [
+    { options: { commands: { add: () => {}, bill: () => {} }, sample: () => ["add"] } },
+    /rejects a call of record .*record: { as: NEW_NAME }/,
+  ],
+  "a renamed collection": [{ name: "readings" }, /the collection usage has items.*storedAs: "usage"/],
+  "a required field": [
+    { items: TAXED, write: withTax },
+    /schema of usage, because tax is missing.*optional.*each\("usage"/,
+  ],
+  "a unique index over duplicates": [
+    { items: BY_UNITS },
+    /usage.byUnits has the same key for \S+usage\/u0 and \S+usage\/u1/,
+  ],
+};
+
+for (const [name, [release, expected]] of Object.entries(BREAKING)) {
+  systemTest(`the dry run fails for ${name} with machine()`, () => {
+    assertMatch(failureOf(meter(release), meter()), expected);
+  });
+
+  longTest(`the dry run only warns of ${name} with defineMachine, and prints no JSON of its own`, () => {
+    const { hasFailed, output } = run(meter({ ...release, isStrict: false }), meter({ isStrict: false }), true);
+    assertEquals(hasFailed, false);
+    assertMatch(output, /^warning: /);
+    assertMatch(output, expected);
+  });
+}
+
+const inVersion = (version: object) => ({ options: { versions: { 2: { calls: {}, ...version } } } });
+const toQuantity = ({ id, units }: Item) => ({ id, quantity: units });
+const dropFirst = walk("usage", ({ usage }, [key]: [string, Item]) => void (key === "u0" && usage!.delete(key)));
+
+const HARMLESS: Readonly<Record<string, Release>> = {
+  "the move to machine()": {},
+  "an optional field": { items: collection({ value: numbers("units") }), write: withTax, bill: ({ tax = 0 }) => tax },
+  "a new collection": { options: { collections: { usage: collection(), bills: collection(), notes: TAXED } } },
+  "storedAs": { name: "readings", items: collection({ storedAs: "usage" }) },
+  "a required field with each": {
+    items: TAXED,
+    write: withTax,
+    ...inVersion({ data: each("usage", ({ units }: Item) => withTax(units!)) }),
+  },
+  "a unique index with walk": { items: BY_UNITS, ...inVersion({ data: dropFirst }) },
+  "a converted argument": { argument: "quantity", ...inVersion({ calls: { record: { argument: toQuantity } } }) },
+  "a call that is listed without a conversion": { argument: "quantity", ...inVersion({ calls: { record: {} } }) },
+};
+
+for (const [name, release] of Object.entries(HARMLESS)) {
+  longTest(`the dry run passes a harmless deploy without a warning: ${name}`, () => {
+    assertMatch(run(meter(release), meter({ isStrict: false })).output, /^A dry run without a cluster found no bugs/);
+  });
+}
+
+longTest("a timer that fails on an old item is explained by the missing field", () => {
+  assertMatch(
+    failureOf(meter({ write: withTax, bill: ({ tax }) => 2 * tax! }), meter()),
+    /the timer bill .*NaN.*Old items of usage lack tax, .*Make it optional.*versions: { 2: { data: each\("usage"/,
+  );
+});
+
+systemTest("a check that fails on a renamed field is not advised to use a default", () => {
+  const check = ({ usage }: { usage: { scan(): [string, Item][] } }) => usage.scan().every(([, { count }]) => count);
+  assertMatch(
+    failureOf(meter({ write: (count) => ({ count }), options: { check }, isStrict: false }), meter()),
+    /check returned false\. .*lack count, .*have units instead\. Keep the old name, .*migrations: { 2: each/,
+  );
+});
+
+systemTest("a bug that the new file has by itself is not blamed on old items", () => {
+  const output = failureOf(meter({ write: withTax, bill: () => NaN }), meter());
+  assertMatch(output, /the timer bill .*fix what makes it fail/);
+  assert(!output.includes("Old items"), output);
+});
+
+longTest("an item that set rejects fails the dry run with machine(), and is a warning with defineMachine", () => {
+  assertMatch(failureOf(meter({ items: TAXED })), /: record \S+ the item does not fit .*tax is missing.*_test.ts:\d+/);
+  assertMatch(run(meter({ items: TAXED, isStrict: false })).output, /^warning: record was refused.*tax is.*no bugs/);
+});
+
+systemTest("the dry run blames an index that throws inside set, in a collection with storedAs", () => {
+  const items = collection({ storedAs: "events" }).index("broken", () => Object().a.b);
+  assertMatch(failureOf(meter({ items })), /the index events.broken has failed .*, for events\/u/);
+});
+
+Deno.test("the samples of machine() are bound even if the other file has no calls", () => {
+  const strict = meter(HARMLESS["a converted argument"])();
+  assertMatch(sampleInDeploy(strict, meter({ isStrict: false })())(() => 0, null), /]@2$/);
+});
