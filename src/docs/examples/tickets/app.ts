@@ -1,9 +1,10 @@
 import { readFileSync } from "node:fs";
-import type { FailureKind } from "@paxos/client";
+import { CallError } from "@paxos/client";
 import type { EmbeddedNode } from "@paxos/client/server";
 import { type Context, Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { cors } from "hono/cors";
+import { HTTPException } from "hono/http-exception";
 import { streamSSE } from "hono/streaming";
 import Shop from "./shop.ts";
 
@@ -11,21 +12,13 @@ const PAGE = readFileSync(new URL("page.html", import.meta.url), "utf8").replace
   "MACHINE_VERSION",
   String(Shop.definition.version),
 );
-const STATUS = { argument: 400, refusal: 409, bug: 500, unavailable: 503, unknown: 504 } as const;
 
 /** A tab outlives a deploy, so its calls have the version of its page. */
 const versionOf = (c: Context) => ({ version: Number(c.req.query("version") ?? 1) });
 
-function fail(c: Context, failure: { reason: string; kind?: FailureKind; data?: unknown }) {
-  // Only a command that may have taken effect has no kind.
-  const kind = failure.kind ?? "unknown";
-  if (STATUS[kind] >= 500) console.error(`${c.req.path}: ${failure.reason}`);
-  return c.json({ kind, data: failure.data, reason: kind === "argument" ? failure.reason : undefined }, STATUS[kind]);
-}
-
 /** There is no login: anyone can hold seats, and list the orders of any address. The page fails over to `origins`. */
 export function createApp(node: EmbeddedNode, stopping: AbortSignal, origins: string[] = []) {
-  const shop = node.client.machine(Shop);
+  const shop = node.client.connect(Shop);
   const app = new Hono().use(cors({ origin: origins }), bodyLimit({ maxSize: 10_000 }));
   app.get("/", (c) => c.html(PAGE));
   app.get("/origins", (c) => c.json(origins));
@@ -37,17 +30,17 @@ export function createApp(node: EmbeddedNode, stopping: AbortSignal, origins: st
   for (const command of ["hold", "release", "buy"] as const) {
     app.post(`/${command}`, async (c) => {
       const body = await c.req.json().catch(() => null);
-      const write = await shop.do(command, body as never, {
-        ...versionOf(c),
-        idempotencyKey: c.req.header("Idempotency-Key"),
-      });
-      return write.outcome === "chosen" ? c.json(write.answer) : fail(c, write);
+      const idempotencyKey = c.req.header("Idempotency-Key");
+      return c.json(await shop.do(command, body as never, { ...versionOf(c), idempotencyKey }));
     });
   }
-  app.get("/orders", async (c) => {
-    const read = await shop.ask("orders", c.req.query("email") ?? "", versionOf(c));
-    return read.outcome === "value" ? c.json(read.answer) : fail(c, read);
+  app.onError((error, c) => {
+    if (error instanceof HTTPException) return error.getResponse();
+    if (!(error instanceof CallError) || error.status >= 500) console.error(error);
+    return error instanceof CallError ? c.json(error, error.status) : c.body(null, 500);
   });
+
+  app.get("/orders", async (c) => c.json(await shop.ask("orders", c.req.query("email") ?? "", versionOf(c))));
   app.get("/seats", (c) => {
     const maps = shop.watch("seatMap", undefined, {
       ...versionOf(c),

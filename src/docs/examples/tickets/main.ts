@@ -21,7 +21,7 @@ const node = await runNode({
   log: (event) => "text" in event && console.log(event.text),
 });
 const stopping = new AbortController();
-const worker = node.client.machine(Shop).work("sendMail", (order, { id }) => {
+const worker = node.client.connect(Shop).work("sendMail", (order, { id }) => {
   // Await your mail provider here, with a timeout, and with `id` as its idempotency key.
   console.log(`mail to ${order.email}: order ${order.id}, seats ${order.seats}, key ${id}`);
   return ["confirmMail", order.id];

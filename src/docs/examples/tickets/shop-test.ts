@@ -35,6 +35,7 @@ test("only the holder can buy a seat, and a repeated purchase gets the same orde
     app.request(path, { method: "POST", body: JSON.stringify(body), headers: { "Idempotency-Key": key } });
 
   assert.equal((await post("/hold", { seat: "Z9", ...ann })).status, 400);
+  assert.equal((await post("/hold", { seat: "Z".repeat(10_000), ...ann })).status, 413);
   assert.equal((await post("/hold", { seat: "A1", ...ann })).status, 200);
   assert.equal((await post("/release", { seat: "A1", ...bob })).status, 409);
   assert.equal((await post("/buy", { seats: ["A1"], ...bob })).status, 409);

@@ -1,5 +1,5 @@
 import process from "node:process";
-import { action, collection, defineMachine, Refusal, withSchema } from "@paxos/client/machine";
+import { action, collection, machine, Refusal, withSchema } from "@paxos/client/machine";
 import { z } from "zod";
 
 const HOLD_MS = 60_000;
@@ -13,36 +13,39 @@ const Hold = z.object({ seat: Seat, token: Token });
 const Seats = z.array(Seat).min(1).refine((seats) => new Set(seats).size === seats.length, "a seat is listed twice");
 const Purchase = z.object({ seats: Seats, token: Token, name: z.string().min(1).max(80), email: Email });
 
-export type Order = { id: string; seats: string[]; name: string; email: string; at: number; confirmed: boolean };
+const Order = z.object({
+  id: z.string(),
+  seats: z.array(z.string()),
+  name: z.string(),
+  email: z.string(),
+  at: z.number(),
+  confirmed: z.boolean(),
+});
 
-export default defineMachine({
+export default machine({
   name: "tickets",
-  version: 1,
-  migrations: {},
   // Set this to the commit in each deploy, so that an abandoned build cannot migrate the data.
   buildId: process.env.PAXOS_BUILD_ID,
-  timeLimitMs: 1000,
-  idempotencyTtlMs: 3_600_000,
   collections: {
-    holds: collection<string, { token: string; until: number; timer: string }>(),
-    sold: collection<string, { orderId: string }>(),
-    orders: collection<string, Order>().index("byEmail", (order) => [order.email, order.at]),
+    holds: collection({ key: z.string(), value: z.object({ token: Token, until: z.number(), timer: z.string() }) }),
+    sold: collection({ key: z.string(), value: z.object({ orderId: z.string() }) }),
+    orders: collection({ key: z.string(), value: Order }).index("byEmail", (order) => [order.email, order.at]),
   },
-  actions: { sendMail: action<Order>() },
+  actions: { sendMail: action<z.infer<typeof Order>>() },
   commands: {
-    hold: withSchema(Hold, ({ holds, sold }, { seat, token }, { now }, timers) => {
+    hold: withSchema(Hold, ({ holds, sold }, { seat, token }, { now, timers }) => {
       if (holds.get(seat) || sold.get(seat)) throw new Refusal({ code: "taken", seat });
       const until = now + HOLD_MS;
       holds.set(seat, { token, until, timer: timers.schedule(until, "expire", seat) });
       return { until };
     }),
     expire: ({ holds }, seat: string) => holds.delete(seat),
-    release: withSchema(Hold, ({ holds }, { seat, token }, _, timers) => {
+    release: withSchema(Hold, ({ holds }, { seat, token }, { timers }) => {
       if (holds.get(seat)?.token !== token) throw new Refusal({ code: "not_held", seat });
       timers.cancel(holds.get(seat)?.timer);
       holds.delete(seat);
     }),
-    buy: withSchema(Purchase, ({ holds, sold, orders }, { seats, token, name, email }, { now }, timers) => {
+    buy: withSchema(Purchase, ({ holds, sold, orders }, { seats, token, name, email }, { now, timers }) => {
       const id = crypto.randomUUID();
       for (const seat of seats) {
         // A refusal also undoes the writes for the earlier seats.
