@@ -42,7 +42,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "takeovers": ["tests/torture/takeovers.ts", "Takeovers of wrapped commands between hosts with different TTLs"],
     "operator": ["tests/operator/operator.ts", "An erratic operator against real servers, in virtual time"],
     "upgrade": ["tests/torture/upgrade.ts", "A rolling upgrade and rollback under load"],
-    "queue": ["tests/torture/queue/run.ts", "A million jobs in the guide's queue, through kills and an upgrade"],
+    "queue": ["tests/torture/queue/run.ts", "A million jobs in the example queue, through kills and an upgrade"],
     "actions": ["tests/torture/actions/run.ts", "10,000 actions against a failing service, with kills and a deploy"],
     "deploys": ["tests/torture/deploys/run.ts", "A fix, a rollback, a conversion and a new index, with kills"],
     "one-file": ["tests/torture/deploys/one_file.ts", "Move a machine and a backup of 0.6 to one file with migrations"],

@@ -13,7 +13,11 @@ async function follow(steps: readonly Step[]): Promise<void> {
 for (const document of hasPermissions ? documents() : []) {
   const steps = stepsOf(document).filter((step) => !("isLong" in step && step.isLong));
   if (!steps.some(({ kind }) => kind === "commands" || kind === "program")) continue;
-  const needs = /^curl .*localhost/m.test(document.text) ? [SCRIPT, "curl"] : [SCRIPT];
+  const needs = [
+    SCRIPT,
+    ...(/^curl .*localhost/m.test(document.text) ? ["curl"] : []),
+    ...(/^npm install zod$/m.test(document.text) ? ["npm"] : []),
+  ];
   const test = document.path === "README.md" ? systemTest : longTest;
   test(`the commands in ${document.path} behave as documented`, () => follow(steps), { needs });
 }

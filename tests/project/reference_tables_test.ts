@@ -1,16 +1,17 @@
-// Checks that the reference lists exactly the options of `defineMachine` and the metrics.
-import type { ClassDefinition, Definition, KeyedDefinition } from "../../src/machine/machine.ts";
+// Checks that the reference lists exactly the options of `machine` and `defineMachine`, and the metrics.
+import type { ClassDefinition, Definition, KeyedDefinition, MachineDefinition } from "../../src/machine/machine.ts";
 import { USER_FIELDS } from "../../src/server/http/counts.ts";
 import { assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { read, sectionOf } from "../support/documents.ts";
 
-type Option =
+type Option = keyof MachineDefinition<never, never, never>;
+type OlderOption =
   | keyof KeyedDefinition<never, never, never>
   | keyof Definition<never, never, never>
   | keyof ClassDefinition;
 
-/** The compiler keeps this complete. */
+/** The compiler keeps both lists complete. */
 const OPTIONS: Record<Option, true> = {
   name: true,
   collections: true,
@@ -18,15 +19,18 @@ const OPTIONS: Record<Option, true> = {
   queries: true,
   actions: true,
   recurring: true,
-  version: true,
-  migrations: true,
-  calls: true,
+  versions: true,
   buildId: true,
   timeLimitMs: true,
   idempotencyTtlMs: true,
   cutsLongArguments: true,
   sample: true,
   check: true,
+};
+const OLDER_OPTIONS: Record<Exclude<OlderOption, Option>, true> = {
+  version: true,
+  migrations: true,
+  calls: true,
   previous: true,
   upgrade: true,
   everyNode: true,
@@ -44,8 +48,12 @@ function namesInTable(page: string, title: string, column: number): string[] {
   return rows.flatMap((row) => captures(row.split("|")[column]!, /`(\w+)`/g)).sort();
 }
 
-systemTest("machines.md lists every option of defineMachine", () => {
-  assertEquals(namesInTable("machines.md", "Options of `defineMachine`", 1), Object.keys(OPTIONS).sort());
+systemTest("machines.md lists every option of machine", () => {
+  assertEquals(namesInTable("machines.md", "Options of `machine`", 1), Object.keys(OPTIONS).sort());
+});
+
+systemTest("machines-older.md lists every further option of defineMachine", () => {
+  assertEquals(namesInTable("machines-older.md", "Options of `defineMachine`", 1), Object.keys(OLDER_OPTIONS).sort());
 });
 
 systemTest("monitoring.md lists every metric", () => {

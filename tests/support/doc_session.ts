@@ -17,6 +17,7 @@ const COMMAND_TIMEOUT_MS = 120_000;
 const SINGLE_NODE_MS = 3000;
 /** Addresses in documents, which are replaced with free loopback ports. */
 const ADDRESSES = /\b(?:localhost|127\.0\.0\.1|10\.0\.0\.\d+):(\d{4})\b|(?<=--(?:http|port) )(\d{4})\b/g;
+const ZOD = "zod@4.6.7";
 const BACKGROUND_JOB = / &( |$)/;
 const INSTANCE = /(?<=explain |--expect-instance |--from |after=)\d+/g;
 const CONFIGURED = /("?)host\1: "([\d.]+)", \1port\1: (\d+)/g;
@@ -59,7 +60,8 @@ export class DocSession implements AsyncDisposable {
       PATH: path,
       PAXOS_CONFIG: this.#config,
       HOME: this.#folder,
-      // Keep Deno's cache although HOME changes.
+      // Keep npm's settings and Deno's cache although HOME changes.
+      NPM_CONFIG_USERCONFIG: Deno.env.get("NPM_CONFIG_USERCONFIG") ?? `${Deno.env.get("HOME")}/.npmrc`,
       DENO_DIR: Deno.env.get("DENO_DIR") ??
         `${Deno.env.get("XDG_CACHE_HOME") ?? `${Deno.env.get("HOME")}/.cache`}/deno`,
       NO_COLOR: "1",
@@ -94,7 +96,7 @@ export class DocSession implements AsyncDisposable {
         return await this.#expectTraffic(step.node, step.lines);
       case "program": {
         this.#write("program.ts", step.text);
-        const line = `deno run -A --no-check --no-config --unstable-net --import-map='${
+        const line = `deno run -A --quiet --no-check --no-config --unstable-net --import-map='${
           writeImportMap(this.#folder)
         }' program.ts`;
         await this.#settle();
@@ -220,6 +222,7 @@ export class DocSession implements AsyncDisposable {
   #spawn(line: string): TerminalProcess {
     // Paths in documents are relative to the repository root.
     const command = this.#localize(line).replaceAll(/(?<= )tests\//g, `${quoted(fromFileUrl(ROOT))}tests/`)
+      .replace(/^npm install zod$/, `npm install --prefix . --no-audit ${ZOD}`)
       .replace(INSTANCE, (number) => this.#instances.get(number) ?? number);
     return new TerminalProcess(command, { cwd: this.directory, env: this.#environment });
   }
@@ -261,13 +264,14 @@ function merged(a: Readonly<Record<string, unknown>>, b: Readonly<Record<string,
   return { ...a, ...Object.fromEntries(both) };
 }
 
-/** Writes an import map for programs that use the library by its name; returns its path. */
+/** Writes an import map for programs that use the library and Zod by their names; returns its path. */
 export function writeImportMap(folder: string): string {
   const path = `${folder}/imports.json`;
   const own = Object.entries(deno.exports).map(([name, path]) => {
     return [name.replace(".", deno.name), new URL(path, ROOT).href] as const;
   });
-  Deno.writeTextFileSync(path, JSON.stringify({ imports: { ...map.imports, ...Object.fromEntries(own) } }));
+  const imports = { ...map.imports, ...Object.fromEntries(own), zod: `npm:${ZOD}` };
+  Deno.writeTextFileSync(path, JSON.stringify({ imports }));
   return path;
 }
 

@@ -1,24 +1,21 @@
-import { collection, defineMachine } from "@paxos/paxos/machine";
+import { collection, machine } from "@paxos/paxos/machine";
 
-export default defineMachine({
+export default machine({
   name: "holds",
-  migrations: {},
-  timeLimitMs: 1000,
-  idempotencyTtlMs: 3_600_000,
   collections: { seats: collection<string, { guest: string; ticket?: string; timer?: string }>() },
   commands: {
-    hold({ seats }, { seat, guest, forMs }: { seat: string; guest: string; forMs: number }, { now }, timers) {
+    hold({ seats }, { seat, guest, forMs }: { seat: string; guest: string; forMs: number }, { now, timers }) {
       if (seats.get(seat) !== undefined) throw new Error(`${seat} is taken`);
       seats.set(seat, { guest, timer: timers.schedule(now + forMs, "release", seat) });
     },
-    buy({ seats }, { seat, guest }: { seat: string; guest: string }, _, timers) {
+    buy({ seats }, { seat, guest }: { seat: string; guest: string }, { timers }) {
       const hold = seats.get(seat);
       if (hold?.guest !== guest || !timers.cancel(hold.timer)) throw new Error(`${guest} does not hold ${seat}`);
       const ticket = crypto.randomUUID();
       seats.set(seat, { guest, ticket });
       return ticket;
     },
-    release({ seats }, seat: string, _, timers) {
+    release({ seats }, seat: string, { timers }) {
       timers.cancel(seats.get(seat)?.timer);
       seats.delete(seat);
     },

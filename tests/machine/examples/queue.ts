@@ -1,3 +1,4 @@
+// The guide's queue without Zod, and with `defineMachine`, so that tests can derive older kinds from its definition.
 import { collection, defineMachine } from "@paxos/paxos/machine";
 
 /** A job's key. It changes with each delivery, so it also serves as the worker's receipt. */

@@ -1,5 +1,5 @@
 /**
- * Fills the guide's job queue on three real nodes, and then empties it:
+ * Fills the example job queue on three real nodes, and then empties it:
  *
  *   deno task fault queue [--jobs 1000000] [--master] [--node-js] [--bug loses|repeats]
  *

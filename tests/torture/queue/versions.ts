@@ -1,4 +1,4 @@
-// Second versions of the guide's queue. The faulty ones keep their totals consistent, so only the clients can notice.
+// Second versions of the example queue. The faulty ones keep their totals consistent, so only the clients can notice.
 import { collection, defineMachine } from "@paxos/paxos/machine";
 import Queue from "../../machine/examples/queue.ts";
 

@@ -1,10 +1,9 @@
-import { defineMachine } from "@paxos/paxos/machine";
+import { machine } from "@paxos/paxos/machine";
 import * as members from "./members.ts";
 import { actions, collections } from "./schema.ts";
 
-export default defineMachine({
+export default machine({
   name: "club",
-  migrations: {},
   collections,
   actions,
   commands: { ...members.commands },

@@ -3,7 +3,7 @@ import { Email } from "./email.ts"; // Any schema, such as z.email()
 import type { ClubCommands, ClubQueries } from "./schema.ts";
 
 export const commands = {
-  join: withSchema(Email, ({ members }, email, { now }, timers) => {
+  join: withSchema(Email, ({ members }, email, { now, timers }) => {
     if (members.get(email)) throw new Error(`${email} is a member`);
     members.set(email, { since: now });
     timers.schedule(now, "greet", { email });

@@ -5,7 +5,7 @@ import { Email } from "./email.ts";
 import type { ClubCommands, ClubQueries } from "./schema.ts";
 
 export const commands = {
-  join: withSchema(Email, ({ members }, email, { now }, timers) => {
+  join: withSchema(Email, ({ members }, email, { now, timers }) => {
     // @ts-expect-error: The schema's output is no number.
     members.set(email, { since: email });
     // @ts-expect-error: The action takes an object.
