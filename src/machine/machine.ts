@@ -163,8 +163,8 @@ export function machine<
   definition: strict.MachineDefinition<S, Calls, Asks, Actions, CommandName, QueryName>,
 ): keyed.KeyedMachineClass<
   S,
-  strict.CommandSignatures<strict.InferredCalls<Calls, CommandName>>,
-  strict.InferredCalls<Asks, QueryName>,
+  strict.CallSignatures<strict.InferredCalls<Calls, CommandName>>,
+  strict.CallSignatures<strict.InferredCalls<Asks, QueryName>>,
   Actions
 > {
   return defineMachine(strictDefinition(definition as never) as never) as never;

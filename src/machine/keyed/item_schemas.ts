@@ -2,6 +2,7 @@
 // that a newer release has written. So an item fits only if the output adds and changes nothing, or the code would see
 // something other than its types say.
 import { fromJson } from "../../node/state/json.ts";
+import { isObjectPrototype } from "../../node/state/realm.ts";
 import { formatPath, type Path, type StandardSchema, validate } from "../schema.ts";
 import { decodeKey } from "./key_encoding.ts";
 
@@ -34,21 +35,28 @@ function check(schema: StandardSchema, input: unknown, part: "key" | "value"): s
 function firstChange(input: unknown, output: unknown): Path | null {
   if (input === output) return null;
   if (!isContainer(input) || !isContainer(output)) return [];
-  if (Array.isArray(input) ? input.length !== output.length : !isPlainObject(output)) return [];
+  if (Array.isArray(input)) return Array.isArray(output) ? firstChangeInList(input, output) : [];
+  if (!isObjectPrototype(Object.getPrototypeOf(output) ?? Object.prototype)) return [];
   for (const name in output) {
-    if (output[name] === undefined && !Object.hasOwn(input, name)) continue;
-    const rest = firstChange(input[name], output[name]);
-    if (rest !== null) return [Array.isArray(input) ? Number(name) : name, ...rest];
+    const part = output[name];
+    const rest = part === input[name] ? null : firstChange(input[name], part);
+    if (rest !== null && (part !== undefined || Object.hasOwn(input, name))) return [name, ...rest];
+  }
+  return null;
+}
+
+/** `for in` would turn each position into text, which takes longer than most schemas. */
+function firstChangeInList(input: readonly unknown[], output: readonly unknown[]): Path | null {
+  if (input.length !== output.length) return [];
+  for (let position = 0; position < input.length; position++) {
+    const rest = firstChange(input[position], output[position]);
+    if (rest !== null) return [position, ...rest];
   }
   return null;
 }
 
 function isContainer(value: unknown): value is Record<PropertyKey, unknown> {
   return typeof value === "object" && value !== null;
-}
-
-function isPlainObject(value: object): boolean {
-  return Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null;
 }
 
 function valueAt(root: unknown, path: Path): unknown {

@@ -24,10 +24,15 @@ export type CommandsOf<S extends Schema, Actions = unknown> = Readonly<
 /** The queries of a machine with these collections. Use it with `satisfies`, which keeps their types. */
 export type QueriesOf<S extends Schema> = Queries<ReadonlyCollections<S>>;
 
-/** Commands as their callers see them: only the argument and the result. */
-export type CommandSignatures<Calls> = {
+/**
+ * Commands or queries as their callers see them: only the argument and the result. An argument without a type, as in
+ * `sweep(db, _, { now })`, counts as none.
+ */
+export type CallSignatures<Calls> = {
   readonly [Name in keyof Calls]: Calls[Name] extends (...all: never) => infer Result
-    ? Arguments<Calls[Name]> extends [...infer Argument] ? (collections: never, ...argument: Argument) => Result : never
+    ? Arguments<Calls[Name]> extends [never] ? (collections: unknown) => Result
+    : Arguments<Calls[Name]> extends [...infer Argument] ? (collections: unknown, ...argument: Argument) => Result
+    : never
     : never;
 };
 
@@ -78,9 +83,9 @@ export interface MachineDefinition<
    */
   readonly recurring?: NoInfer<
     {
-      readonly [Name in keyof Calls as [] extends Arguments<Calls[Name]> ? Name : never]?: {
-        readonly everyMs: number;
-      } | undefined;
+      readonly [Name in keyof Calls]?: [] extends Arguments<CallSignatures<Calls>[Name]>
+        ? { readonly everyMs: number } | undefined
+        : "a recurring command cannot have an argument";
     }
   >;
   /**
