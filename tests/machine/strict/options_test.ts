@@ -1,0 +1,163 @@
+import {
+  action,
+  claimActions,
+  collection,
+  collectionsOf,
+  defineMachine,
+  each,
+  machine,
+  migrate,
+  setTime,
+  withSchema,
+} from "../../../src/machine/machine.ts";
+import { programOf } from "../../../src/node/machine/replicated/program.ts";
+import { assertEquals, assertThrows } from "../../assert.ts";
+import { text } from "./schemas.ts";
+import type {} from "./types.ts";
+
+const MINIMAL = { name: "shop", collections: { orders: collection<number, number>() }, commands: {} };
+
+function create(options: object) {
+  return machine({ ...MINIMAL, ...options });
+}
+
+function assertRefused(options: object, message: string): void {
+  assertThrows(() => new (create(options))(), Error, message);
+}
+
+Deno.test("machine has version 1, a time limit and idempotency keys by default", () => {
+  for (const unset of [{}, { timeLimitMs: undefined, idempotencyTtlMs: undefined, buildId: undefined }]) {
+    const { version, timeLimitMs, idempotencyTtlMs } = create(unset).definition;
+    assertEquals([version, timeLimitMs, idempotencyTtlMs], [1, 1000, 3_600_000]);
+  }
+  const { timeLimitMs, idempotencyTtlMs } = create({ timeLimitMs: 5, idempotencyTtlMs: 2000 }).definition;
+  assertEquals([timeLimitMs, idempotencyTtlMs], [5, 2000]);
+});
+
+Deno.test("the last of the versions is the machine's, and the oldest may be deleted", () => {
+  const Shop = create({ versions: { 4: { calls: {} }, 3: { data: each("orders", (n: number) => n + 1), calls: {} } } });
+  assertEquals(Shop.definition.version, 4);
+  const shop = migrate(new Shop(), { version: 2, items: { orders: [[1, 1]] } });
+  assertEquals(collectionsOf(shop).orders.scan(), [[1, 2]]);
+  assertThrows(() => migrate(new Shop(), { version: 1 }), Error);
+});
+
+Deno.test("machine refuses an unknown option, and points from those of defineMachine to versions", () => {
+  for (const option of ["timeLimit", "initial", "everyNode", "previous"]) {
+    assertRefused({ [option]: 1 }, `shop cannot have the option ${option}: use name, collections`);
+  }
+  for (const option of ["version", "migrations", "calls"]) assertRefused({ [option]: {} }, "use versions: { 2:");
+  for (const option of ["collections", "commands"]) assertRefused({ [option]: undefined }, "needs collections and");
+  assertThrows(() => machine(undefined as never), Error, "a machine needs collections and commands");
+});
+
+Deno.test("machine refuses versions with a gap, without calls, or with anything but steps", () => {
+  const calls = {};
+  for (const keys of [["1"], ["2", "4"], ["2.5"], ["02"], ["two"]]) {
+    const versions = Object.fromEntries(keys.map((key) => [key, { calls }]));
+    assertRefused({ versions }, `cannot have version ${keys.at(-1)}: number the versions from 2`);
+  }
+  assertRefused({ versions: [{ calls }] }, "must be an object");
+  assertRefused({ versions: { 2: { data: [] } } }, "version 2 of shop does not say which calls it has changed");
+  for (const version of [each("orders", Number), [], null, { calls, steps: [] }, { calls, data: undefined }]) {
+    assertRefused({ versions: { 2: version } }, "version 2 of shop is invalid");
+  }
+  assertRefused({ versions: { 2: { calls, data: [undefined] } } }, "use each, walk or eachTimer");
+  assertRefused({ versions: { 2: { calls, data: each("order", Number) } } }, 'needs the collection "order"');
+  assertRefused({ versions: { 2: { calls: { buy: {} } } } }, "leads to no command or query");
+});
+
+Deno.test("machine refuses a command with four parameters, also inside withSchema", () => {
+  const buy = (_: unknown, _id: string, _moment: unknown, _timers: unknown) => {};
+  for (const command of [buy, withSchema(text, buy), withSchema(text, withSchema(text, buy))]) {
+    assertRefused({ commands: { buy: command } }, "the command buy has four parameters");
+  }
+});
+
+Deno.test("machine refuses a collection, action, command or query that is something else", () => {
+  for (const orders of [undefined, collection, text]) assertRefused({ collections: { orders } }, "not a collection");
+  for (const mail of [undefined, action, () => {}]) assertRefused({ actions: { mail } }, "mail is not an action");
+  assertRefused({ commands: { buy: undefined } }, "the command buy is not a function");
+  assertRefused({ queries: { all: undefined } }, "the query all is not a function");
+});
+
+const declare = collection as (options: unknown) => { index(name: string, keyOf: unknown, options: unknown): object };
+const indexWith = (options: unknown) => declare(undefined).index("byEmail", () => ["ann"], options);
+
+Deno.test("both defining functions refuse a wrong option of a collection or index", () => {
+  const mistakes = [
+    [declare({ value: undefined }), "value of the collection orders must be a Standard Schema"],
+    [declare({ key: String }), "key of the collection orders must be a Standard Schema"],
+    [declare({ value: text, stored: "x" }), "the collection orders cannot have the option stored"],
+    [declare({ storedAs: undefined }), "storedAs of the collection orders must be a name"],
+    [declare({ storedAs: "a/b" }), 'a collection cannot be called "a/b"'],
+    [indexWith({ unique: "yes" }), "the options of the index orders.byEmail are invalid"],
+    [indexWith({ unique: true, sparse: true }), "the options of the index orders.byEmail are invalid"],
+  ] as const;
+  for (const [orders, message] of mistakes) {
+    assertRefused({ collections: { orders } }, message);
+    const Old = defineMachine({ ...MINIMAL, migrations: {}, collections: { orders: orders as never } });
+    assertThrows(() => new Old(), Error, message);
+  }
+});
+
+Deno.test("only defineMachine ignores the arguments of collection and index that 0.8 ignored", () => {
+  const collections = [...["name"].map(collection), ...[text, { valu: text }, null].map(declare)];
+  for (const orders of [...collections, ...[true, { uniqe: true }].map(indexWith)]) {
+    new (defineMachine({ ...MINIMAL, migrations: {}, collections: { orders: orders as never } }))();
+    assertRefused({ collections: { orders } }, "orders");
+  }
+});
+
+Deno.test("only a definition from machine is strict, also after a spread", () => {
+  const Shop = create({});
+  const classes = [Shop, defineMachine({ ...Shop.definition }), defineMachine({ ...MINIMAL, migrations: {} })];
+  assertEquals(classes.map((Class) => programOf(new Class())!.isStrict), [true, true, false]);
+});
+
+Deno.test("machine and defineMachine store the same rows for the same migration, commands, timers and actions", () => {
+  const common = {
+    name: "shop",
+    collections: { orders: collection<string, number>().index("bySize", (size) => [size]) },
+    actions: { mail: action<string>() },
+    recurring: { sweep: { everyMs: 500 } },
+  };
+  const data = each("orders", (size: number) => size * 10);
+  const calls = { drop: { argument: String } };
+  const Old = defineMachine({
+    ...common,
+    version: 2,
+    migrations: { 2: data },
+    calls: { 2: calls },
+    commands: {
+      buy({ orders }, key: string, { id, now, random }, timers) {
+        orders.set(key + id, random());
+        return [timers.schedule(now + 5000, "drop", key), timers.schedule(now, "mail", key)];
+      },
+      drop: ({ orders }, key: string) => orders.delete(key),
+      sweep: ({ orders }) => orders.set("swept", orders.count()),
+    },
+  });
+  const New = machine({
+    ...common,
+    versions: { 2: { data, calls } },
+    commands: {
+      buy({ orders }, key: string, { id, now, random, timers }) {
+        orders.set(key + id, random());
+        return [timers.schedule(now + 5000, "drop", key), timers.schedule(now, "mail", key)];
+      },
+      drop: ({ orders }, key: string) => orders.delete(key),
+      sweep: ({ orders }) => orders.set("swept", orders.count()),
+    },
+  });
+  const [before, after] = [new Old(), new New() as never].map((shop) => {
+    migrate(shop, { version: 1, items: { orders: [["1", 1], ["2", 2]] }, timers: [[900, "drop", 1]] });
+    const answers = [shop.do("buy", "a")];
+    claimActions(shop, "mail")[0]!.finish(["drop", "2"]);
+    setTime(shop, 1000);
+    answers.push(shop.do("buy", "b"));
+    assertEquals(collectionsOf(shop).orders.count(), 3);
+    return [answers, shop.save()];
+  });
+  assertEquals(after, before);
+});
