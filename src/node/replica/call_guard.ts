@@ -19,6 +19,8 @@ export interface CallGuard {
   repeats?(): void;
   /** Whether a suspect has run in this turn of the event loop. Until the next turn, no further call should start. */
   readonly isOnTrial: boolean;
+  /** Whether a call was running when an earlier process ended, and has not been cleared since. */
+  readonly hasSuspects?: boolean;
   /** Returns why a call must not run; `null` if it may. */
   refusalOf(kind: CallKind, call: string): Refusal | null;
   /** Returns whether a call is held back only for its name, so that as a timer it should wait. */

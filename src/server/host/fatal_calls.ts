@@ -118,6 +118,10 @@ export class FatalCalls implements CallGuard {
     this.#writeHistory();
   }
 
+  get hasSuspects(): boolean {
+    return this.#suspects.size > 0;
+  }
+
   get isOnTrial(): boolean {
     return this.#trial !== null;
   }

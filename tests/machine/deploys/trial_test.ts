@@ -1,4 +1,6 @@
 import { collection, defineMachine, each, machine, type StandardSchema, walk } from "../../../src/machine/machine.ts";
+import type { CallGuard } from "../../../src/node/replica/call_guard.ts";
+import { REFUSALS } from "../../../src/node/state/refusals.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { MODES, NAMES } from "../machine_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";
@@ -115,7 +117,12 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const First = release("first");
     const cluster = Shop.with(First, nodeClass as never);
     cluster.deploy(release("hurried", { name: "sales" }), "A");
-    await assertSeen(cluster, `${STOPPED},other_source`, "does not declare orders", 'collection({ storedAs: "orders" })');
+    await assertSeen(
+      cluster,
+      `${STOPPED},other_source`,
+      "does not declare orders",
+      'collection({ storedAs: "orders" })',
+    );
     assertEquals(cluster.ask('["count"]'), ["first", 6]);
     await cluster.roll(release("right", { name: "sales", storedAs: "orders" }));
     assertEquals([cluster.put(9), cluster.ask('["count"]')], ["right", ["right", 7]]);
@@ -263,6 +270,27 @@ Deno.test("a check pauses after a hundred misfits, and goes on once they are gon
   assert(validations < 150, `${validations} items were checked`);
   cluster.do('["clear"]');
   await assertSeen(cluster, STOPPED, "an item (_machine/orders/#c399");
+});
+
+Deno.test("a check names its items to the crash guard only after a crash, and halts at a fatal one", async () => {
+  const announced = new Set<string>();
+  const guardWith = (hasSuspects: boolean, fatal?: string): CallGuard => ({
+    hasSuspects,
+    announce: (_, calls) => calls.filter((call) => call.includes("schema")).forEach((call) => announced.add(call)),
+    starts() {},
+    isOnTrial: false,
+    refusalOf: (_, call) => call === fatal ? REFUSALS.fatal() : null,
+    isSuspended: () => false,
+    findings: [],
+  });
+  const cluster = Shop.with(release("first"));
+  cluster.run(2000);
+  cluster.restart(["A"], { callGuard: guardWith(false) });
+  assertEquals(announced.size, 1);
+  cluster.restart(["A"], { callGuard: guardWith(true) });
+  assertEquals(announced.size, 1 + 6);
+  cluster.restart(["A"], { callGuard: guardWith(true, [...announced][3]) });
+  await assertSeen(cluster, STOPPED, "_machine/orders/#a2: the function has ended the process");
 });
 
 Deno.test("defineMachine deploys a renamed collection, and reports it from the first node on", async () => {

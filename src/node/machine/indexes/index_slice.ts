@@ -17,7 +17,7 @@ export function computeSlice(
   timeLimit: TimeLimit,
   guard: CallGuard | undefined,
 ): Readonly<{ tookMs: number; culprit: Culprit | null }> {
-  const calls = batches.map(({ index, items }) => guard ? items.map((item) => itemCallOf(index, item)) : []);
+  const calls = batches.map((batch) => guard ? callsOf(batch, guard) : []);
   guard?.announce("index", calls.flat(), limitMs + SLICE_MS);
   let culprit: Culprit | null = null;
   const tookMs = timeLimit.run(limitMs + SLICE_MS, (elapsedMs) => {
@@ -25,7 +25,7 @@ export function computeSlice(
     for (const [number, { index, items, repaired }] of batches.entries()) {
       index.compute(items, (position) => {
         if (hasStarted && (elapsedMs() >= SLICE_MS || guard?.isOnTrial)) return false;
-        const call = calls[number]![position]!;
+        const call = calls[number]![position] ?? calls[number]![0]!;
         const { key, row } = items[position]!;
         // Only a refusal of this particular item counts. The guard may also suspend the index's name, but obeying that
         // would stop the items that a repair has made harmless too.
@@ -40,6 +40,15 @@ export function computeSlice(
     }
   });
   return { tookMs: Math.min(tookMs, limitMs), culprit };
+}
+
+/**
+ * Naming each item to the guard costs more than checking it, so a check is a single call until a crash has made
+ * something a suspect.
+ */
+function callsOf({ index, items }: IndexBatch, guard: CallGuard): string[] {
+  if (index.isCheck && !guard.hasSuspects) return [`["${index.definition.name}"]`];
+  return items.map((item) => itemCallOf(index, item));
 }
 
 /**
