@@ -136,6 +136,8 @@ export class Host {
    * @internal
    */
   [BUILD] = 0;
+  /** The builds that have passed their trial here, which a real host keeps in a file. */
+  readonly #servedBuilds = new Set<number>();
   #backlog: Input[] = [];
   /** The messages of a step in which a command was slow. They leave when the node takes its next input. */
   #held: Parameters<Outside["send"]>[] | null = null;
@@ -221,12 +223,14 @@ export class Host {
       return;
     }
     const { nodeClass, earlierMachines, sizes, runWithin } = this.options;
-    const createMachine = earlierMachines?.[this[BUILD]] ?? this.options.createMachine;
+    const build = this[BUILD];
+    const createMachine = earlierMachines?.[build] ?? this.options.createMachine;
+    const servedBuilds = { hasOwn: this.#servedBuilds.has(build), addOwn: () => void this.#servedBuilds.add(build) };
     const clocks = { monotonicMs: () => this.clockMs, wallMs: () => this.wallMs };
     const env = this.createEnv(clocks);
     this.node = new nodeClass({
       ...this.options,
-      ...(createMachine && { createMachine }),
+      ...(createMachine && { createMachine, servedBuilds }),
       ...(createMachine && sizes && { sizes: growingSizes(sizes, () => this.node?.state.contents?.weight ?? 0) }),
       ...(runWithin && { runWithin: (limitMs, run) => this.#runMachine(limitMs, run) }),
       ...(this.options.sharedUntilMs !== undefined && finiteDisk(this)),
@@ -332,6 +336,7 @@ export class Host {
     this.disk.durable = null;
     this.disk.beforeRot = null;
     this.segments.wipe();
+    this.#servedBuilds.clear();
     this.refusal = null;
   }
 

@@ -1,0 +1,69 @@
+import { FollowingNode, MasterNode } from "../../../src/mod.ts";
+import { INDEXES } from "../../../src/node/apply/chain_state.ts";
+import { Rollout } from "../../../src/node/machine/deploys/rollout.ts";
+import type { NodeOptions } from "../../../src/node/replica/ports.ts";
+import { runStorm } from "../../../src/sim/storms/storm.ts";
+import type { NodeClass } from "../../../src/sim/world/host.ts";
+import { withParts } from "../../../src/sim/world/with_parts.ts";
+import { assertEquals, assertMatch } from "../../assert.ts";
+import { longTest, repeatedTest } from "../../permissions.ts";
+import { CLUB_SUBJECTS, ClubChecker, type ClubSubject } from "./schema_subjects.ts";
+
+const MAX_SEEDS = 100;
+const SITUATIONS = ["added a duplicate", "refused a duplicate", "an unfit file beside a serving peer"];
+
+function storm(seed: number, subjectOf: ClubSubject, nodeClass: NodeClass) {
+  const checker = new ClubChecker();
+  const subject = { ...subjectOf(checker), nodeClass, nodes: 3, createChecker: () => checker };
+  return { violation: runStorm({ seed, forks: [] }, subject).violation, seen: checker.seen };
+}
+
+for (const [name, subjectOf] of Object.entries(CLUB_SUBJECTS)) {
+  for (const [mode, nodeClass] of Object.entries({ "without a master": FollowingNode, "with a master": MasterNode })) {
+    const sweep = (minSeeds: number) => () => {
+      let missing = new Set(SITUATIONS);
+      for (let seed = 0; seed < minSeeds || (missing.size > 0 && seed < MAX_SEEDS); seed++) {
+        const { violation, seen } = storm(seed, subjectOf, nodeClass);
+        assertEquals(violation, null, `seed ${seed}`);
+        missing = missing.difference(seen);
+      }
+      assertEquals([...missing], []);
+    };
+    longTest(`storms deploy and roll back ${name}, ${mode} (C19)`, sweep(2));
+    repeatedTest(`storms deploy and roll back ${name}, ${mode} (C19)`, sweep(20));
+  }
+}
+
+class SkipsTrial extends Rollout {
+  override get safeguard(): null {
+    return null;
+  }
+}
+
+/** Its commands see the indexes as they were before the entry. */
+class IgnoresEarlierCommands extends FollowingNode {
+  constructor(options: NodeOptions) {
+    super(options);
+    const program = this.state.runner.program!;
+    const { command } = program;
+    program.command = (keys, ...rest) => command(Object.assign(keys, { indexes: this.state[INDEXES] }), ...rest);
+  }
+}
+
+const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
+  "a file on trial runs calls": [withParts(FollowingNode, { Rollout: SkipsTrial }), /with the unfit file/],
+  "a unique index misses the earlier commands of an entry": [IgnoresEarlierCommands, /WRONG/],
+};
+
+for (const [name, [nodeClass, expected]] of Object.entries(PLANTED)) {
+  repeatedTest(`storms with schemas find a planted bug: ${name}`, () => {
+    const subjectOf = CLUB_SUBJECTS["a unique index over duplicates"];
+    for (let seed = 0; seed < MAX_SEEDS; seed++) {
+      const { violation } = storm(seed, subjectOf, nodeClass);
+      if (violation === null) continue;
+      assertMatch(violation.message, expected);
+      return assertEquals(storm(seed, subjectOf, FollowingNode).violation, null);
+    }
+    throw new Error(`${MAX_SEEDS} storms have missed it`);
+  });
+}
