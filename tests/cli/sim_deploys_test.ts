@@ -3,6 +3,7 @@ import { fromFileUrl } from "@std/path";
 import type { Terminal } from "../../src/cli/shared/terminal.ts";
 import { sampleInDeploy } from "../../src/cli/sim/bound_samples.ts";
 import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
+import { loadSubject } from "../../src/cli/sim/job.ts";
 import {
   collection,
   type CommandContext,
@@ -173,4 +174,20 @@ systemTest("the dry run blames an index that throws inside set, in a collection 
 Deno.test("the samples of machine() are bound even if the other file has no calls", () => {
   const strict = meter(HARMLESS["a converted argument"])();
   assertMatch(sampleInDeploy(strict, meter({ isStrict: false })())(() => 0, null), /]@2$/);
+});
+
+systemTest("storms bind the samples of machine() without --from", async () => {
+  const nodeFile = await Deno.makeTempFile({ suffix: ".ts" });
+  try {
+    await Deno.writeTextFile(
+      nodeFile,
+      `import { machine } from "${import.meta.resolve("../../src/machine/machine.ts")}";
+      const parts = { collections: {}, commands: { add() {} }, sample: () => ["add"] };
+      export default machine({ name: "meter", ...parts, versions: { 2: { calls: { add: {} } } } });`,
+    );
+    const { sample } = await loadSubject({ bug: null, nodeFile, master: false, nodes: null, faults: [] });
+    assertEquals(sample!(() => 0, null), '["add"]@2');
+  } finally {
+    await Deno.remove(nodeFile);
+  }
 });
