@@ -63,7 +63,9 @@ longTest(
       assertEquals(names.length, own.size, `${name} exports ${[...own].filter((value) => !names.includes(value))}`);
       const imported = new Set(importedFrom(name, read(path).text));
       // Base classes are exported only to give a composition an explicit type.
-      const unused = names.filter((value) => !imported.has(value) && !value.endsWith("Base"));
+      const expected = names.filter((value) => !value.endsWith("Base"));
+      // The examples teach only `machine`.
+      const unused = expected.filter((value) => !imported.has(value) && value !== "defineMachine");
       assertEquals(unused, [], `${name} has no example of these`);
     }
   },
