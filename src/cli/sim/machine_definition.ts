@@ -1,4 +1,4 @@
-// Extracts the command generator and invariant from a state machine built with `defineMachine`.
+// Extracts the command generator and invariant from a state machine's definition.
 import type { Edition } from "../../machine/definition.ts";
 import { synchronous } from "../../machine/handlers.ts";
 import { programOf } from "../../node/machine/replicated/program.ts";

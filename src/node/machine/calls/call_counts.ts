@@ -11,8 +11,8 @@ const OTHER = "(other)";
 const FIELDS = [...OUTCOMES, "runs", "run_ms"] as const;
 
 /**
- * Counts the calls of a machine from `defineMachine` since the node has started. Only declared names get a tally, so
- * callers cannot grow the maps by sending unknown names.
+ * Counts the calls of a machine with commands and queries since the node has started. Only declared names get a tally,
+ * so callers cannot grow the maps by sending unknown names.
  *
  * @internal
  */
