@@ -5,6 +5,16 @@
  * answer, or throw a {@link CallError}. {@link PaxosClient.kv} is the built-in store, which reports each write as
  * chosen, not chosen or unknown.
  *
+ * ```ts
+ * import { CallError } from "@paxos/paxos/client";
+ *
+ * // A web server can pass the failure of a call on to its own caller.
+ * function responseTo(error: unknown): Response {
+ *   if (error instanceof CallError) return Response.json(error, { status: error.status });
+ *   throw error;
+ * }
+ * ```
+ *
  * @module
  */
 import {

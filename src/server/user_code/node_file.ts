@@ -1,5 +1,5 @@
 // Handles `--node FILE.ts` and `--master`.
-import { defineMachine } from "../../machine/machine.ts";
+import { defineMachine, machine } from "../../machine/machine.ts";
 import { FollowingNode, MasterNode } from "../../mod.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
@@ -16,7 +16,7 @@ export async function loadComposition(path: string | undefined, master: boolean)
     return { nodeClass: exported as Composition["nodeClass"] };
   }
   try {
-    const Machine = (isDefinition(exported) ? defineMachine(exported) : exported) as new () => StateMachine;
+    const Machine = (isDefinition(exported) ? machineFrom(exported) : exported) as new () => StateMachine;
     const missing = ["apply", "read", "save", "restore"].filter((name) => !(name in new Machine()));
     if (missing.length === 0) return { nodeClass, createMachine: () => new Machine() };
   } catch (error) {
@@ -47,6 +47,12 @@ export async function blameNodeFile(error: unknown, path: string | undefined, ex
 function hasMethods(value: unknown, names: readonly string[]): boolean {
   const prototype = typeof value === "function" ? value.prototype : null;
   return typeof prototype === "object" && prototype !== null && names.every((name) => name in prototype);
+}
+
+/** `defineMachine` would ignore the `versions` of `machine`, and leave old items to new code. */
+function machineFrom(definition: Parameters<typeof defineMachine>[0]): unknown {
+  const hasVersions = Object.values(Object(Object(definition).versions)).some((entry) => "calls" in Object(entry));
+  return hasVersions ? machine(definition as never) : defineMachine(definition);
 }
 
 /**

@@ -293,6 +293,12 @@ Deno.test("a check names its items to the crash guard only after a crash, and ha
   await assertSeen(cluster, STOPPED, "_machine/orders/#a2: the function has ended the process");
 });
 
+Deno.test("a file that has skipped a version is told so in the terms of machine", async () => {
+  const cluster = Shop.with(release("first"));
+  cluster.deploy(release("third", { versions: { 3: { calls: {} } } }), "A");
+  await assertSeen(cluster, "BC ready, status fails: migration_mistake", "put version 2 into versions");
+});
+
 Deno.test("defineMachine deploys a renamed collection, and reports it from the first node on", async () => {
   const define = (name: string) =>
     defineMachine({ ...partsOf(name, { name }), collections: { [name]: collection() }, migrations: {} });

@@ -85,9 +85,10 @@ export function dataVersionReader(
       : null;
     const changesCalls = (program.calls?.lastChange ?? 0) > version;
     const early = changesCalls && rules.hasBuiltIns && !rules.checksDeploys ? EARLY_CALLS : null;
-    const found = isRestoring
-      ? null
-      : outdated ?? early ?? blockerOf(file, version, layout, indexes !== undefined && !stores);
+    const own = blockerOf(file, version, layout, indexes !== undefined && !stores);
+    // `machine` has no option `migrations`, and lacks a version only if that was deleted or skipped.
+    const advice = program.isStrict && version < file.oldest && { next: `put version ${file.oldest} into versions` };
+    const found = isRestoring ? null : outdated ?? early ?? (own && { ...own, ...advice });
     const isOther = !isRestoring && (found?.kind ?? "closed") === "closed" && !mayConvert(layout, program.buildId);
     const blocker = isOther ? OTHER_BUILD : found !== null && isEmpty ? STARTING : found;
     known = { header, row, rules, data: { version, layout, isEmpty, isRestoring, storesIndexes: stores, blocker } };
