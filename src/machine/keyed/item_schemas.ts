@@ -11,6 +11,7 @@ export type ItemSchemas = Readonly<Record<"key" | "value", StandardSchema | unde
 /** A message is withheld if it has the start of a text or number. Shorter ones reveal little, and occur by chance. */
 const QUOTED = { minLength: 3, maxLength: 8 };
 const MAX_MESSAGE_LENGTH = 100;
+const FIELD_NAME = /^[a-z_$-]{1,40}\d{0,3}[a-z_]{0,20}$/i;
 
 /** Says what is wrong with an item, as in "taxPercent is missing"; `null` if it fits. It quotes no value. */
 export function misfitOf({ key, value }: ItemSchemas, id: string, text: string): string | null {
@@ -21,7 +22,7 @@ function check(schema: StandardSchema, input: unknown, part: "key" | "value"): s
   const { value: output, issues } = validate(schema, input, "a collection's schema");
   const path = issues ? issues[0]?.path ?? [] : firstChange(input, output);
   if (path === null) return null;
-  const field = formatPath(path);
+  const field = formatPath(Array.from(path, withoutData));
   const subject = part === "key" ? `the key${field}` : field || "the value";
   const found = valueAt(input, path);
   if (found === undefined) return `${subject} is missing${issues ? "" : ", and a schema's default is never applied"}`;
@@ -53,6 +54,12 @@ function firstChangeInList(input: readonly unknown[], output: readonly unknown[]
     if (rest !== null) return [position, ...rest];
   }
   return null;
+}
+
+/** The keys of a record are data, such as addresses or IDs, and the caller of `set` may have no right to read them. */
+function withoutData(segment: Path[number]): PropertyKey {
+  const key = typeof segment === "object" ? segment.key : segment;
+  return typeof key !== "string" || FIELD_NAME.test(key) ? key : "...";
 }
 
 function isContainer(value: unknown): value is Record<PropertyKey, unknown> {

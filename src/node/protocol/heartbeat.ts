@@ -29,8 +29,9 @@ export interface Hello {
   /**
    * Set if its machine has `migrations`. `indexes` is a hash of their names. `indexState` is `ready`, `building`,
    * `failed` or `stored`, and absent if the node or its file's library can only store indexes. `id` is its build ID,
-   * and `lastConversion` the highest version that has a step or changes a call. `collections` has hashes of their
-   * stored names. `misfits` counts the items that fail each schema or unique index, by a hash of its name, and is
+   * and `lastConversion` the highest version that has a step or changes a call. `collectionsHash` covers the stored
+   * names of the collections, and `collections` has a hash of each if the receiver has other ones.
+   * `misfits` counts the items that fail each schema or unique index, by a hash of its name, and is
    * incomplete while the node `isChecking`. A build `isOnTrial` until it is known to fit the data.
    */
   readonly build?: Readonly<
@@ -42,6 +43,7 @@ export interface Hello {
       indexState?: string;
       id?: string;
       lastConversion?: number;
+      collectionsHash?: number;
       collections?: readonly number[];
       misfits?: readonly (readonly [name: number, count: number])[];
       isChecking?: boolean;

@@ -163,6 +163,7 @@ const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks:
     indexState: text(16),
     id: text(32),
     lastConversion: whole(),
+    collectionsHash: whole(),
     collections: listOf(whole()),
     misfits: listOf(tuple([whole(), whole()])),
     isChecking: flag,

@@ -1,4 +1,12 @@
-import { collection, defineMachine, each, machine, type StandardSchema, walk } from "../../../src/machine/machine.ts";
+import {
+  collection,
+  defineMachine,
+  each,
+  eachTimer,
+  machine,
+  type StandardSchema,
+  walk,
+} from "../../../src/machine/machine.ts";
 import type { CallGuard } from "../../../src/node/replica/call_guard.ts";
 import { REFUSALS } from "../../../src/node/state/refusals.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -121,8 +129,9 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       cluster,
       `${STOPPED},other_source`,
       "does not declare orders",
-      'collection({ storedAs: "orders" })',
+      'storedAs: "orders"',
     );
+    assert((await observe(cluster)).shown.includes('storedAs: \\"orders\\"; otherwise'));
     assertEquals(cluster.ask('["count"]'), ["first", 6]);
     await cluster.roll(release("right", { name: "sales", storedAs: "orders" }));
     assertEquals([cluster.put(9), cluster.ask('["count"]')], ["right", ["right", 7]]);
@@ -297,6 +306,54 @@ Deno.test("a file that has skipped a version is told so in the terms of machine"
   const cluster = Shop.with(release("first"));
   cluster.deploy(release("third", { versions: { 3: { calls: {} } } }), "A");
   await assertSeen(cluster, "BC ready, status fails: migration_mistake", "put version 2 into versions");
+});
+
+Deno.test("a stopped rename runs no call after a partition, and does not pass while the last old node is down", async () => {
+  const First = release("first");
+  const Hurried = release("hurried", { name: "sales" });
+  const cluster = Shop.with(First);
+  cluster.deploy(Hurried, "A");
+  cluster.isLost = (from, to) => from === "A" || to === "A";
+  cluster.run(40_000);
+  cluster.isLost = () => false;
+  for (let tries = 0; tries < 5; tries++, cluster.run(1000)) {
+    assert(!String(cluster.ask('["count"]')).includes("hurried"));
+  }
+  cluster.deploy(Hurried, "B");
+  cluster.crash("C");
+  cluster.run(20_000);
+  cluster.deploy(First, "C");
+  assertEquals((await observe(cluster)).ready, "C");
+});
+
+Deno.test("a build that has long served beside a dead peer stops the next one that does not fit", () => {
+  const cluster = Shop.with(release("next", { rules: { ...FIRST, state: isText } }));
+  cluster.put(0, { state: "paid" });
+  cluster.run(2000);
+  cluster.crash("C");
+  cluster.Machine = release("first");
+  cluster.restart(["A", "B"]);
+  cluster.run(620_000);
+  cluster.deploy(release("hurried", { rules: WITH_TAX }), "A");
+  assertEquals(cluster.ask('["count"]'), ["first", 6]);
+});
+
+Deno.test("a step that converts only timers does not delay the check of the items", async () => {
+  const cluster = Shop.with(release("first"));
+  const versions = { 2: { data: eachTimer("remove", (id) => id), calls: {} } };
+  cluster.deploy(release("hurried", { rules: WITH_TAX, versions }), "A");
+  await assertSeen(cluster, STOPPED, "tax is missing");
+});
+
+Deno.test("embedded nodes without a buildId migrate the restored data of an older version", async () => {
+  const cluster = new Shop(release("next", { versions: { 2: { data: each("orders", addTax), calls: {} } } }));
+  cluster.isEmbedded = true;
+  cluster.deploy(cluster.Machine);
+  cluster.put(0);
+  cluster.write({ key: "_machine/", value: '{"name":"shop","version":1}', restores: true });
+  cluster.run(5000);
+  await assertSeen(cluster, ALL_WELL);
+  assertEquals(cluster.stored("orders"), [{ email: "0@x", state: "open", tax: 0 }]);
 });
 
 Deno.test("defineMachine deploys a renamed collection, and reports it from the first node on", async () => {

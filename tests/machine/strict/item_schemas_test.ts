@@ -80,6 +80,15 @@ Deno.test("a schema's message is left out if it quotes the value", () => {
   }
 });
 
+Deno.test("set does not name a key of a record that looks like data", () => {
+  const failingAt = (...path: string[]): StandardSchema => ({
+    "~standard": { version: 1, validate: () => ({ issues: [{ message: "", path }] }) },
+  });
+  const item = { seats: { "ann@example.com": { line2: null } } };
+  const message = misfitOf(failingAt("seats", "ann@example.com", "line2"), item);
+  assertEquals(message.includes('seats["..."].line2 is invalid'), true, message);
+});
+
 Deno.test("set refuses an async schema, without an unhandled rejection", () => {
   const service = billing(schema(() => Promise.reject(new Error("late"))));
   assertThrows(() => service.do("put", ["a", 1]), Error, "a collection's schema returned a promise");

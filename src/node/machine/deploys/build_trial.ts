@@ -8,17 +8,21 @@ import type { DerivedIndex } from "../indexes/derived/derived_index.ts";
 import { type Misfits, misfitsIn } from "../indexes/derived/misfits.ts";
 import { needsTrial } from "../replicated/program.ts";
 import type { KeyedNode } from "../runtime_node.ts";
-import { type Rename, seemingRename } from "./lost_collections.ts";
+import { seemingRename } from "./lost_collections.ts";
 import type { MemberFiles } from "./member_files.ts";
 
 type PeerBuild = Hello["build"];
 
+/** A build that has served this long, for lack of a peer to compare it with, has passed. */
+const SERVED_MS = 600_000;
+
 /** Why a file fits the data less well than a peer's. */
-export type Objection = { readonly misfits: Misfits } | { readonly rename: Rename };
+export type Objection = { readonly misfits: Misfits } | { readonly renamed: string };
 
 /** @internal */
 export class BuildTrial {
   #hasPassed = false;
+  #servesSinceMs: number | undefined;
   #announced: string | undefined;
 
   constructor(private readonly node: KeyedNode, private readonly files: MemberFiles) {}
@@ -36,7 +40,7 @@ export class BuildTrial {
   get holdsCalls(): boolean {
     if (!this.isPending) return false;
     // A node that is cut off must not run a call when it is back, before it has heard a heartbeat.
-    return this.#servingPeers.length > 0 || this.files.isUninformed || (!this.#hearsQuorum && this.misfits.length > 0);
+    return this.#servingPeers.length > 0 || this.files.isUninformed || (!this.#hearsQuorum && !this.#isBeyondDoubt);
   }
 
   /** Whether some stored items have not been checked once. */
@@ -51,8 +55,8 @@ export class BuildTrial {
   /** It is `null` also while the counts are incomplete. */
   get objection(): Objection | null {
     for (const peer of this.#servingPeers) {
-      const rename = this.node.state.runner.program.isStrict ? seemingRename(this.node, peer) : null;
-      if (rename !== null) return { rename };
+      const renamed = this.node.state.runner.program.isStrict ? seemingRename(this.node, peer) : undefined;
+      if (renamed !== undefined) return { renamed };
       const misfits = this.isChecking || peer?.isChecking ? undefined : this.misfits.find((own) => exceeds(own, peer));
       if (misfits !== undefined) return { misfits };
     }
@@ -75,7 +79,10 @@ export class BuildTrial {
 
   /** Call this whenever the state or a heartbeat has changed. */
   review(): void {
-    if (!this.isPending || !this.#hasCheckedAll || !this.#mayPass) return;
+    if (!this.isPending) return;
+    const nowMs = this.node.env.now();
+    this.#servesSinceMs = this.holdsCalls ? undefined : this.#servesSinceMs ?? nowMs;
+    if (!this.#hasCheckedAll || !(this.#mayPass || nowMs - (this.#servesSinceMs ?? nowMs) >= SERVED_MS)) return;
     this.#hasPassed = true;
     this.node.options.servedBuilds?.addOwn();
     this.announce();
@@ -103,7 +110,13 @@ export class BuildTrial {
     if (serving.length > 0) return this.objection === null && (isClean || !serving.some((peer) => peer?.isChecking));
     // A silent peer may come back with a file that fits.
     const hasHeardAll = peers.every((peer) => heartbeats.of(peer) !== null);
-    return hasHeardAll || state[DATA_VERSION].isEmpty || (isClean && this.#hearsQuorum && !this.files.isUninformed);
+    return hasHeardAll || state[DATA_VERSION].isEmpty ||
+      (this.#isBeyondDoubt && this.#hearsQuorum && !this.files.isUninformed);
+  }
+
+  /** Whether no peer could raise an objection, whatever its file. */
+  get #isBeyondDoubt(): boolean {
+    return this.misfits.length === 0 && !(this.node.state.runner.program.isStrict && seemingRename(this.node));
   }
 
   get #hearsQuorum(): boolean {
@@ -118,7 +131,7 @@ export class BuildTrial {
   }
 
   get #tasks(): DerivedIndex[] {
-    return this.node.state[INDEXES].tasks.filter(({ isCheck, duplicates }) => isCheck || duplicates !== undefined);
+    return this.node.state[INDEXES].tasks.filter(({ findsMisfits }) => findsMisfits);
   }
 }
 

@@ -8,7 +8,7 @@ import { endOfPrefix } from "../../state/store/key_order.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import { listOf } from "../calls/call_names.ts";
 
-export type Rename = Readonly<{ from: string; to: string }>;
+type PeerBuild = Hello["build"];
 
 /** Returns the names of the collections that have items. */
 function storedCollections({ state: { store } }: KeyedNode): string[] {
@@ -23,40 +23,52 @@ function storedCollections({ state: { store } }: KeyedNode): string[] {
   return names;
 }
 
-/**
- * Returns a collection with items that the peer declares and this node does not, and an empty one for which the reverse
- * holds. A peer before 0.9 does not tell, so it may be such a peer.
- */
-export function seemingRename(node: KeyedNode, peer: Hello["build"]): Rename | null {
-  const stored = storedCollections(node);
-  const { collections: own = stored } = node.state.runner.program;
-  const isDeclared = (name: string): boolean | undefined => peer?.collections?.includes(fnv1a(name));
-  const from = stored.find((name) => !own.includes(name) && isDeclared(name) !== false);
-  const to = own.find((name) => !stored.includes(name) && isDeclared(name) !== true);
-  return from === undefined || to === undefined ? null : { from, to };
+function hashOf(collections: readonly string[]): number {
+  return fnv1a(collections.toSorted().join());
 }
 
-export function renameAdvice({ from, to }: Rename): string {
-  return `if it is now called ${to}, declare that with collection({ storedAs: "${from}" }); ` +
-    "otherwise keep declaring it until a walk has deleted its items";
+/** Leaves out the names unless the peer may need them, so that a heartbeat usually fits in one packet. */
+export function tellCollections(
+  { state: { runner: { program: { collections } } } }: KeyedNode,
+  known: Hello | null,
+): Pick<NonNullable<PeerBuild>, "collections" | "collectionsHash"> {
+  if (collections === undefined) return {};
+  const collectionsHash = hashOf(collections);
+  const isNeeded = (known?.build?.collectionsHash ?? collectionsHash) !== collectionsHash;
+  return { collectionsHash, ...(isNeeded && { collections: collections.map(fnv1a) }) };
+}
+
+/** Returns `undefined` if the peer does not tell, as before 0.9. */
+function declares(peer: PeerBuild, name: string, own: readonly string[]): boolean | undefined {
+  return peer?.collectionsHash === hashOf(own) ? own.includes(name) : peer?.collections?.includes(fnv1a(name));
+}
+
+/**
+ * Returns a collection with items that this node lacks and the peer may declare, if this node also has an empty one
+ * that the peer may lack.
+ */
+export function seemingRename(node: KeyedNode, peer?: PeerBuild): string | undefined {
+  const stored = storedCollections(node);
+  const { collections: own = stored } = node.state.runner.program;
+  if (!own.some((name) => !stored.includes(name) && declares(peer, name, own) !== true)) return undefined;
+  return stored.find((name) => !own.includes(name) && declares(peer, name, own) !== false);
+}
+
+/** It has no parentheses, which `publicStatus` would take for the keys of items. */
+export function lostCollectionAdvice(name: string): string {
+  return `if you have renamed it, give the renamed collection the option storedAs: "${name}"; ` +
+    "otherwise declare it again, until a walk has deleted its items";
 }
 
 export function lostCollectionFindings(node: KeyedNode, awaited: readonly string[]): ShortageReport<ShortageCode>[] {
   const { name, heartbeats, peers, state: { runner: { program: { collections } }, [DATA_VERSION]: data } } = node;
   if (collections === undefined || data.isRestoring || data.blocker?.kind === "older" || awaited.length > 0) return [];
-  const lacking = storedCollections(node).filter((stored) => !collections.includes(stored));
-  if (lacking.length === 0) return [];
-  const builds = peers.flatMap((peer) => heartbeats.last(peer)?.build ?? []);
-  const rename = builds.filter((build) => build.collections).map((build) => seemingRename(node, build)).find(Boolean);
+  const builds = peers.map((peer) => heartbeats.last(peer)?.build);
   // During a deploy that adds a collection, the old nodes lack it.
-  const lost = lacking.filter((lacked) =>
-    lacked === rename?.from || !builds.some((build) => build.collections?.includes(fnv1a(lacked)))
-  );
+  const isLost = (stored: string): boolean =>
+    builds.every((build) => !declares(build, stored, collections) || seemingRename(node, build) === stored);
+  const lost = storedCollections(node).filter((stored) => !collections.includes(stored) && isLost(stored));
   if (lost.length === 0) return [];
-  return [{
-    code: "undeclared_collection",
-    text: `the file of node ${name} does not declare ${listOf(lost)}, so its calls cannot see those stored items`,
-    next: rename ? renameAdvice(rename) : `after a rename, give the new collection storedAs: "${lost[0]}"; ` +
-      "otherwise declare it again, and delete its items with a walk",
-  }];
+  const text = `the file of node ${name} does not declare ${listOf(lost)}, so its calls cannot see those stored items`;
+  return [{ code: "undeclared_collection", text, next: lostCollectionAdvice(lost[0]!) }];
 }

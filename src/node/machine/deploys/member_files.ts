@@ -17,9 +17,18 @@ export const SET_BUILD_ID = "set the machine's option buildId to text that chang
  */
 export class MemberFiles {
   /** When this node began to run a file with `migrations`. */
-  startedAtMs: number | undefined;
+  #startedAtMs: number | undefined;
+  /** Whether the data has had this file's version, with no steps left, since the node has started. */
+  #hasBeenDeployed = false;
 
   constructor(private readonly node: KeyedNode, private readonly storedIndexes: StoredIndexUpgrade) {}
+
+  /** Call this whenever the state has changed, if the file has `migrations`. */
+  review(): void {
+    const { blocker, isRestoring } = this.node.state[DATA_VERSION];
+    this.#startedAtMs ??= this.node.env.now();
+    this.#hasBeenDeployed ||= blocker === null && !isRestoring && this.node.hasVote && !this.hasStepsAhead;
+  }
 
   /** Returns whether a member's file can run calls on the data. */
   fitsData({ build }: Pick<Hello, "build">): boolean {
@@ -40,7 +49,7 @@ export class MemberFiles {
   /** Whether this node has `migrations`, has just started, and still expects the first heartbeat of a peer. */
   get isUninformed(): boolean {
     const { env, heartbeats, peers, settings } = this.node;
-    return env.now() - (this.startedAtMs ?? -Infinity) < FIRST_HEARTBEAT_INTERVALS * settings.syncIntervalMs &&
+    return env.now() - (this.#startedAtMs ?? -Infinity) < FIRST_HEARTBEAT_INTERVALS * settings.syncIntervalMs &&
       peers.some((peer) => heartbeats.last(peer) === null);
   }
 
@@ -50,10 +59,14 @@ export class MemberFiles {
     return Math.max(build?.steps.at(-1)?.version ?? 0, calls?.lastChange ?? 0);
   }
 
-  /** Whether this node has conversions ahead, and would count any peer with its version as having the same ones. */
+  /**
+   * Whether this node has conversions to deploy, and would count any peer with its version as having the same ones.
+   * Those that the restore of an older backup brings back are no deploy.
+   */
   get lacksBuildId(): boolean {
     const { options, peers, state: { runner: { program } } } = this.node;
-    return options.isEmbedded === true && program.buildId === undefined && peers.length > 0 && this.hasStepsAhead;
+    return options.isEmbedded === true && program.buildId === undefined && peers.length > 0 && !this.#hasBeenDeployed &&
+      this.hasStepsAhead;
   }
 
   /** Whether this node's file has conversions, of items or calls, that have yet to take effect on the data. */

@@ -19,7 +19,7 @@ import { callOf } from "../../state/calls.ts";
 import { builtInOf } from "../replicated/built_ins.ts";
 import { IndexHealth, indexRank, type IndexState } from "../indexes/index_health.ts";
 import { BuildTrial } from "./build_trial.ts";
-import { fnv1a } from "../../state/hash.ts";
+import { tellCollections } from "./lost_collections.ts";
 import { MemberFiles, SET_BUILD_ID } from "./member_files.ts";
 import { MigrationFailures } from "./migration_failures.ts";
 
@@ -95,10 +95,10 @@ export class Rollout {
       (indexState === "failed" && (this.files.hasServingPeer || this.files.isUninformed));
   }
 
-  tell(): Pick<Hello, "build" | "machine"> {
+  tell(known: Hello | null = null): Pick<Hello, "build" | "machine"> {
     const build = this.#build;
     if (build === undefined) return {};
-    const { buildId: id, collections } = this.node.state.runner.program;
+    const { buildId: id } = this.node.state.runner.program;
     return {
       // A node with `migrations` can replicate whichever version the chain has chosen.
       machine: { ...this.node.state.runner.identity, newest: ANY_VERSION },
@@ -107,7 +107,7 @@ export class Rollout {
         indexes: indexesHash(build),
         ...(id && { id }),
         lastConversion: this.files.lastConversion,
-        ...(collections && { collections: collections.map(fnv1a) }),
+        ...tellCollections(this.node, known),
         ...this.trial.tell(),
         ...this.#status,
       },
@@ -123,7 +123,7 @@ export class Rollout {
   /** Sends heartbeats at once if the peers must route differently. Returns whether `hasMistake` has changed. */
   announce(): boolean {
     if (this.#build === undefined) return false;
-    this.files.startedAtMs ??= this.node.env.now();
+    this.files.review();
     this.indexes.review();
     this.trial.review();
     const known = this.#announced;

@@ -3,7 +3,7 @@ import { type Diagnostic, diagnostic, type ShortageCode, type ShortageReport } f
 import type { Misfits } from "../indexes/derived/misfits.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { BuildTrial } from "./build_trial.ts";
-import { renameAdvice } from "./lost_collections.ts";
+import { lostCollectionAdvice } from "./lost_collections.ts";
 
 /** A status should fit in a datagram. */
 const MAX_REPORTED = 3;
@@ -17,8 +17,8 @@ export function trialTroubles({ name }: KeyedNode, trial: BuildTrial, showsItems
     `${summary} (${showsItems ? example.slice(0, MAX_EXAMPLE_LENGTH).toWellFormed() : "see the node's log"})`;
   const objection = trial.holdsCalls ? trial.objection : null;
   if (objection !== null) {
-    const [reason, next] = "rename" in objection
-      ? [`it does not declare ${objection.rename.from}, which has items`, renameAdvice(objection.rename)]
+    const [reason, next] = "renamed" in objection
+      ? [`it does not declare ${objection.renamed}, which has items`, lostCollectionAdvice(objection.renamed)]
       : [describe(objection.misfits), objection.misfits.next];
     const text = `node ${name} runs no calls, because its file does not fit the data: ${reason}`;
     return [diagnostic("unfit_file", name, text, next)];

@@ -33,8 +33,9 @@ export function indexTroubles({ name, state }: KeyedNode, rollout: Rollout, awai
     // A node of 0.7 would relay the details to callers without rights.
     const details = state.rules.derivesIndexes ? `${key}: ${error}` : "see the node's log";
     const text = `${subject} has failed on ${failedItems > 1 ? `${failedItems} items` : "an item"} (${details})`;
+    // A command's `set` would wait for a unique index.
     const next = "go back to the old file, deploy one that handles or migrates the item, " +
-      "or change it with a command or `paxos kv put|del --repair KEY`";
+      `or change it with ${definition.splitUnique ? "" : "a command or "}\`paxos kv put|del --repair KEY\``;
     return diagnostic(code, name, text, next);
   });
 }

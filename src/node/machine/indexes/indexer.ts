@@ -36,7 +36,8 @@ type Retry = Readonly<{ atMs: number; repairedAtMs: number; pauseMs: number }>;
 type ItemRetry = Readonly<{ atMs: number; pauseMs: number; failedItems: number }>;
 
 /**
- * Builds the indexes and runs the checks of schemas in slices, keeps them up to date, and halts one that would harm the node.
+ * Builds the indexes and runs the checks of schemas in slices, keeps them up to date, and halts one that would harm the
+ * node.
  *
  * @internal
  */

@@ -115,7 +115,12 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
   }
 
   override tell(known: Hello | null): Partial<Hello> {
-    return { ...this.#maintenance.tell(), ...super.tell(known), ...this.rollout.tell(), ...this.routing.tell(known) };
+    return {
+      ...this.#maintenance.tell(),
+      ...super.tell(known),
+      ...this.rollout.tell(known),
+      ...this.routing.tell(known),
+    };
   }
 
   hear(peer: string): void {

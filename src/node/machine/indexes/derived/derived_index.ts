@@ -1,4 +1,5 @@
-// One index on one node, or the check of a schema, which is an index without entries. C14 in safety.md rests on these invariants:
+// One index on one node, or the check of a schema, which is an index without entries. C14 in safety.md rests on these
+// invariants:
 //
 // - An item that is neither marked nor beyond the build's cursor has the entry that the function gives for it.
 // - Applying an entry only marks items, so it runs none of the machine's code.
@@ -77,6 +78,10 @@ export class DerivedIndex {
   get isBuilding(): boolean {
     if (this.isCheck && (this.awaitsMigration || this.#errors.size >= MAX_MISFITS)) return false;
     return this.#cursor !== null && !this.#isPaused;
+  }
+
+  get findsMisfits(): boolean {
+    return this.isCheck || this.duplicates !== undefined;
   }
 
   /** The number of marked items. */

@@ -106,7 +106,11 @@ export class DerivedIndexes implements IndexSource {
     else if (!isProgress) this.#tasks = this.#create(contents);
     else for (const old of seen.conversions) this.#markPassed(old, conversions.find(({ id }) => id === old.id));
     this.#all = this.#tasks.filter(({ isCheck }) => !isCheck);
-    for (const index of this.#tasks) index.awaitsMigration = isClosedBy(steps!, index.definition.name.split(".")[0]!);
+    // An `eachTimer` closes the machine, but changes no item, so it is no reason to delay a comparison with the file.
+    const ofItems = steps?.filter(({ kind }) => kind !== "eachTimer");
+    for (const index of this.#tasks) {
+      index.awaitsMigration = isClosedBy(index.findsMisfits ? ofItems! : steps!, index.definition.name.split(".")[0]!);
+    }
     contents.onRowChanged = this.#mark;
     this.#seen = { contents, data, conversions };
   }
