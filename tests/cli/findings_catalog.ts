@@ -474,7 +474,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Delete keys, or revoke the leases that it has leaked.",
   },
   unbound_calls: {
-    meaning: "In the last two hours, a call that a version has changed has run without stating its version.",
+    meaning: "In the last two hours, a call that a version has changed has come without stating its version.",
     fails: [],
     next: "Bind the caller.",
   },

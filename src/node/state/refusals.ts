@@ -193,8 +193,10 @@ export const REFUSALS = {
   }),
   unboundCall: (name: string, changedIn: number) => ({
     code: "argument",
-    text: `version ${changedIn} of the state machine has changed ${quote(name)}, so state the version for which the ` +
-      "call was written: use client.connect, the header Machine-Version: N, or a suffix, as in [NAME,ARGUMENT]@N",
+    text:
+      `version ${changedIn} of the state machine has changed ${quote(name)}, so state the version N for which the ` +
+      `call was written, which is at most ${changedIn - 1} for an older caller: ` +
+      "use client.connect, the header Machine-Version: N, or a suffix, as in [NAME,ARGUMENT]@N",
   }),
   noIdempotency: () => ({
     code: "machine_failed",

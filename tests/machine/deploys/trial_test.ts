@@ -238,7 +238,12 @@ Deno.test("the first node checks the result of a pending each, before the versio
     release(label, { rules: WITH_TAX, versions: { 2: { data: each("orders", convert), calls: {} } } });
   const cluster = Shop.with(release("first"));
   cluster.deploy(withStep("wrong", (order) => ({ ...order, taxes: 0 })), "AB");
-  await assertSeen(cluster, "C ready, status fails: unfit_file", "tax is missing");
+  await assertSeen(
+    cluster,
+    "C ready, status fails: unfit_file",
+    "tax is missing",
+    "correct the data step of version 2",
+  );
   assertEquals(cluster.data.version, 1);
   const Right = withStep("right", addTax);
   cluster.deploy(Right, "AB");
@@ -354,6 +359,12 @@ Deno.test("embedded nodes without a buildId migrate the restored data of an olde
   cluster.run(5000);
   await assertSeen(cluster, ALL_WELL);
   assertEquals(cluster.stored("orders"), [{ email: "0@x", state: "open", tax: 0 }]);
+});
+
+Deno.test("a command whose item does not fit is a bug, which its node logs", () => {
+  const cluster = Shop.with(release("first"));
+  assertEquals(cluster.put(0, { state: "lost" }), "machine_failed");
+  assertEquals(cluster.logged("state is invalid").filter((line) => line.includes("mistake")).length, 1);
 });
 
 Deno.test("defineMachine deploys a renamed collection, and reports it from the first node on", async () => {

@@ -18,7 +18,7 @@ const Strict = machine({
   versions: { 2: { calls }, 3: { calls: {} } },
 });
 
-Deno.test("a machine refuses the unbound calls that a version has changed, also within a list", () => {
+Deno.test("a machine refuses the unbound calls that a version has changed, also within a list", async () => {
   const cluster = new DeployCluster(Strict);
   for (const call of ['["set",3]', '[["later"],["set",3]]', ' [ "s\\u0065t", 3]', "set"]) {
     assertEquals(cluster.do(call), "argument", call);
@@ -26,6 +26,7 @@ Deno.test("a machine refuses the unbound calls that a version has changed, also 
   assertEquals([cluster.ask('["price"]'), cluster.ask('["count"]')], ["argument", 0]);
   cluster.do('["set",3]@1');
   assertEquals([cluster.ask('["price"]@1'), cluster.ask('["price"]@3')], [3, 300]);
+  await assertSeen(cluster, `${ALL_WELL}unbound_calls`, "has refused unbound calls of");
 });
 
 Deno.test("timers and calls without a cluster need no version", () => {

@@ -4,18 +4,18 @@ import { type Refusal, REFUSALS } from "../../state/refusals.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import { listOf } from "../calls/call_names.ts";
 
-/** How long a call is reported after it last ran unbound. A script may run only once an hour. */
+/** How long a call is reported after it last came unbound. A script may run only once an hour. */
 const REPORTED_MS = 2 * 3_600_000;
 
 /**
  * Finds clients' calls that state no version, although a version has changed them, so that their argument or answer may
- * be misread. A strict machine refuses them. Any other runs them, and reports that.
+ * be misread. A strict machine refuses them, and any other runs them. Both report them.
  *
  * @internal
  */
 export class UnboundCalls {
-  /** When each name last ran. Only the names in the file's `calls` get here. */
-  readonly #ranAtMs = new Map<string, number>();
+  /** When each name was last called. Only the names in the file's `calls` get here. */
+  readonly #seenAtMs = new Map<string, number>();
 
   constructor(private readonly node: KeyedNode) {}
 
@@ -28,19 +28,20 @@ export class UnboundCalls {
     for (const name of call.form === "list" ? call.names : [call.name]) {
       const version = calls.changedIn?.(call.kind === "query" ? "queries" : "commands", name);
       if (version === undefined) continue;
+      this.#seenAtMs.set(name, env.now());
       if (isStrict) return REFUSALS.unboundCall(name, version);
-      this.#ranAtMs.set(name, env.now());
     }
     return null;
   }
 
   get findings(): ShortageReport<ShortageCode>[] {
-    const { env, name: self } = this.node;
-    const names = [...this.#ranAtMs].filter(([, atMs]) => env.now() < atMs + REPORTED_MS).map(([name]) => name);
+    const { env, name: self, state: { runner: { program } } } = this.node;
+    const names = [...this.#seenAtMs].filter(([, atMs]) => env.now() < atMs + REPORTED_MS).map(([name]) => name);
     if (names.length === 0) return [];
+    const verb = program.isStrict ? "refused" : "run, and perhaps misread,";
     return [{
       code: "unbound_calls",
-      text: `node ${self} has run unbound calls of ${listOf(names)}, which a version has changed, and may misread them`,
+      text: `node ${self} has ${verb} unbound calls of ${listOf(names)}, which a version has changed`,
       next: "let each caller state the version for which it was written, as with the header Machine-Version",
     }];
   }

@@ -47,6 +47,8 @@ export class DerivedIndex {
   mayBeRepaired = false;
   /** Set while a step such as `walk` has yet to give the items the shape that the function expects. */
   awaitsMigration = false;
+  /** The last version whose pending `each` it applies to the stored items. */
+  convertedBy: number | undefined;
   /** Set while a scan runs the function. It stays set if the time limit interrupts that. */
   isComputing = false;
   /** Set if the marked items have exceeded a time limit. Scans then leave them to the slices. */

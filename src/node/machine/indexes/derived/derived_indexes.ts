@@ -109,7 +109,9 @@ export class DerivedIndexes implements IndexSource {
     // An `eachTimer` closes the machine, but changes no item, so it is no reason to delay a comparison with the file.
     const ofItems = steps?.filter(({ kind }) => kind !== "eachTimer");
     for (const index of this.#tasks) {
-      index.awaitsMigration = isClosedBy(index.findsMisfits ? ofItems! : steps!, index.definition.name.split(".")[0]!);
+      const collection = index.definition.name.split(".")[0]!;
+      index.awaitsMigration = isClosedBy(index.findsMisfits ? ofItems! : steps!, collection);
+      index.convertedBy = conversions.findLast(({ target }) => target === collection)?.version;
     }
     contents.onRowChanged = this.#mark;
     this.#seen = { contents, data, conversions };

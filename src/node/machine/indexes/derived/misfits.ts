@@ -18,7 +18,21 @@ const REPAIR = "with a command or `paxos kv put|del --repair KEY`";
 
 /** Leaves out the collections that a step such as `walk` has yet to give their new shape. */
 export function misfitsIn({ all, checks }: DerivedIndexes): Misfits[] {
-  return [...checks.flatMap(schemaMisfits), ...all.flatMap(duplicatesIn)];
+  return [
+    ...checks.flatMap((check) => schemaMisfits(check).map((found) => blameConversion(check, found))),
+    ...all.flatMap((index) => duplicatesIn(index).map((found) => blameConversion(index, found))),
+  ];
+}
+
+/** The usual advice could lead to deleting items that are right as they are stored. */
+function blameConversion({ convertedBy: version }: DerivedIndex, found: Misfits): Misfits {
+  if (version === undefined) return found;
+  return {
+    ...found,
+    summary: `after the conversion to version ${version}, ${found.summary}`,
+    next: `correct the data step of version ${version}, or of an earlier pending one; ` +
+      `only if \`paxos kv get KEY\` shows that an item itself is wrong, change it ${REPAIR}`,
+  };
 }
 
 function schemaMisfits({ definition: { name }, failure, failedItems, halt }: DerivedIndex): Misfits[] {
@@ -30,8 +44,8 @@ function schemaMisfits({ definition: { name }, failure, failedItems, halt }: Der
     count,
     summary: `the schema of ${name.split(".")[0]} rejects ${items}`,
     example: `${failure.key}: ${failure.error}`,
-    next: "let the schema accept the stored shape, as by making a new field optional, or add a version whose data " +
-      `converts the items; correct a few wrong ones ${REPAIR}`,
+    next: "if a field was renamed or has changed, add a version whose data converts the items; if it is new, you can " +
+      `instead make it optional; keep a value that items still have in the schema, or change them ${REPAIR}`,
   }];
 }
 
