@@ -27,6 +27,7 @@ type Validation = { readonly value?: unknown; readonly issues?: readonly Issue[]
 const MAX_PATH = 150;
 
 const PARAMETERS: unique symbol = Symbol.for("paxos.parameters") as never;
+const SCHEMA: unique symbol = Symbol.for("paxos.schema") as never;
 
 /**
  * Returns a command or query that refuses an argument unless it matches the schema. Callers pass the schema's input,
@@ -43,7 +44,13 @@ export function withSchema<Input, Output, State, Rest extends unknown[], Result>
     return run.call(this, state, parse(schema, argument) as Output, ...rest);
   }
   // Nodes compare the source text of their commands.
-  return Object.assign(validated, { toString: () => `withSchema(${run})`, [PARAMETERS]: parametersOf(run) });
+  const toString = () => `withSchema(${run})`;
+  return Object.assign(validated, { toString, [PARAMETERS]: parametersOf(run), [SCHEMA]: schema });
+}
+
+/** Returns the schema of a result of `withSchema`. */
+export function schemaOf(run: unknown): StandardSchema | undefined {
+  return Object(run)[SCHEMA];
 }
 
 /** Like a function's `length`, but for the result of `withSchema`, that of the function inside. */

@@ -3,7 +3,9 @@ import { fromFileUrl } from "@std/path";
 import type { Terminal } from "../../src/cli/shared/terminal.ts";
 import { sampleInDeploy } from "../../src/cli/sim/bound_samples.ts";
 import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
+import { droppedFromCall } from "../../src/cli/sim/dropped_fields.ts";
 import { loadSubject } from "../../src/cli/sim/job.ts";
+import { loadDeployed } from "../../src/cli/sim/migrations.ts";
 import {
   collection,
   type CommandContext,
@@ -15,7 +17,7 @@ import {
   walk,
   withSchema,
 } from "../../src/machine/machine.ts";
-import { assert, assertEquals, assertMatch } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 
 type Item = Record<string, number>;
@@ -94,7 +96,7 @@ const BREAKING: Readonly<Record<string, readonly [Release, RegExp]>> = {
   "a renamed collection": [{ name: "readings" }, /the collection usage has items.*storedAs: "usage"/],
   "a required field": [
     { items: TAXED, write: withTax },
-    /schema of usage, because tax is missing.*optional.*each\("usage"/,
+    /schema of usage, because tax is missing[^A]*A node would stop the deploy\. Add a version.*each\("usage".*Only if/,
   ],
   "a unique index over duplicates": [
     { items: BY_UNITS },
@@ -140,10 +142,81 @@ for (const [name, release] of Object.entries(HARMLESS)) {
   });
 }
 
+/** Like an object of Zod whose fields are all optional. */
+function picking(...fields: string[]): StandardSchema<Item> {
+  const pick = (value: unknown) => Object.entries(Object(value)).filter(([name]) => fields.includes(name));
+  return { "~standard": { version: 1, validate: (value) => ({ value: Object.fromEntries(pick(value)) }) } };
+}
+
+/** Has one name for the optional field of its items, and one for that of its argument. No schema keeps `note`. */
+function lenient(field: string, argument: string, version?: object): Create {
+  const record = withSchema(picking(argument), (db: Db) => db.usage!.set("u", { [field]: 5, note: 1 }));
+  const options = { commands: { record }, sample: () => ["record", { [argument]: 5, note: 1 }] };
+  const items = collection({ value: picking(field) });
+  return meter({ items, options: { ...options, ...version && inVersion(version).options } });
+}
+
+const toCount = ({ units }: Item) => ({ count: units });
+const OF_ITEMS = /^warning: old items of usage have the field units, .*If it was renamed, add a version.*each\("usage"/;
+const OF_CALLS = /^warning: old calls of record have the field units, .*add a version.*record: { argument/;
+const NO_WARNING = /^A dry run without a cluster found no bugs/;
+
+const RENAMES: Readonly<Record<string, readonly [Create, RegExp]>> = {
+  "warns of a renamed optional field": [lenient("count", "units"), OF_ITEMS],
+  "warns of a renamed optional argument": [lenient("units", "count"), OF_CALLS],
+  "warns of a field that the version does not convert": [
+    lenient("count", "units", { data: each("usage", (item: Item) => item) }),
+    OF_ITEMS,
+  ],
+  "does not warn of a field that the old schema drops too": [lenient("units", "units"), NO_WARNING],
+  "does not warn of converted fields": [
+    lenient("count", "count", { data: each("usage", toCount), calls: { record: { argument: toCount } } }),
+    NO_WARNING,
+  ],
+};
+
+for (const [name, [create, expected]] of Object.entries(RENAMES)) {
+  longTest(`the dry run passes, and ${name}`, () => {
+    const { hasFailed, output } = run(create, lenient("units", "units"));
+    assertEquals(hasFailed, false);
+    assertMatch(output, expected);
+  });
+}
+
+Deno.test("a nested field counts as dropped, unless a transform has moved it", () => {
+  const taking = (transform: (given: { lines: Item[] }) => unknown) => {
+    const validate = (value: unknown) => ({ value: transform(value as never) });
+    const record = withSchema({ "~standard": { version: 1, validate } }, () => {});
+    return meter({ options: { commands: { record } } })();
+  };
+  const droppedBy = (convert: (line: Item) => unknown) =>
+    droppedFromCall(
+      taking((given) => given),
+      taking(({ lines }) => ({ lines: lines.map(convert) })),
+      '["record",{"lines":[{"units":1}]}]',
+    );
+  assertEquals(droppedBy(() => ({})), [["record", "lines[].units"]]);
+  assertEquals(droppedBy(toCount), []);
+});
+
+systemTest("the dry run names a misspelt timer, with and without --from", () => {
+  const record = (_: Db, __: Item, { now, timers }: CommandContext) => timers.schedule(now + 1, "bil");
+  const misspelt = meter({ options: { commands: { record, bill: () => {} } } });
+  for (const deployed of [meter(), undefined]) {
+    assertMatch(failureOf(misspelt, deployed), /A timer is scheduled for "bil", .*correct the name/);
+  }
+});
+
+systemTest("--from shows both names if the machines are called differently", async () => {
+  const path = fromFileUrl(new URL("../machine/examples/holds.ts", import.meta.url));
+  const error = await assertRejects(() => loadDeployed(path, meter()()), Error);
+  assertMatch(String(error), /called "meter" in the new file, but "holds" in .*correct the name/);
+});
+
 longTest("a timer that fails on an old item is explained by the missing field", () => {
   assertMatch(
     failureOf(meter({ write: withTax, bill: ({ tax }) => 2 * tax! }), meter()),
-    /the timer bill .*NaN.*Old items of usage lack tax, .*Make it optional.*versions: { 2: { data: each\("usage"/,
+    /the timer bill .*NaN.*Old items of usage lack tax, .*Add a version.*{ 2: { data: each\("usage".*optional/,
   );
 });
 

@@ -12,23 +12,25 @@ import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { describeItems, machineView } from "../../sim/storms/machine_view.ts";
 import { sampleInDeploy } from "./bound_samples.ts";
 import type { Diagnosis } from "./diagnosis.ts";
+import { type DroppedField, droppedFromCall, droppedFromItems } from "./dropped_fields.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
-import { lostCollections, versionExample } from "./old_data.ts";
+import { lostCollections, ONLY_IF_NEW, versionExample } from "./old_data.ts";
+import { unknownTimerAdvice } from "./refusals.ts";
 import { NO_RESTORE, Replica } from "./replica.ts";
 import { bulkLimitMs, endsInTime } from "./time_limit.ts";
 
 /** How many commands of the deployed file are tried on each state. */
 const OLD_CALLS = 50;
-const SCHEMA_RULE = "A node would stop the deploy. Make a new field optional, or add a version that converts the items";
+const SCHEMA_RULE = "A node would stop the deploy. Add a version that converts the items";
 const DUPLICATE_RULE = "A node would stop the deploy if the deployed file has written duplicates. " +
   "First deploy commands that refuse them, or add a version that resolves them";
-const BUG_RULE = "The new file must accept the old form of this call, and of the items that it reads";
+const BUG_RULE = "Fix this mistake in the new file. If the call or its items have changed, convert them in a version";
 
 /** A diagnosis, with a key that its repetitions share. */
 type Breakage = readonly [key: string, diagnosis: Diagnosis];
 
 export class DeployCheck {
-  /** What `defineMachine` only gets warnings for, because such deploys have passed in 0.8. */
+  /** Dropped fields, and with `defineMachine` all breakages, because such deploys have passed in 0.8. */
   readonly warnings = new Map<string, Diagnosis>();
   readonly #newest: TestedDefinition;
   readonly #deployed: TestedDefinition;
@@ -55,7 +57,23 @@ export class DeployCheck {
       const misfit = this.#firstMisfit(rule, fromJson(after));
       if (misfit !== null) yield [rule.name, misfit];
     }
+    this.#warnOfDropped("data", droppedFromItems(this.createDeployed(), this.createMachine(), before, after));
     yield* this.#rejectedCalls(before, after, place);
+  }
+
+  /** Never fails the run, because a field may be removed on purpose. */
+  #warnOfDropped(part: "data" | "calls", fields: readonly DroppedField[]): void {
+    for (const [name, path] of fields) {
+      const [subject, change] = part === "data"
+        ? [`old items of ${name}`, `each("${name}", convert)`]
+        : [`old calls of ${name}`, `{ ${name}: { argument: convert } }`];
+      const example = versionExample(this.#newest, this.#deployed, part, change);
+      // The start of the path may have the keys of a record, which would each give a warning.
+      this.warnings.getOrInsert(`${subject} ${path.split(".").at(-1)}`, {
+        what: `${subject} have the field ${path}, which the new schema ignores`,
+        why: `If it was renamed, add a version that converts it and removes the old name: ${example}`,
+      });
+    }
   }
 
   /** Takes a collection's schemas, or a unique index whose function is known to accept these items. */
@@ -75,7 +93,7 @@ export class DeployCheck {
         return { what, why: `${DUPLICATE_RULE}: ${advice("walk")}` };
       } catch (error) {
         const what = `an old item does not fit the schema of ${collection}, because ${describeThrown(error)}`;
-        return { what: `${what}: ${describeItems([row])}`, why: `${SCHEMA_RULE}: ${advice("each")}` };
+        return { what: `${what}: ${describeItems([row])}`, why: `${SCHEMA_RULE}: ${advice("each")}. ${ONLY_IF_NEW}` };
       }
     }
     return null;
@@ -84,7 +102,9 @@ export class DeployCheck {
   /** Runs each call on copies of both states. A call that the deployed file refuses too has never worked. */
   *#rejectedCalls(before: string, after: string, place: CommandPlace): Generator<Breakage> {
     const { createMachine, createDeployed } = this;
-    const sample = sampleInDeploy(createDeployed(), createMachine());
+    const deployed = createDeployed();
+    const newest = createMachine();
+    const sample = sampleInDeploy(deployed, newest);
     const view = machineView({ createMachine: createDeployed })(fromJson(before));
     const tryNew = trial(createMachine, after, place);
     const tryOld = trial(createDeployed, before, place);
@@ -92,15 +112,17 @@ export class DeployCheck {
     const random = new Random(before.length, 157);
     for (let count = 0; view !== null && count < OLD_CALLS; count++) {
       const call = new Call("command", sample(() => random.unit(), ...view));
-      const { code, error } = tryNew(call.text);
+      const { applied, code, error } = tryNew(call.text);
       const kind = kindOfCode(code);
+      if (applied || kind === "refusal") this.#warnOfDropped("calls", droppedFromCall(deployed, newest, call.unbound));
       if ((kind !== "argument" && kind !== "bug") || !tryOld(call.unbound).applied) continue;
       const what = `the new file rejects a call of ${call.name} that the deployed one accepts: ` +
         `${describeThrown(error)}, for ${excerpt(call.unbound, 100)}`;
       const change = code === "unknown_name" ? "{ as: NEW_NAME }" : "{ argument: convert }";
       const example = versionExample(this.#newest, this.#deployed, "calls", `{ ${call.name}: ${change} }`);
       const why = `Old processes send such calls during the deploy. If the call has changed, convert it: ${example}`;
-      yield [call.name, kind === "bug" ? { what, why: BUG_RULE, cause: error, migrated: after } : { what, why }];
+      const bug = { what, why: unknownTimerAdvice(error) ?? BUG_RULE, cause: error, migrated: after };
+      yield [call.name, kind === "bug" ? bug : { what, why }];
     }
   }
 }

@@ -24,7 +24,13 @@ export async function loadDeployed(path: string, machine: StateMachine | undefin
   await awaitPromisesOf(path);
   // A deployed machine has its upgrades behind it.
   const { previous: _, upgrade: __, ...definition }: KeyedFunctions = Object(deployed).definition ?? {};
-  if (definition.name !== name || !definition.collections || definition.everyNode) {
+  if (definition.name !== undefined && definition.name !== name) {
+    throw new UsageError(
+      `the machine is called ${JSON.stringify(name)} in the new file, but ${JSON.stringify(definition.name)} in ` +
+        `${path}: a deploy cannot rename it, so correct the name, or give --from another file`,
+    );
+  }
+  if (!definition.collections || definition.everyNode) {
     throw new UsageError(`${path} does not fit --from: name a build of ${name} with collections and without everyNode`);
   }
   if (!definition.sample) throw new UsageError(`${path} has no sample(random, state) to make old data with: add one`);

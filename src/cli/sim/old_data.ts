@@ -8,11 +8,12 @@ import type { TestedDefinition } from "./machine_definition.ts";
 
 /** Timers and bookkeeping have names that begin with a dot. */
 const ITEM_KEY = new RegExp(`^${MACHINE_PREFIX}([a-zA-Z][\\w-]*)/`);
+export const ONLY_IF_NEW = "Only if the field is new, and not renamed, can you make it optional instead";
 const PASSES_ALONE = "Similar runs pass without --from";
 const OTHER_CAUSE = "Look for an item, timer or call whose shape or meaning has changed, and convert it in a version";
 
 /** Returns the values in saved states, by the stored name of their collection. */
-function itemsByCollection(...states: readonly string[]): Map<string, unknown[]> {
+export function itemsByCollection(...states: readonly string[]): Map<string, unknown[]> {
   const items = new Map<string, unknown[]>();
   for (const [key, text] of states.flatMap((state) => fromJson<Row[]>(state))) {
     const name = ITEM_KEY.exec(key)?.[1];
@@ -67,7 +68,7 @@ function changedFields(name: string, old: readonly unknown[], own: readonly unkn
   const lack = `Old items of ${name} lack ${missing}, which the new file always writes`;
   // A default for a renamed field would hide the old values.
   return unused === ""
-    ? `${lack}. Make it optional, with a default where it is read, or add a version that fills it in: ${example}`
+    ? `${lack}. Add a version that fills it in: ${example}. ${ONLY_IF_NEW}, with a default where it is read`
     : `${lack}, and have ${unused} instead. Keep the old name, or add a version that converts them: ${example}`;
 }
 

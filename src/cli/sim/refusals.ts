@@ -20,6 +20,13 @@ export function timerRule(hasChangedState: boolean): string {
   return hasChangedState ? TIMER_RULE : OLD_TIMER_RULE;
 }
 
+/** Returns advice if the error comes from scheduling a name that the file does not declare. */
+export function unknownTimerAdvice(error: unknown): string | null {
+  if (!("unknownTimer" in Object(error))) return null;
+  const name = JSON.stringify(Object(error).unknownTimer);
+  return `A timer is scheduled for ${name}, which is neither a command nor an action: correct the name, or declare it`;
+}
+
 /** `mistakes` are the built-in errors, such as TypeError, which are no bugs if the command was guessed. */
 export function accidentalRefusal(
   command: string,
@@ -30,14 +37,15 @@ export function accidentalRefusal(
   if (Object(replica.runner.thrown).code === RETURNED_PROMISE && replica.runner.isKeyed()) {
     return { what: response, why: ASYNC_RULE, failsForAnyArgument: true };
   }
+  const ofTimer = unknownTimerAdvice(replica.runner.thrown);
   if (new Call("command", command).binding !== null && (fault !== undefined || libraryRefusal(replica) !== null)) {
-    return { what: fault ?? response, why: OLD_CALL_RULE };
+    return { what: fault ?? response, why: ofTimer ?? OLD_CALL_RULE };
   }
-  return fault !== undefined && hasSample ? { what: fault, why: BUILT_IN_RULE } : null;
+  return fault !== undefined && hasSample ? { what: fault, why: ofTimer ?? BUILT_IN_RULE } : null;
 }
 
 /** Returns the bug for which the library has refused the last command, such as an item that does not fit its schema. */
 export function libraryRefusal({ runner: { thrown } }: Replica): Diagnosis | null {
   if (markOf(thrown).code !== "machine_failed") return null;
-  return { what: describeThrown(thrown), why: BUG_RULE, cause: thrown };
+  return { what: describeThrown(thrown), why: unknownTimerAdvice(thrown) ?? BUG_RULE, cause: thrown };
 }

@@ -83,7 +83,9 @@ export function timerCall(name: string, argument: unknown, commands: readonly st
     parseCommands({ value }, commands, false);
   } catch (error) {
     // The machine's code has built this call, so the error is the machine's, and not the client's.
-    throw machineFailure((error as Error).message);
+    const failure = machineFailure((error as Error).message);
+    // The text may be replicated, so the simulator gets the cause separately.
+    throw commands.includes(name) ? failure : Object.assign(failure, { unknownTimer: name });
   }
   if (utf8Bytes(value) <= MAX_TIMER_BYTES) return withVersion(value, argument !== undefined, version);
   throw machineFailure(`the timer takes more than ${MAX_TIMER_BYTES} bytes: store the data, and pass its key`);
