@@ -48,6 +48,8 @@ function project(cwd: string, blocks: number, env: Record<string, string> = {}):
 longTest("a project that links the checkout keeps its imports in tests and --node files, without JSR", async () => {
   using directory = temporaryDirectory("paxos-test-");
   const deno = project(directory.path, 2);
+  // `npm install zod` leaves this file, and by default Deno then looks for all npm packages in node_modules.
+  Deno.writeTextFileSync(`${directory.path}/package.json`, "{}");
   await deno("test --allow-net=127.0.0.1 --allow-read --allow-write");
   assertStringIncludes(await deno("task paxos sim --node count.ts --seeds 1"), "no rule was broken");
 });
