@@ -71,7 +71,9 @@ function stepsOf(
     const [what, known] = kind === "eachTimer" ? ["command", commands] : ["collection", [...collections.keys()]];
     for (const needed of kind === "run" ? [] : [target, ...uses ?? []]) {
       if (known.includes(needed) || (needed === TIMERS && needed !== target)) continue;
-      throw new Error(`${subject} needs the ${what} ${JSON.stringify(needed)}: correct the name, or declare it again`);
+      const name = JSON.stringify(needed);
+      const renamed = kind === "eachTimer" ? "" : `; if you have renamed it, give it the option storedAs: ${name}`;
+      throw new Error(`${subject} needs the ${what} ${name}: correct the name, or declare it again${renamed}`);
     }
     const changes = definition.calls?.[version] ?? {};
     // With both names in use during the step, a timer could be converted twice or not at all.
