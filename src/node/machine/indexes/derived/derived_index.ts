@@ -180,7 +180,9 @@ export class DerivedIndex {
   commit(items: readonly DueItem[]): readonly string[] {
     for (const { key, row, entry, error } of items) {
       if (entry === undefined) break;
-      const old = this.#entries.put(row?.[0] ?? key, entry);
+      // A check has entries only for its misfits, so it can usually save the lookup.
+      const isAbsent = entry === null && this.isCheck && this.#entries.failures === 0;
+      const old = isAbsent ? null : this.#entries.put(row?.[0] ?? key, entry);
       this.bytes += bytesOf(entry) - bytesOf(old);
       if (this.duplicates !== undefined && old !== entry) {
         this.duplicates.update(old);
