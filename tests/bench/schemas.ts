@@ -1,6 +1,6 @@
 // Measures what Zod's schemas add to the CPU time with which an embedded one-node cluster starts.
 //
-//   deno task bench schemas [--items 200000] [--rounds 5]
+//   deno task bench schemas [--items 200000] [--rounds 5] [--index]
 //
 // Each start is that of a new build, so it lasts until all items have been checked. It includes loading the library,
 // and with schemas also Zod.
@@ -14,12 +14,13 @@ type Order = { email: string; status: "open" | "paid"; at: number; cents: number
 
 const BATCH = 1000;
 
-const { items, rounds, step, stateDir } = optionsOf("tests/bench/schemas.ts", () => {
+const { items, rounds, index, step, stateDir } = optionsOf("tests/bench/schemas.ts", () => {
   const { values } = parseArgs({
     args: Deno.args,
     options: {
       items: { type: "string", default: "200000" },
       rounds: { type: "string", default: "5" },
+      index: { type: "boolean", default: false },
       // These two are for the processes that this script starts.
       step: { type: "string" },
       stateDir: { type: "string", default: "" },
@@ -51,9 +52,10 @@ async function runStep(): Promise<void> {
   const { collection, machine } = await import("../../src/machine/machine.ts");
   const { runNode } = await import("../../src/embed/run_node.ts");
   let checked = 0;
+  const orders = collection<number, Order>(step === "schemas" ? await zodSchemas(() => checked++) : {});
   const Shop = machine({
     name: "shop",
-    collections: { orders: collection<number, Order>(step === "schemas" ? await zodSchemas(() => checked++) : {}) },
+    collections: { orders: index ? orders.index("byEmail", ({ email }) => [email]) as typeof orders : orders },
     commands: {
       fill({ orders }, first: number) {
         for (let id = first; id < Math.min(first + BATCH, items); id++) {
@@ -77,7 +79,7 @@ async function runStep(): Promise<void> {
 async function start(step: Step, stateDir: string): Promise<number> {
   await Deno.remove(`${stateDir}/embedded/A.builds`).catch(() => {});
   const flags = ["-A", "--quiet", `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`];
-  const options = [`--step=${step}`, `--stateDir=${stateDir}`, `--items=${items}`];
+  const options = [`--step=${step}`, `--stateDir=${stateDir}`, `--items=${items}`, ...index ? ["--index"] : []];
   const args = ["run", ...flags, "--unstable-net", import.meta.url, ...options];
   const { success, stdout } = await new Deno.Command(Deno.execPath(), { args, stderr: "inherit" }).output();
   if (!success) throw new Error(`the step ${step} has failed`);

@@ -66,5 +66,12 @@ export function encodeSuccessor(key: unknown, encode?: PartEncoder): string {
 }
 
 export function decodeKey(text: string): Key {
-  return text.endsWith("!") ? text.slice(0, -1).split("!").map(decodePart) : decodePart(text);
+  if (text[text.length - 1] !== "!") return decodePart(text);
+  // `split` and `map` take about twice as long.
+  const parts: (string | number)[] = [];
+  for (let start = 0, end = 0; start < text.length; start = end + 1) {
+    end = text.indexOf("!", start);
+    parts.push(decodePart(text.slice(start, end)));
+  }
+  return parts;
 }
