@@ -76,7 +76,11 @@ Deno.test("set refuses an item whose index key has an invalid part or is too lon
 
 Deno.test("the error for an invalid index key names the parts that JSON would disguise", () => {
   const entryFor = (parts: unknown) => () =>
-    entryOf({ name: "by", fullName: "items.by", hash: 0, keyOf: () => parts as never }, encodeKey(1), "0");
+    entryOf(
+      { name: "by", fullName: "items.by", hash: 0, isUnique: false, keyOf: () => parts as never },
+      encodeKey(1),
+      "0",
+    );
   assertThrows(entryFor(["ann", new Date(0)]), Error, 'not ["ann",a Date]');
   assertThrows(entryFor([NaN, undefined, null]), Error, "not [NaN,undefined,null]");
   assertThrows(entryFor(new Date(0)), Error, "not a Date");
@@ -90,7 +94,11 @@ Deno.test("each pair of an index key and an item has an entry of its own, which 
   const entries = new Set<string>();
   for (const parts of indexKeys) {
     for (const id of keys.map((key) => encodeKey(key))) {
-      const entry = entryOf({ name: "by", fullName: "items.by", hash: 0, keyOf: () => parts }, id, "0")!;
+      const entry = entryOf(
+        { name: "by", fullName: "items.by", hash: 0, isUnique: false, keyOf: () => parts },
+        id,
+        "0",
+      )!;
       assertEquals(itemIn(entry)[0], id, entry);
       entries.add(entry);
     }

@@ -36,6 +36,13 @@ const examples = (
     "the call is for version 1 of the state machine, and version 2 has no conversion for it: " +
     "update the caller, use the name that the call had then, or add a conversion to calls",
   ],
+  unboundCall: [
+    [x, 2],
+    "refused",
+    'version 2 of the state machine has changed "x", so state the version N for which the call was written, ' +
+    "which is at most 1 for an older caller: " +
+    "use client.connect, the header Machine-Version: N, or a suffix, as in [NAME,ARGUMENT]@N",
+  ],
   keyReused: [
     [],
     "refused",
