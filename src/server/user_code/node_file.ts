@@ -51,8 +51,14 @@ function hasMethods(value: unknown, names: readonly string[]): boolean {
 
 /** `defineMachine` would ignore the `versions` of `machine`, and leave old items to new code. */
 function machineFrom(definition: Parameters<typeof defineMachine>[0]): unknown {
-  const hasVersions = Object.values(Object(Object(definition).versions)).some((entry) => "calls" in Object(entry));
+  const hasVersions = Object.values(Object(Object(definition).versions)).some((entry) =>
+    "calls" in Object(entry) || [Object(entry).data].flat().some(isStep)
+  );
   return hasVersions ? machine(definition as never) : defineMachine(definition);
+}
+
+function isStep(value: unknown): boolean {
+  return typeof value === "function" || typeof Object(value).run === "function";
 }
 
 /**

@@ -354,17 +354,36 @@ Deno.test("embedded nodes without a buildId migrate the restored data of an olde
   const cluster = new Shop(release("next", { versions: { 2: { data: each("orders", addTax), calls: {} } } }));
   cluster.isEmbedded = true;
   cluster.deploy(cluster.Machine);
-  cluster.put(0);
+  for (let id = 0; id < 12; id++) cluster.put(id);
+  cluster.write({ key: "_machine/orders/#b11", value: "{}", restores: true });
   cluster.write({ key: "_machine/", value: '{"name":"shop","version":1}', restores: true });
-  cluster.run(5000);
+  // The last item halts the migration, so the nodes restart with steps pending.
+  await cluster.roll(cluster.Machine);
+  assertEquals([cluster.data.version, cluster.data.layout.steps.length], [2, 1]);
+  cluster.do('["remove",11]');
+  cluster.run(10_000);
   await assertSeen(cluster, ALL_WELL);
-  assertEquals(cluster.stored("orders"), [{ email: "0@x", state: "open", tax: 0 }]);
+  assertEquals(cluster.stored("orders").map((order) => (order as Order).tax), Array(11).fill(0));
 });
 
 Deno.test("a command whose item does not fit is a bug, which its node logs", () => {
   const cluster = Shop.with(release("first"));
   assertEquals(cluster.put(0, { state: "lost" }), "machine_failed");
-  assertEquals(cluster.logged("state is invalid").filter((line) => line.includes("mistake")).length, 1);
+  assertEquals(cluster.logged("state is invalid").filter((line) => /mistake.*put: /.test(line)).length, 1);
+});
+
+Deno.test("a peer that has yet to list its collections is no reason to report a rename, or to pass one", async () => {
+  const cluster = Shop.with(release("next", { more: { notes: collection() } }));
+  cluster.do('["note"]');
+  await cluster.roll(release("reverted"));
+  cluster.isLost = (from, _, message) => from === "A" && "hello" in message;
+  cluster.Machine = release("later", { more: { tags: collection() } });
+  cluster.reboot(["A"]);
+  cluster.run(4500);
+  assertEquals(cluster.node("A").health.status(null).troubles.map(({ code }) => code), ["checking_items"]);
+  cluster.isLost = () => false;
+  cluster.run(20_000);
+  assertEquals([(await observe(cluster)).ready, cluster.logged("runs no calls")], ["ABC", []]);
 });
 
 Deno.test("defineMachine deploys a renamed collection, and reports it from the first node on", async () => {

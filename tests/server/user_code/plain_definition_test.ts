@@ -1,7 +1,7 @@
 import { programOf } from "../../../src/node/machine/replicated/program.ts";
 import { loadComposition } from "../../../src/server/user_code/node_file.ts";
 import { temporaryDirectory } from "../../../src/system/storage/temporary_directory.ts";
-import { assertEquals } from "../../assert.ts";
+import { assertEquals, assertRejects } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 
 systemTest("an exported object goes to machine only if it has the versions of that function", async () => {
@@ -13,5 +13,6 @@ systemTest("an exported object goes to machine only if it has the versions of th
     return [program.isStrict, program.build?.version];
   };
   assertEquals(await load("new.js", "{ 2: { calls: {} } }"), [true, 2]);
+  await assertRejects(() => load("hurried.js", "{ 2: { data() {} } }"), Error, "does not say which calls");
   assertEquals(await load("old.js", '["1.0", "1.1"]'), [false, undefined]);
 });

@@ -8,7 +8,7 @@ import type { DerivedIndex } from "../indexes/derived/derived_index.ts";
 import { type Misfits, misfitsIn } from "../indexes/derived/misfits.ts";
 import { needsTrial } from "../replicated/program.ts";
 import type { KeyedNode } from "../runtime_node.ts";
-import { seemingRename } from "./lost_collections.ts";
+import { awaitsCollections, seemingRename } from "./lost_collections.ts";
 import type { MemberFiles } from "./member_files.ts";
 
 type PeerBuild = Hello["build"];
@@ -55,8 +55,8 @@ export class BuildTrial {
   /** It is `null` also while the counts are incomplete. */
   get objection(): Objection | null {
     for (const peer of this.#servingPeers) {
-      const renamed = this.node.state.runner.program.isStrict ? seemingRename(this.node, peer) : undefined;
-      if (renamed !== undefined) return { renamed };
+      const renamed = this.#renameBeside(peer);
+      if (renamed !== undefined && !awaitsCollections(this.node, peer)) return { renamed };
       const misfits = this.isChecking || peer?.isChecking ? undefined : this.misfits.find((own) => exceeds(own, peer));
       if (misfits !== undefined) return { misfits };
     }
@@ -107,7 +107,9 @@ export class BuildTrial {
     const { heartbeats, peers, state } = this.node;
     const isClean = this.misfits.length === 0;
     const serving = this.#servingPeers;
-    if (serving.length > 0) return this.objection === null && (isClean || !serving.some((peer) => peer?.isChecking));
+    const mayObject = (peer: PeerBuild): boolean =>
+      this.#renameBeside(peer) !== undefined || (!isClean && !!peer?.isChecking);
+    if (serving.length > 0) return this.objection === null && !serving.some(mayObject);
     // A silent peer may come back with a file that fits.
     const hasHeardAll = peers.every((peer) => heartbeats.of(peer) !== null);
     return hasHeardAll || state[DATA_VERSION].isEmpty ||
@@ -116,7 +118,11 @@ export class BuildTrial {
 
   /** Whether no peer could raise an objection, whatever its file. */
   get #isBeyondDoubt(): boolean {
-    return this.misfits.length === 0 && !(this.node.state.runner.program.isStrict && seemingRename(this.node));
+    return this.misfits.length === 0 && this.#renameBeside(undefined) === undefined;
+  }
+
+  #renameBeside(peer: PeerBuild): string | undefined {
+    return this.node.state.runner.program.isStrict ? seemingRename(this.node, peer) : undefined;
   }
 
   get #hearsQuorum(): boolean {

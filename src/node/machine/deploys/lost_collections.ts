@@ -38,6 +38,12 @@ export function tellCollections(
   return { collectionsHash, ...(isNeeded && { collections: collections.map(fnv1a) }) };
 }
 
+/** Returns whether the peer has other collections, and will list them once it has heard this node's current hash. */
+export function awaitsCollections(node: KeyedNode, peer: PeerBuild): boolean {
+  const own = hashOf(node.state.runner.program.collections ?? []);
+  return (peer?.collectionsHash ?? own) !== own && peer?.collections === undefined;
+}
+
 /** Returns `undefined` if the peer does not tell, as before 0.9. */
 function declares(peer: PeerBuild, name: string, own: readonly string[]): boolean | undefined {
   return peer?.collectionsHash === hashOf(own) ? own.includes(name) : peer?.collections?.includes(fnv1a(name));
@@ -64,6 +70,7 @@ export function lostCollectionFindings(node: KeyedNode, awaited: readonly string
   const { name, heartbeats, peers, state: { runner: { program: { collections } }, [DATA_VERSION]: data } } = node;
   if (collections === undefined || data.isRestoring || data.blocker?.kind === "older" || awaited.length > 0) return [];
   const builds = peers.map((peer) => heartbeats.last(peer)?.build);
+  if (peers.some((peer) => awaitsCollections(node, heartbeats.of(peer)?.build))) return [];
   // During a deploy that adds a collection, the old nodes lack it.
   const isLost = (stored: string): boolean =>
     builds.every((build) => !declares(build, stored, collections) || seemingRename(node, build) === stored);

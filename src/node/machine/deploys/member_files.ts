@@ -3,6 +3,7 @@ import { DATA_VERSION } from "../../apply/chain_state.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import { indexesHash, type StoredIndexUpgrade } from "../indexes/stored_index_upgrade.ts";
 import { hasUserSteps, mayConvert } from "./replicated/deploy_record.ts";
+import { NO_BUILD_ID } from "./replicated/build_id.ts";
 import { indexRank } from "../indexes/index_health.ts";
 
 /** How long after its start a node expects each peer's first heartbeat, in units of `syncIntervalMs`. */
@@ -64,9 +65,11 @@ export class MemberFiles {
    * Those that the restore of an older backup brings back are no deploy.
    */
   get lacksBuildId(): boolean {
-    const { options, peers, state: { runner: { program } } } = this.node;
-    return options.isEmbedded === true && program.buildId === undefined && peers.length > 0 && !this.#hasBeenDeployed &&
-      this.hasStepsAhead;
+    const { options, peers, state, state: { runner: { program: { build, buildId } } } } = this.node;
+    if (!options.isEmbedded || buildId !== undefined || peers.length === 0 || this.#hasBeenDeployed) return false;
+    // Once a build without an ID has begun the steps, stopping the nodes would only cause an outage.
+    const { version, layout } = state[DATA_VERSION];
+    return this.hasStepsAhead && !(version === build!.version && layout.deploy?.buildId === NO_BUILD_ID);
   }
 
   /** Whether this node's file has conversions, of items or calls, that have yet to take effect on the data. */

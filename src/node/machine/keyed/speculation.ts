@@ -1,6 +1,7 @@
 import type { Entry, Output, Update } from "../../state/entry.ts";
 import { Workspace } from "../replicated/workspace.ts";
 import { READS_PER_CHANGE, runCommand, withinLimit, writesToEnd } from "../replicated/outputs.ts";
+import { nameOf } from "../calls/call_names.ts";
 import { describeThrown } from "../../state/machine_errors.ts";
 import { markOf, refusedOutput } from "../../state/refusals.ts";
 import type { CommandPlace } from "../../state/state_machine.ts";
@@ -89,7 +90,7 @@ export class KeyedSpeculation implements Speculation {
       const refusal = runner.refusalFor(error, rules);
       // A `CallError` hides the reason of a bug, so the library's own errors, as for a misfit, belong in the log too.
       const isMisuse = runner.program.isStrict && markOf(error).code === "machine_failed";
-      if (isMisuse) runner.noteMistake(refusal.text);
+      if (isMisuse) runner.noteMistake(`${nameOf(callOf(update))}: ${refusal.text}`);
       // Only a timer's refusal gets the full description of the error, because it is stored for an operator. A client
       // must not learn the causes that an error wraps.
       const isExplained = timer !== undefined && refusal.code === "machine";

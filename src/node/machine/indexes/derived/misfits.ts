@@ -57,7 +57,7 @@ function duplicatesIn({ definition: { name }, duplicates, awaitsMigration }: Der
     count,
     summary: `the unique index ${name} has duplicates for ${count === 1 ? "one key" : `${atLeast(count)} keys`}`,
     example: duplicates.example.join(" and "),
-    next: `change or delete the duplicates ${REPAIR}, before you make the index unique`,
+    next: `change or delete the duplicates ${REPAIR}`,
   }];
 }
 
