@@ -39,6 +39,7 @@ import { HealthMonitor } from "./health_monitor.ts";
 import { HostGauge, volatileFileSystemOf } from "./host_gauge.ts";
 import { DEFAULT_SIZES } from "../../node/replica/sizes.ts";
 import { sleep } from "../../system/platform/steady_timers.ts";
+import { ServedBuilds } from "./served_builds.ts";
 import { sourceBuildId } from "../../node/machine/deploys/replicated/build_id.ts";
 import { sourceHash } from "./source_hash.ts";
 import process from "node:process";
@@ -128,7 +129,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const sizes = { ...DEFAULT_SIZES };
   const isApart = [...nodes.values()].some(({ host }) => !isLoopbackHost(host));
   const callGuard = createMachine && new (await import("./fatal_calls.ts")).FatalCalls(name, path);
-  const servedBuilds = createMachine && new (await import("./served_builds.ts")).ServedBuilds(path);
+  const servedBuilds = createMachine && new ServedBuilds(path, options.machine);
   // Imported lazily, so that a node without a state machine spends no memory on it.
   const timeLimit = createMachine && await import("../../system/platform/run_within.ts");
   const runtimeWarning = timeLimit?.interruptionWarning();

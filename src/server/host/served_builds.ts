@@ -3,8 +3,7 @@
 import { needsTrial, type Program } from "../../node/machine/replicated/program.ts";
 import { fnv1a } from "../../node/state/hash.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
-import { serverPlatform } from "../../system/platform/server_platform.ts";
-import { writeAtomically } from "../../system/storage/atomic_file.ts";
+import { type Machine, writeAtomically } from "../../system/storage/atomic_file.ts";
 import { REAL_HOST } from "../../system/storage/state_store.ts";
 import { sourceHash } from "./source_hash.ts";
 
@@ -16,7 +15,7 @@ export class ServedBuilds {
   #builds: readonly string[] = [];
   #own: string | undefined;
 
-  constructor(statePath: string) {
+  constructor(statePath: string, private readonly host: Machine = REAL_HOST) {
     this.#path = statePath.replace(/(\.json)?$/, ".builds");
   }
 
@@ -30,7 +29,7 @@ export class ServedBuilds {
     const unique = indexes.filter(({ splitUnique }) => splitUnique).map(({ name }) => name);
     const declared = JSON.stringify([build!.version, code, collections, unique, describeSchemas?.()]);
     this.#own = `${sourceHash(sourcePath).toString(36)}-${fnv1a(declared).toString(36)}`;
-    const text = ignoreErrors(() => new TextDecoder().decode(serverPlatform.files.readFileSync(this.#path)));
+    const text = ignoreErrors(() => new TextDecoder().decode(this.host.files.readFileSync(this.#path)));
     this.#builds = text?.split("\n").filter(Boolean) ?? [];
   }
 
@@ -41,6 +40,6 @@ export class ServedBuilds {
   addOwn(): void {
     if (this.#own === undefined) return;
     const text = [...this.#builds, this.#own].slice(-MAX_BUILDS).join("\n");
-    ignoreErrors(() => writeAtomically(REAL_HOST, this.#path, new TextEncoder().encode(`${text}\n`)));
+    ignoreErrors(() => writeAtomically(this.host, this.#path, new TextEncoder().encode(`${text}\n`)));
   }
 }
