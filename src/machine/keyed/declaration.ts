@@ -120,5 +120,5 @@ function checkName(name: unknown): void {
 
 /** Takes either name of a collection. Returns an unknown name as it is. */
 export function storedNameOf(collections: ReadonlyMap<string, DeclaredCollection>, name: string): string {
-  return collections.values().find((collection) => collection.name === name)?.storedName ?? name;
+  return [...collections.values()].find((collection) => collection.name === name)?.storedName ?? name;
 }

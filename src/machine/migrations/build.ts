@@ -22,7 +22,9 @@ export function buildOf(
   const { name, version = 1, migrations } = definition;
   const indexes = [...collections.values()].flatMap(({ indexes }) => indexes);
   if (migrations === undefined) {
-    const withOptions = collections.values().find(({ name, storedName, schemas }) => schemas || name !== storedName);
+    const withOptions = [...collections.values()].find(({ name, storedName, schemas }) =>
+      schemas || name !== storedName
+    );
     if (indexes.length === 0 && withOptions === undefined) return undefined;
     const subject = withOptions
       ? `a collection with options, as ${withOptions.name},`
