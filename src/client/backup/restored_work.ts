@@ -7,6 +7,12 @@ import {
   QUEUE_PREFIX,
   RESULT_PREFIX,
 } from "../../node/machine/actions/replicated/rows.ts";
+import {
+  parseShared,
+  SHARED_PREFIX,
+  type SharedClaim,
+  underClaim,
+} from "../../node/machine/actions/replicated/shared_claims.ts";
 import { ALL_TIMERS, KEPT_PREFIX, RECURRING_PREFIX } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { FAILED_PREFIX, TIMER_PREFIX } from "../../node/state/machine_keys.ts";
 import { roughly } from "../../node/protocol/time_ahead.ts";
@@ -18,7 +24,7 @@ export interface WorkOptions {
   /** The time of the cluster that gets the items. */
   readonly now: number;
   readonly holdActions?: boolean | undefined;
-  /** Set before protocol version 8, whose nodes would never delete the rows under `RESULT_PREFIX`. */
+  /** Set before protocol version 8, whose nodes know neither `RESULT_PREFIX` nor `SHARED_PREFIX`. */
   readonly dropsResultIds?: boolean;
   warn(text: string): void;
 }
@@ -31,7 +37,7 @@ export interface RestoredWork extends Items, Disposable {
 }
 
 export function isWorkKey(key: string): boolean {
-  return [ALL_TIMERS, QUEUE_PREFIX, RESULT_PREFIX].some((prefix) => key.startsWith(prefix));
+  return [ALL_TIMERS, QUEUE_PREFIX, RESULT_PREFIX, SHARED_PREFIX].some((prefix) => key.startsWith(prefix));
 }
 
 export function actionOf({ key, value }: Item): Action | null {
@@ -45,7 +51,14 @@ export function isRunnable(action: Action | null): boolean {
 /** Returns the items with their actions held if that is wanted, and with a wrong clock corrected. */
 export function restoredWork(source: Items, options: WorkOptions): RestoredWork {
   const { now, holdActions = false, dropsResultIds = false, warn } = options;
-  const isDropped = ({ key }: Item): boolean => dropsResultIds && key.startsWith(RESULT_PREFIX);
+  const isDropped = ({ key }: Item): boolean =>
+    dropsResultIds && (key.startsWith(RESULT_PREFIX) || key.startsWith(SHARED_PREFIX));
+  // The shared claims come before the records of their actions.
+  const claims = new Map<string, SharedClaim>();
+  const trueActionOf = (item: Item): Action | null => {
+    const action = actionOf(item);
+    return action && underClaim(action, claims.get(action.id));
+  };
   let dropsRows = false;
   const clock = new OldClock(now);
   const counts = new Map<string, ActionCounts>();
@@ -57,7 +70,9 @@ export function restoredWork(source: Items, options: WorkOptions): RestoredWork 
     if (item.key.startsWith(RECURRING_PREFIX)) nextRuns.push(item);
     const [prefix, id] = splitTimerKey(item.key) ?? [];
     if (id !== undefined) clock.observeTimer(id, prefix !== TIMER_PREFIX);
-    const action = actionOf(item);
+    const claim = item.key.startsWith(SHARED_PREFIX) ? parseShared(item.key, item.value) : undefined;
+    for (const id of claim?.ids ?? []) claims.set(id, claim!);
+    const action = trueActionOf(item);
     if (action !== null) clock.observeAction(action);
     if (action === null || action.state === "failed") continue;
     const [name] = action.call;
@@ -83,17 +98,22 @@ export function restoredWork(source: Items, options: WorkOptions): RestoredWork 
   const sorted = new Spool<readonly [key: string, value: string, rest: Omit<Item, "key" | "value">]>();
   for (const item of source.items()) {
     if (isDropped(item)) continue;
-    rewrite(item, clock, holdActions, ({ key, value, ...rest }) => sorted.add([key, value, rest]));
+    rewrite(item, trueActionOf(item), clock, holdActions, ({ key, value, ...rest }) => sorted.add([key, value, rest]));
   }
   const items = () => sorted.latest().map(([key, value, rest]) => ({ key, value, ...rest }));
   const count = items().reduce((count) => count + 1, 0);
   return { ...source, count, items, actions, [Symbol.dispose]: () => sorted[Symbol.dispose]() };
 }
 
-/** Drops the queue rows, because each action's record adds its own again. */
-function rewrite(item: Item, clock: OldClock, holdActions: boolean, add: (item: Item) => void): void {
+/** Drops the queue rows and shared claims, because each action gets rows of its own for its state. */
+function rewrite(
+  item: Item,
+  action: Action | null,
+  clock: OldClock,
+  holdActions: boolean,
+  add: (item: Item) => void,
+): void {
   const { key, value } = item;
-  const action = actionOf(item);
   const [prefix, id] = splitTimerKey(key) ?? [];
   if (action !== null) {
     const hold = holdActions && isRunnable(action) && { held: true } as const;
@@ -101,7 +121,7 @@ function rewrite(item: Item, clock: OldClock, holdActions: boolean, add: (item: 
   } else if (id !== undefined) add({ ...item, key: prefix + clock.correctTimer(id, prefix !== TIMER_PREFIX) });
   else if (key.startsWith(RECURRING_PREFIX) || key.startsWith(RESULT_PREFIX)) {
     add({ ...item, value: clock.correctTimer(value, false) });
-  } else if (!key.startsWith(QUEUE_PREFIX)) add(item);
+  } else if (!key.startsWith(QUEUE_PREFIX) && !key.startsWith(SHARED_PREFIX)) add(item);
 }
 
 function splitTimerKey(key: string): readonly [prefix: string, id: string] | null {

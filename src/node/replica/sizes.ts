@@ -28,6 +28,8 @@ export interface Sizes {
   readonly answer: number;
   /** A limit on the number of writes in a page of a migration, which otherwise ends by size and time. */
   readonly pageWrites?: number;
+  /** Lowers the number of quick calls after which a command counts as quick. */
+  readonly quickCalls?: number;
   /** Set while the disk is nearly full. */
   readonly savesSpace?: boolean;
 }

@@ -16,6 +16,11 @@ export interface BatchWriter {
   apply(update: Update, place: CommandPlace, revision: number, output?: Output): Outcome;
 }
 
+/** Returns how many positions of its instance an update with this output uses. */
+export function positionsOf(output: Output | null | undefined): number {
+  return 1 + (output?.folded?.length ?? 0);
+}
+
 /** Applies the updates of one entry in order, and records their results in the sessions. */
 export class Batch {
   /** `revisionAt` returns the revision of the update at a position. */
@@ -32,15 +37,17 @@ export class Batch {
     const { state: { sessions }, instanceNumber } = this;
     const { store } = writer;
     const results: UpdateResult[] = [];
+    let position = -1;
     for (const update of this.updates) {
-      // An update after the last position would have no revision of its own.
-      if (store !== null && (results.length === POSITIONS - 1 || isInstanceFull(store))) break;
       const output = this.outputs?.[results.length];
+      position += positionsOf(output);
+      // An update after the last position would have no revision of its own.
+      if (store !== null && (position >= POSITIONS - 1 || isInstanceFull(store))) break;
       const screened = update.timer === undefined ? sessions.screen(update, instanceNumber) : null;
       // A `null` output means that the proposer took the command for a duplicate and did not run it. If it is new after
       // all, it stays pending, because no replica may run it.
       if (screened === null && output === null && (store === null || isCommand(update))) break;
-      const result = screened ?? this.#applyOne(writer, update, results.length, output ?? undefined);
+      const result = screened ?? this.#applyOne(writer, update, position, output ?? undefined);
       results.push(result);
       // A refusal has writes if it is kept for an idempotency key. They were committed if the result still has the
       // output's code, because a store that refuses them returns a code of its own.

@@ -78,6 +78,11 @@ export interface Output {
   readonly lacksRoom?: boolean;
   /** Set if the entry has only the start of the command: to make room, or for `cutsLongArguments`. */
   readonly isCut?: boolean;
+  /**
+   * The commands of the timers that the update has added, and whose writes are included. Each has used a position, and
+   * the update takes the last of them. Since protocol version 8.
+   */
+  readonly folded?: readonly string[];
 }
 
 /** A lease holder. It includes the storage ID, because a replacement under the same name knows nothing of the lease. */

@@ -146,6 +146,18 @@ export interface Rules {
    * @internal
    */
   readonly ignoresStacks?: boolean;
+  /**
+   * Whether the actions that a worker claims together may share one row for that claim.
+   *
+   * @internal
+   */
+  readonly sharesClaims?: boolean;
+  /**
+   * Whether an output may include those of timers. See `Output.folded`.
+   *
+   * @internal
+   */
+  readonly foldsTimers?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
@@ -235,6 +247,8 @@ const VERSION_8: Rules = {
   ...VERSION_7,
   ignoresStacks: true,
   hasActionLifecycle: true,
+  sharesClaims: true,
+  foldsTimers: true,
   versionsTimers: true,
   namesMisfits: true,
 };

@@ -56,7 +56,9 @@ export class StoreChecker implements Checker {
     // its entry.
     if (before.runs && (!this.chain.state.runner.isKeyed(before.runs.version) || entry.machineVersion)) return null;
     let model = modelOf(before);
-    for (const [position, { update, applied, isNew, expired, code }] of results.entries()) {
+    let position = -1;
+    for (const [at, { update, applied, isNew, expired, code }] of results.entries()) {
+      position += 1 + (entry.outputs?.[at]?.folded?.length ?? 0);
       if (!isNew || expired || causeOfCode(code) === "no_room" || (before.runs && isCommand(update))) continue;
       const id = this.#requestIds.get(String(update.session)) ?? "";
       const revision = revisionAt(instanceNumber, position);

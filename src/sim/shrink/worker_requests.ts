@@ -22,10 +22,11 @@ export class WorkerRequests implements Checker {
   adapt(request: ClientRequest): ClientRequest {
     if (request.operation !== "propose" || !isOfWorker(request)) return request;
     const { requestId, update: { value, session: [openedAt, ...rest] } } = request;
-    const claim = this.#claims.get(requestId.split("/")[1] ?? "") ?? "none";
+    const claims = (requestId.split("/")[1] ?? "").split(",").map((label) => this.#claims.get(label) ?? "none");
+    let used = 0;
     const update = {
-      value: value!.replace(/(?<="claims?":\[?")[^"]*/, claim)
-        .replace(/(?<=^\["\.timers\.cancel",\{"id":")[^"]*/, claim.split(".")[0]!),
+      value: value!.replace(/(?<="claims?":\[?")[^"]*/g, (text) => claims[used++] ?? text)
+        .replace(/(?<=^\["\.timers\.cancel",\{"id":")[^"]*/, claims[0]!.split(".")[0]!),
       session: [Math.min(openedAt, this.#newestInstance || openedAt), ...rest] as const,
     };
     return getOrInsert(this.#adapted, requestId, () => ({ ...request, update }));

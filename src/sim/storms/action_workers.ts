@@ -66,8 +66,20 @@ export class ActionWorkers {
       const claims = claimsIn(response);
       if (action === undefined || claims === null) continue;
       this.#waiting.delete(response.requestId);
-      for (const claim of claims) this.#work(this.world.nowMs, action, claim);
+      if (claims.length > 1 && this.#random.chance(0.5)) this.#finishTogether(this.world.nowMs, action, claims);
+      else for (const claim of claims) this.#work(this.world.nowMs, action, claim);
     }
+  }
+
+  #finishTogether(sinceMs: number, action: ActionSample, claims: readonly LabelledClaim[]): void {
+    const atMs = sinceMs + this.#random.pick(SILENCES_MS);
+    this.schedule(atMs, () => {
+      const results = claims.map(({ claim, argument }) => (
+        { claim, command: action.resultOf(() => this.#random.unit(), argument) }
+      ));
+      this.#send(atMs, action, "finish", { results }, claims.map(({ label }) => label).join());
+      this.#work(atMs, action, this.#random.pick(claims));
+    });
   }
 
   #work(sinceMs: number, action: ActionSample, given: LabelledClaim): void {

@@ -11,6 +11,7 @@ import { type Build, programOf } from "../../node/machine/replicated/program.ts"
 import { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { Values } from "../../node/state/values.ts";
+import { actionsOfAllBuilds } from "./action_samples.ts";
 import type { Subject } from "./subject.ts";
 
 /** The header, and the rows of indexes and migrations. */
@@ -24,6 +25,10 @@ export function isKeyed({ createMachine }: Subject): boolean {
 /** Returns whether the subject's nodes may have pages of a migration, or slices of an index, to run. */
 export function hasBulkWork({ createMachine, earlierBuilds }: Subject): boolean {
   return earlierBuilds !== undefined || Boolean(programOf(createMachine?.() ?? null)?.indexes?.length);
+}
+
+export function hasActions(subject: Subject): boolean {
+  return actionsOfAllBuilds(subject).length > 0;
 }
 
 /** The arguments of `sample` and `check`. */

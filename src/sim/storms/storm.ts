@@ -9,7 +9,7 @@ import { drawLogging, SERVER_LOGGING } from "../world/logging.ts";
 import { drawConfigurations, drawReleases } from "../faults/extra_faults.ts";
 import { ActionWorkers } from "./action_workers.ts";
 import { CustomCommands } from "./custom_commands.ts";
-import { hasBulkWork, isKeyed } from "./machine_view.ts";
+import { hasActions, hasBulkWork, isKeyed } from "./machine_view.ts";
 import { drawIndependentFaults } from "./independent_faults.ts";
 import { drawDeploys } from "../faults/deploys.ts";
 import { drawRefills } from "../faults/refills.ts";
@@ -117,7 +117,7 @@ export class Storm implements Scheduler {
     const hasUsualSizes = subject.faults?.includes("links") && !subject.createMachine && logRandom.chance(0.8);
     this.cluster = {
       ...(hasUsualSizes && { logging: SERVER_LOGGING }),
-      ...(logs && { logging: drawLogging(logRandom, this.nodes, hasBulkWork(subject)) }),
+      ...(logs && { logging: drawLogging(logRandom, this.nodes, hasBulkWork(subject), hasActions(subject)) }),
       ...(!subject.bare && new Random(genes.seed, 121).chance(0.5) && { keepsLeader: true }),
       founded: subject.earlierBuilds !== undefined || (isBootstrapped && !files),
       ...(crowded ? { crowded } : maxSessions !== null && { maxSessions }),

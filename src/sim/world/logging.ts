@@ -29,7 +29,12 @@ export const AMPLE_WEIGHT = 100_000_000;
 export const SERVER_LOGGING: Logging = { sizes: { ...DEFAULT_SIZES, history: AMPLE_WEIGHT }, hasQuota: true };
 
 /** Draws small thresholds. For scale, one write weighs about 320, and one key in a page 120. */
-export function drawLogging(random: Random, nodes: readonly string[], hasBulkWork = false): Logging {
+export function drawLogging(
+  random: Random,
+  nodes: readonly string[],
+  hasBulkWork = false,
+  hasActions = false,
+): Logging {
   const segment = random.pick([50, 50, 400, 1000]);
   const hasQuota = random.chance(0.8);
   return {
@@ -44,6 +49,8 @@ export function drawLogging(random: Random, nodes: readonly string[], hasBulkWor
       history: random.pick([400, 1500, AMPLE_WEIGHT]),
       answer: segment > 400 ? 100 : 1,
       ...(hasBulkWork && { pageWrites: random.pick([1, 2, 4, 12]) }),
+      // A storm has few results of actions, and only quick ones are folded into their report.
+      ...(hasActions && random.chance(0.75) && { quickCalls: 0 }),
     },
     hasQuota,
     ...(hasQuota && random.chance(0.15) && { except: random.pick(nodes) }),

@@ -6,6 +6,8 @@ import type { Refusal } from "../../state/refusals.ts";
 export interface CommandSource {
   /** Returns the due timers and maintenance for an entry with this time, size limit and number of other updates. */
   due(now: number, maxBytes: number, others: number): readonly Update[];
+  /** Returns the timers that a command has added with this output, and that may run right after it. */
+  dueAfter?(update: Update, output: Output): readonly Update[];
   /** Returns why this node's file must not run a command now. */
   refusalOf(update: Update): Refusal | null;
   speculate(entry: Entry, limitMs: number): Speculation;
@@ -18,6 +20,8 @@ export interface CommandSource {
  * anywhere, and must not be used afterwards.
  */
 export interface Speculation {
+  /** Whether the store is sure to take the writes so far, and a few more. */
+  readonly hasRoom?: boolean;
   /** Returns the output of a command that must not run because of its idempotency key; `null` for any other update. */
   screen?(update: Update): Output | null;
   /** Returns whether a command must be left to a later entry. */

@@ -3,7 +3,7 @@ import type { CommandSource, Speculation } from "./command_source.ts";
 import type { Context } from "../../replica/context.ts";
 import { DEFERS_COMMANDS } from "../../apply/chain_state.ts";
 import type { Entry, Output, Update } from "../../state/entry.ts";
-import { MAX_CHANGE_BYTES } from "../../state/limits.ts";
+import { MAX_CHANGE_BYTES, MAX_GROWN_ENTRY_BYTES } from "../../state/limits.ts";
 import { type Refusal, REFUSALS, refusedOutput } from "../../state/refusals.ts";
 import type { Reservation } from "./reservation.ts";
 import type { Room } from "../../replica/room/room.ts";
@@ -11,6 +11,7 @@ import { Call, callOf } from "../../state/calls.ts";
 import { type Scheduler, SLICE_MS } from "./scheduler.ts";
 import { SLOW_MS, type TimeLimit } from "./time_limit.ts";
 import { outputBytes, updateBytes } from "../../state/sizes.ts";
+import { fold, type Ran, timelessKey } from "./folding.ts";
 import { withoutLongArgument } from "./long_arguments.ts";
 
 export interface RunParts {
@@ -33,6 +34,10 @@ type Next = "continue" | "end";
  */
 export class EntryRun {
   #done: (readonly [Update, Output | null])[] = [];
+  /** The timers that have run after the last update of `#done`, and are yet to be folded into its output. */
+  #toFold: Ran[] = [];
+  /** The position of the next update, which counts folded timers too. */
+  #position = 0;
   #started: (readonly [Update, startMs: number])[] = [];
   /** The command that is running. It stays set if the time limit interrupts that command. */
   #running: Update | undefined;
@@ -43,22 +48,32 @@ export class EntryRun {
   constructor(private readonly parts: RunParts, private readonly job: Job) {}
 
   run(): Outcome {
-    const { isCommand, node: { options, state: { runner } }, timeLimit } = this.parts;
+    const { isCommand, timeLimit } = this.parts;
     const { entry, source } = this.job;
-    // No command starts later than `SLICE_MS` into the run, so a single timeout for the whole entry still gives each
-    // command its full time limit.
-    const limitMs = runner.policyOf()!.timeLimitMs + SLICE_MS;
-    options.callGuard?.announce("command", entry.updates!.filter(isCommand).map(({ value }) => value ?? ""), limitMs);
+    const limitMs = this.#limitMs;
+    this.#announce(entry.updates!.filter(isCommand));
     const tookMs = timeLimit.run(limitMs, (elapsedMs) => {
       // `TimeLimit.run` calls this function again if the host was paused, so discard the first attempt.
       if (this.#running !== undefined || this.#done.length > 0) source.revert?.();
-      [this.#done, this.#started, this.#running] = [[], [], undefined];
-      this.#bytes = this.#usedMs = 0;
+      [this.#done, this.#toFold, this.#started, this.#running] = [[], [], [], undefined];
+      this.#bytes = this.#usedMs = this.#position = 0;
       const speculation = source.speculate(entry, limitMs);
       for (const update of entry.updates!) if (this.#take(update, speculation, elapsedMs) === "end") break;
     });
     source.revert?.();
     return this.#finish(tookMs, limitMs);
+  }
+
+  /**
+   * No command starts later than `SLICE_MS` into the run, so a single timeout for the whole entry still gives each
+   * command its full time limit.
+   */
+  get #limitMs(): number {
+    return this.parts.node.state.runner.policyOf()!.timeLimitMs + SLICE_MS;
+  }
+
+  #announce(commands: readonly Update[]): void {
+    this.parts.node.options.callGuard?.announce("command", commands.map(({ value }) => value ?? ""), this.#limitMs);
   }
 
   #take(update: Update, speculation: Speculation, elapsedMs: () => number): Next {
@@ -72,12 +87,59 @@ export class EntryRun {
       : kept;
     if (typeof output === "string") return output;
     this.#done.push([update, output]);
-    const bytes = outputBytes(output);
-    this.#bytes += updateBytes(update) + bytes;
+    const first = this.#done.length - 1;
+    let next = this.#advance(update, output, speculation, elapsedMs);
+    if (next === "continue" && output !== null) next = this.#runAddedTimers([update, output], speculation, elapsedMs);
+    for (let at = first; at < this.#done.length; at++) {
+      this.#bytes += updateBytes(this.#done[at]![0]) + outputBytes(this.#done[at]![1]);
+    }
+    return this.#bytes >= this.job.maxBytes ? "end" : next;
+  }
+
+  /** Counts the position, time and room that an update has used. */
+  #advance(update: Update, output: Output | null, speculation: Speculation, elapsedMs: () => number): Next {
+    this.#position++;
     this.#usedMs = elapsedMs();
-    const isFull = this.#bytes >= this.job.maxBytes || this.#usedMs >= SLICE_MS;
     // A restore replaces the rows on which later commands of this entry would run, so their outputs would be discarded.
-    return isFull || update.restores || speculation.endsAfter?.(update, output, bytes) ? "end" : "continue";
+    const isLast = this.#usedMs >= SLICE_MS || update.restores;
+    return isLast || speculation.endsAfter?.(update, output, outputBytes(output)) ? "end" : "continue";
+  }
+
+  /**
+   * Runs the timers that the last command has made due, each as a call of its own, and folds them into its output. It
+   * stops at one that may be slow, because the command's client waits for them all. The rest run from the store later.
+   */
+  #runAddedTimers([update, output]: Ran, speculation: Speculation, elapsedMs: () => number): Next {
+    const timers = this.job.source.dueAfter?.(update, output) ?? [];
+    if (timers.length === 0 || !speculation.hasRoom) return "continue";
+    this.#announce(timers);
+    // The transaction must fit in a message, and the timers' share of it in the entry.
+    let freeBytes = Math.min(MAX_GROWN_ENTRY_BYTES - outputBytes(output), this.job.maxBytes - this.#bytes);
+    for (const timer of timers) {
+      const mayRun = freeBytes > updateBytes(timer) && this.parts.reservation.isQuick(timer) &&
+        this.#postpone(timer, speculation) === null && this.#refusalOf(timer) === null;
+      const result = mayRun ? this.#call(timer, speculation, elapsedMs) : "end";
+      if (typeof result === "string") break;
+      const next = this.#advance(timer, result, speculation, elapsedMs);
+      freeBytes -= outputBytes(result);
+      if (result.refusal !== undefined || freeBytes < 0 || next === "end" || !speculation.hasRoom) {
+        // As an update of its own, the timer can fail or wait for room without the command.
+        this.#fold();
+        this.#done.push([timer, result]);
+        return next;
+      }
+      this.#toFold.push([timer, result]);
+    }
+    this.#fold();
+    return "continue";
+  }
+
+  /** This may be interrupted and repeated. */
+  #fold(): void {
+    if (this.#toFold.length === 0) return;
+    const [update, output] = this.#done.at(-1)!;
+    if (output!.folded === undefined) this.#done[this.#done.length - 1] = [update, fold(output!, this.#toFold)];
+    this.#toFold = [];
   }
 
   /** Returns `null` unless the command must wait for a later entry. */
@@ -116,7 +178,7 @@ export class EntryRun {
     this.#running = update;
     this.#started.push([update, this.#usedMs]);
     options.callGuard?.starts("command", update.value ?? "");
-    const place = { instanceNumber, position: this.#done.length, now: this.job.now };
+    const place = { instanceNumber, position: this.#position, now: this.job.now };
     const output = speculation.run(update, place, () => elapsedMs() - this.#usedMs);
     this.#running = undefined;
     return output ?? "continue";
@@ -134,13 +196,15 @@ export class EntryRun {
 
   /** Refuses the command that was interrupted, if any, and charges each call its time. */
   #finish(tookMs: number, limitMs: number): Outcome {
-    const { reservation, scheduler, timeLimit } = this.parts;
+    const { node, reservation, scheduler, timeLimit } = this.parts;
+    this.#fold();
     const done = this.#done;
     const running = this.#running;
     const last = running ?? done.at(-1)?.[0];
     if (tookMs >= SLOW_MS) timeLimit.noteSlow(last ? callOf(last) : new Call("command", ""), tookMs);
     if (running !== undefined) {
-      done.push([running, refusedOutput(timeLimit.refuse(callOf(running), running.timer))]);
+      const timer = running.timer && node.state.rules.foldsTimers ? timelessKey(running.timer) : running.timer;
+      done.push([running, refusedOutput(timeLimit.refuse(callOf(running), timer))]);
     }
     this.#started.forEach(([update, startMs], index) => {
       const callMs = (this.#started[index + 1]?.[1] ?? Math.min(tookMs, limitMs)) - startMs;

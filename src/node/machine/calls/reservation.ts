@@ -64,12 +64,17 @@ export class Reservation {
     const { instanceNumber, peers, state: { rules, runner } } = this.node;
     if (this.#isLeaving || peers.length === 0 || !rules.carriesOutputs) return false;
     if (update.timer === undefined && runner.policyOf()!.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS) return false;
-    if (this.#quickCallsOf(nameHashOf(callOf(update))) >= QUICK_CALLS) return false;
+    if (this.isQuick(update)) return false;
     // Every node has the timer's row, so without a reservation a peer would run the same timer too.
     if (update.timer !== undefined) return true;
     // A master reserves from the first instance on. If it loses its lease during a slow command, its successor would
     // run the client's retry, even in an otherwise idle cluster, and would lose the lease in the same way.
     return instanceNumber >= FIRST_INSTANCES || this.node.leaseStatus().mode === "master";
+  }
+
+  /** Returns whether the latest calls with this name have been quick at this node. */
+  isQuick(update: Update): boolean {
+    return this.#quickCallsOf(nameHashOf(callOf(update))) >= (this.node.sizes.quickCalls ?? QUICK_CALLS);
   }
 
   /** Records a call that this node has run. */

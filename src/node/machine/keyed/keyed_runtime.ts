@@ -44,6 +44,7 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
   readonly #trialLog: TrialLog;
   readonly #source: CommandSource = {
     due: (now, maxBytes, others) => this.background.due(now, maxBytes, others),
+    dueAfter: (update, output) => this.background.dueAfter(update, output),
     refusalOf: (update) => this.routing.refusalOf(update),
     speculate: (entry, limitMs) => {
       const page = this.background.pageLimits(limitMs);

@@ -13,6 +13,11 @@ export class Overlay implements Rows {
 
   constructor(private readonly rows: Rows) {}
 
+  /** The number of keys that were written. */
+  get size(): number {
+    return this.#written.size;
+  }
+
   add(writes: readonly Write[]): void {
     for (const write of writes) {
       this.#written.set(write[0], write);

@@ -7,7 +7,7 @@ import type { UpdateResult } from "../../state/sessions.ts";
 import type { Row } from "../../state/store/steps.ts";
 import type { TimeLimit } from "../calls/time_limit.ts";
 import type { KeyedNode } from "../runtime_node.ts";
-import { Call } from "../../state/calls.ts";
+import { Call, callOf } from "../../state/calls.ts";
 
 /** The pause between the retries of two timers that were deferred, as by a full store. */
 const NEXT_TRY_MS = 100;
@@ -65,6 +65,13 @@ export class TimerQueue {
     }
     yield* this.#search(now);
     if (this.#hasJustFailed) yield* this.#deferred(now);
+  }
+
+  /** Returns the timers before the first whose command has an obstacle. */
+  leadingRunnable(timers: readonly Update[]): readonly Update[] {
+    const names = timers.map((timer) => callOf(timer).name);
+    const blocked = [...new Set(names)].find((name) => this.#obstacleOf(name) !== null);
+    return blocked === undefined ? timers : timers.slice(0, names.indexOf(blocked));
   }
 
   *#search(now: number): Generator<Update, void> {

@@ -75,7 +75,10 @@ const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
   "an action never ends, because its lapsed claim is overlooked": [
     nodeReplacing(".actions.claim", (keys: Keys, ...rest: [never, never, never]) => {
       const scan = keys.scan.bind(keys);
-      keys.scan = (start, ...range) => start.endsWith("/running/") ? [] : scan(start, ...range);
+      keys.scan = (start, ...range) => {
+        const rows = start.endsWith("/running/") ? [] : scan(start, ...range);
+        return start.includes(".claims/") ? rows.map(([key, value]) => [key, `9${value}`]) : rows;
+      };
       return takeActions(keys, ...rest);
     }),
     /is due, and no worker can get it/,

@@ -6,6 +6,7 @@ import type { Keys } from "../../replicated/program.ts";
 import { checkFields } from "./arguments.ts";
 import { findClaimed } from "./claims.ts";
 import { complete, failAttempt, release } from "./lifecycle.ts";
+import { sharedKey, sweep } from "./shared_claims.ts";
 
 type Request = Readonly<{ name: string; results: readonly (AttemptEnd & { readonly claim: string })[] }>;
 
@@ -25,6 +26,8 @@ export function finishActions(keys: Keys, request: Request, now: number): object
     else if (error === undefined) complete(keys, action, now, resultTimer(command as unknown[] | undefined, version!));
     else failAttempt(keys, action, now, error.slice(0, MAX_ACTION_ERROR).toWellFormed() || undefined, retry);
   }
+  const tokens = new Set(request.results.map(({ claim }) => claim.split(".")[1] ?? ""));
+  for (const token of tokens) sweep(keys, sharedKey(request.name, token));
   return { lost };
 }
 

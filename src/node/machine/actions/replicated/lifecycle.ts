@@ -1,8 +1,9 @@
-// The state machine of one action. Every transition is a function of this file, and `rows.ts` stores the states.
+// The state machine of one action. Every transition is a function of this file, and `rows.ts` stores the states,
+// except that of a shared claim (`shared_claims.ts`).
 //
 // | From                   | Event                                        | To               | Function        |
 // | ---------------------- | -------------------------------------------- | ---------------- | --------------- |
-// | pending, lapsed        | A worker claims it                           | running, suspect | `beginAttempt`  |
+// | pending, lapsed        | A worker claims it                           | running, suspect | `Attempts`      |
 // | pending, lapsed        | No attempt is left, or it can't be converted | failed           | `abandon`       |
 // | running, suspect       | Its worker renews the claim                  | the same         | `renewClaim`    |
 // | claimed                | Its worker gives it back                     | pending          | `release`       |
@@ -27,6 +28,7 @@ import type { Keys } from "../../replicated/program.ts";
 import { actionOfResult, KEPT_PREFIX, resultKey } from "../../timers/replicated/timer_rows.ts";
 import { TIMER_PREFIX } from "../../../state/machine_keys.ts";
 import { type Action, ACTION_PREFIX, deleteAction, isRunning, RESULT_PREFIX, updateAction } from "./rows.ts";
+import { isUntried, MAX_SHARED, sharedKey, writeShared } from "./shared_claims.ts";
 
 /** The longest pause before a retry, unless `retryMs` is longer. */
 export const MAX_BACKOFF_MS = 3_600_000;
@@ -36,15 +38,42 @@ export function nextToken({ id, token }: Pick<Action, "id" | "token">, now: numb
   return (fnv1a(`${token} ${now} ${id}`) >>> 0).toString(16).padStart(8, "0");
 }
 
-/** Returns the token of the new claim. */
-export function beginAttempt(keys: Keys, action: Action, now: number): string {
-  const left = action.left - 1;
-  const token = nextToken(action, now);
-  // If a claim lapses in the state `suspect`, the next attempt runs apart from other suspects. Most workers die for
-  // reasons other than the action, so that happens only after two lapses in a row, or before the last attempt.
-  const state = isRunning(action) || left === 1 ? "suspect" : "running";
-  updateAction(keys, action, { state, at: now + CLAIM_MS, left, token });
-  return token;
+/** Begins the attempts of one claim. Call `close` after the last. */
+export class Attempts {
+  #mayShare: boolean;
+  #sharedToken: string | undefined;
+  readonly #sharedIds: string[] = [];
+
+  /** `sharedRows` is the number of shared claims that the name has. */
+  constructor(
+    private readonly keys: Keys,
+    private readonly name: string,
+    private readonly now: number,
+    sharedRows: number,
+  ) {
+    this.#mayShare = keys.rules?.sharesClaims === true && keys.hasRoom === true && sharedRows < MAX_SHARED;
+  }
+
+  /** Returns the token of the action's new claim. */
+  begin(action: Action): string {
+    const { keys, name, now } = this;
+    // If a claim lapses in the state `suspect`, the next attempt runs apart from other suspects. Most workers die for
+    // reasons other than the action, so that happens only after two lapses in a row, or before the last attempt.
+    const state = isRunning(action) || action.left === 2 ? "suspect" : "running";
+    if (this.#mayShare && state === "running" && isUntried(action)) {
+      this.#sharedToken ??= nextToken(action, now);
+      this.#mayShare = this.#sharedIds.length > 0 || keys.peek(sharedKey(name, this.#sharedToken)) === null;
+      if (this.#mayShare) return (this.#sharedIds.push(action.id), this.#sharedToken);
+    }
+    const token = nextToken(action, now);
+    updateAction(keys, action, { state, at: now + CLAIM_MS, left: action.left - 1, token });
+    return token;
+  }
+
+  close(): void {
+    if (this.#sharedIds.length === 0) return;
+    writeShared(this.keys, sharedKey(this.name, this.#sharedToken!), this.now + CLAIM_MS, this.#sharedIds);
+  }
 }
 
 /**
@@ -79,8 +108,9 @@ export function failAttempt(keys: Keys, action: Action, now: number, error: stri
  * Ends an action that has succeeded. `result` is the value of the timer that will run the worker's command. One
  * transaction replaces the action by that timer, so the command runs only once.
  */
-export function complete(keys: Keys, { id }: Action, now: number, result: string | undefined): void {
-  deleteAction(keys, id);
+export function complete(keys: Keys, action: Action, now: number, result: string | undefined): void {
+  const { id } = action;
+  deleteAction(keys, id, action);
   if (result === undefined) return;
   const key = resultKey(now, id);
   keys.set(key, result);

@@ -3,8 +3,8 @@
 // look for due timers.
 import { tryParse } from "../../../state/json.ts";
 import type { Keys } from "../../replicated/program.ts";
-import { MACHINE_PREFIX } from "../../../state/machine_keys.ts";
-import { ALL_TIMERS, paddedTime } from "../../timers/replicated/timer_rows.ts";
+import { MACHINE_PREFIX, TIMER_PREFIX } from "../../../state/machine_keys.ts";
+import { actionOfResult, ALL_TIMERS, paddedTime } from "../../timers/replicated/timer_rows.ts";
 
 export const ACTION_PREFIX = `${ALL_TIMERS}_actions/`;
 export const QUEUE_PREFIX = `${MACHINE_PREFIX}.actions/`;
@@ -48,6 +48,8 @@ export interface ActionRecord {
 
 export interface Action extends ActionRecord {
   readonly id: string;
+  /** Set while its claim is in a shared row: the key of that row, and of its own in the queue. It is never stored. */
+  readonly shared?: Readonly<{ key: string; queueKey: string }> | undefined;
 }
 
 /** Names are restricted because they become part of keys, and of the prefixes that HTTP tokens have rights to. */
@@ -57,6 +59,13 @@ export function isActionName(name: unknown): name is string {
 
 export function isRunning({ state }: ActionRecord): boolean {
   return state === "running" || state === "suspect";
+}
+
+/** Returns whether this is one of the two rows that an action has while its result waits. */
+export function isResultKey(key: string): boolean {
+  return key.startsWith(TIMER_PREFIX)
+    ? actionOfResult(key.slice(TIMER_PREFIX.length)) !== null
+    : key.startsWith(RESULT_PREFIX);
 }
 
 /** Returns the prefix of a queue's rows, which continue with `TIME/ID`. */
@@ -74,7 +83,10 @@ export function parseAction(id: string, text: string | null): Action | null {
   const { call, state, at, left, attempts, retryMs } = record;
   const isValid = Array.isArray(call) && isActionName(call[0]) && STATES.includes(state) &&
     [at, left, attempts, retryMs].every(Number.isSafeInteger);
-  return isValid ? { ...record, id } : null;
+  if (!isValid) return null;
+  record.id = id;
+  record.shared = undefined;
+  return record;
 }
 
 export function readAction(keys: Keys, id: string): Action | null {
@@ -82,18 +94,22 @@ export function readAction(keys: Keys, id: string): Action | null {
 }
 
 export function addAction(keys: { set(key: string, value: string): unknown }, action: Action): void {
-  const { id, ...record } = action;
+  const { id, shared: _, ...record } = action;
   keys.set(ACTION_PREFIX + id, JSON.stringify(record));
   if (!action.held) keys.set(queueKeyOf(action), "");
 }
 
 export function updateAction(keys: Keys, action: Action, change: Partial<ActionRecord>): void {
-  keys.set(queueKeyOf(action), null);
+  const { id, shared } = action;
+  keys.set(shared?.queueKey ?? queueKeyOf(action), null);
+  if (shared !== undefined) {
+    const rest = keys.peek(shared.key)?.replace(` ${id}`, "");
+    keys.set(shared.key, rest?.includes(" ") ? rest : null);
+  }
   addAction(keys, { ...action, ...change });
 }
 
-export function deleteAction(keys: Keys, id: string): void {
-  const action = readAction(keys, id);
-  if (action !== null) keys.set(queueKeyOf(action), null);
+export function deleteAction(keys: Keys, id: string, action: Action | null = readAction(keys, id)): void {
+  if (action !== null) keys.set(action.shared?.queueKey ?? queueKeyOf(action), null);
   keys.set(ACTION_PREFIX + id, null);
 }

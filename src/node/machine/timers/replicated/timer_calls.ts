@@ -15,6 +15,7 @@ import {
   resultTimerOf,
   retryAction,
 } from "../../actions/replicated/lifecycle.ts";
+import { SharedClaims } from "../../actions/replicated/shared_claims.ts";
 import { rename } from "../../actions/replicated/renaming.ts";
 
 const STATES: readonly string[] = ["pending", "waiting", "running", "held", "failed", "all"];
@@ -101,9 +102,10 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
     );
   }
   let retried = 0;
+  const shared = new SharedClaims(keys);
   const skipped: { id: string; reason: string }[] = [];
   for (const timer of timers) {
-    const action = timer.action ? readAction(keys, timer.id) : null;
+    const action = timer.action ? shared.resolve(readAction(keys, timer.id)) : null;
     if (action !== null) {
       if (as === undefined) retried += Number(resume(keys, action, now, options));
       else if (isAction) {
@@ -177,7 +179,8 @@ function optionsOf(keys: Keys, argument: unknown, names: readonly string[]): Opt
 function select(keys: Keys, options: Options, now: number): Paged<{ timers: Timer[] }> {
   const { name, state = "all" } = options;
   const page = [...pageOf(candidates(keys, options))];
-  const timers = page.map((row) => timerOf(row, now))
+  const shared = new SharedClaims(keys);
+  const timers = page.map((row) => timerOf(row, now, shared))
     .filter((timer) => (state === "all" || timer.state === state) && (name === undefined || timer.call[0] === name));
   const after = page.at(-1)?.[0];
   const isLast = after === undefined || candidates(keys, { ...options, after }).next().done;
@@ -200,9 +203,9 @@ function* candidates(keys: Keys, { id, state = "all", after = "" }: Options): Ge
 }
 
 /** Accepts any value, because a restore can write one, and the row must still be removable. */
-export function timerOf([key, value]: Item, now: number): Timer {
+export function timerOf([key, value]: Item, now: number, shared?: SharedClaims): Timer {
   const id = key.slice(key.indexOf("/", ALL_TIMERS.length) + 1);
-  if (key.startsWith(ACTION_PREFIX)) return listedAction(id, value, now);
+  if (key.startsWith(ACTION_PREFIX)) return listedAction(id, value, now, shared);
   const hasFailed = !key.startsWith(TIMER_PREFIX);
   const at = timeOf(id);
   const { call, failed_at, error } = hasFailed ? Object(tryParse(value)) : { call: tryParse(value) };
@@ -210,8 +213,9 @@ export function timerOf([key, value]: Item, now: number): Timer {
   return { id, state, at, call: Array.isArray(call) ? call : [], ...(hasFailed && { failed_at, error }) };
 }
 
-function listedAction(id: string, value: string, now: number): Timer {
-  const action = parseAction(id, value);
+function listedAction(id: string, value: string, now: number, shared?: SharedClaims): Timer {
+  const stored = parseAction(id, value);
+  const action = shared?.resolve(stored) ?? stored;
   if (action === null) return { id, state: "failed", at: 0, call: [], action: true };
   const { call, at, attempts, left, error } = action;
   const hasFailed = action.state === "failed";

@@ -1,0 +1,268 @@
+// Shared claims and folded results. Each must behave like the rows and timers that it replaces.
+import { restoredWork } from "../../../src/client/backup/restored_work.ts";
+import { action, collection, defineMachine, Refusal } from "../../../src/machine/machine.ts";
+import { Random } from "../../../src/machine/random.ts";
+import { actionBacklogs } from "../../../src/node/machine/actions/backlogs.ts";
+import { MAX_SHARED } from "../../../src/node/machine/actions/replicated/shared_claims.ts";
+import type { Claim } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
+import { PARTS } from "../../../src/node/replica/context.ts";
+import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
+import type { Output } from "../../../src/node/state/entry.ts";
+import { assert, assertEquals } from "../../assert.ts";
+import { DeployCluster } from "../deploys/deploy_cluster.ts";
+import { LoopingCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
+import { ClusterPost } from "./cluster_post.ts";
+import { FINAL, Post, type PostCalls, postWith, recording, standalone } from "./post.ts";
+
+/** Lets results be folded from the first on. */
+const QUICK = { sizes: { ...DEFAULT_SIZES, quickCalls: 0 } };
+
+const Jobs = defineMachine({
+  name: "jobs",
+  migrations: {},
+  timeLimitMs: 1000,
+  collections: { log: collection<number, unknown>() },
+  actions: { mail: action<string>() },
+  commands: {
+    order: (_, { count = 1 }, { now }, timers) => Array.from({ length: count }, () => timers.schedule(now, "mail", "")),
+    record({ log }, text: string) {
+      if (text === "bad") throw new Refusal("it is bad");
+      if (text.startsWith("takes")) spend(Number(text.slice(5)));
+      log.set(log.count(), text);
+    },
+    draw: ({ log }, _: void, { id, random, now }, timers) =>
+      log.set(log.count(), [id, random(), timers.schedule(now + 60_000, "record", "later")]),
+    cancel: (_, id: string, __, timers) => timers.cancel(id),
+  },
+  queries: { log: ({ log }) => log.scan().map(([, entry]) => entry) },
+});
+
+const jobs = (): ClusterPost => new ClusterPost(new DeployCluster(Jobs));
+
+function outputsOf({ cluster }: ClusterPost, work: () => void): Output[] {
+  const first = Math.max(...cluster.chain.keys()) + 1;
+  work();
+  cluster.run(500);
+  return [...cluster.chain].flatMap(([at, { outputs = [] }]) => at >= first ? outputs : []).filter((one) => !!one);
+}
+
+const foldedIn = (outputs: readonly Output[]): number => outputs.flatMap(({ folded = [] }) => folded).length;
+
+function report(post: PostCalls, claims: readonly Claim[], commands: readonly unknown[]): unknown {
+  const results = claims.map(({ claim }, at) => ({ claim, command: commands[at] ?? ["record", "sent"] }));
+  return post.do(".actions.finish", { name: "mail", results });
+}
+
+/** Runs one action for each command, and reports them together. Returns the outputs from the report on. */
+function run(post: ClusterPost, commands: readonly unknown[]): Output[] {
+  post.order({ count: commands.length });
+  const claims = post.claim({ limit: commands.length });
+  return outputsOf(post, () => assertEquals(report(post, claims, commands), { lost: [] }));
+}
+
+const records = (...texts: string[]): unknown[] => texts.map((text) => ["record", text]);
+
+const keysOf = ({ cluster }: ClusterPost, prefix: string): string[] =>
+  [...cluster.node("A").state.store!.rows.withPrefix(`_machine/${prefix}`)].map(([key]) => key);
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`an action takes three writes, and its batch two more, ${mode}`, () => {
+    const post = new ClusterPost(new DeployCluster(Post, { nodeClass }));
+    // A node folds only the commands that it has seen to be quick.
+    assertEquals(foldedIn(run(post, records(..."0123456789"))), 0);
+    post.order({ count: 50 });
+    const outputs = outputsOf(post, () => report(post, post.claim({ limit: 50 }), []));
+    assertEquals(outputs.flatMap(({ writes = [] }) => writes).length, 3 * 50 + 2);
+    assertEquals(post.cluster.everywhere("log").length, 60);
+    assertEquals([".claims", ".actions", ".results", ".timers"].flatMap((prefix) => keysOf(post, prefix)), []);
+  });
+}
+
+Deno.test("each folded result has its own id, random numbers and timers, and so has the next command", () => {
+  const post = jobs();
+  post.order({ count: 3 });
+  const results = post.claim({ limit: 3 }).map(({ claim }) => ({ claim, command: ["draw"] }));
+  const calls = [["order", {}], [".actions.finish", { name: "mail", results }], ["draw"]];
+  const outputs = outputsOf(post, () => calls.forEach((call) => post.cluster.submit({ value: JSON.stringify(call) })));
+  assertEquals(outputs.map(({ folded }) => folded?.length), [undefined, 3, undefined]);
+  const drawn: string[][] = post.cluster.everywhere("log");
+  assertEquals(new Set(drawn.flat()).size, 12);
+  assertEquals(new Set(drawn.map(([id]) => id!.split(".")[0])).size, 1);
+  assertEquals(post.listed({ name: "record" }).length, 4);
+});
+
+Deno.test("every node counts folded results under their command", () => {
+  const post = jobs();
+  assertEquals(foldedIn(run(post, records("a", "b"))), 2);
+  for (const node of post.cluster.nodes) {
+    const { calls } = Object(node[PARTS].runtime);
+    assertEquals(calls.scheduler.counts.report("commands", (_: string, name: string) => name === "record")[0].ok, 2);
+  }
+});
+
+Deno.test("a result that throws fails alone", () => {
+  const post = jobs();
+  assertEquals(foldedIn(run(post, records("a", "bad", "b"))), 1);
+  assertEquals(post.log(), ["a", "b"]);
+  assertEquals(post.listed().map(({ state, call }) => [state, call[1]]), [["failed", "bad"]]);
+});
+
+Deno.test("a result can cancel a later one of its report", () => {
+  const post = jobs();
+  const ids = post.order({ count: 3 });
+  const outputs = outputsOf(post, () => report(post, post.claim({ limit: 3 }), [["cancel", ids[1]], ["record", "no"]]));
+  assertEquals(foldedIn(outputs), 1);
+  assertEquals(post.log(), ["sent"]);
+  assertEquals(keysOf(post, ".results"), []);
+});
+
+Deno.test("a report does not wait for results beyond its time slice, nor for a command that has been slow", () => {
+  const post = jobs();
+  const [first] = run(post, records("a", "takes30", "b"));
+  assertEquals(first!.folded, ["record"]);
+  assert(first!.writes!.some(([, value]) => value?.startsWith('["record","b"')));
+  run(post, records("takes60"));
+  assertEquals(foldedIn(run(post, records("c"))), 0);
+  assertEquals(post.log(), ["a", "takes30", "b", "takes60", "c"]);
+});
+
+Deno.test("an endless result fails alone, and only its command is suspended", () => {
+  const cluster = new LoopingCluster(Jobs);
+  const post = new ClusterPost(cluster as never);
+  const listed = () => cluster.everywhere(".timers", { name: "record" }).timers.map(({ state }: never) => state);
+  post.order({ count: 6 });
+  const claims = post.claim({ limit: 6 });
+  cluster.isArmed = true;
+  assertEquals(report(post, claims.slice(0, 3), records("a", "takes5000", "b")), { lost: [] });
+  cluster.run(7000);
+  assertEquals([cluster.everywhere("log"), listed()], [["a", "b"], ["failed"]]);
+  assertEquals(cluster.logged("is suspended"), []);
+  report(post, claims.slice(3, 4), records("takes5001"));
+  cluster.run(1500);
+  cluster.isArmed = false;
+  assertEquals(report(post, claims.slice(4), [["draw"], ["record", "waits"]]), { lost: [] });
+  assertEquals(cluster.everywhere("log").length, 3);
+  assertEquals(listed(), ["waiting", "pending", "failed", "failed"]);
+});
+
+Deno.test("large results are folded only as far as they fit in an entry", () => {
+  const post = jobs();
+  const texts = Array.from({ length: 20 }, (_, at) => String(at).padEnd(9000, "x"));
+  const folded = foldedIn(run(post, records(...texts)));
+  assert(folded > 0 && folded <= DEFAULT_SIZES.entry / 9000, `${folded} were folded`);
+  assertEquals(post.log(), texts);
+});
+
+Deno.test("an action of a shared claim counts as running until the claim lapses", () => {
+  const post = jobs();
+  const backlog = () => {
+    const { state: { store }, time } = post.cluster.node("A");
+    const [{ pending, overdue, overdueMs } = {}] = [...actionBacklogs(store!, time.forQuery)] as Record<
+      string,
+      number
+    >[];
+    return [pending, overdue, Math.round(overdueMs! / 1000)];
+  };
+  const [cancelled] = post.order({ count: 3 });
+  post.claim({ limit: 3 });
+  post.do("cancel", cancelled);
+  post.wait(3000);
+  assertEquals(keysOf(post, ".claims").length, 1);
+  assertEquals([post.states(), backlog()], [["running", "running"], [2, 0, 0]]);
+  assertEquals(post.ask(".actions.due", { name: "mail" }), null);
+  assertEquals(post.cluster.node("A").health.status(null).timers!.held, undefined);
+  post.wait(8700);
+  assertEquals([post.states(), backlog()], [["waiting", "waiting"], [0, 2, 2]]);
+  assertEquals(post.claim({ limit: 3 }).map(({ attempt }) => attempt), [2, 2]);
+  assertEquals(keysOf(post, ".claims"), []);
+});
+
+Deno.test("a shared claim goes on in a store that has filled up", () => {
+  const post = new ClusterPost(new DeployCluster(Post, QUICK));
+  post.order({ count: 5 });
+  const [renewed, released, failed, finished] = post.claim({ limit: 5 });
+  post.fill();
+  assert(post.renew(renewed!));
+  assert(post.finish(released!, { release: true }));
+  assert(post.finish(failed!, { error: "", retry: false }));
+  assertEquals(foldedIn(outputsOf(post, () => assert(post.finish(finished!, recording("sent"))))), 0);
+  post.wait(10_000);
+  assertEquals(post.claim({ limit: 5 }).map(({ attempt }) => attempt), [2, 2, 1]);
+  assertEquals([post.log(), keysOf(post, ".claims")], [["sent"], []]);
+});
+
+Deno.test("beyond the limit on shared claims, actions get claims of their own", () => {
+  const post = jobs();
+  post.order({ count: MAX_SHARED + 1 });
+  const claims = Array.from({ length: MAX_SHARED + 1 }, () => post.claim()[0]!);
+  assertEquals([keysOf(post, ".claims").length, keysOf(post, ".actions/mail/running").length], [MAX_SHARED, 1]);
+  assertEquals(report(post, claims, []), { lost: [] });
+  assertEquals(keysOf(post, ".claims"), []);
+});
+
+Deno.test("protocol version 7 neither shares nor folds, and its claims finish after the upgrade", () => {
+  const post = new ClusterPost(new DeployCluster(Jobs, { newestVersion: 7 }));
+  assertEquals(foldedIn(run(post, records("old"))), 0);
+  const mail = post.begin();
+  assertEquals(keysOf(post, ".claims"), []);
+  post.cluster.restart(NAMES, { newestVersion: 8 });
+  assertEquals(foldedIn(outputsOf(post, () => assert(post.finish(mail, recording("new"))))), 1);
+  assertEquals(post.log(), ["old", "new"]);
+});
+
+Deno.test("a restore for an older cluster, or one that holds actions, gives shared claims rows of their own", () => {
+  const post = jobs();
+  post.begin({ count: 2 });
+  const { store, now } = post.cluster.node("A").state;
+  const items = store!.rows.list.map(([key, value]) => ({ key, value }));
+  const restored = (options: object): string[] => {
+    using work = restoredWork({ count: items.length, items: () => items }, { now, warn() {}, ...options });
+    const rows = [...work.items()];
+    assert(!rows.some(({ key }) => key.includes(".claims/")));
+    return rows.flatMap(({ key, value }) =>
+      /\.actions\/mail\/(\w+)/.exec(key)?.[1] ?? /"state":"(\w+)".*"held":true/.exec(value)?.[1]?.concat(", held") ?? []
+    );
+  };
+  assertEquals(restored({ dropsResultIds: true }), ["pending", "running"]);
+  assertEquals(restored({ holdActions: true }), ["running, held", "pending, held"]);
+});
+
+/** Plays random workers and operators, and returns what they see, without IDs and times. */
+function play(post: PostCalls, seed: number): unknown[] {
+  const random = new Random(seed);
+  const ids = post.order({ count: 6 });
+  const claims: Claim[] = [];
+  const seen: unknown[] = [];
+  const steps: readonly (() => unknown)[] = [
+    () => ids.push(...post.order({ count: 2 })),
+    ...[0, 1].map(() => () => {
+      // The order of actions that became due together depends on the exact times, so claim all of them.
+      const given = post.claim({ limit: 64, suspects: false }).sort((a, b) => ids.indexOf(a.id) - ids.indexOf(b.id));
+      claims.push(...given);
+      return given.map(({ id, attempt }) => [ids.indexOf(id), attempt]);
+    }),
+    () => post.renew(random.pick(claims)),
+    () => post.finish(random.pick(claims), random.pick([{}, { release: true }, FINAL])),
+    () => Object(report(post, [random.pick(claims), random.pick(claims)], [])).lost.length,
+    () => post.do("cancel", random.pick(ids)),
+    () => post.do(".timers.retry", { id: random.pick(ids) }),
+    () => Object(post.do(".timers.retry", { id: random.pick(ids), as: "mail" })).retried,
+    () => post.wait(11_000),
+  ];
+  for (let count = 0; count < 16; count++) {
+    seen.push((claims.length === 0 ? steps[1]! : random.pick(steps))(), post.log());
+    seen.push(post.listed().map(({ id, state, attempt }) => [ids.indexOf(id), state, attempt]).sort());
+    seen.push(post.ask(".actions.due", { name: "mail" }) === null);
+  }
+  return seen;
+}
+
+for (const seed of [1, 2, 3, 4]) {
+  Deno.test(`shared claims and folded results behave like a standalone machine, which has neither (${seed})`, () => {
+    const options = { attempts: 1 + seed };
+    assertEquals(
+      play(new ClusterPost(new DeployCluster(postWith(options), QUICK)), seed),
+      play(standalone(options), seed),
+    );
+  });
+}
