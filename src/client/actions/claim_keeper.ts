@@ -2,7 +2,7 @@ import { CLAIM_MS, MAX_ACTION_BATCH } from "../../node/machine/actions/replicate
 import type { FailureKind } from "../api/outcomes.ts";
 import { BLOCK_MS, BlockMeter } from "./block_meter.ts";
 import { type HeldClaim, RENEW_MS } from "./held_claim.ts";
-import type { Wakeup } from "./wakeup.ts";
+import { endOfTurn, type Wakeup } from "./wakeup.ts";
 
 /** The pause after a call that has failed. */
 export const RETRY_MS = 500;
@@ -115,6 +115,7 @@ export class ClaimKeeper {
       const batches = [...single, ...batchesOf(ended.filter(({ isSentAlone }) => !isSentAlone))];
       await Promise.all(batches.map((batch) => this.#report(batch)));
       await this.wakeup.until(() => this.#isClosed || [...this.held].some(({ end }) => end !== null));
+      await endOfTurn();
     }
   }
 

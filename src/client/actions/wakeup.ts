@@ -1,4 +1,9 @@
-import { startSteadyTimer } from "../../system/platform/steady_timers.ts";
+import { nextTurn, startSteadyTimer } from "../../system/platform/steady_timers.ts";
+
+/** Lets the handlers that end in one turn of the event loop share a report and the next claim. */
+export function endOfTurn(): Promise<void> {
+  return new Promise(nextTurn);
+}
 
 /** A condition variable for the loops of a worker. */
 export class Wakeup {
