@@ -5,7 +5,7 @@ import { ENTRY_START, indexKeyIn, itemIn } from "./index_entry.ts";
 import { boundsOf, refuseMissingPrefix } from "../keyed/range.ts";
 import { decodeKey, encodeIndexPart, encodeKey } from "../keyed/key_encoding.ts";
 import { endOfPrefix } from "../../node/state/store/key_order.ts";
-import { fromJson } from "../../node/state/json.ts";
+import type { ParsedItem } from "../keyed/parsed_item.ts";
 import { machineFailure } from "../../node/state/refusals.ts";
 
 /** Returns the entries of an index, or ends the call as `unavailable`. */
@@ -42,23 +42,32 @@ export function indexView(items: Items, fullName: string, open: () => IndexReade
     const bounds = boundsOf(items.keys, ENTRY_START, range, encodeIndexPart, encodeCursor);
     return [reader, bounds, ENTRY_START.length + prefix.length];
   };
-  const idIn = (entry: string, prefixEnd: number): string => {
-    const [id, start] = itemIn(entry);
-    if (start >= prefixEnd) return id;
+  const checkPrefix = (idStart: number, prefixEnd: number): void => {
+    if (idStart >= prefixEnd) return;
     // With lists of several lengths, an item's key would otherwise pass for a part of its index key.
     throw machineFailure(`the prefix is longer than a key of the index ${fullName}: give all keys the same length`);
   };
   return {
     scan(range?: Range<Key>): [Key, unknown][] {
       const [reader, bounds, prefixEnd] = read(range);
-      return reader.scan(bounds).map((entry) => {
-        const id = idIn(entry, prefixEnd);
-        return [decodeKey(id), fromJson(items.read(id)!)];
+      const entries = reader.scan(bounds);
+      const cache = items.openCache();
+      return entries.map((entry) => {
+        const hit = cache?.find(entry);
+        if (hit === undefined) {
+          const [id, idStart] = itemIn(entry);
+          checkPrefix(idStart, prefixEnd);
+          return items.parse(cache, entry, id, items.stored(id)!, idStart);
+        }
+        const item = hit.derived as ParsedItem;
+        checkPrefix(item.idStart, prefixEnd);
+        items.keys.noteRead!(hit.key, hit.length);
+        return item.copy();
       });
     },
     count(range?: Range<Key>): number {
       const [reader, bounds, prefixEnd] = read(range);
-      for (const first of reader.scan({ ...bounds, limit: 1 })) idIn(first, prefixEnd);
+      for (const first of reader.scan({ ...bounds, limit: 1 })) checkPrefix(itemIn(first)[1], prefixEnd);
       return reader.count(bounds);
     },
   };

@@ -1,5 +1,10 @@
-import type { Keys } from "../../node/machine/replicated/program.ts";
+import type { ItemCache, Keys } from "../../node/machine/replicated/program.ts";
 import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
+import { fromJson } from "../../node/state/json.ts";
+import { heapBytes } from "../../node/state/sizes.ts";
+import type { Key } from "./definition.ts";
+import { decodeKey } from "./key_encoding.ts";
+import { ParsedItem } from "./parsed_item.ts";
 
 /** The rows of one collection. An item's `id` is its encoded key, and its `text` is JSON. */
 export class Items {
@@ -27,6 +32,22 @@ export class Items {
   /** Like `read`, if the stored text is at hand. */
   current(_id: string, text: string): string {
     return text;
+  }
+
+  /** Begins a scan. Returns the node's cache of `ParsedItem`s, if this call may use it. */
+  openCache(): ItemCache | undefined {
+    this.keys.cache?.begin(this.name);
+    return this.keys.cache;
+  }
+
+  /** Returns a scanned item as the machine's code sees it. The cache, which lacks `name`, may keep it. */
+  parse(cache: ItemCache | undefined, name: string, id: string, stored: string, idStart = 0): [Key, unknown] {
+    if (!cache?.wantsRow) return [decodeKey(id), fromJson(this.current(id, stored))];
+    const item = new ParsedItem(id, stored, idStart);
+    const key = this.keyOf(id);
+    const bytes = item.bytes + heapBytes(name) + 2 * heapBytes(key) + heapBytes(stored);
+    cache.add(name, key, key.length + stored.length, item, bytes);
+    return item.copy();
   }
 
   write(id: string, text: string | null): void {

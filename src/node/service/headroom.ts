@@ -37,6 +37,8 @@ const EXECUTABLE_BYTES = 30_000_000;
 const MEMORY_PER_LIVE_BYTE = 1.8;
 /** The most that new data takes in the heap. Later measurements give back what it has not taken. */
 const HEAP_PER_WEIGHT = 2;
+/** The cache leaves room for the writes between two measurements. */
+const CACHE_MARGIN_BYTES = 2_000_000;
 /** A node that runs at all can hold a store of this fraction of its limit. */
 const MIN_STORE_SHARE = 1 / 32;
 
@@ -98,6 +100,14 @@ export function spareInMemory(limit: number, otherBytes: number, sample: HeapSam
 /** Returns the weight that takes as much of the heap as indexes of this size. */
 export function indexWeight(bytes: number): number {
   return bytes / HEAP_PER_WEIGHT;
+}
+
+/**
+ * Returns the limit on the cache of rows. It borrows a quarter of the heap that the store could still take, and is
+ * empty well before a write would be refused.
+ */
+export function cacheBytesFor(spareWeight: number): number {
+  return Math.max(HEAP_PER_WEIGHT * spareWeight / 4 - CACHE_MARGIN_BYTES, 0);
 }
 
 function ceilingOf(maxLiveBytes: number, limit: number, { liveBytes, weight }: HeapSample): number {

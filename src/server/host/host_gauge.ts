@@ -9,6 +9,7 @@ import type { HostLimits } from "../../node/service/capacity.ts";
 import {
   betterSample,
   BUILD_ALLOWANCE,
+  cacheBytesFor,
   type DiskSpace,
   type HeapSample,
   indexWeight,
@@ -92,7 +93,7 @@ export class HostGauge {
    * run.
    */
   readonly #collections = new FinalizationRegistry<null>(() => {
-    this.#sample = { liveBytes: getHeapStatistics().used_heap_size, weight: this.#weightInMemory };
+    this.#sample = this.#sampleOf(getHeapStatistics().used_heap_size);
     this.#collections.register({}, null);
   });
 
@@ -138,6 +139,7 @@ export class HostGauge {
   limits(): Required<HostLimits> {
     const { bytes = 0, longestValue = 0, rows, leases } = this.state.contents ?? {};
     const { heapBytes, heap, memory } = this.#measureMemory();
+    rows?.cache?.resize(cacheBytesFor(Math.min(heap, memory)));
     const disk = this.#freeBytes > AMPLE_BYTES && !this.store.savesSpace ? this.#disk : this.#measureDisk();
     return {
       heapBytes: heapBytes || null,
@@ -156,12 +158,18 @@ export class HostGauge {
     return (this.state.contents?.weight ?? 0) + indexWeight(this.state[INDEXES]?.bytes ?? 0);
   }
 
+  /** The cache gives its room back when the store needs it. It usually takes half of its own estimate. */
+  #sampleOf(usedBytes: number): HeapSample {
+    const cacheBytes = this.state.contents?.rows.cache?.bytes ?? 0;
+    return { liveBytes: usedBytes - cacheBytes / 2, weight: this.#weightInMemory };
+  }
+
   /** Returns the heap limit, and the spare weight in the heap and in memory. `scale` multiplies both limits. */
   #measureMemory(scale = 1): Readonly<Record<"heapBytes" | "heap" | "memory", number>> {
     const weight = this.#weightInMemory;
     const { heap_size_limit: heapBytes, used_heap_size: liveBytes, total_physical_size: resident } =
       getHeapStatistics();
-    const sample = this.#sample = betterSample(this.#sample, { liveBytes, weight });
+    const sample = this.#sample = betterSample(this.#sample, this.#sampleOf(liveBytes));
     // V8 does not report the young generation's size. Estimate it from the new space, which is two thirds of it and
     // reaches its limit early when the store grows.
     const newSpace = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");

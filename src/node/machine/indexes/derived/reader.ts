@@ -1,4 +1,4 @@
-import { isBefore } from "../../../state/store/key_order.ts";
+import { isBefore, isPlainKey } from "../../../state/store/key_order.ts";
 import type { Bounds, IndexFunction, IndexReader } from "../../replicated/program.ts";
 import type { KeyRange, ReadSet } from "../../replicated/read_set.ts";
 import type { IndexEntries } from "./layer.ts";
@@ -23,8 +23,10 @@ export class EntryReader implements IndexReader {
     const range = this.#record(bounds);
     const found: string[] = [];
     if (limit === 0) return found;
+    const stop = reverse ? start : end;
+    const isPlain = isPlainKey(stop);
     for (const entry of reverse ? this.entries.scan("before", end) : this.entries.scan("from", start)) {
-      if (reverse ? isBefore(entry, start) : !isBefore(entry, end)) break;
+      if (isBefore(entry, stop, isPlain) === reverse) break;
       this.charge(entry);
       if (found.push(entry) < limit) continue;
       if (reverse) range.start = watchedKey(this.index, entry);
