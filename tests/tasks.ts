@@ -20,6 +20,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "commands": ["tests/bench/commands.ts", "A state machine's transfers, beside etcd and plain puts (needs root)"],
     "apps": ["tests/bench/apps/run.ts", "Commands, queries and bulk work, beside PostgreSQL and Valkey (needs root)"],
     "actions": ["tests/bench/actions/run.ts", "The rate of actions, beside pg-boss on PostgreSQL (needs root)"],
+    "embedded": ["tests/bench/embedded/run.ts", "Calls at nodes embedded in Node.js, beside PostgreSQL (needs root)"],
     "schemas": ["tests/bench/schemas.ts", "The CPU time of a start, with and without Zod's schemas"],
     "indexes": ["tests/bench/indexes.ts", "The build, heap and restart of a node with two indexes, beside a release"],
     "backlog": ["tests/bench/backlog.ts", "Commands and leases after a restart with overdue timers, beside a release"],

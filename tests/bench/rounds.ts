@@ -32,6 +32,19 @@ export async function timed<Result>(work: () => Promise<Result>): Promise<{ ms: 
   return { ms: performance.now() - beganMs, result };
 }
 
+/** Returns the latencies of all calls. */
+export async function repeat(call: () => Promise<unknown>, callers: number, isOver: () => boolean): Promise<number[]> {
+  const latenciesMs: number[] = [];
+  await Promise.all(Array.from({ length: callers }, async () => {
+    do {
+      const beganMs = performance.now();
+      await call();
+      latenciesMs.push(performance.now() - beganMs);
+    } while (!isOver());
+  }));
+  return latenciesMs;
+}
+
 /** Returns the results by system and round. The order of the systems rotates. */
 export async function takeTurns<System, Result>(
   systems: readonly System[],

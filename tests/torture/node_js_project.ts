@@ -1,4 +1,6 @@
 // Runs test programs on Node.js, in a project outside the checkout that has only the installed package.
+import { execFileSync } from "node:child_process";
+import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
 import { findNodeJs, installPackage, NODE_JS, type Packager } from "../support/node_js.ts";
 
@@ -15,6 +17,16 @@ export function requireNodeJs(): string {
 export function versionOf(nodeJs: string): string {
   const { stdout } = new Deno.Command(nodeJs, { args: ["--print", "process.versions.node"] }).outputSync();
   return `Node.js ${new TextDecoder().decode(stdout).trim()}`;
+}
+
+/** A version builds its packages from its last commit, so this commits a copy that has only the files. */
+export async function packagerOf(version: URL): Promise<Packager> {
+  const identity = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
+  const steps = [["init"], ["add", "."], [...identity, "commit", "--no-gpg-sign", "--message=release"]];
+  if (!existsSync(new URL(".git", version))) {
+    for (const args of steps) execFileSync("git", args, { cwd: version, stdio: "pipe" });
+  }
+  return await import(new URL("src/release/packages.ts", version).href);
 }
 
 /**

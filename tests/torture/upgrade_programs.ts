@@ -1,9 +1,8 @@
 // The programs that the nodes of upgrade.ts run, before and after their upgrade.
-import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { fromFileUrl } from "@std/path";
 import type { Program } from "../support/paxos_process.ts";
-import { createNodeJsProject, EMBEDDED_NODE, requireNodeJs } from "./node_js_project.ts";
+import { createNodeJsProject, EMBEDDED_NODE, packagerOf, requireNodeJs } from "./node_js_project.ts";
 
 interface Installation {
   /** `undefined` is the `paxos` of this checkout. */
@@ -30,15 +29,11 @@ export function onDeno(old: URL, hasMachine: boolean): Installations {
 /** Installs the old release's own package in a project under `old`, and that of the last commit in `directory`. */
 export async function installOnNodeJs(old: URL, directory: string): Promise<Installations> {
   const command = requireNodeJs();
-  // A release builds its packages from the last commit, and `old` has only the files.
-  const identity = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
-  for (const args of [["init"], ["add", "."], [...identity, "commit", "--no-gpg-sign", "--message=release"]]) {
-    execFileSync("git", args, { cwd: fromFileUrl(old), stdio: "pipe" });
-  }
+  const packager = await packagerOf(old);
   const oldDirectory = fromFileUrl(new URL("project", old));
   const modules = [EMBEDDED_NODE, ...MACHINES];
   Deno.mkdirSync(oldDirectory);
-  createNodeJsProject(oldDirectory, modules, await import(new URL("src/release/packages.ts", old).href));
+  createNodeJsProject(oldDirectory, modules, packager);
   createNodeJsProject(directory, modules);
   const installedIn = (directory: string): Installation => ({
     program: { command, args: [join(directory, "embedded_node.ts")] },

@@ -1,22 +1,39 @@
-// Actions on three `paxos serve` nodes with default settings.
+// Actions on three nodes with default settings.
 import { PaxosClient } from "../../../src/client/client.ts";
 import { fromFileUrl } from "../../../src/system/platform/paths.ts";
 import { Cluster } from "../../support/cluster.ts";
+import type { Program } from "../../support/paxos_process.ts";
 import { range } from "../apps/data.ts";
-import { answerOf, expectChosen, PATIENT, serversOf } from "../apps/paxos.ts";
+import { serversOf } from "../apps/paxos.ts";
+import { answerOf, expectChosen, PATIENT } from "../apps/paxos_operations.ts";
 import Mail from "./machine.ts";
 import { type Queue, WORKERS } from "./queue.ts";
 
-export async function startPaxos(stack: AsyncDisposableStack): Promise<Queue> {
-  const serveArgs = ["--quiet", "--node", fromFileUrl(new URL("machine.ts", import.meta.url))];
-  const cluster = stack.use(await Cluster.create({ serveArgs }));
+export interface Version {
+  readonly heading: string;
+  /** The default is `paxos serve`. */
+  readonly program?: Program;
+  readonly machineFile: string;
+  readonly Client: typeof PaxosClient;
+}
+
+const CHECKOUT: Version = {
+  heading: "`paxos`",
+  machineFile: fromFileUrl(new URL("machine.ts", import.meta.url)),
+  Client: PaxosClient,
+};
+
+export async function startPaxos(stack: AsyncDisposableStack, version: Version = CHECKOUT): Promise<Queue> {
+  const { heading, program, machineFile, Client } = version;
+  const serveArgs = ["--quiet", "--node", machineFile];
+  const cluster = stack.use(await Cluster.create({ serveArgs, ...program && { program } }));
   await cluster.start();
   await cluster.until("A", "the store has a quota", ({ usage }) => Boolean(usage?.quota));
-  const connect = async () => stack.use(await PaxosClient.fromConfig(cluster.configFile)).machine(Mail);
+  const connect = async () => stack.use(await Client.fromConfig(cluster.configFile)).machine(Mail);
   const workers = await Promise.all(range(0, WORKERS).map(connect));
   const mail = cluster.client.machine(Mail, PATIENT);
   return {
-    heading: "`paxos`",
+    heading,
     ...serversOf(cluster),
     add: (jobs) => mail.do("add", jobs).then(expectChosen),
     work(handle, { concurrency }, round) {

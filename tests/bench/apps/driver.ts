@@ -16,8 +16,11 @@ const ORDERS_PER_CUSTOMER = 2 * PAGE_ITEMS;
 /** Inserts are for other customers than those whose pages are read. */
 const NEW_CUSTOMERS = 10_000;
 
+/** What a driver knows about the data, as JSON. */
+export type Knowledge = Readonly<{ balances: readonly number[]; orders: number; customers: number }>;
+
 export class Driver<Target extends Operations = Operations> {
-  readonly #balances: number[] = [];
+  #balances: number[] = [];
   #orders = 0;
   #hasCents = true;
   #customers = 0;
@@ -25,11 +28,24 @@ export class Driver<Target extends Operations = Operations> {
 
   constructor(readonly database: Target, readonly random: () => number = Math.random) {}
 
-  /** Opens accounts until there are `count`. */
+  /** Lets a driver in another process go on with the same shop. */
+  get knowledge(): Knowledge {
+    return { balances: this.#balances, orders: this.#orders, customers: this.#customers };
+  }
+
+  set knowledge({ balances, orders, customers }: Knowledge) {
+    this.#balances = [...balances];
+    this.#orders = orders;
+    this.#customers = customers;
+  }
+
+  /** Opens accounts until there are `count`. Each batch has another balance, which reveals answers that are swapped. */
   async openAccounts(count: number): Promise<void> {
-    const open = (accounts: number[]) => this.database.open(accounts.map(accountName), OPENING_BALANCE);
-    await inBatches(this.#balances.length, count, open);
-    while (this.#balances.length < count) this.#balances.push(OPENING_BALANCE);
+    await inBatches(this.#balances.length, count, (accounts) => {
+      const balance = OPENING_BALANCE + accounts[0]!;
+      for (const account of accounts) this.#balances[account] = balance;
+      return this.database.open(accounts.map(accountName), balance);
+    });
   }
 
   /** Gives an empty shop about `count` orders to read pages from. */
@@ -105,6 +121,6 @@ export class Driver<Target extends Operations = Operations> {
   }
 }
 
-function expect(what: string, found: unknown, expected: number): void {
+export function expect(what: string, found: unknown, expected: number): void {
   if (found !== expected) throw new Error(`${what} is ${found} instead of ${expected}`);
 }

@@ -41,9 +41,11 @@ async function runWith(fault: Fault): Promise<void> {
   await archive.convert();
   await archive.audit();
 
-  const shop = create();
-  await shop.openAccounts(10);
-  await shop.fillShop(300);
+  const first = create();
+  await first.openAccounts(10);
+  await first.fillShop(300);
+  const shop = new Driver(first.database, first.random);
+  shop.knowledge = JSON.parse(JSON.stringify(first.knowledge));
   for (const step of ["readBalance", "transfer", "readPage", "insert", "audit"] as const) await shop[step]();
 }
 

@@ -1,6 +1,6 @@
 // Measures one round on one database.
 import { cpuUsage } from "node:process";
-import { percentile, timed } from "../rounds.ts";
+import { percentile, repeat, timed } from "../rounds.ts";
 import type { Database } from "./database.ts";
 import type { Driver } from "./driver.ts";
 import { cpuUsWithChildren } from "./processes.ts";
@@ -16,19 +16,6 @@ export interface Round {
   readonly callerUs: number;
   /** `NaN` without a pool. */
   readonly poolSize: number;
-}
-
-/** Returns the latencies of all calls. */
-async function repeat(call: () => Promise<void>, callers: number, isOver: () => boolean): Promise<number[]> {
-  const latenciesMs: number[] = [];
-  await Promise.all(Array.from({ length: callers }, async () => {
-    do {
-      const beganMs = performance.now();
-      await call();
-      latenciesMs.push(performance.now() - beganMs);
-    } while (!isOver());
-  }));
-  return latenciesMs;
 }
 
 /** `work` returns the latencies of its calls. */

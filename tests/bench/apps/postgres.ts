@@ -1,9 +1,8 @@
 // The applications in PostgreSQL. The client prepares each statement, and pipelines them if all connections are busy.
 import { finished } from "node:stream/promises";
 import { PAGE_ITEMS, range } from "./data.ts";
-import { type App, CALLERS, type Database, type System } from "./database.ts";
-import { findPostgres, type PostgresCluster, startPostgresCluster } from "./postgres_cluster.ts";
-import { versionOf } from "./processes.ts";
+import { type App, CALLERS, type Database } from "./database.ts";
+import type { PostgresCluster } from "./postgres_cluster.ts";
 
 const POOL_SIZES = [2, 8, 24, CALLERS];
 
@@ -31,16 +30,10 @@ const ORDERS: Readonly<Record<App, string>> = {
 /** With the limit as a parameter, PostgreSQL might plan each call anew. */
 const LATEST = `select * from orders where customer = $1 order by id desc limit ${PAGE_ITEMS}`;
 
-/** Returns `undefined` if PostgreSQL is not installed. */
-export function postgresSystem(): System | undefined {
-  const bin = findPostgres();
-  return bin === undefined ? undefined : {
-    heading: `PostgreSQL ${versionOf(`${bin}/postgres`)}`,
-    start: async (app, stack) => open(await startPostgresCluster(bin, stack), app),
-  };
-}
-
-async function open({ pids, connect, settle }: PostgresCluster, app: App): Promise<Database> {
+export async function openPostgres(
+  { pids, connect, settle }: Omit<PostgresCluster, "login">,
+  app: App,
+): Promise<Database> {
   // The archive never has more requests in flight than this pool has connections.
   const pool = { size: 8, sizes: app === "archive" ? [8] : POOL_SIZES };
   const pools = new Map(pool.sizes.map((size) => [size, connect(size)]));

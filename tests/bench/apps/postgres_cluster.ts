@@ -39,6 +39,12 @@ export function findPostgres(): string | undefined {
     .find((bin) => ["postgres", "initdb", "pg_basebackup"].every((name) => existsSync(`${bin}/${name}`)));
 }
 
+export function requirePostgres(): string {
+  const bin = findPostgres();
+  if (bin !== undefined) return bin;
+  throw new Error("PostgreSQL is not on the PATH: install postgresql, for example from conda-forge");
+}
+
 export async function startPostgresCluster(bin: string, stack: AsyncDisposableStack): Promise<PostgresCluster> {
   const cwd = temporaryDirectory(stack);
   Deno.chownSync(cwd, NOBODY, NOBODY);

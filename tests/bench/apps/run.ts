@@ -17,7 +17,9 @@ import { figure } from "../table.ts";
 import { serverOf } from "../versions.ts";
 import type { System } from "./database.ts";
 import { paxosSystem } from "./paxos.ts";
-import { postgresSystem } from "./postgres.ts";
+import { openPostgres } from "./postgres.ts";
+import { findPostgres, startPostgresCluster } from "./postgres_cluster.ts";
+import { versionOf } from "./processes.ts";
 import { formatResults, type Ratio } from "./report.ts";
 import { HOT_ACCOUNTS, rowsOf } from "./rows.ts";
 import { measureRows, type Result } from "./schedule.ts";
@@ -28,6 +30,15 @@ const SYSTEMS = new Map<string, () => System>([
   ["valkey", () => valkeySystem() ?? missing("Valkey", "valkey-server")],
   ["paxos", () => paxosSystem("`paxos`", selfCommand(["serve"]).args.slice(0, -1))],
 ]);
+
+/** Returns `undefined` if PostgreSQL is not installed. */
+function postgresSystem(): System | undefined {
+  const bin = findPostgres();
+  return bin === undefined ? undefined : {
+    heading: `PostgreSQL ${versionOf(`${bin}/postgres`)}`,
+    start: async (app, stack) => openPostgres(await startPostgresCluster(bin, stack), app),
+  };
+}
 
 function missing(peer: string, packageName: string): never {
   throw new Error(
