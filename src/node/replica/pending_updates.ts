@@ -42,6 +42,12 @@ export interface Asker {
    * @internal
    */
   readonly token?: string | undefined;
+  /**
+   * Set if the response is never encoded.
+   *
+   * @internal
+   */
+  readonly isInProcess?: boolean;
 }
 
 /** An update that waits to be chosen. */

@@ -7,7 +7,7 @@ import { redirection, refuse, respond } from "./replies.ts";
 
 /** Tells the client to ask another node, if this one must not handle the request. Returns whether it did. */
 export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }: ClientRequest): boolean {
-  const reason = node.stateChecksums.verdict ?? node.machines.code.verdict ?? whyEmpty(node);
+  const reason = whyUnavailable(node);
   if (reason === null || operation === "status" || operation === "explain") return false;
   if (!["propose", "remove", "advance", "watch", "changes"].includes(operation)) {
     refuse(node, asker, "busy", reason);
@@ -16,6 +16,10 @@ export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }
   // A refusal would mean "not chosen", but this node may have proposed an earlier copy of the request.
   redirectToServingPeer(node, asker);
   return true;
+}
+
+export function whyUnavailable(node: ChainView): string | null {
+  return node.stateChecksums.verdict ?? node.machines.code.verdict ?? whyEmpty(node);
 }
 
 /**

@@ -8,7 +8,7 @@ const MEMBER_BYTES = 560;
  * Returns the answer to a `BRIEF_ID`. What only the format requires is empty. It has either the members or what
  * the cluster supports, because both would not fit.
  */
-export function briefStatus(status: StatusResult, listsMembers: boolean): StatusResult {
+export function briefStatus(status: StatusResult, listsMembers: boolean, takesBatches = false): StatusResult {
   const { result, nodeInstanceNumber, pid, uptimeMs, votes, rules } = status;
   const { mode, master, leaseRemainingMs, leaseWaitMs, usage, machine, transfer, noQuota } = status;
   const brief = {
@@ -24,6 +24,7 @@ export function briefStatus(status: StatusResult, listsMembers: boolean): Status
     ...(machine && { machine: { name: machine.name, version: machine.version, next: machine.next, lacking: [] } }),
     ...(transfer && { transfer }),
     ...(noQuota && { noQuota }),
+    ...(takesBatches && { takesBatches }),
   };
 }
 

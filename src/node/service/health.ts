@@ -12,6 +12,7 @@ import type { ChainView } from "./chain_view.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
 import { partsOf, runtimeOf } from "./service_parts.ts";
+import { takesBatches } from "./batch_replies.ts";
 import { briefStatus } from "./brief_status.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
@@ -88,7 +89,8 @@ export class Health {
 
   #answer(asker: Asker, poll: Poll | null, reach: boolean): void {
     const status = this.status(poll);
-    respond(this.node, asker, asker.requestId.startsWith(BRIEF_ID) ? briefStatus(status, reach) : status);
+    const isBrief = asker.requestId.startsWith(BRIEF_ID);
+    respond(this.node, asker, isBrief ? briefStatus(status, reach, takesBatches(this.node)) : status);
   }
 
   #beginPoll(asker: Asker): void {

@@ -17,8 +17,8 @@ export interface BatchWriter {
 }
 
 /** Returns how many positions of its instance an update with this output uses. */
-export function positionsOf(output: Output | null | undefined): number {
-  return 1 + (output?.folded?.length ?? 0);
+export function positionsOf({ batch }: Update, output: Output | null | undefined): number {
+  return 1 + (batch?.length ?? output?.folded?.length ?? 0);
 }
 
 /** Applies the updates of one entry in order, and records their results in the sessions. */
@@ -40,7 +40,7 @@ export class Batch {
     let position = -1;
     for (const update of this.updates) {
       const output = this.outputs?.[results.length];
-      position += positionsOf(output);
+      position += positionsOf(update, output);
       // An update after the last position would have no revision of its own.
       if (store !== null && (position >= POSITIONS - 1 || isInstanceFull(store))) break;
       const screened = update.timer === undefined ? sessions.screen(update, instanceNumber) : null;

@@ -48,7 +48,24 @@ export interface Update extends Command {
    * @internal
    */
   readonly mayIgnoreKey?: boolean;
+  /**
+   * Commands that a client has sent together. `value` is then `BATCH_COMMAND`, and the result is a list of
+   * `BatchResult`. Since protocol version 8.
+   *
+   * @internal
+   */
+  readonly batch?: readonly BatchCommand[];
 }
+
+/** @internal */
+export type BatchCommand = readonly [call: string, idempotencyKey?: string];
+
+/**
+ * The result of a command in a batch, or its refusal. The commands after the last result have had no effect.
+ *
+ * @internal
+ */
+export type BatchResult = string | null | readonly [code: string, reason: string, data?: string];
 
 /**
  * A new value, or a deletion.

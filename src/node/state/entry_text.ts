@@ -16,7 +16,7 @@ const MAX_STEP_KEY_LENGTH = 60;
 const LIKE_SYNTAX = /^$|^["(\s]|[\s,]$|\.\.\.$|,\s|\s(=|if)(\s|$)|\(no effect/;
 /** Matches a value that begins like another part of an entry. */
 const LIKE_PART =
-  /^(admit|remove|lease (for|clock)|expiry of|version|skip to|quota of|cluster ID|eviction of|transaction|timer|and \d+)\s/;
+  /^(admit|remove|lease (for|clock)|expiry of|version|skip to|quota of|cluster ID|eviction of|transaction|timer|batch of|and \d+)\s/;
 
 /**
  * Describes an entry that has been applied, and says which updates had no effect. A value is cut after `maxLength`
@@ -103,6 +103,7 @@ export function describeUpdate(update: Update, write: (command: Command) => stri
   const { quota, steps, expect, expectInstance } = update;
   if (quota !== undefined) return `quota of ${quota} bytes`;
   if (steps) return describeSteps(steps);
+  if (update.batch) return `batch of ${update.batch.map(([value]) => write({ value })).join(" and ")}`;
   if (update.timer !== undefined) return `timer ${write(update)}`;
   const conditions: string[] = [];
   if (expect !== undefined) conditions.push(expect === null ? "there is no value" : `the value is ${quote(expect)}`);

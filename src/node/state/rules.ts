@@ -158,6 +158,12 @@ export interface Rules {
    * @internal
    */
   readonly foldsTimers?: boolean;
+  /**
+   * Whether nodes know `GetRequest.batch`, `GetRequest.atLeast` and `Update.batch`.
+   *
+   * @internal
+   */
+  readonly hasBatches?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
@@ -251,6 +257,7 @@ const VERSION_8: Rules = {
   foldsTimers: true,
   versionsTimers: true,
   namesMisfits: true,
+  hasBatches: true,
 };
 
 /** The rules in version order. Never change a released version; append a new one. */

@@ -7,7 +7,9 @@ import { MAX_CHANGE_BYTES, MAX_GROWN_ENTRY_BYTES } from "../../state/limits.ts";
 import { type Refusal, REFUSALS, refusedOutput } from "../../state/refusals.ts";
 import type { Reservation } from "./reservation.ts";
 import type { Room } from "../../replica/room/room.ts";
-import { Call, callOf } from "../../state/calls.ts";
+import { BatchOutput } from "./batch_output.ts";
+import { positionsOf } from "../../state/batch.ts";
+import { Call, callOf, commandsOf } from "../../state/calls.ts";
 import { type Scheduler, SLICE_MS } from "./scheduler.ts";
 import { SLOW_MS, type TimeLimit } from "./time_limit.ts";
 import { outputBytes, updateBytes } from "../../state/sizes.ts";
@@ -36,7 +38,9 @@ export class EntryRun {
   #done: (readonly [Update, Output | null])[] = [];
   /** The timers that have run after the last update of `#done`, and are yet to be folded into its output. */
   #toFold: Ran[] = [];
-  /** The position of the next update, which counts folded timers too. */
+  /** The batch whose commands are running. It stays set if the time limit interrupts one of them. */
+  #batch: BatchOutput | undefined;
+  /** The position of the next update, which counts folded timers and the commands of batches too. */
   #position = 0;
   #started: (readonly [Update, startMs: number])[] = [];
   /** The command that is running. It stays set if the time limit interrupts that command. */
@@ -51,11 +55,12 @@ export class EntryRun {
     const { isCommand, timeLimit } = this.parts;
     const { entry, source } = this.job;
     const limitMs = this.#limitMs;
-    this.#announce(entry.updates!.filter(isCommand));
+    this.#announce(entry.updates!.filter(isCommand).flatMap(commandsOf));
     const tookMs = timeLimit.run(limitMs, (elapsedMs) => {
       // `TimeLimit.run` calls this function again if the host was paused, so discard the first attempt.
       if (this.#running !== undefined || this.#done.length > 0) source.revert?.();
       [this.#done, this.#toFold, this.#started, this.#running] = [[], [], [], undefined];
+      this.#batch = undefined;
       this.#bytes = this.#usedMs = this.#position = 0;
       const speculation = source.speculate(entry, limitMs);
       for (const update of entry.updates!) if (this.#take(update, speculation, elapsedMs) === "end") break;
@@ -79,6 +84,10 @@ export class EntryRun {
   #take(update: Update, speculation: Speculation, elapsedMs: () => number): Next {
     const { isCommand, node: { instanceNumber, state: { sessions } } } = this.parts;
     const isNew = update.timer !== undefined || sessions.resultOf(update, instanceNumber) === null;
+    if (update.batch !== undefined && isNew && speculation.screen) {
+      return this.#takeBatch(update, speculation, elapsedMs);
+    }
+    this.#position += update.batch?.length ?? 0;
     // A repeated idempotency key gets the stored answer without running the user's code, so it is answered even if its
     // command is suspended, or a migration is running.
     const kept = isNew ? speculation.screen?.(update) ?? null : null;
@@ -94,6 +103,46 @@ export class EntryRun {
       this.#bytes += updateBytes(this.#done[at]![0]) + outputBytes(this.#done[at]![1]);
     }
     return this.#bytes >= this.job.maxBytes ? "end" : next;
+  }
+
+  #takeBatch(update: Update, speculation: Speculation, elapsedMs: () => number): Next {
+    const commands = commandsOf(update);
+    const postponed = this.#postpone(commands[0] ?? update, speculation);
+    if (postponed !== null) return postponed;
+    const batch = this.#batch = new BatchOutput(update);
+    const end = this.#position + positionsOf(update, null);
+    let next: Next = "continue";
+    for (const command of commands) {
+      const output = speculation.hasRoom
+        ? speculation.screen!(command) ?? this.#tryCall(command, speculation, elapsedMs)
+        : null;
+      if (output === null) break;
+      next = this.#advance(command, output, speculation, elapsedMs);
+      // Later commands of this entry would see the writes that the batch has left out.
+      if (!batch.add(output)) next = "end";
+      if (next === "end") break;
+    }
+    const output = this.#endBatch()!;
+    this.#position = end;
+    this.#bytes += updateBytes(update) + outputBytes(output);
+    return this.#bytes >= this.job.maxBytes ? "end" : next;
+  }
+
+  /** Runs a command of a batch, unless it must wait or be refused. Replicas read the text of a built-in one. */
+  #tryCall(command: Update, speculation: Speculation, elapsedMs: () => number): Output | null {
+    const mayRun = callOf(command).form === "single" && this.#postpone(command, speculation) === null &&
+      this.#refusalOf(command) === null && !this.parts.reservation.isNeededFor(command);
+    const output = mayRun ? this.#call(command, speculation, elapsedMs) : null;
+    return typeof output === "string" ? null : output;
+  }
+
+  /** This may be interrupted and repeated. */
+  #endBatch(): Output | undefined {
+    const batch = this.#batch;
+    const output = batch?.fold();
+    if (batch !== undefined && this.#done.at(-1)?.[0] !== batch.update) this.#done.push([batch.update, output!]);
+    this.#batch = undefined;
+    return output;
   }
 
   /** Counts the position, time and room that an update has used. */
@@ -198,13 +247,16 @@ export class EntryRun {
   #finish(tookMs: number, limitMs: number): Outcome {
     const { node, reservation, scheduler, timeLimit } = this.parts;
     this.#fold();
+    const wasInBatch = this.#endBatch() !== undefined;
     const done = this.#done;
     const running = this.#running;
     const last = running ?? done.at(-1)?.[0];
     if (tookMs >= SLOW_MS) timeLimit.noteSlow(last ? callOf(last) : new Call("command", ""), tookMs);
     if (running !== undefined) {
       const timer = running.timer && node.state.rules.foldsTimers ? timelessKey(running.timer) : running.timer;
-      done.push([running, refusedOutput(timeLimit.refuse(callOf(running), timer))]);
+      const refusal = timeLimit.refuse(callOf(running), timer);
+      // A command of a batch gets this refusal when its client sends it again.
+      if (!wasInBatch) done.push([running, refusedOutput(refusal)]);
     }
     this.#started.forEach(([update, startMs], index) => {
       const callMs = (this.#started[index + 1]?.[1] ?? Math.min(tookMs, limitMs)) - startMs;

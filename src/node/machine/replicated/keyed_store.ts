@@ -58,7 +58,9 @@ export class KeyedStore {
     const builtIn = builtInOf(call, this.limits.rules);
     if (builtIn !== undefined) return runBuiltIn(builtIn, call, keys, place, this.program) ?? null;
     this.checkVersion();
-    const run = (text: string): string | undefined => this.program.query(keys, text, place) ?? undefined;
+    // The conversion for an older caller needs the answer as text.
+    const take = keys.dataVersion > (call.binding?.version ?? Infinity) ? undefined : call.takeAnswer;
+    const run = (text: string): string | undefined => this.program.query(keys, text, place, take) ?? undefined;
     return keys.run(() => runBound(this.program, keys, call, run)) ?? null;
   }
 }

@@ -33,8 +33,9 @@ export async function relay(access: Access, request: ClientRequest, send: Send):
     case "propose":
       return await propose(access, request, send);
     case "get": {
-      const { key = "" } = request;
-      const response = await send(access.get(key), withToken(access.chargedToken, request));
+      const { key = "", batch = [] } = request;
+      for (const query of batch) access.get(query);
+      const response = await send(access.get(batch[0] ?? key), withToken(access.chargedToken, request));
       // A lagging node may still run a machine with `initial`, which takes any key for a query. Hide such an answer
       // from a limited token.
       const isComputed = response?.result === "value" && response.value !== null && response.instanceNumber === null;
@@ -72,6 +73,8 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
   const { name } = access.authenticate();
   access.bringsSession = true;
   if (quota !== undefined) access.forbid("set the quota", NEEDS_SECRET, { op: "quota" });
+  // The audit log needs the outcome of each command.
+  if (command.batch !== undefined) access.forbid("send a batch of commands", "send each alone", { op: "batch" });
   const session = await sessionOf(name, tag);
   if (restores) access.expectWrite({ key: MACHINE_PREFIX, prefix: true });
   const forward = async (store: StoreOptions, steps?: readonly Step[]) => {
