@@ -7,6 +7,7 @@ export type {
   MachineOptions,
   MachineProxy,
   MachineType,
+  QueryOptions,
   QueryOutcome,
 } from "./calls/machine_proxy.ts";
 export type { Condition, ConditionOptions, DeprecatedCalls, FormerOptions } from "./api/deprecated.ts";

@@ -4,10 +4,10 @@ import type { NodeOptions } from "../../src/node/replica/ports.ts";
 import { Server } from "../../src/server/host/server.ts";
 import { Site } from "../operator/site.ts";
 import type { Volume } from "../operator/volume.ts";
-import { loadBinding } from "../../src/client/calls/machine_proxy.ts";
+import { loadBatching, loadBinding } from "../../src/client/calls/machine_proxy.ts";
 
 // Virtual time would not wait for these.
-await Promise.all([loadBinding(), import("../../src/client/calls/live_query.ts")]);
+await Promise.all([loadBinding(), loadBatching(), import("../../src/client/calls/live_query.ts")]);
 
 /** `id` keeps queries from sharing a run. */
 export type Cost = Readonly<{ ms?: number; length?: number; id?: number }>;

@@ -9,6 +9,9 @@ export const COMPLETES: unique symbol = Symbol("completes");
 /** The option of a request that has only the rest of its call's time: the timeout of the whole call. */
 export const CALL_TIMEOUT: unique symbol = Symbol("call timeout");
 
+/** The option of a read that any node may answer once it has applied this instance. */
+export const AT_LEAST: unique symbol = Symbol("at least");
+
 /** Returns the options for a request that has `leftMs` of its call's `timeoutMs`. Calls may be nested. */
 export function withTimeLeft<Options extends object>(
   options: Options,

@@ -20,6 +20,7 @@ import {
   type MachineOptions,
   type MachineProxy,
   type MachineType,
+  type Transport,
 } from "./machine_proxy.ts";
 import { type Connection, createConnection, requireVersion, type UntypedProxy } from "./connection.ts";
 import type { ProtocolSource } from "./binding.ts";
@@ -36,7 +37,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   readonly #updates: UpdateQueues = new UpdateQueues(this);
   readonly #limitOutage: (giveUp: (reason: string) => void) => () => void;
   readonly #compoundWrite: CompoundWrite;
-  readonly #protocol: ProtocolSource;
+  readonly #transport: Transport;
   #isClosed = false;
 
   /**
@@ -53,7 +54,13 @@ export abstract class ComposedCalls extends DeprecatedCalls {
     super();
     this.#limitOutage = limitOutage;
     this.#compoundWrite = compoundWrite;
-    this.#protocol = protocol;
+    this.#transport = {
+      protocol,
+      propose: (value, options) => this.propose(value, options),
+      get: (options) => this.get(options),
+      watch: (key, options) => this[WATCH_QUERY](key, options),
+      openCalls: 0,
+    };
   }
 
   /** Reads a value. */
@@ -244,11 +251,6 @@ export abstract class ComposedCalls extends DeprecatedCalls {
     const [definition, options] = typeof given === "function"
       ? [(given as Machine).definition, more]
       : [undefined, given as MachineOptions];
-    return createProxy(definition, options, {
-      protocol: this.#protocol,
-      propose: (value, options) => this.propose(value, options),
-      get: (options) => this.get(options),
-      watch: (key, options) => this[WATCH_QUERY](key, options),
-    });
+    return createProxy(definition, options, this.#transport);
   }
 }

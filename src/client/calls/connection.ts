@@ -9,6 +9,7 @@ import {
   type MachineOptions,
   type MachineProxy,
   type MachineType,
+  type QueryOptions,
   type QueryOutcome,
   versionError,
   versionOf,
@@ -129,9 +130,14 @@ export interface Connection<Machine extends MachineType> {
     name: Name,
     ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]> | [
       argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>[0],
-      options: MachineOptions,
+      options: QueryOptions,
     ]
   ): Promise<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>>;
+  /**
+   * A token that covers every command that has succeeded through this connection; `undefined` before the first. Pass it
+   * to a query as {@link QueryOptions.atLeast}, in this process or another.
+   */
+  readonly token: string | undefined;
   /**
    * Yields a query's answer, and each changed answer after it. It may skip answers, but never goes back in time, and
    * always reaches the latest. It waits out failovers and deploys, and ends with `signal`, with `close`, or when you
@@ -205,7 +211,10 @@ type Call = (name: string, ...given: unknown[]) => Promise<unknown>;
 
 /** A proxy, without the types of its machine. */
 export interface UntypedProxy {
-  do(name: string, ...given: unknown[]): Promise<CommandOutcome<unknown>>;
+  do(
+    name: string,
+    ...given: unknown[]
+  ): Promise<CommandOutcome<unknown, { readonly kind?: FailureKind }, { readonly token: string }>>;
   ask(name: string, ...given: unknown[]): Promise<QueryOutcome<unknown>>;
   watch(name: string, argument: unknown, options?: object): AsyncIterable<unknown>;
   readonly work: unknown;
@@ -221,10 +230,27 @@ export function requireVersion(definition: object | undefined, { version = versi
 }
 
 export function createConnection<Machine extends MachineType>(proxy: UntypedProxy): Connection<Machine> {
-  const run: Call = async (name, ...given) => answerOf(name, await proxy.do(name, ...given));
+  let token: string | undefined;
+  const run: Call = async (name, ...given) => {
+    const outcome = await proxy.do(name, ...given);
+    if (outcome.outcome === "chosen") token = laterToken(token, outcome.token);
+    return answerOf(name, outcome);
+  };
   const ask: Call = async (name, ...given) => answerOf(name, await proxy.ask(name, ...given));
   const watch = (name: string, argument?: unknown, options?: object) => answersOf(proxy, name, argument, options);
-  return { do: run, ask, watch, work: proxy.work, timers: timerCalls(run, ask) } as Connection<Machine>;
+  return {
+    ...{ do: run, ask, watch, work: proxy.work, timers: timerCalls(run, ask) },
+    get token() {
+      return token;
+    },
+  } as Connection<Machine>;
+}
+
+/** Outcomes may arrive out of order. A token of another cluster is later, because the client has moved there. */
+function laterToken(known: string | undefined, token: string): string {
+  const [knownCluster, knownInstance] = known?.split(".") ?? [];
+  const [cluster, instance] = token.split(".");
+  return cluster === knownCluster && Number(knownInstance) > Number(instance) ? known! : token;
 }
 
 function answerOf(name: string, outcome: CommandOutcome<unknown> | QueryOutcome<unknown>): unknown {

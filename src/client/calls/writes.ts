@@ -22,17 +22,18 @@ const MAY_BE_REMOVED = "the member may still be removed";
  */
 export const RESTORES: unique symbol = Symbol("restores");
 
-const IDEMPOTENCY: unique symbol = Symbol("idempotency");
+/** The option with further fields of a command's update. */
+export const COMMAND_FIELDS: unique symbol = Symbol("command fields");
 const PROTOCOL_TIMEOUT_MS = 1000;
 const OLD_NODE = "idempotency keys need release 0.7: upgrade all nodes";
 
-type Idempotency = Pick<Update, "idempotencyKey" | "mayIgnoreKey">;
+type CommandFields = Pick<Update, "idempotencyKey" | "mayIgnoreKey" | "batch">;
 
 /** Returns the options of `propose` for a command that may have an idempotency key. */
 export function idempotencyOptions(idempotencyKey: string | undefined, mayIgnoreKey = false): object {
   return idempotencyKey === undefined
     ? {}
-    : { [IDEMPOTENCY]: { idempotencyKey, ...(mayIgnoreKey && { mayIgnoreKey }) } };
+    : { [COMMAND_FIELDS]: { idempotencyKey, ...(mayIgnoreKey && { mayIgnoreKey }) } };
 }
 
 /** Proposes one update in a session, so that it is applied only once however often it is sent. */
@@ -57,7 +58,7 @@ export async function proposeUpdate(
     ...(steps && { steps }),
     ...(RESTORES in options && { restores: true as const }),
     ...(quota !== undefined && { quota }),
-    ...(IDEMPOTENCY in options && options[IDEMPOTENCY] as Idempotency),
+    ...(COMMAND_FIELDS in options && options[COMMAND_FIELDS] as CommandFields),
   };
   const keyError = command.idempotencyKey === undefined ? null : idempotencyKeyError(command.idempotencyKey);
   if (keyError !== null) {
@@ -133,7 +134,7 @@ export async function askProtocolVersion(router: Router): Promise<number | undef
   return status?.rules?.version ?? (untilMs - performance.now() < PROTOCOL_TIMEOUT_MS / 2 ? undefined : 1);
 }
 
-async function firstStatus(
+export async function firstStatus(
   router: Router,
   nodes: readonly string[],
   untilMs: number,

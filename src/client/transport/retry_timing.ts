@@ -58,6 +58,7 @@ export function isLiveQuery(request: Parameters<typeof isLongPoll>[0]): boolean 
 /** Returns the name of the query that a request runs, unless it is a long poll. */
 export function queryNameOf(request: ClientRequest): string | undefined {
   if (request.operation !== "get" || isLongPoll(request)) return undefined;
+  if (request.batch !== undefined) return ".batch";
   return isQuery(request.key ?? "") ? new Call("query", request.key!).name : undefined;
 }
 

@@ -4,7 +4,7 @@ import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { type Cost, QuerySite, type Tally } from "../query_site.ts";
 
-type Ask = (name: "count" | "page", cost?: Cost) => Promise<void>;
+type Ask = (name: "count" | "page", cost?: Cost, options?: { node: string }) => Promise<void>;
 
 function siteTest(name: string, scenario: (site: QuerySite, ask: Ask) => Promise<void>): void {
   systemTest(name, async () => {
@@ -14,8 +14,11 @@ function siteTest(name: string, scenario: (site: QuerySite, ask: Ask) => Promise
       await site.bootstrap();
       using client = await site.client();
       let id = 0;
-      const ask: Ask = async (name, cost) =>
-        assertEquals((await client.machine<typeof Tally>().ask(name, { ...cost, id: ++id })).outcome, "value");
+      const ask: Ask = async (name, cost, options) =>
+        assertEquals(
+          (await client.machine<typeof Tally>().ask(name, { ...cost, id: ++id }, { ...options })).outcome,
+          "value",
+        );
       await ask("count");
       site.runs = [];
       await scenario(site, ask);
@@ -55,7 +58,9 @@ siteTest("only the first answer that needs TCP is computed for a datagram too", 
 });
 
 siteTest("answers that would overflow the socket's buffer together come over TCP", async (site, ask) => {
-  const pages = (count: number) => Promise.all(Array.from({ length: count }, () => ask("page", { length: 5000 })));
+  // Calls for a named node are not batched.
+  const pages = (count: number) =>
+    Promise.all(Array.from({ length: count }, () => ask("page", { length: 5000 }, { node: "A" })));
   for (const count of [1, 20]) await pages(count);
   await site.sleep(100);
   const { answered } = Transmitter.prototype;

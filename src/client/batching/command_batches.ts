@@ -1,0 +1,73 @@
+import { BATCH_COMMAND } from "../../node/state/calls.ts";
+import type { BatchCommand, BatchResult } from "../../node/state/entry.ts";
+import type { CallOptions } from "../api/options.ts";
+import { COMMAND_FIELDS, proposeUpdate } from "../calls/writes.ts";
+import { COMPLETES } from "../api/on_behalf.ts";
+import { fromJson } from "../../node/state/json.ts";
+import { idempotencyKeyError, MAX_BATCH_BYTES } from "../../node/state/limits.ts";
+import { judgeProposed } from "../transport/answers.ts";
+import type { ProposeOutcome } from "../api/outcomes.ts";
+import type { Router } from "../routing/router.ts";
+import type { Support } from "./support.ts";
+import { type Job, TurnQueue } from "./turn_queue.ts";
+import { valueBytes } from "../../node/state/sizes.ts";
+
+/** With less time left, a command is not sent again, because a timeout would make its outcome unknown. */
+const MIN_LEFT_MS = 20;
+const TOO_LATE = "the cluster has not taken the command in time: try again, or raise timeoutMs";
+
+type Chosen = Extract<ProposeOutcome, { outcome: "chosen" }>;
+
+/** Sends the commands of one turn as one update, which saves a session, a request and a transaction for each. */
+export class CommandBatches extends TurnQueue<ProposeOutcome> {
+  constructor(
+    router: Router,
+    support: Support,
+    protected readonly sendAlone: (text: string, options: CallOptions) => Promise<ProposeOutcome>,
+  ) {
+    super(router, support, MAX_BATCH_BYTES);
+  }
+
+  protected weightOf(job: Job<ProposeOutcome>, resultUnits: number): number {
+    const command = commandOf(job);
+    const isValid = command[1] === undefined || idempotencyKeyError(command[1]) === null;
+    // A result is escaped twice, which about doubles the length of an object.
+    return isValid && job.text.length < MAX_BATCH_BYTES ? Math.max(valueBytes(command) + 1, 2 * resultUnits) : Infinity;
+  }
+
+  protected unitsOf(outcome: ProposeOutcome): number {
+    return outcome.outcome === "chosen" ? outcome.result?.length ?? 0 : 0;
+  }
+
+  protected async sendBatch(jobs: readonly Job<ProposeOutcome>[], timeoutMs: number): Promise<void> {
+    const startMs = performance.now();
+    const options = { timeoutMs, [COMPLETES]: true, [COMMAND_FIELDS]: { batch: jobs.map(commandOf) } };
+    const whole = this.router.withAuthFailure(await proposeUpdate(this.router, BATCH_COMMAND, options));
+    if (whole.outcome === "unknown") return jobs.forEach(({ resolve }) => resolve({ ...whole }));
+    const results = whole.outcome === "chosen" ? fromJson<BatchResult[]>(whole.result!) : [];
+    this.noteBatch(results.length > 0);
+    const leftMs = timeoutMs - (performance.now() - startMs);
+    jobs.forEach((job, at) => {
+      if (at < results.length) {
+        const outcome = outcomeOf(results[at]!, whole as Chosen);
+        if (outcome.outcome === "chosen") this.noteAnswer(job.name, this.unitsOf(outcome));
+        job.resolve(outcome);
+      } else if (leftMs >= MIN_LEFT_MS) this.repeatAlone(job, leftMs);
+      else if (whole.outcome === "not_chosen") job.resolve({ ...whole });
+      else job.resolve({ outcome: "not_chosen", reason: TOO_LATE, cause: "busy", node: whole.node });
+    });
+  }
+}
+
+function commandOf({ text, options }: Job<ProposeOutcome>): BatchCommand {
+  const key = Reflect.get(options, COMMAND_FIELDS)?.idempotencyKey;
+  return key === undefined ? [text] : [text, key];
+}
+
+function outcomeOf(result: BatchResult, whole: Chosen): ProposeOutcome {
+  if (typeof result === "string" || result === null) return { ...whole, result };
+  const [code, text, data] = result;
+  const { instanceNumber, node } = whole;
+  const refusal = { outcome: "not_chosen", cause: "refused", text, code, ...(data && { data }) } as const;
+  return judgeProposed({ result: "proposed", ...refusal, instanceNumber, node, requestId: "" }).value;
+}

@@ -1,0 +1,85 @@
+// A query with the token of a command sees that command, and may miss later ones. So any node that has applied the
+// command can answer it without asking its peers.
+import { AT_LEAST, withTimeLeft } from "../api/on_behalf.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
+import { nextTurn } from "../../system/platform/steady_timers.ts";
+import { type Found, outcomeOf, type QueryBatches } from "./query_batches.ts";
+import type { Router } from "../routing/router.ts";
+import type { Support } from "./support.ts";
+import { within } from "../../system/platform/within.ts";
+
+/** A loop of direct reads never waits, so after this many, or this long, it must let the node handle its messages. */
+const PER_TURN = { reads: 512, ms: 2 };
+const MAX_STATUS_WAIT_MS = 1000;
+const TOKEN = /^([\w-]*)\.(\d{1,15})$/;
+
+const INVALID = "the option atLeast is invalid: pass the token of a command's outcome unchanged";
+const FOREIGN = "the token in atLeast is not from this cluster, or is from before its recovery: ask without it";
+
+export class TokenReads {
+  #last: Readonly<{ token: string; clusterId: string; instance: number }> | undefined;
+  #turn: { reads: number; readonly untilMs: number; readonly ended: Promise<void> } | undefined;
+
+  constructor(
+    private readonly router: Router,
+    private readonly support: Support,
+    private readonly queries: QueryBatches,
+  ) {}
+
+  /** Returns a text if the token is refused. */
+  ask(
+    name: string,
+    text: string,
+    options: CallOptions,
+    token: unknown,
+    isOnlyCall: boolean,
+  ): Found | string | Promise<Found | string> {
+    if (this.#last === undefined || token !== this.#last.token) {
+      const [, clusterId, instance] = (typeof token === "string" && TOKEN.exec(token)) || [];
+      if (clusterId === undefined) return INVALID;
+      this.#last = { token: token as string, clusterId, instance: Number(instance) };
+    }
+    const { clusterId, instance } = this.#last;
+    const { exchange: { options: { local } }, isStopping } = this.router;
+    if (local?.readDirectly && !isStopping && (options.node ?? local.name) === local.name) {
+      const turn = this.#turn ??= this.#beginTurn();
+      if (turn.reads++ >= PER_TURN.reads || performance.now() >= turn.untilMs) {
+        return turn.ended.then(() => this.ask(name, text, options, token, isOnlyCall));
+      }
+      const answer = local.readDirectly(text, clusterId, instance);
+      const found = outcomeOf(answer, { nodeInstanceNumber: local.instanceNumber!(), node: local.name, read: "local" });
+      if (found !== null) return found;
+    }
+    return this.#request(name, text, options, clusterId, instance, isOnlyCall);
+  }
+
+  #beginTurn(): { reads: number; readonly untilMs: number; readonly ended: Promise<void> } {
+    const ended = new Promise<void>(nextTurn).then(() => this.#turn = undefined);
+    return { reads: 0, untilMs: performance.now() + PER_TURN.ms, ended };
+  }
+
+  async #request(
+    name: string,
+    text: string,
+    options: CallOptions,
+    clusterId: string,
+    instance: number,
+    isOnlyCall: boolean,
+  ): Promise<Found | string> {
+    const { router: { tracker }, support: { pending } } = this;
+    if (pending !== null) {
+      const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+      const startMs = performance.now();
+      await within(Math.min(timeoutMs / 2, MAX_STATUS_WAIT_MS), pending);
+      options = withTimeLeft(options, timeoutMs, Math.max(timeoutMs - (performance.now() - startMs), 1));
+    }
+    // Without `AT_LEAST`, the read is linearizable. That also lets the client find a cluster that has replaced its own.
+    const mayBeLocal = this.support.features.takesTokens && (tracker.id ?? clusterId) === clusterId;
+    const all = mayBeLocal ? { ...options, [AT_LEAST]: instance } : options;
+    const found = await this.queries.add(name, text, all, isOnlyCall);
+    if (found.outcome !== "value") {
+      return found.outcome === "refused" && (tracker.id ?? clusterId) !== clusterId ? FOREIGN : found;
+    }
+    return (tracker.id ?? "") === clusterId && found.nodeInstanceNumber > instance ? found : FOREIGN;
+  }
+}

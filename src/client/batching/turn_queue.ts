@@ -1,0 +1,122 @@
+import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
+import { COMPLETES, withTimeLeft } from "../api/on_behalf.ts";
+import { MAX_BATCH_CALLS } from "../../node/state/limits.ts";
+import { nextTurn } from "../../system/platform/steady_timers.ts";
+import type { Router } from "../routing/router.ts";
+import type { Support } from "./support.ts";
+
+/** After a batch has failed, calls go alone for this long. The pause doubles with each failure in a row. */
+const FIRST_PAUSE_MS = 500;
+const MAX_PAUSE_MS = 300_000;
+const MAX_NAMES = 1000;
+
+export interface Job<Outcome> {
+  readonly name: string;
+  readonly text: string;
+  readonly options: CallOptions;
+  readonly resolve: (outcome: Outcome | Promise<Outcome>) => void;
+}
+
+/** Collects the calls of one turn of the event loop, and sends them in batches, in their order. */
+export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
+  #jobs: Job<Outcome>[] = [];
+  /** Whether the last turn had several calls. Callers that were answered together will call together again. */
+  #wasCrowded = false;
+  #pausedUntilMs = -Infinity;
+  #pauseMs = FIRST_PAUSE_MS;
+  /** The length of the last answer, by the name of the call. */
+  readonly #answerUnits = new Map<string, number>();
+
+  /** `maxWeight` limits the sum of `weightOf` in a batch. */
+  constructor(
+    protected readonly router: Router,
+    protected readonly support: Support,
+    private readonly maxWeight: number,
+  ) {}
+
+  protected abstract weightOf(job: Job<Outcome>, answerUnits: number): number;
+  protected abstract sendAlone(text: string, options: CallOptions): Promise<Outcome>;
+  protected abstract unitsOf(outcome: Outcome): number;
+  /** Must resolve each job, or pass it to `repeatAlone`. */
+  protected abstract sendBatch(jobs: readonly Job<Outcome>[], timeoutMs: number): Promise<void>;
+
+  protected canShare(a: Job<Outcome>, b: Job<Outcome>): boolean {
+    return a.options.timeoutMs === b.options.timeoutMs;
+  }
+
+  /** `isOnlyCall` says that no other call is in progress. Such a call does not wait for the end of the turn. */
+  add(name: string, text: string, options: CallOptions, isOnlyCall: boolean): Promise<Outcome> {
+    if (this.router.isStopping) return this.sendAlone(text, options);
+    if (this.#jobs.length === 0) {
+      const goesAlone = (isOnlyCall && !this.#wasCrowded) || performance.now() < this.#pausedUntilMs;
+      if (goesAlone || !this.support.features.takesBatches) return this.sendAlone(text, options);
+      // A node that is told to stop now must wait for these calls.
+      this.router.compoundWrite({}, () => new Promise<void>(nextTurn).then(() => this.#flush()));
+    }
+    return new Promise((resolve) => this.#jobs.push({ name, text, options, resolve }));
+  }
+
+  #flush(): void {
+    const jobs = this.#jobs;
+    this.#jobs = [];
+    this.#wasCrowded = jobs.length > 1;
+    let batch: Job<Outcome>[] = [];
+    let weight = 0;
+    for (const job of jobs) {
+      const own = isUsual(job.options) ? this.weightOf(job, this.#answerUnits.get(job.name) ?? 0) : Infinity;
+      const fits = weight + own <= this.maxWeight && batch.length < MAX_BATCH_CALLS;
+      if (batch.length > 0 && !(fits && this.canShare(batch[0]!, job))) {
+        this.#send(batch);
+        [batch, weight] = [[], 0];
+      }
+      batch.push(job);
+      weight += own;
+    }
+    this.#send(batch);
+  }
+
+  #send(jobs: readonly Job<Outcome>[]): void {
+    const [first] = jobs as [Job<Outcome>];
+    if (jobs.length === 1) return this.#goAlone(first, first.options);
+    this.sendBatch(jobs, first.options.timeoutMs ?? DEFAULT_TIMEOUT_MS).catch((error) => {
+      const failure = Promise.reject(error);
+      failure.catch(() => {});
+      for (const { resolve } of jobs) resolve(failure);
+    });
+  }
+
+  /** Sends a call that its batch has not answered, with the rest of its time. */
+  protected repeatAlone(job: Job<Outcome>, leftMs: number): void {
+    const { options, options: { timeoutMs = DEFAULT_TIMEOUT_MS } } = job;
+    this.#goAlone(job, withTimeLeft(options, timeoutMs, Math.max(leftMs, 1)));
+  }
+
+  #goAlone({ name, text, resolve }: Job<Outcome>, options: CallOptions): void {
+    const sending = this.sendAlone(text, { ...options, [COMPLETES]: true } as CallOptions);
+    resolve(sending.then((outcome) => {
+      // During an outage, calls fail with or without a batch.
+      if (outcome.outcome === "unknown") this.#pauseMs = FIRST_PAUSE_MS;
+      else this.noteAnswer(name, this.unitsOf(outcome));
+      return outcome;
+    }));
+  }
+
+  protected noteAnswer(name: string, units: number): void {
+    if (this.#answerUnits.size > MAX_NAMES) this.#answerUnits.clear();
+    this.#answerUnits.set(name, units);
+  }
+
+  /** Call this after each batch. If batches keep failing, as where TCP is blocked, they would only add a delay. */
+  protected noteBatch(hasWorked: boolean): void {
+    if (hasWorked) return void (this.#pauseMs = FIRST_PAUSE_MS);
+    this.support.doubt();
+    if (performance.now() < this.#pausedUntilMs) return;
+    this.#pausedUntilMs = performance.now() + this.#pauseMs;
+    this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);
+  }
+}
+
+/** A call for one node goes alone, and so does one with an invalid timeout. */
+function isUsual({ node, timeoutMs = DEFAULT_TIMEOUT_MS }: CallOptions): boolean {
+  return node === undefined && timeoutMs >= 1;
+}
