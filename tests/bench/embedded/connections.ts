@@ -43,7 +43,7 @@ export function toPaxos(client: PaxosClient): Connection {
       }
       const { token } = await increment(TOKEN_COUNTER);
       if (token === undefined) return null;
-      const options: object = { atLeast: token };
+      const options = { atLeast: token };
       return { ...usual, balance: async (name) => answerOf(await shop.ask("balance", name, options)) };
     },
   };

@@ -3,7 +3,7 @@
 // postgres from the PATH.
 //
 //   deno task bench embedded [--against VERSION|CHECKOUT]... [--only REGEXP] [--details]
-//                            [--rounds 5] [--seconds 0.7] [--accounts 100000] [--orders 20000]
+//                            [--rounds 5] [--seconds 0.6] [--accounts 100000] [--orders 20000]
 //
 // Each version runs the npm package of its last commit, and `--against` takes 0.8 or later. `--only` selects rows by
 // their title. `--details` adds CPU times and latencies. `--seconds` is the length of a round; actions have at most
@@ -36,7 +36,7 @@ const { against, details, rows, bin, ...plan } = optionsOf("tests/bench/embedded
       only: { type: "string", default: "" },
       details: { type: "boolean", default: false },
       rounds: { type: "string", default: "5" },
-      seconds: { type: "string", default: "0.7" },
+      seconds: { type: "string", default: "0.6" },
       accounts: { type: "string", default: "100000" },
       orders: { type: "string", default: "20000" },
     },
