@@ -1,6 +1,7 @@
 import type { Effect } from "../../node/replica/ports.ts";
 import type { ClientRequest } from "../../node/protocol/requests.ts";
 import { footprintOf } from "../../node/state/footprint.ts";
+import { excerptOf } from "../../node/state/limits.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 
@@ -10,6 +11,8 @@ export class ValidityChecker implements Checker {
 
   proposed(value: string): void {
     this.#proposed.add(value);
+    // An entry has only the start of a report whose results were folded into it.
+    if (value.startsWith('[".actions.finish"')) this.#proposed.add(excerptOf(value));
   }
 
   requested(request: ClientRequest): void {

@@ -3,6 +3,10 @@ import { restoredWork } from "../../../src/client/backup/restored_work.ts";
 import { action, collection, defineMachine, Refusal } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { actionBacklogs } from "../../../src/node/machine/actions/backlogs.ts";
+import { withActions } from "../../../src/node/machine/actions/replicated/claim_answers.ts";
+import { ACTION_PREFIX } from "../../../src/node/machine/actions/replicated/rows.ts";
+import { Overlay } from "../../../src/node/machine/keyed/overlay.ts";
+import type { Rows } from "../../../src/node/machine/replicated/workspace.ts";
 import { MAX_SHARED } from "../../../src/node/machine/actions/replicated/shared_claims.ts";
 import type { Claim } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
 import { PARTS } from "../../../src/node/replica/context.ts";
@@ -32,6 +36,7 @@ const Jobs = defineMachine({
     },
     draw: ({ log }, _: void, { id, random, now }, timers) =>
       log.set(log.count(), [id, random(), timers.schedule(now + 60_000, "record", "later")]),
+    pad: ({ log }, text: string) => log.set(log.count(), text.padEnd(9000, "x")),
     cancel: (_, id: string, __, timers) => timers.cancel(id),
   },
   queries: { log: ({ log }) => log.scan().map(([, entry]) => entry) },
@@ -77,6 +82,38 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals([".claims", ".actions", ".results", ".timers"].flatMap((prefix) => keysOf(post, prefix)), []);
   });
 }
+
+Deno.test("entries have neither the arguments of a shared claim nor the text of a folded report", () => {
+  const post = new ClusterPost(new DeployCluster(Post, QUICK));
+  post.order({ count: 20, text: "an argument" });
+  const first = Math.max(...post.cluster.chain.keys()) + 1;
+  const claims = post.claim({ limit: 20 });
+  assertEquals(JSON.stringify(claims).split("an argument").length, 21);
+  report(post, claims, []);
+  post.wait(0);
+  const text = JSON.stringify([...post.cluster.chain].filter(([at]) => at >= first));
+  assertEquals([text.includes("an argument"), text.includes(claims[19]!.claim)], [false, false]);
+});
+
+Deno.test("the late response to a shared claim has only the actions that it still holds unchanged", () => {
+  const post = jobs();
+  const ids = post.order({ count: 4 });
+  const [{ result } = {}] = outputsOf(post, () => post.claim({ limit: 4 }));
+  const { rows } = post.cluster.node("A").state.store!;
+  const idsIn = (rows: Rows): string[] => JSON.parse(withActions(rows, result!)).actions.map(({ id }: Claim) => id);
+  assertEquals(idsIn(rows), ids);
+  const migrated = new Overlay(rows);
+  const [key, value] = rows.get(ACTION_PREFIX + ids[0])!;
+  migrated.add([[key, value.replace('"version":1', '"version":2')]]);
+  assertEquals(idsIn(migrated), ids.slice(1));
+  post.do("cancel", ids[1]);
+  post.wait(0);
+  assertEquals(idsIn(rows), ids.toSpliced(1, 1));
+  post.wait(10_000);
+  assertEquals(post.claim({ limit: 1 }).map(({ id, attempt }) => [id, attempt]), [[ids[0], 2]]);
+  post.wait(0);
+  assertEquals(idsIn(rows), ids.slice(2));
+});
 
 Deno.test("each folded result has its own id, random numbers and timers, and so has the next command", () => {
   const post = jobs();
@@ -148,7 +185,7 @@ Deno.test("an endless result fails alone, and only its command is suspended", ()
 Deno.test("large results are folded only as far as they fit in an entry", () => {
   const post = jobs();
   const texts = Array.from({ length: 20 }, (_, at) => String(at).padEnd(9000, "x"));
-  const folded = foldedIn(run(post, records(...texts)));
+  const folded = foldedIn(run(post, texts.map((_, at) => ["pad", String(at)])));
   assert(folded > 0 && folded <= DEFAULT_SIZES.entry / 9000, `${folded} were folded`);
   assertEquals(post.log(), texts);
 });

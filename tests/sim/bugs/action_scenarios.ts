@@ -10,7 +10,8 @@ const CLAIMS = [writes(0, "A", '[".actions.claim",{"name":"mail"}]'), IS_CHOSEN]
 
 function finishesFirstClaim({ options: { chain } }: World): Step {
   const outputs = chain!.decisions.values().flatMap(({ entry }) => entry.outputs ?? []);
-  const [{ claim }] = JSON.parse(outputs.find((output) => output?.result?.includes("claim"))!.result!).actions;
+  const [key, value] = outputs.flatMap((output) => output?.writes ?? []).find(([key]) => key.includes(".claims/"))!;
+  const claim = `${value!.split(" ")[1]}.${key.split("/").at(-1)}.1`;
   return writes(0, "A", JSON.stringify([".actions.finish", { name: "mail", results: [{ claim }] }]));
 }
 

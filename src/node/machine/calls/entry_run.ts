@@ -13,7 +13,7 @@ import { Call, callOf, commandsOf } from "../../state/calls.ts";
 import { type Scheduler, SLICE_MS } from "./scheduler.ts";
 import { SLOW_MS, type TimeLimit } from "./time_limit.ts";
 import { outputBytes, updateBytes } from "../../state/sizes.ts";
-import { fold, type Ran, timelessKey } from "./folding.ts";
+import { fold, growthBy, type Ran, timelessKey } from "./folding.ts";
 import { withoutLongArgument } from "./long_arguments.ts";
 
 export interface RunParts {
@@ -165,12 +165,12 @@ export class EntryRun {
     // The transaction must fit in a message, and the timers' share of it in the entry.
     let freeBytes = Math.min(MAX_GROWN_ENTRY_BYTES - outputBytes(output), this.job.maxBytes - this.#bytes);
     for (const timer of timers) {
-      const mayRun = freeBytes > updateBytes(timer) && this.parts.reservation.isQuick(timer) &&
-        this.#postpone(timer, speculation) === null && this.#refusalOf(timer) === null;
+      const mayRun = this.parts.reservation.isQuick(timer) && this.#postpone(timer, speculation) === null &&
+        this.#refusalOf(timer) === null;
       const result = mayRun ? this.#call(timer, speculation, elapsedMs) : "end";
       if (typeof result === "string") break;
       const next = this.#advance(timer, result, speculation, elapsedMs);
-      freeBytes -= outputBytes(result);
+      freeBytes -= growthBy([timer, result]);
       if (result.refusal !== undefined || freeBytes < 0 || next === "end" || !speculation.hasRoom) {
         // As an update of its own, the timer can fail or wait for room without the command.
         this.#fold();
@@ -187,7 +187,7 @@ export class EntryRun {
   #fold(): void {
     if (this.#toFold.length === 0) return;
     const [update, output] = this.#done.at(-1)!;
-    if (output!.folded === undefined) this.#done[this.#done.length - 1] = [update, fold(output!, this.#toFold)];
+    if (output!.folded === undefined) this.#done[this.#done.length - 1] = fold([update, output!], this.#toFold);
     this.#toFold = [];
   }
 

@@ -3,13 +3,18 @@
 import type { Output, Update, Write } from "../../state/entry.ts";
 import { callOf } from "../../state/calls.ts";
 import { TIMER_PREFIX } from "../../state/machine_keys.ts";
+import { outputBytes } from "../../state/sizes.ts";
+import { withoutLongArgument } from "./long_arguments.ts";
 import { isResultKey } from "../actions/replicated/rows.ts";
 import { actionOfResult, resultKey } from "../timers/replicated/timer_rows.ts";
 
 export type Ran = readonly [Update, Output];
 
-/** Returns an output with the effect of `first`, followed by that of the `timers`, which must have succeeded. */
-export function fold(first: Output, timers: readonly Ran[]): Output {
+/**
+ * Returns the report with an output that also has the effects of the `timers`, which must have succeeded. Replicas need
+ * only the start of its text.
+ */
+export function fold([report, first]: Ran, timers: readonly Ran[]): Ran {
   const writes = new Map<string, Write>();
   for (const write of first.writes!) writes.set(write[0], write);
   for (const [, output] of timers) {
@@ -20,7 +25,16 @@ export function fold(first: Output, timers: readonly Ran[]): Output {
       else writes.set(key, write);
     }
   }
-  return { ...first, writes: [...writes.values()], folded: timers.map(([timer]) => callOf(timer).name) };
+  const folded = timers.map(([timer]) => callOf(timer).name);
+  return withoutLongArgument(report, { ...first, writes: [...writes.values()], folded });
+}
+
+/**
+ * Returns at most how many bytes a result's output adds to its report's. Adding and deleting the result's two rows
+ * cancel out, and those four writes take at least its call and four times its key.
+ */
+export function growthBy([{ timer, value }, output]: Ran): number {
+  return outputBytes(output) - value!.length - 4 * timer!.length;
 }
 
 /**

@@ -12,7 +12,7 @@ import type { Rejection, Reports, Runtime, SlowCall } from "../runtime.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 import type { UpdateResult } from "../../state/session_records.ts";
 import { Maintenance } from "./maintenance.ts";
-import { builtInOf } from "../replicated/built_ins.ts";
+import { builtInOf, rowNamedBy } from "../replicated/built_ins.ts";
 import { callOf, isCommand, isQuery } from "../../state/calls.ts";
 import { keyedReports } from "./keyed_reports.ts";
 import { rulesOf } from "../../state/rules.ts";
@@ -63,6 +63,11 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
 
   cuts(update: Update): boolean {
     return mayCut(this.node, update);
+  }
+
+  resultForClient(update: Update, result: string): string {
+    const { store } = this.node.state;
+    return (store && isCommand(update) && rowNamedBy(callOf(update))?.forClient?.(store.rows, result)) || result;
   }
 
   rejectionOf(update: Update): Rejection | null {

@@ -6,6 +6,7 @@ import { refusalOf } from "../../../state/machine_errors.ts";
 import { RefusalError } from "../../../state/refusals.ts";
 import type { Keys, Program } from "../../replicated/program.ts";
 import { paddedTime } from "../../timers/replicated/timer_rows.ts";
+import { byReference, isStoredFor, storedArgument } from "./claim_answers.ts";
 import { checkFields } from "./arguments.ts";
 import { abandon, Attempts, renewClaim } from "./lifecycle.ts";
 import { findShared, prune, SharedClaims, underClaim } from "./shared_claims.ts";
@@ -69,21 +70,25 @@ export function takeActions(keys: Keys, request: Request, now: number, { actions
   const failed: Failure[] = [];
   const batch = new Attempts(keys, name, now, shared.of(name).length);
   let bytes = 0;
+  let isAsStored = true;
   for (const found of due.slice(0, maxCount)) {
     const action = typeof found === "string" ? readQueued(keys, found) : found;
     if (action === null) continue;
     const claim = begin(batch, action, version, argumentOf);
-    if ("claim" in claim) claims.push(claim);
-    else {
+    if ("claim" in claim) {
+      claims.push(claim);
+      isAsStored &&= isStoredFor(action, version) && claim.argument === storedArgument(action);
+    } else {
       abandon(keys, action, now);
       failed.push(claim);
     }
     bytes += utf8Bytes(JSON.stringify(claim));
     if (bytes >= BATCH_BYTES) break;
   }
-  batch.close();
+  const token = batch.close(claims.length);
   const extension = keys.rules?.hasActionLifecycle && claims.length > 0 && { max_lease_ms: MAX_CLAIM_MS };
-  return { actions: claims, lease_ms: CLAIM_MS, ...extension, ...(failed.length > 0 && { failed }) };
+  const answer = { actions: claims, lease_ms: CLAIM_MS, ...extension, ...(failed.length > 0 && { failed }) };
+  return token !== undefined && isAsStored ? byReference(answer, name, token, version) : answer;
 }
 
 function readQueued(keys: Keys, key: string): Action | null {

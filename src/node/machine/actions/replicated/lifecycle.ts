@@ -70,9 +70,11 @@ export class Attempts {
     return token;
   }
 
-  close(): void {
-    if (this.#sharedIds.length === 0) return;
+  /** Returns the shared token if all `count` attempts have it. */
+  close(count: number): string | undefined {
+    if (this.#sharedIds.length === 0) return undefined;
     writeShared(this.keys, sharedKey(this.name, this.#sharedToken!), this.now + CLAIM_MS, this.#sharedIds);
+    return this.#sharedIds.length === count ? this.#sharedToken : undefined;
   }
 }
 
