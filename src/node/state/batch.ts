@@ -21,6 +21,11 @@ export function positionsOf({ batch }: Update, output: Output | null | undefined
   return 1 + (batch?.length ?? output?.folded?.length ?? 0);
 }
 
+/** Returns how many results of actions have run within the entry's reports. */
+export function countFolded({ outputs = [] }: Entry): number {
+  return outputs.reduce((sum, output) => sum + (output?.folded?.length ?? 0), 0);
+}
+
 /** Applies the updates of one entry in order, and records their results in the sessions. */
 export class Batch {
   /** `revisionAt` returns the revision of the update at a position. */
