@@ -314,5 +314,10 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       test: "a real node answers every datagram of the example conversation as shown",
       reason: "its scripted peers claim protocol version 8, so the node upgrades; today's suite has the same test",
     },
+    {
+      file: "tests/client/transport/slow_queries_test.ts",
+      test: "answers that would overflow the socket's buffer together come over TCP",
+      reason: "it counts datagrams, and the queries are now one request; today's test sends them to a named node",
+    },
   ],
 };

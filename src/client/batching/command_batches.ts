@@ -14,6 +14,8 @@ import { valueBytes } from "../../node/state/sizes.ts";
 
 /** With less time left, a command is not sent again, because a timeout would make its outcome unknown. */
 const MIN_LEFT_MS = 20;
+/** Leaves room for results that are longer than the earlier ones. */
+const RESULT_MARGIN = 1.5;
 const TOO_LATE = "the cluster has not taken the command in time: try again, or raise timeoutMs";
 
 type Chosen = Extract<ProposeOutcome, { outcome: "chosen" }>;
@@ -28,15 +30,17 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
     super(router, support, MAX_BATCH_BYTES);
   }
 
-  protected weightOf(job: Job<ProposeOutcome>, resultUnits: number): number {
+  /** The first command of a name goes alone. If its result ended a batch, later batches would overtake the rest. */
+  protected weightOf(job: Job<ProposeOutcome>, resultBytes = Infinity): number {
     const command = commandOf(job);
     const isValid = command[1] === undefined || idempotencyKeyError(command[1]) === null;
-    // A result is escaped twice, which about doubles the length of an object.
-    return isValid && job.text.length < MAX_BATCH_BYTES ? Math.max(valueBytes(command) + 1, 2 * resultUnits) : Infinity;
+    if (!isValid || job.text.length > MAX_BATCH_BYTES) return Infinity;
+    return Math.max(valueBytes(command) + 1, RESULT_MARGIN * resultBytes);
   }
 
   protected unitsOf(outcome: ProposeOutcome): number {
-    return outcome.outcome === "chosen" ? outcome.result?.length ?? 0 : 0;
+    const text = outcome.outcome === "chosen" ? outcome.result : outcome.reason;
+    return (text?.length ?? 0) > MAX_BATCH_BYTES ? MAX_BATCH_BYTES : valueBytes(JSON.stringify(text));
   }
 
   protected async sendBatch(jobs: readonly Job<ProposeOutcome>[], timeoutMs: number): Promise<void> {
@@ -50,7 +54,7 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
     jobs.forEach((job, at) => {
       if (at < results.length) {
         const outcome = outcomeOf(results[at]!, whole as Chosen);
-        if (outcome.outcome === "chosen") this.noteAnswer(job.name, this.unitsOf(outcome));
+        this.noteAnswer(job.name, this.unitsOf(outcome));
         job.resolve(outcome);
       } else if (leftMs >= MIN_LEFT_MS) this.repeatAlone(job, leftMs);
       else if (whole.outcome === "not_chosen") job.resolve({ ...whole });

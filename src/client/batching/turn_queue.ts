@@ -9,6 +9,8 @@ import type { Support } from "./support.ts";
 const FIRST_PAUSE_MS = 500;
 const MAX_PAUSE_MS = 300_000;
 const MAX_NAMES = 1000;
+/** The share of a long answer's length that is still expected after a shorter one. */
+const PEAK_DECAY = 15 / 16;
 
 export interface Job<Outcome> {
   readonly name: string;
@@ -24,7 +26,7 @@ export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
   #wasCrowded = false;
   #pausedUntilMs = -Infinity;
   #pauseMs = FIRST_PAUSE_MS;
-  /** The length of the last answer, by the name of the call. */
+  /** The length of the longest recent answer, by the name of the call. */
   readonly #answerUnits = new Map<string, number>();
 
   /** `maxWeight` limits the sum of `weightOf` in a batch. */
@@ -34,7 +36,7 @@ export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
     private readonly maxWeight: number,
   ) {}
 
-  protected abstract weightOf(job: Job<Outcome>, answerUnits: number): number;
+  protected abstract weightOf(job: Job<Outcome>, answerUnits: number | undefined): number;
   protected abstract sendAlone(text: string, options: CallOptions): Promise<Outcome>;
   protected abstract unitsOf(outcome: Outcome): number;
   /** Must resolve each job, or pass it to `repeatAlone`. */
@@ -63,7 +65,7 @@ export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
     let batch: Job<Outcome>[] = [];
     let weight = 0;
     for (const job of jobs) {
-      const own = isUsual(job.options) ? this.weightOf(job, this.#answerUnits.get(job.name) ?? 0) : Infinity;
+      const own = isUsual(job.options) ? this.weightOf(job, this.#answerUnits.get(job.name)) : Infinity;
       const fits = weight + own <= this.maxWeight && batch.length < MAX_BATCH_CALLS;
       if (batch.length > 0 && !(fits && this.canShare(batch[0]!, job))) {
         this.#send(batch);
@@ -103,7 +105,7 @@ export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
 
   protected noteAnswer(name: string, units: number): void {
     if (this.#answerUnits.size > MAX_NAMES) this.#answerUnits.clear();
-    this.#answerUnits.set(name, units);
+    this.#answerUnits.set(name, Math.max(units, PEAK_DECAY * (this.#answerUnits.get(name) ?? 0)));
   }
 
   /** Call this after each batch. If batches keep failing, as where TCP is blocked, they would only add a delay. */

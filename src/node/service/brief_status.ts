@@ -8,9 +8,9 @@ const MEMBER_BYTES = 560;
  * Returns the answer to a `BRIEF_ID`. What only the format requires is empty. It has either the members or what
  * the cluster supports, because both would not fit.
  */
-export function briefStatus(status: StatusResult, listsMembers: boolean, takesBatches = false): StatusResult {
+export function briefStatus(status: StatusResult, listsMembers: boolean): StatusResult {
   const { result, nodeInstanceNumber, pid, uptimeMs, votes, rules } = status;
-  const { mode, master, leaseRemainingMs, leaseWaitMs, usage, machine, transfer, noQuota } = status;
+  const { mode, master, leaseRemainingMs, leaseWaitMs, usage, machine, transfer, noQuota, takesBatches } = status;
   const brief = {
     ...{ result, nodeInstanceNumber, pid, uptimeMs, votes },
     ...{ mode, master, leaseRemainingMs, leaseWaitMs },

@@ -89,8 +89,7 @@ export class Health {
 
   #answer(asker: Asker, poll: Poll | null, reach: boolean): void {
     const status = this.status(poll);
-    const isBrief = asker.requestId.startsWith(BRIEF_ID);
-    respond(this.node, asker, isBrief ? briefStatus(status, reach, takesBatches(this.node)) : status);
+    respond(this.node, asker, asker.requestId.startsWith(BRIEF_ID) ? briefStatus(status, reach) : status);
   }
 
   #beginPoll(asker: Asker): void {
@@ -144,6 +143,7 @@ export class Health {
       voters: this.#voters(poll),
       troubles: this.#diagnostics(troubles),
       rules: node.upgrade.report,
+      ...(takesBatches(node) && { takesBatches: true }),
       ...(programs.length > 0 && { programs }),
       ...(machine === undefined ? node.machines.report : { machine }),
       ...this.size,

@@ -111,6 +111,7 @@ export class EntryRun {
     if (postponed !== null) return postponed;
     const batch = this.#batch = new BatchOutput(update);
     const end = this.#position + positionsOf(update, null);
+    const isLater = this.#done.length > 0;
     let next: Next = "continue";
     for (const command of commands) {
       const output = speculation.hasRoom
@@ -121,6 +122,12 @@ export class EntryRun {
       // Later commands of this entry would see the writes that the batch has left out.
       if (!batch.add(output)) next = "end";
       if (next === "end") break;
+    }
+    // The next entry has time for the whole batch. Its rest would otherwise be overtaken by the client's later
+    // commands.
+    if (isLater && batch.size < commands.length && this.#usedMs >= SLICE_MS && this.#usedMs < SLOW_MS) {
+      this.#batch = undefined;
+      return "end";
     }
     const output = this.#endBatch()!;
     this.#position = end;

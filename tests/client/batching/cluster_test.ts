@@ -1,0 +1,97 @@
+// Batches and tokens with the real client and servers, in virtual time.
+import { assert, assertEquals } from "../../assert.ts";
+import { Bank, requestSizes } from "./bank.ts";
+import type { PaxosClient } from "../../../src/client/client.ts";
+import { routerOf } from "../../../src/client/calls/drain.ts";
+import { Site } from "../../operator/site.ts";
+import { systemTest } from "../../permissions.ts";
+
+const times = <T>(length: number, call: (at: number) => Promise<T>) =>
+  Promise.all(Array.from({ length }, (_, at) => call(at)));
+
+function siteTest(name: string, scenario: (site: Site, client: PaxosClient, sizes: number[]) => Promise<void>): void {
+  for (const master of [false, true]) {
+    systemTest(`${name} (master: ${master})`, async () => {
+      using site = new Site({ seed: 1, master, createMachine: () => new Bank() });
+      await site.run(async () => {
+        await site.bootstrap();
+        await site.until(
+          "batches work",
+          () => site.names.every((name) => site.node(name).server.node.state.rules.hasBatches),
+        );
+        // On a busy host, real time would end batches early.
+        const runWithin = (_: number, run: (elapsedMs: () => number) => void) => (run(() => 0), 0);
+        for (const { server } of site.nodes.values()) Object.assign(server.node.options, { runWithin });
+        using client = await site.client();
+        for (let round = 0; round < 3; round++) await times(4, () => client.connect(Bank).do("add", ["warm", 1]));
+        await scenario(site, client, requestSizes(client));
+      });
+    });
+  }
+}
+
+siteTest("the calls of one turn take few requests, and queries share one poll", async (site, client, sizes) => {
+  const bank = client.connect(Bank);
+  const balances = await times(64, (at) => bank.do("add", ["a", 1], { idempotencyKey: `key ${at}` }));
+  assertEquals(new Set(balances).size, 64);
+  assertEquals(sizes, [26, 25, 13]);
+  assertEquals(await times(64, (at) => bank.do("add", ["a", 1], { idempotencyKey: `key ${at}` })), balances);
+  await times(4, () => bank.ask("all"));
+  sizes.length = 0;
+  let polls = 0;
+  for (const { server: { node: { polls: own } } } of site.nodes.values()) {
+    const begin = own.begin.bind(own);
+    own.begin = (...given) => (polls++, begin(...given));
+  }
+  assertEquals(await times(64, (at) => bank.ask("balance", at === 0 ? "a" : `${at}`)), [64, ...Array(63).fill(0)]);
+  assertEquals([sizes, polls <= 1], [[64], true]);
+});
+
+siteTest("a node that is cut off answers only the tokens that it has reached", async (site, client) => {
+  const bank = client.machine(Bank);
+  const old = Object(await bank.do("add", ["a", 1])).token;
+  await site.sleep(3000);
+  site.partition([site.node("C")]);
+  await site.sleep(20_000);
+  const recent = Object(await bank.do("add", ["a", 1], { node: "A" })).token;
+  using fresh = await site.client();
+  const askC = async (atLeast?: string) =>
+    Object(await fresh.machine(Bank).ask("balance", "a", { node: "C", atLeast, timeoutMs: 2000 }));
+  const { answer, read, node } = await askC(old);
+  assertEquals([answer, read, node], [1, "local", "C"]);
+  for (const atLeast of [recent, undefined]) assertEquals((await askC(atLeast)).answer, undefined);
+  // A batch needs the latest of its tokens.
+  for (const tokens of [[old, recent, old], [undefined, undefined, undefined]]) {
+    await times(4, () => bank.ask("all"));
+    routerOf(client).nodes.preferred = "C";
+    const found = await Promise.all(tokens.map((atLeast) => bank.ask("balance", "a", { atLeast })));
+    assertEquals(found.map((one) => Object(one).answer), [2, 2, 2]);
+  }
+});
+
+siteTest("each command takes effect once, although datagrams are lost", async (site, client, sizes) => {
+  let count = 0;
+  site.network.isCut = () => count++ % 5 === 0;
+  const bank = client.connect(Bank);
+  const balances: number[] = [];
+  for (let round = 0; round < 10; round++) {
+    balances.push(...await times(40, () => bank.do("add", ["a", 1], { timeoutMs: 60_000 })));
+  }
+  assertEquals([new Set(balances).size, Math.max(...balances)], [400, 400]);
+  assert(sizes.length < 100);
+});
+
+siteTest(
+  "without a quorum, the calls of a batch end on time, and batches resume afterwards",
+  async (site, client, sizes) => {
+    const bank = client.machine(Bank, { timeoutMs: 1000 });
+    site.partition([site.node("A")], [site.node("B")]);
+    await site.sleep(20_000);
+    const beganMs = site.scheduler.nowMs;
+    const outcomes = await Promise.all([times(5, () => bank.do("add", ["a", 1])), times(5, () => bank.ask("all"))]);
+    assertEquals(new Set(outcomes.flat().map(({ outcome }) => outcome)), new Set(["unknown"]));
+    assert(site.scheduler.nowMs - beganMs < 1100);
+    site.partition();
+    await site.until("batches resume", async () => (await times(5, (at) => bank.ask("rows", at)), sizes.at(-1) === 5));
+  },
+);

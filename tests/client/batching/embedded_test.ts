@@ -1,0 +1,221 @@
+// Batches and tokens at a real embedded node. A call that names a node always goes alone.
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { Bank, ODD, requestSizes } from "./bank.ts";
+import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { type EmbeddedNode, runNode } from "../../../src/embed/run_node.ts";
+import { PaxosClient } from "../../../src/client/client.ts";
+import { Random } from "../../../src/machine/random.ts";
+import { systemTest } from "../../permissions.ts";
+import { until } from "../../support/until.ts";
+
+const ALONE = { node: "A" };
+const times = <T>(length: number, call: (at: number) => Promise<T>) =>
+  Promise.all(Array.from({ length }, (_, at) => call(at)));
+
+/** Leaves out what depends on the instance. */
+function essenceOf(outcome: object) {
+  const { instanceNumber, nodeInstanceNumber: _, revision: __, token: ___, read: ____, ...rest } = Object(outcome);
+  return { ...rest, hasInstance: typeof instanceNumber === "number" };
+}
+
+async function countsOf(node: EmbeddedNode): Promise<string[]> {
+  const lines = (await (await node.metrics()).text()).split("\n");
+  return lines.filter((line) => /^paxos_(commands|queries)_total/.test(line) && !line.endsWith(" 0"));
+}
+
+function conflict(...calls: [string, unknown, { idempotencyKey?: string }][]): boolean {
+  const [a, b] = calls.map(([, argument, { idempotencyKey }]) => [[argument].flat()[0], idempotencyKey]);
+  return a!.some((part) => part !== undefined && b!.includes(part));
+}
+
+for (const seed of [1, 2, 3]) {
+  systemTest(`commands have the same outcomes, effects and counts together as alone, with seed ${seed}`, async () => {
+    const random = new Random(seed);
+    const account = () => "abcdefghijkl"[random.below(12)]!;
+    const calls = Array.from({ length: 150 }, (): [string, unknown, object] => {
+      const options = random.chance(0.4) ? { idempotencyKey: `key ${random.below(30)}` } : {};
+      if (random.chance(0.8)) return ["add", [account(), random.below(5) - 2], options];
+      const [name, argument] = [["close", account()], ["mistake"], ["report", 10], ["report", 2000], [
+        "unknown",
+      ]][random.below(5)]!;
+      return [name as string, argument, options];
+    });
+    await using together = await runNode({ machine: Bank });
+    await using alone = await runNode({ machine: Bank });
+    const sizes = requestSizes(together.client);
+    const call = (node: EmbeddedNode, [name, argument, options]: typeof calls[0], more = {}) =>
+      Object(node.client.machine(Bank)).do(name, argument, { ...options, ...more }).then(essenceOf);
+    const expected: unknown[] = [];
+    for (const one of calls) expected.push(await call(alone, one, ALONE));
+    const found: unknown[] = [];
+    // Concurrent commands have no fixed order, so each turn has each account and idempotency key only once.
+    for (let turn: typeof calls = [], at = 0; at <= calls.length; turn.push(calls[at++]!)) {
+      if (at < calls.length && !turn.some((other) => conflict(other, calls[at]!))) continue;
+      found.push(...await Promise.all(turn.map((one) => call(together, one))));
+      turn = [];
+    }
+    assertEquals(found, expected);
+    const all = (node: EmbeddedNode) => node.client.connect(Bank).ask("all");
+    assertEquals(await all(together), await all(alone));
+    assertEquals(await countsOf(together), await countsOf(alone));
+    assert((await countsOf(alone)).length > 3 && sizes.some((size) => size > 2), `${sizes}`);
+  });
+}
+
+systemTest("a query has the same outcome in a batch and with a token as alone, whatever it returns", async () => {
+  await using node = await runNode({ machine: Bank });
+  using remote = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
+  const { token } = Object(await node.client.machine(Bank).do("add", ["a", 1]));
+  const calls = [
+    ...Object.keys(ODD).flatMap((name) => [["odd", [name, false]], ["odd", [name, true]]]),
+    ...[["balance", "a"], ["balance", "secret"], ["mistake"], ["unknown"], ["balance", "x".repeat(5000)]],
+  ];
+  for (const client of [node.client, remote]) {
+    const bank = Object(client.machine(Bank));
+    const sizes = requestSizes(client);
+    await until(
+      "the client sends batches",
+      async () => (await times(3, (at) => bank.ask("rows", at)), sizes.at(-1)! > 1),
+    );
+    for (const [name, argument] of calls) {
+      const expected = essenceOf(await bank.ask(name, argument, ALONE));
+      const [, batched] = await Promise.all([bank.ask("balance", "b"), bank.ask(name, argument), bank.ask("all")]);
+      assertEquals(essenceOf(batched), expected, `${name} ${argument}`);
+      assertEquals(essenceOf(await bank.ask(name, argument, { atLeast: token })), expected, `${name} ${argument}`);
+    }
+  }
+});
+
+systemTest("a caller who changes an answer changes neither its text, nor the answer of another", async () => {
+  await using node = await runNode({ machine: Bank });
+  const bank = node.client.machine(Bank);
+  const expected = Object(await bank.ask("rows", 0));
+  const [, first, second] = (await times(3, () => bank.ask("rows", 0))).map(Object);
+  first.answer[0].tags.push("changed");
+  assertEquals([first.value, second.answer], [expected.value, expected.answer]);
+  assertEquals(Object(await bank.ask("rows", 0)).answer, expected.answer);
+});
+
+systemTest("each command of a batch has its own ID and random numbers", async () => {
+  await using node = await runNode({ machine: Bank });
+  const bank = node.client.connect(Bank);
+  const sizes = requestSizes(node.client);
+  await times(4, () => bank.do("ids", null));
+  const parts = (await times(100, () => bank.do("ids", null))).flatMap((text) => text.split(" "));
+  assertEquals(new Set(parts).size, 200);
+  assert(sizes.some((size) => size > 10), `${sizes}`);
+});
+
+systemTest("an endless query among 63 good ones fails alone, and so does an endless command", async () => {
+  await using node = await runNode({ machine: Bank, log() {} });
+  const bank = node.client.machine(Bank);
+  const sizes = requestSizes(node.client);
+  const failedOf = (outcomes: object[]) =>
+    outcomes.flatMap((one, at) => "reason" in one ? [[at, Object(one).code]] : []);
+  assertEquals(failedOf(await times(64, (at) => bank.ask("balance", at === 20 ? "endless" : `${at}`))), [[
+    20,
+    "overlong",
+  ]]);
+  assert(sizes.splice(0).includes(63));
+  await times(4, () => bank.do("loop", false));
+  assertEquals(failedOf(await times(64, (at) => bank.do("loop", at === 20))), [[20, "overlong"]]);
+  assert(sizes.some((size) => size > 20));
+  assertEquals(Object(await bank.ask("balance", "loops")).answer, 67);
+  assertEquals((await countsOf(node)).filter((line) => line.includes('"bug"')).map((line) => line.at(-1)), ["1", "1"]);
+});
+
+systemTest("stop finishes the calls that wait for the end of their turn, and refuses later ones", async () => {
+  const node = await runNode({ machine: Bank });
+  const bank = node.client.machine(Bank);
+  const { token } = Object(await bank.do("add", ["a", 1]));
+  await times(4, () => bank.do("report", 1));
+  const early = [times(100, (at) => bank.do("report", at % 7 === 6 ? 1000 : 1)), times(100, () => bank.ask("all"))];
+  const stopped = node.stop();
+  const late = [bank.do("report", 1), bank.ask("all"), bank.ask("all", undefined, { atLeast: token })];
+  const kinds = async (
+    outcomes: Promise<{ outcome: string }[]>,
+  ) => [...new Set((await outcomes).map((one) => one.outcome))];
+  assertEquals(await Promise.all([...early, Promise.all(late)].map(kinds)), [["chosen"], ["value"], [
+    "not_chosen",
+    "refused",
+  ]]);
+  await stopped;
+});
+
+systemTest("a query with a token needs no request at an embedded node, and is counted", async () => {
+  await using node = await runNode({ machine: Bank });
+  const bank = node.client.connect(Bank);
+  assertEquals(bank.token, undefined);
+  await times(10, () => bank.do("add", ["a", 1]));
+  const sizes = requestSizes(node.client);
+  assertEquals(await times(5, () => bank.ask("balance", "a", { atLeast: bank.token })), [10, 10, 10, 10, 10]);
+  assertEquals(sizes, []);
+  assert((await countsOf(node)).some((line) => line.includes("balance") && line.endsWith(" 5")));
+});
+
+systemTest("a loop of queries with a token lets the node work", async () => {
+  await using node = await runNode({ machine: Bank });
+  const bank = node.client.connect(Bank);
+  await bank.do("add", ["a", 1]);
+  const atLeast = bank.token;
+  const writing = bank.do("add", ["a", 1]);
+  for (let reads = 0; await bank.ask("balance", "a", { atLeast }) === 1; reads++) assert(reads < 1e7);
+  assertEquals(await writing, 2);
+});
+
+systemTest("a query with a token does not see its caller's context", async () => {
+  const storage = new AsyncLocalStorage<string>();
+  const Spy = defineMachine({
+    name: "spy",
+    collections: { items: collection<string, number>() },
+    commands: { touch() {} },
+    queries: { store: () => storage.getStore() ?? "none" },
+  });
+  await using node = await runNode({ machine: Spy });
+  const spy = node.client.machine<typeof Spy>();
+  const { token } = Object(await spy.do("touch"));
+  const found = Object(await storage.run("user", () => spy.ask("store", undefined, { atLeast: token })));
+  assertEquals([found.answer, found.read], ["none", "local"]);
+});
+
+systemTest("a token is refused if it is malformed, from another cluster, or from the future", async () => {
+  await using node = await runNode({ machine: Bank });
+  await using other = await runNode({ machine: Bank });
+  const tokenOf = async ({ client }: EmbeddedNode) => Object(await client.machine(Bank).do("add", ["a", 1])).token;
+  const own = await tokenOf(node);
+  const wrong = [[await tokenOf(other), "not from this cluster"], [`${own}000`, "not from this cluster"]];
+  for (
+    const [atLeast, text] of [...wrong, ...["", "7", "a.b", `${own} `, 7, {}].map((token) => [token, "is invalid"])]
+  ) {
+    using fresh = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
+    for (const client of [node.client, fresh]) {
+      const { outcome, kind, reason } = Object(await client.machine(Bank).ask("all", undefined, { atLeast }));
+      assertEquals([outcome, kind], ["refused", "argument"]);
+      assertStringIncludes(reason, text);
+    }
+  }
+  const { read } = Object(await node.client.machine(Bank).ask("all", undefined, { atLeast: null }));
+  assertEquals(read, "linearizable");
+});
+
+systemTest("other kinds of machines get no batches, but take tokens", async () => {
+  const commands = { add: (state: { n: number }) => ++state.n };
+  const Plain = defineMachine({ name: "plain", initial: { n: 0 }, commands, queries: { n: (state) => state.n } });
+  const Everywhere = defineMachine({
+    name: "everywhere",
+    everyNode: true,
+    collections: { items: collection<string, number>() },
+    commands: { add: ({ items }) => items.set("n", (items.get("n") ?? 0) + 1) },
+    queries: { n: ({ items }) => items.get("n") },
+  });
+  for (const machine of [Plain, Everywhere]) {
+    await using node = await runNode({ machine });
+    const counter = node.client.machine<typeof Plain>();
+    const sizes = requestSizes(node.client);
+    const atLeast = Object((await times(10, () => counter.do("add"))).at(-1)).token;
+    const found = await times(3, () => counter.ask("n", undefined, { atLeast }));
+    assertEquals(found.map((one) => [Object(one).answer, Object(one).read]), Array(3).fill([10, "local"]));
+    assertEquals(new Set(sizes), new Set([1]));
+  }
+});
