@@ -1,6 +1,7 @@
 import { fromFileUrl } from "@std/path";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { repeatedTest, systemTest } from "../permissions.ts";
+import { HANG_MS } from "../support/until.ts";
 import { askIsolatedNode } from "../torture/scripted_partition.ts";
 import { torture, type TortureOptions } from "../torture/torture.ts";
 
@@ -28,6 +29,20 @@ repeatedTest("a short torture run injects faults, completes operations and finds
 
 systemTest("torture detects stale local reads", async () => {
   assertMatch(await findIn("stale_node.ts", "read"), /not linearizable/);
+});
+
+/** Injects faults until the first violation. It usually takes one or two rounds. */
+async function findInCalls(machine: string): Promise<string> {
+  const { violations } = await torture({ ...SHORT, seconds: HANG_MS / 1000, roundMs: 2000, machine });
+  return violations.join("\n");
+}
+
+systemTest("torture detects batches of queries that share an old read barrier", async () => {
+  assertMatch(await findInCalls("old_barrier_journal.ts"), /a default query has missed line/);
+});
+
+systemTest("torture detects queries that ignore their token", async () => {
+  assertMatch(await findInCalls("any_token_journal.ts"), /a query with .* token has missed line/);
 });
 
 systemTest("torture detects nodes that choose without a quorum", async () => {

@@ -3,6 +3,8 @@ import { ChainState } from "../../src/node/apply/chain_state.ts";
 import type { Entry, Update } from "../../src/node/state/entry.ts";
 import { Members } from "../../src/node/state/members.ts";
 import type { NodeState } from "../../src/node/replica/node_state.ts";
+import type { StateMachine } from "../../src/node/state/state_machine.ts";
+import { isCommand } from "../../src/node/state/calls.ts";
 import type { OperationOutcome } from "../../src/sim/checkers/history.ts";
 import { BALLAST_PREFIX } from "./ballast.ts";
 
@@ -22,8 +24,8 @@ export class ChainChecker {
   /** The instance that applied each value. */
   readonly #appliedIn = new Map<string, number>();
 
-  constructor(initialMembers: Iterable<readonly [name: string, address: string]>) {
-    this.#state = new ChainState(new Members(initialMembers));
+  constructor(initialMembers: Iterable<readonly [name: string, address: string]>, machine?: StateMachine) {
+    this.#state = new ChainState(new Members(initialMembers), machine);
   }
 
   /** Records a node's log line, and checks that nodes agree on each chosen entry. */
@@ -43,7 +45,9 @@ export class ChainChecker {
   replay(): void {
     for (let known = this.#entries.get(this.next); known !== undefined; known = this.#entries.get(this.next)) {
       const results = this.#state.apply(JSON.parse(known.text) as Entry, this.next);
-      for (const value of results.flatMap(({ update, applied, isNew }) => applied && isNew ? valuesOf(update) : [])) {
+      // A keyed machine's commands repeat, and have their own check.
+      const writes = results.filter(({ update }) => this.#state.runner.program === null || !isCommand(update));
+      for (const value of writes.flatMap(({ update, applied, isNew }) => applied && isNew ? valuesOf(update) : [])) {
         const instance = this.#appliedIn.get(value);
         if (instance !== undefined) {
           this.violations.push(`${value} was applied by instances ${instance} and ${this.next}`);

@@ -41,14 +41,8 @@ export class CommandLoad {
     const violations: string[] = [];
     const journals: Line[][] = [];
     for (const node of nodes) {
-      const journal = client.machine<typeof Journal>({ node, timeoutMs });
-      const lines: Line[] = [];
-      while (true) {
-        const page = await journal.ask("page", lines.at(-1)?.[0] ?? 0);
-        if (page.outcome !== "value") return [`node ${node} did not return the journal: ${JSON.stringify(page)}`];
-        if (page.answer.length === 0) break;
-        lines.push(...page.answer);
-      }
+      const lines = await journalAt(client, node, timeoutMs);
+      if (typeof lines === "string") return [lines];
       journals.push(lines);
       const problems = problemsOf(lines, this.#verdicts);
       if (problems.length > 0) violations.push(`node ${node}: ${problems[0]} (${problems.length} in all)`);
@@ -66,6 +60,18 @@ export class CommandLoad {
       this.outcomes[index]!.push(verdict.outcome);
       await sleep(THINK_MS);
     }
+  }
+}
+
+/** Returns the node's whole journal, or why that has failed. */
+export async function journalAt(client: PaxosClient, node: string, timeoutMs: number): Promise<Line[] | string> {
+  const journal = client.machine<typeof Journal>({ node, timeoutMs });
+  const lines: Line[] = [];
+  while (true) {
+    const page = await journal.ask("page", lines.at(-1)?.[0] ?? 0);
+    if (page.outcome !== "value") return `node ${node} did not return the journal: ${JSON.stringify(page)}`;
+    if (page.answer.length === 0) return lines;
+    lines.push(...page.answer);
   }
 }
 

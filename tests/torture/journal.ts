@@ -2,7 +2,7 @@
 import { collection, defineMachine } from "@paxos/paxos/machine";
 
 // Lets the test check that each program supplies its own library.
-console.log(`library: ${import.meta.resolve("@paxos/paxos/machine")}`);
+console.error(`library: ${import.meta.resolve("@paxos/paxos/machine")}`);
 
 export default defineMachine({
   name: "journal",

@@ -5,7 +5,8 @@ import type { Program } from "../support/paxos_process.ts";
 import { FAULTY_NODE } from "./node.ts";
 import { createNodeJsProject, EMBEDDED_NODE } from "./node_js_project.ts";
 
-const MODULES = ["./faulty_embedded_node.ts", "./faulty_socket.ts"].map((path) => import.meta.resolve(path));
+const MODULES = ["faulty_embedded_node", "faulty_socket", "journal_caller", "journal", "keyed_journal"]
+  .map((name) => import.meta.resolve(`./${name}.ts`));
 
 export class MixedRuntimes {
   /** The starts on each runtime, and how many of them have changed a node's runtime. */

@@ -4,6 +4,8 @@ import { sleep } from "../support/until.ts";
 import { NO_FAULTS } from "./faulty_socket.ts";
 import { mayLose, membersOf, removable } from "./losses.ts";
 
+const REMOVAL = /was removed from the cluster/;
+
 /** Injects crashes, pauses, partitions, packet faults, disk faults and membership changes into a real cluster. */
 export class Nemesis {
   /** How often each fault was injected. */
@@ -57,10 +59,12 @@ export class Nemesis {
   /** Records a violation if the node exits for any reason other than removal from the cluster. */
   #watch(name: string): void {
     const process = this.cluster.running.get(name)!;
-    process.exited.then((code) => {
+    // The node's callers may print much after this line.
+    const removal = REMOVAL.test(process.tail) || process.line(REMOVAL).then(() => true, () => false);
+    Promise.all([process.exited, removal]).then(([code, wasRemoved]) => {
       if (this.cluster.running.get(name) !== process) return;
       this.cluster.running.delete(name);
-      if (code === 0 && process.tail.includes("was removed from the cluster")) return;
+      if (code === 0 && wasRemoved) return;
       this.violations.push(`node ${name} exited unexpectedly with code ${code}: ${process.tail}`);
     });
   }

@@ -1,13 +1,16 @@
-// Runs `paxos serve` with fault injection. Each line on standard input is a partial `Controls` object in JSON; each
-// line of output is a node event.
+// Runs `paxos serve` with fault injection. Each line on standard input is a partial `Controls` object in JSON, or
+// has a `burst` of calls for the client that `runNode` would return. Each line of output is a node event or a report.
 import { run } from "../../src/cli/run.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { flushNotes, systemTerminal } from "../../src/cli/shared/terminal.ts";
+import { openLocalClient } from "../../src/embed/own_node.ts";
+import type { ClusterConfiguration } from "../../src/system/config/configuration.ts";
 import { eventFields, logLine } from "../../src/server/http/event_json.ts";
 import { platform } from "../../src/system/platform/platform.ts";
 import type { NodeLog } from "../../src/server/host/log.ts";
 import { Server } from "../../src/server/host/server.ts";
 import { delaySave, type Faults, FaultySocket, NO_FAULTS } from "./faulty_socket.ts";
+import { type Caller, embeddedCaller } from "./journal_caller.ts";
 import { joinUplink } from "./slow_uplinks.ts";
 
 /** Pass this as the `program` option of a `Cluster`. */
@@ -43,10 +46,21 @@ if (import.meta.main) {
   const start = Server.start;
   // This includes any socket through which the HTTP service asks other nodes.
   platform.listen = (address) => new FaultySocket(listen(address), controls);
-  Server.start = (options) => start({ ...options, log: completeLog(options.name, options.log, controls) });
+  const started = Promise.withResolvers<[Server, ClusterConfiguration]>();
+  Server.start = async (options) => {
+    const server = await start({ ...options, log: completeLog(options.name, options.log, controls) });
+    started.resolve([server, options.configuration]);
+    return server;
+  };
+  let caller: Promise<Caller> | undefined;
   (async () => {
     for await (const line of linesOf(Deno.stdin.readable)) {
-      Object.assign(controls, JSON.parse(line));
+      const { burst, ...changes } = JSON.parse(line);
+      if (burst !== undefined) {
+        caller ??= started.promise.then((node) => openLocalClient(...node, console.error)).then(embeddedCaller);
+        caller.then((call) => call(burst));
+      }
+      Object.assign(controls, changes);
       if (controls.acknowledges) console.log("applied");
     }
   })();

@@ -5,7 +5,7 @@
  *
  *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master] [--preload MB] [--rate MBITS]
  *     [--value-bytes N]
- *                           [--secret] [--node-js]
+ *                           [--secret] [--node-js] [--commands]
  *
  * Each round uses two new keys. When its faults end, every client must read and write, and a final update must reach
  * all members. Then the client history must be linearizable, the nodes' logs must agree, and client outcomes must match
@@ -21,6 +21,11 @@
  * program embeds it with the npm package of the last commit. Both must occur. Embedded nodes have no HTTP API, so no
  * client uses HTTP.
  *
+ * With `--commands`, the nodes also run the state machine in keyed_journal.ts. Remote clients, and a client in each
+ * node's process, make bursts of calls, which must form batches. A default query must see every line that any caller
+ * has seen before. A query with a token must see the line of that command, whichever process has sent it. In the end,
+ * each member must have each confirmed command once, however often it was repeated with its idempotency key.
+ *
  * @module
  */
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
@@ -33,7 +38,9 @@ import { HANG_MS } from "../support/until.ts";
 import { Ballast } from "./ballast.ts";
 import { ChainChecker } from "./chain_checker.ts";
 import { httpClient, LARGE_BYTES, libraryClient } from "./clients.ts";
+import { ConcurrentCalls } from "./concurrent_calls.ts";
 import { CONSUL_API, NATIVE_API } from "./http_apis.ts";
+import KeyedJournal from "./keyed_journal.ts";
 import { membersOf } from "./losses.ts";
 import { MixedRuntimes } from "./mixed_runtimes.ts";
 import { FAULTY_NODE } from "./node.ts";
@@ -62,12 +69,16 @@ export interface TortureOptions {
   readonly secret?: boolean;
   /** The path of Node.js, if about half of the nodes' starts are to use it. */
   readonly nodeJs?: string;
+  /** For `--commands`: keyed_journal.ts, or the name of a file beside it that adds a planted bug. */
+  readonly machine?: string;
 }
 
 export interface TortureReport extends TortureOptions {
   readonly rounds: number;
   /** Operations that clients began during faults, by interface, kind and outcome. */
   readonly operations: Readonly<Record<string, number>>;
+  /** Only with `machine`. */
+  readonly calls?: Readonly<Record<string, number>>;
   /** How many instances were chosen. */
   readonly instances: number;
   readonly faults: Nemesis["counts"];
@@ -77,6 +88,7 @@ export interface TortureReport extends TortureOptions {
 }
 
 const LIBRARY_CLIENTS = 6;
+const REMOTE_CALLERS = 2;
 /** The API of each HTTP client. */
 const HTTP_CLIENTS = [NATIVE_API, NATIVE_API, CONSUL_API, CONSUL_API];
 const ROUND_MS = 8_000;
@@ -89,7 +101,7 @@ export async function torture(
   progress: (line: string) => void = () => {},
 ): Promise<TortureReport> {
   const random = new Random(options.seed);
-  const { roundMs = ROUND_MS, megabits = 0, valueBytes = 0, secret = false } = options;
+  const { roundMs = ROUND_MS, megabits = 0, valueBytes = 0, secret = false, machine } = options;
   const runtimes = options.nodeJs === undefined ? null : new MixedRuntimes(options.nodeJs, options.seed);
   const usesHttp = runtimes === null;
   const initialMembers = Array.from({ length: options.nodes }, (_, index) => String.fromCharCode(65 + index));
@@ -97,6 +109,7 @@ export async function torture(
   const names = [...initialMembers, other];
   const httpPorts = freePorts(names.length);
   let checker: ChainChecker | null = null;
+  let calls: ConcurrentCalls | null = null;
   await using cluster: Cluster = await Cluster.create({
     ...{ names: initialMembers, others: [other], secret },
     program: (name) => runtimes?.next(name, cluster.directory) ?? FAULTY_NODE,
@@ -106,17 +119,24 @@ export async function torture(
       ...usesHttp ? [`--http=${httpPorts[names.indexOf(name)]}`] : [],
       ...usesHttp && secret ? ["--http-write"] : [],
       ...options.master ? ["--master"] : [],
+      ...machine === undefined ? [] : ["--node", `${import.meta.dirname}/${machine}`],
     ],
     settings: () => ({ leaseWindowMs: LEASE_WINDOW_MS }),
-    printed: (name, line) => checker?.printed(name, line),
+    printed: (name, line) => {
+      checker?.printed(name, line);
+      calls?.printed(name, line);
+    },
   });
-  checker = new ChainChecker(initialMembers.map((name) => [name, writeAddress(cluster.nodes[name]!)]));
+  checker = new ChainChecker(
+    initialMembers.map((name) => [name, writeAddress(cluster.nodes[name]!)]),
+    machine === undefined ? undefined : new KeyedJournal(),
+  );
   if (megabits > 0) await limitUplinks(cluster.addresses, megabits);
   runtimes?.install(cluster.directory);
   await cluster.start();
   await cluster.founded().catch((error) => checker!.violations.push(`the cluster failed to bootstrap: ${error}`));
   const ballast = new Ballast(options.preloadBytes ?? 0);
-  if (ballast.keys > 0 || valueBytes > 0) {
+  if (ballast.keys > 0 || valueBytes > 0 || machine !== undefined) {
     await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined, RECOVERY_MS);
   }
   if (ballast.keys > 0) {
@@ -136,13 +156,18 @@ export async function torture(
     const urls = ports.map((port) => `http://127.0.0.1:${port}`);
     clients.push(libraryClient(await PaxosClient.open({ urls }), random, "library over HTTP"));
   }
+  const callers = await Promise.all(
+    Array.from({ length: machine ? REMOTE_CALLERS : 0 }, () => PaxosClient.open({ cluster: name, nodes, secretFile })),
+  );
+  if (machine !== undefined) calls = new ConcurrentCalls(cluster, callers, new Random(options.seed, 3));
   const counts = new Map<string, number>();
-  const violations = () => [...nemesis.violations, ...checker.violations];
+  const violations = () => [...nemesis.violations, ...checker.violations, ...calls?.ledger.violations ?? []];
   let rounds = 0;
   try {
     const endMs = performance.now() + options.seconds * 1000;
     // On a slow host, it may take more rounds until each kind of client has succeeded during faults.
     const isCovered = () =>
+      !calls?.missing.length &&
       (valueBytes <= LARGE_BYTES || counts.has("large write chosen")) &&
       clients.every(({ kind }) => counts.has(`${kind} read ok`) && counts.has(`${kind} write chosen`));
     const isMixed = () => runtimes?.haveBothRun ?? true;
@@ -151,7 +176,7 @@ export async function torture(
       const duringFaults = await round.run(async () => {
         let isOver = false;
         const faults = nemesis.injectFaults(roundMs).finally(() => isOver = true);
-        await Promise.all([faults, ballast.churn(cluster.client, () => isOver)]);
+        await Promise.all([faults, ballast.churn(cluster.client, () => isOver), calls?.run(() => isOver)]);
       });
       for (const { client, operation, outcome } of duringFaults) {
         const isLarge = operation.type === "write" && (operation.value?.length ?? 0) > LARGE_BYTES;
@@ -161,21 +186,25 @@ export async function torture(
       progress(
         `${round.name}: ${round.history.length} operations, ${checker.next} instances, ${nemesis.counts.kills} kills`,
       );
+      if (calls?.missing.length) progress(`none so far: ${calls.missing.join(", ")}`);
     }
     if (violations().length === 0 && !isCovered()) {
-      checker.violations.push("a kind of read or write never succeeded during faults: see the operations");
+      checker.violations.push("a kind of read, write or batch never succeeded during faults: see the counts");
     }
     if (violations().length === 0 && !isMixed()) checker.violations.push("all nodes have run on the same runtime");
-    for (const member of ballast.keys > 0 && violations().length === 0 ? membersOf(cluster, nemesis.names) : []) {
-      if (cluster.running.has(member)) checker.violations.push(...await ballast.check(cluster.client, member));
+    for (const member of violations().length === 0 ? membersOf(cluster, nemesis.names) : []) {
+      if (!cluster.running.has(member)) continue;
+      if (ballast.keys > 0) checker.violations.push(...await ballast.check(cluster.client, member));
+      await calls?.check(member);
     }
   } finally {
-    for (const client of clients) client.close();
+    for (const client of [...clients, ...callers]) client.close();
   }
   return {
     ...options,
     rounds,
     operations: Object.fromEntries([...counts].sort()),
+    ...calls && { calls: Object.fromEntries([...calls.counts].sort()) },
     instances: checker.next,
     faults: nemesis.counts,
     ...runtimes && { starts: runtimes.starts },
@@ -209,7 +238,8 @@ if (import.meta.main) {
   if (megabits > 0) await enterPrivateNetwork();
   console.error(`torture for ${seconds} s, seed ${seed}${nodeJs ? `, on Deno and ${versionOf(nodeJs)}` : ""}`);
   const options = { seconds, seed, nodes, master, preloadBytes, megabits, valueBytes, secret, ...nodeJs && { nodeJs } };
-  const report = await torture(options, (line) => console.error(line));
+  const machine = Deno.args.includes("--commands") && { machine: "keyed_journal.ts" };
+  const report = await torture({ ...options, ...machine }, (line) => console.error(line));
   console.log(JSON.stringify(report, null, 2));
   Deno.exit(report.violations.length === 0 ? 0 : 1);
 }
