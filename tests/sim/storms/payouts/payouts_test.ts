@@ -5,7 +5,12 @@ import { action, defineMachine } from "../../../../src/machine/machine.ts";
 import { renewClaims, takeActions } from "../../../../src/node/machine/actions/replicated/claims.ts";
 import type { Keys } from "../../../../src/node/machine/replicated/program.ts";
 import { finishActions } from "../../../../src/node/machine/actions/replicated/finish.ts";
-import type { Write } from "../../../../src/node/state/entry.ts";
+import type { Output, Write } from "../../../../src/node/state/entry.ts";
+import { FollowingNode } from "../../../../src/mod.ts";
+import { ACTION_PREFIX } from "../../../../src/node/machine/actions/replicated/rows.ts";
+import { resultKey } from "../../../../src/node/machine/timers/replicated/timer_rows.ts";
+import { PARTS } from "../../../../src/node/replica/context.ts";
+import type { Input } from "../../../../src/node/replica/ports.ts";
 import { nodeFinishingWith, nodeReplacing } from "../../../../src/sim/bugs/actions.ts";
 import { findBug } from "../../../../src/sim/bugs/index.ts";
 import type { Checker } from "../../../../src/sim/checkers/checker.ts";
@@ -29,6 +34,8 @@ const SITUATIONS = [
   /claim.*"attempt":2/,
   /claim.*deploy the newer worker/,
   /claim.*finish the deploy/,
+  /claim.*"shared"/,
+  /finish.*\.\.\. /,
   /renew.*"lost":\[\]/,
   /renew.*"lost":\["/,
   /finish.*"error".*"lost":\[\]/,
@@ -69,6 +76,27 @@ function rewriting(change: (key: string, value: string | null) => Write[]): Node
 
 const dropping = (part: string): NodeClass => rewriting((key, value) => [[key, key.includes(part) ? null : value]]);
 
+/** Stores the results of a report although it has run them. */
+class KeepsFoldedResults extends FollowingNode {
+  override step(input: Input): void {
+    const { runtime } = this[PARTS];
+    if (!Object.hasOwn(runtime, "complete")) {
+      const complete = runtime.complete.bind(runtime);
+      runtime.complete = (...given) => {
+        const entry = complete(...given);
+        return entry.outputs ? { ...entry, outputs: entry.outputs.map((one) => one && withTimers(one)) } : entry;
+      };
+    }
+    super.step(input);
+  }
+}
+
+function withTimers(output: Output): Output {
+  if (output.folded === undefined) return output;
+  const ids = output.writes!.flatMap(([key]) => key.split(ACTION_PREFIX).slice(1));
+  return { ...output, writes: [...output.writes!, ...ids.map((id): Write => [resultKey(0, id), '["cancel",0]'])] };
+}
+
 const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
   "late-finish": [findBug("late-finish")!.subject.nodeClass!, /finishes the action .* a claim that it has lost/],
   "a result outlives a cancellation": [dropping(".results/"), /takes effect after its cancellation/],
@@ -97,6 +125,19 @@ const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
     ),
     /does not lapse/,
   ],
+  "a claim overlooks the shared ones": [
+    nodeReplacing(".actions.claim", (keys: Keys, ...rest: [never, never, never]) => {
+      const scan = keys.scan.bind(keys);
+      keys.scan = (start, ...range) => start.includes(".claims/") ? [] : scan(start, ...range);
+      return takeActions(keys, ...rest);
+    }),
+    /do not run out|a claim that it has lost/,
+  ],
+  "an action stays in its shared claim after a failure": [
+    rewriting((key, value) => key.includes(".claims/") ? [] : [[key, value]]),
+    /is due, and no worker can get it|a claim that it has lost|does not lapse/,
+  ],
+  "a folded result is stored too": [KeepsFoldedResults, /has a second result/],
   "a result is not stored": [dropping("-result-"), /the result of the action .* has vanished/],
   "a failure deletes the action": [dropping("actions/"), /, the action .* has vanished/],
   "a failure is not queued again": [dropping("/pending/"), /is in no queue/],
