@@ -9,6 +9,7 @@ import type { Output, Write } from "../../../../src/node/state/entry.ts";
 import { FollowingNode } from "../../../../src/mod.ts";
 import { ACTION_PREFIX } from "../../../../src/node/machine/actions/replicated/rows.ts";
 import { resultKey } from "../../../../src/node/machine/timers/replicated/timer_rows.ts";
+import { keyedRuntimeOf } from "../../../../src/node/machine/keyed/keyed_runtime.ts";
 import { PARTS } from "../../../../src/node/replica/context.ts";
 import type { Input } from "../../../../src/node/replica/ports.ts";
 import { nodeFinishingWith, nodeReplacing } from "../../../../src/sim/bugs/actions.ts";
@@ -76,6 +77,16 @@ function rewriting(change: (key: string, value: string | null) => Write[]): Node
 
 const dropping = (part: string): NodeClass => rewriting((key, value) => [[key, key.includes(part) ? null : value]]);
 
+/** Only a stored result waits long enough to be cancelled. */
+function withoutFolding(Base: NodeClass): NodeClass {
+  return class extends (Base as typeof FollowingNode) {
+    override step(input: Input): void {
+      keyedRuntimeOf(this)!.background.dueAfter = () => [];
+      super.step(input);
+    }
+  };
+}
+
 /** Stores the results of a report although it has run them. */
 class KeepsFoldedResults extends FollowingNode {
   override step(input: Input): void {
@@ -99,7 +110,7 @@ function withTimers(output: Output): Output {
 
 const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
   "late-finish": [findBug("late-finish")!.subject.nodeClass!, /finishes the action .* a claim that it has lost/],
-  "a result outlives a cancellation": [dropping(".results/"), /takes effect after its cancellation/],
+  "a result outlives a cancellation": [withoutFolding(dropping(".results/")), /takes effect after its cancellation/],
   "an action never ends, because its lapsed claim is overlooked": [
     nodeReplacing(".actions.claim", (keys: Keys, ...rest: [never, never, never]) => {
       const scan = keys.scan.bind(keys);
