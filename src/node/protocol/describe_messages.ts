@@ -91,7 +91,15 @@ export function describeRequest(request: ClientRequest, write = describeWrite): 
   switch (request.operation) {
     case "propose":
       if (request.update.steps) return describeEntry({ updates: [request.update] }, write);
-      return `request to set ${describeEntry({ updates: [request.update] }, write)}`;
+      return `request to ${request.update.batch ? "run a" : "set"} ${
+        describeEntry({ updates: [request.update] }, write)
+      }`;
+    case "get": {
+      const { key = "", batch, atLeast } = request;
+      if (batch === undefined && atLeast === undefined) return "get";
+      const queries = (batch ?? [key]).map((value) => write({ value })).join(" and ");
+      return `request for ${queries}${atLeast === undefined ? "" : ` after @${atLeast}`}`;
+    }
     case "list":
       return `request to list ${describeKey(request.key)}`;
     case "changes":
@@ -110,6 +118,7 @@ export function describeResult(result: ClientResult): string {
     case "proposed":
       return result.outcome.replace("_", " ") + (result.instanceNumber === null ? "" : ` @${result.instanceNumber}`);
     case "value":
+      if (result.answers) return `${result.answers.length} answers before @${result.nodeInstanceNumber}`;
       return `value ${describeValue(result.value)}`;
     case "redirected":
       return `redirected to ${result.master}`;

@@ -1,4 +1,5 @@
 import { ACTION_BUGS } from "./actions.ts";
+import { BATCH_BUGS } from "./batches.ts";
 import { type Bug, SOURCES } from "./bug.ts";
 import { CHAIN_BUGS } from "./chain.ts";
 import { CHANGE_LOG_BUGS } from "./change_log.ts";
@@ -33,6 +34,7 @@ export const BUGS: readonly Bug[] = [
   ...CHAIN_BUGS,
   ...COMMAND_BUGS,
   ...ACTION_BUGS,
+  ...BATCH_BUGS,
   ...CONNECTION_BUGS,
   ...FLOW_CONTROL_BUGS,
   ...SESSION_BUGS,

@@ -58,7 +58,7 @@ export class StoreChecker implements Checker {
     let model = modelOf(before);
     let position = -1;
     for (const [at, { update, applied, isNew, expired, code }] of results.entries()) {
-      position += 1 + (entry.outputs?.[at]?.folded?.length ?? 0);
+      position += 1 + (update.batch?.length ?? entry.outputs?.[at]?.folded?.length ?? 0);
       if (!isNew || expired || causeOfCode(code) === "no_room" || (before.runs && isCommand(update))) continue;
       const id = this.#requestIds.get(String(update.session)) ?? "";
       const revision = revisionAt(instanceNumber, position);

@@ -3,7 +3,10 @@ import type { Checker, Running } from "../checkers/checker.ts";
 import { claimsIn, isOfWorker } from "../storms/action_workers.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
 
-/** Gives the recorded requests of workers the claims and sessions of a replay, which any removed event may change. */
+/**
+ * Gives the recorded requests of workers and of `BatchWorkload` the claims, sessions and tokens of a replay, which any
+ * removed event may change.
+ */
 export class WorkerRequests implements Checker {
   #newestInstance = 0;
   readonly #claims = new Map<string, string>();
@@ -20,11 +23,15 @@ export class WorkerRequests implements Checker {
   }
 
   adapt(request: ClientRequest): ClientRequest {
-    if (request.operation !== "propose" || !isOfWorker(request)) return request;
+    if (request.operation === "get" && request.atLeast !== undefined) {
+      return { ...request, atLeast: Math.min(request.atLeast, Math.max(this.#newestInstance - 1, 0)) };
+    }
+    if (request.operation !== "propose" || !(isOfWorker(request) || request.update.batch)) return request;
     const { requestId, update: { value, session: [openedAt, ...rest] } } = request;
     const claims = (requestId.split("/")[1] ?? "").split(",").map((label) => this.#claims.get(label) ?? "none");
     let used = 0;
     const update = {
+      ...request.update,
       value: value!.replace(/(?<="claims?":\[?")[^"]*/g, (text) => claims[used++] ?? text)
         .replace(/(?<=^\["\.timers\.cancel",\{"id":")[^"]*/, claims[0]!.split(".")[0]!),
       session: [Math.min(openedAt, this.#newestInstance || openedAt), ...rest] as const,

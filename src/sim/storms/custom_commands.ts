@@ -18,12 +18,16 @@ export class CustomCommands {
 
   /** Replaces a planned write with a command sampled for the latest state, if the subject has a sampler. */
   substitute(operation: ClientOperation): ClientOperation {
+    if (this.subject.sample === undefined) return operation;
+    return operation.type === "read" ? { type: "read" } : { type: "write", value: this.sample() };
+  }
+
+  /** The subject must have a sampler. */
+  sample(): string {
     const { subject, subject: { earlierBuilds } } = this;
-    if (subject.sample === undefined) return operation;
-    if (operation.type === "read") return { type: "read" };
     // Clients are deployed along with the hosts, so they too have different builds.
     const build = earlierBuilds?.[this.#random.pick([...this.world.hosts.values()])[BUILD]] ?? subject;
-    return { type: "write", value: build.sample!(() => this.#random.unit(), ...this.#newestState(build)) };
+    return build.sample!(() => this.#random.unit(), ...this.#newestState(build));
   }
 
   /** Falls back to the empty state while the build cannot read the data. */

@@ -8,6 +8,7 @@ import { type Cluster, worldOf } from "../world/cluster.ts";
 import { drawLogging, SERVER_LOGGING } from "../world/logging.ts";
 import { drawConfigurations, drawReleases } from "../faults/extra_faults.ts";
 import { ActionWorkers } from "./action_workers.ts";
+import { BatchWorkload, sendsBatches } from "./batch_workload.ts";
 import { CustomCommands } from "./custom_commands.ts";
 import { hasActions, hasBulkWork, isKeyed } from "./machine_view.ts";
 import { drawIndependentFaults } from "./independent_faults.ts";
@@ -77,6 +78,7 @@ export class Storm implements Scheduler {
   readonly #commands: CustomCommands;
   readonly #workload: StoreWorkload;
   readonly #workers: ActionWorkers | null;
+  readonly #batches: BatchWorkload | null;
   readonly #links: SlowLinks | null;
   readonly #hasLoad: boolean;
 
@@ -115,9 +117,10 @@ export class Storm implements Scheduler {
         (subject.faults?.some((fault) => fault === "log" || fault === "disks") ||
           (!subject.bare && !subject.hostClass && logRandom.chance(LOG_RATE)));
     const hasUsualSizes = subject.faults?.includes("links") && !subject.createMachine && logRandom.chance(0.8);
+    const foldsCalls = hasActions(subject) || sendsBatches(subject);
     this.cluster = {
       ...(hasUsualSizes && { logging: SERVER_LOGGING }),
-      ...(logs && { logging: drawLogging(logRandom, this.nodes, hasBulkWork(subject), hasActions(subject)) }),
+      ...(logs && { logging: drawLogging(logRandom, this.nodes, hasBulkWork(subject), foldsCalls) }),
       ...(!subject.bare && new Random(genes.seed, 121).chance(0.5) && { keepsLeader: true }),
       founded: subject.earlierBuilds !== undefined || (isBootstrapped && !files),
       ...(crowded ? { crowded } : maxSessions !== null && { maxSessions }),
@@ -140,6 +143,7 @@ export class Storm implements Scheduler {
     const schedule = (atMs: number, item: Planned) => this.#queue.add(atMs, item);
     this.#workload = new StoreWorkload(this.world, schedule);
     this.#workers = ActionWorkers.of(this.world, subject, schedule);
+    this.#batches = sendsBatches(subject) ? new BatchWorkload(this.world, subject, genes.seed, schedule) : null;
     this.#links = subject.faults?.includes("links")
       ? new SlowLinks(this.world, genes.seed, this.stormMs, schedule)
       : null;
@@ -168,6 +172,7 @@ export class Storm implements Scheduler {
   datagram(datagram: Datagram): void {
     if (this.#liveness !== null) return this.#liveness.datagram(datagram);
     this.#workers?.observe(datagram);
+    this.#batches?.observe(datagram);
     const { id, from, to } = datagram;
     const { lossRate, duplicateRate, lateRate, lateFactor, delayMs, keepsOrder } = this.#profile;
     const random = this.#random;
@@ -276,6 +281,8 @@ export class Storm implements Scheduler {
   #call(node: string, planned: ClientOperation, atMs: number): void {
     const client = this.world.clients.slice(0, CLIENTS).findIndex(({ busy }) => !busy);
     if (client < 0) return this.#addUntilFork(atMs + RETRY_MS, () => this.#call(node, planned, atMs + RETRY_MS));
+    const isCommand = planned.type !== "read" && this.subject.sample !== undefined;
+    if (isCommand && this.#batches?.replacesCommand(node, atMs, () => this.#commands.sample())) return;
     const operation = this.#commands.substitute(this.#withExpectedValue(planned, client));
     this.#step({ kind: "call", client, operation, node }, atMs);
     const calls = this.world.clients[client]!.calls;

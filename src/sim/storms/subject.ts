@@ -1,6 +1,7 @@
 // The options and results of a simulation.
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import type { Checker } from "../checkers/checker.ts";
+import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Violation } from "../world/events.ts";
 import type { ExtraFault } from "../faults/extra_faults.ts";
 import type { Host, NodeClass } from "../world/host.ts";
@@ -62,6 +63,12 @@ export interface Subject {
    * write numbers.
    */
   readonly sample?: (random: () => number, state: unknown, version?: number) => string;
+  /**
+   * Queries of a keyed machine, whose answers depend only on its state. With them, even a `bare` storm sends batches.
+   *
+   * @internal
+   */
+  readonly queries?: readonly string[];
   /** Throws if the state violates an invariant of this version of the state machine. */
   readonly check?: (state: unknown, version?: number) => void;
   /**
@@ -84,7 +91,7 @@ export interface Subject {
    */
   readonly endsInTime?: (limitMs: number, call: () => void) => boolean;
   /** @internal */
-  readonly createChecker?: () => Checker;
+  readonly createChecker?: (chain: TrueChain) => Checker;
   /** Violations to ignore, so that a worse one can follow. */
   readonly tolerates?: readonly Violation["kind"][];
 }

@@ -9,6 +9,8 @@ import { ApartChecker } from "../checkers/apart.ts";
 import { stepCheckers } from "../checkers/all.ts";
 import { ActionChecker } from "../checkers/actions.ts";
 import { actionsOfAllBuilds } from "../storms/action_samples.ts";
+import { BatchedReadChecker } from "../checkers/batches.ts";
+import { sendsBatches } from "../storms/batch_workload.ts";
 import { IndexChecker } from "../checkers/indexes.ts";
 import { InvariantChecker } from "../checkers/invariant.ts";
 import { RebootstrapChecker, RollbackChecker } from "../checkers/promises.ts";
@@ -139,7 +141,8 @@ export function worldOf(
       ...(founded && logging?.hasQuota && !isMixed ? [new RebootstrapChecker()] : []),
       ...(hasBulkWork(subject) ? [new IndexChecker(subject)] : []),
       ...(apart === null && actionsOfAllBuilds(subject).length > 0 ? [new ActionChecker(chain)] : []),
-      ...(subject.createChecker ? [subject.createChecker()] : []),
+      ...(apart === null && sendsBatches(subject) ? [new BatchedReadChecker(chain, before(founders))] : []),
+      ...(subject.createChecker ? [subject.createChecker(chain)] : []),
       ...(subject.check ? [new InvariantChecker(subject.check, machineView(subject), isKeyed(subject))] : []),
     ],
     ...(apart && { apart }),

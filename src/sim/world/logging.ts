@@ -33,7 +33,7 @@ export function drawLogging(
   random: Random,
   nodes: readonly string[],
   hasBulkWork = false,
-  hasActions = false,
+  foldsCalls = false,
 ): Logging {
   const segment = random.pick([50, 50, 400, 1000]);
   const hasQuota = random.chance(0.8);
@@ -49,8 +49,8 @@ export function drawLogging(
       history: random.pick([400, 1500, AMPLE_WEIGHT]),
       answer: segment > 400 ? 100 : 1,
       ...(hasBulkWork && { pageWrites: random.pick([1, 2, 4, 12]) }),
-      // A storm has few results of actions, and only quick ones are folded into their report.
-      ...(hasActions && random.chance(0.75) && { quickCalls: 0 }),
+      // Only calls that are known to be quick join a batch or an action's report, and a storm has too few to show that.
+      ...(foldsCalls && random.chance(0.75) && { quickCalls: 0 }),
     },
     hasQuota,
     ...(hasQuota && random.chance(0.15) && { except: random.pick(nodes) }),

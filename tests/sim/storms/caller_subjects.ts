@@ -104,7 +104,12 @@ function ledger(version: number, buildId: keyof typeof CONVERSIONS = "correct"):
 }
 
 function deploying(...builds: Build[]): Subject {
-  return { ...builds.at(-1), earlierBuilds: builds.slice(0, -1), createChecker: () => new LedgerChecker() };
+  return {
+    ...builds.at(-1),
+    earlierBuilds: builds.slice(0, -1),
+    queries: ['["balances"]@1', '["balances"]@4', '["visits"]@1'],
+    createChecker: () => new LedgerChecker(),
+  };
 }
 
 export const LEDGERS = {

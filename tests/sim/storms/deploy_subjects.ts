@@ -5,6 +5,7 @@ import { FollowingNode, MasterNode } from "../../../src/mod.ts";
 import type { Effect, NodeOptions } from "../../../src/node/replica/ports.ts";
 import { isCommand } from "../../../src/node/state/calls.ts";
 import type { Row } from "../../../src/node/state/store/steps.ts";
+import { unbatched } from "../../../src/sim/checkers/batches.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import { MASTER_STORM_MS, STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
@@ -95,7 +96,7 @@ export class BankChecker implements Checker {
   announced(_: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen" || !this.#models.has(effect.instanceNumber)) return null;
     const balances = new Map(this.#models.get(effect.instanceNumber));
-    for (const { update, applied, isNew, result } of effect.results) {
+    for (const { update, applied, isNew, result } of unbatched(effect.results)) {
       if (!applied || !isNew || !isCommand(update) || update.timer !== undefined) continue;
       const [command, argument] = JSON.parse(update.value!);
       if (command === "close") balances.delete(argument);

@@ -5,6 +5,7 @@ import type { Effect } from "../../../src/node/replica/ports.ts";
 import { callOf, isCommand } from "../../../src/node/state/calls.ts";
 import { type ChainState, DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
 import type { UpdateResult } from "../../../src/node/state/sessions.ts";
+import { unbatched } from "../../../src/sim/checkers/batches.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import { compare } from "./deploy_subjects.ts";
@@ -34,7 +35,7 @@ export class LedgerChecker implements Checker {
   announced(_: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen" || !this.#models.has(effect.instanceNumber)) return null;
     const model = structuredClone(this.#models.get(effect.instanceNumber)!);
-    for (const result of effect.results.filter(({ isNew, update }) => isNew && isCommand(update))) {
+    for (const result of unbatched(effect.results).filter(({ isNew, update }) => isNew && isCommand(update))) {
       const violation = this.#apply(model, result, this.#data.get(effect.instanceNumber));
       if (violation !== null) return violation;
     }

@@ -5,6 +5,7 @@ import { collection, each, machine, Refusal, type StandardSchema, walk } from ".
 import { DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
 import type { Effect } from "../../../src/node/replica/ports.ts";
 import type { ReplicatedValue } from "../../../src/node/service/replicated_value.ts";
+import { unbatched } from "../../../src/sim/checkers/batches.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
@@ -87,7 +88,7 @@ export class ClubChecker implements Checker {
   #heardServingPeer = false;
 
   announced(_: Witness, effect: Effect): Violation | null {
-    for (const { result = "", applied } of effect.kind === "chosen" ? effect.results : []) {
+    for (const { result = "", applied } of effect.kind === "chosen" ? unbatched(effect.results) : []) {
       if (result.includes("WRONG")) return { kind: "error", message: result, rule: "a unique index is exact" };
       if (applied && result.includes("duplicate")) this.seen.add(JSON.parse(result));
     }

@@ -7,7 +7,7 @@ const FINAL_CODES: readonly unknown[] = ["machine", "machine_failed", "argument"
 
 /**
  * Folds the outputs of a batch's commands into one, so that replicas apply a single transaction. A batch is only a
- * shortcut: it ends before any command with an unusual output, and the client sends the rest alone (C17 in safety.md).
+ * shortcut: it ends before any command with an unusual output, and the client sends the rest alone (C20 in safety.md).
  */
 export class BatchOutput {
   readonly #outputs: Output[] = [];

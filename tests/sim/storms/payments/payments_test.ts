@@ -3,6 +3,7 @@ import { fromFileUrl } from "@std/path";
 import { loadSubject } from "../../../../src/cli/sim/job.ts";
 import { COMMAND_BUGS } from "../../../../src/sim/bugs/commands.ts";
 import { MIGRATION_BUGS } from "../../../../src/sim/bugs/migrations.ts";
+import { unbatched } from "../../../../src/sim/checkers/batches.ts";
 import type { Checker } from "../../../../src/sim/checkers/checker.ts";
 import { Search } from "../../../../src/sim/storms/search.ts";
 import { runStorm, type Subject } from "../../../../src/sim/storms/storm.ts";
@@ -26,7 +27,7 @@ function reportingCalls(report: (situation: string) => void): Checker {
       const rows = new Map(snapshot.machine as [string, string][]);
       const { version } = JSON.parse(rows.get("_machine/") ?? "{}");
       const { steps: [step] = [] } = JSON.parse(rows.get("_machine/.layout") ?? "{}");
-      for (const { update, applied } of effect.results) {
+      for (const { update, applied } of unbatched(effect.results)) {
         if (applied) report(`${JSON.parse(update.value!)[0]} in ${step?.kind ?? `version ${version}`}`);
       }
       return null;

@@ -1,0 +1,122 @@
+// Planted bugs in batches, and in queries with a token.
+import { collection, defineMachine } from "../../machine/machine.ts";
+import { FollowingNode } from "../../mod.ts";
+import type { CommandSource } from "../../node/machine/calls/command_source.ts";
+import { Execution } from "../../node/machine/calls/execution.ts";
+import type { ClientRequest } from "../../node/protocol/requests.ts";
+import type { ClientAddress } from "../../node/replica/ports.ts";
+import { Clients } from "../../node/service/clients.ts";
+import type { Entry, Output } from "../../node/state/entry.ts";
+import { fromJson } from "../../node/state/json.ts";
+import type { Row } from "../../node/state/store/steps.ts";
+import { BATCHED_COMMANDS_RULE, BATCHED_QUERIES_RULE, TOKEN_RULE, unbatched } from "../checkers/batches.ts";
+import type { Checker } from "../checkers/checker.ts";
+import type { TrueChain } from "../checkers/true_chain.ts";
+import type { Subject } from "../storms/subject.ts";
+import type { NodeClass } from "../world/host.ts";
+import { type BugDefinition, causing, PLAIN, withBuggyParts, withChange } from "./bug.ts";
+
+/** Each note has the ID of its command, and the next number. Two long results do not fit in one batch. */
+const Diary = defineMachine({
+  name: "diary",
+  idempotencyTtlMs: 60_000,
+  collections: { notes: collection<string, number>() },
+  commands: {
+    note({ notes }, length: number, { id }) {
+      notes.set(id, notes.scan().length + 1);
+      return [notes.get(id), "-".repeat(length)];
+    },
+  },
+  // A batch has another path for long answers.
+  queries: { all: ({ notes }, length: number) => [notes.scan(), "-".repeat(length)] },
+});
+
+/** The results of each instance must count up from the notes before it to those after it. */
+function diaryChecker(chain: TrueChain): Checker {
+  const notesBefore = (instanceNumber: number): number =>
+    (chain.before(instanceNumber)?.machine as Row[])?.filter(([key]) => key.startsWith("_machine/notes/")).length;
+  return {
+    announced(_witness, effect) {
+      if (effect.kind !== "chosen") return null;
+      const { instanceNumber, results } = effect;
+      let count = notesBefore(instanceNumber);
+      const numbers = unbatched(results).filter(({ applied, isNew, update }) => applied && isNew && !update.timer)
+        .flatMap(({ update, result = "[]" }) =>
+          fromJson<number[]>(result).slice(0, 1).map((n) => [n, update] as const)
+        );
+      const isInOrder = numbers.every(([n, { idempotencyKey }]) => (idempotencyKey && n <= count) || n === ++count);
+      const after = notesBefore(instanceNumber + 1);
+      if (isInOrder && after === count) return null;
+      const message = `instance ${instanceNumber} returns the numbers [${numbers.map(([n]) => n)}], ` +
+        `and leads from ${notesBefore(instanceNumber)} notes to ${after}`;
+      return { kind: "exactly-once", rule: BATCHED_COMMANDS_RULE, message };
+    },
+  };
+}
+
+export const NOTING: Subject = {
+  ...PLAIN,
+  nodeClass: FollowingNode,
+  createMachine: () => new Diary(),
+  sample: (random) => JSON.stringify(["note", Math.floor(10 * random()) + (random() < 0.4 ? 500 : 0)]),
+  queries: ['["all",0]', '["all",500]'],
+  createChecker: diaryChecker,
+};
+
+/** Returns a node class that answers some reads from its own state, without asking its peers. */
+function nodeTrusting(
+  isRecent: (request: ClientRequest & { operation: "get" }, instance: number) => boolean,
+): NodeClass {
+  class TrustingClients extends Clients {
+    override receive(address: ClientAddress, request: ClientRequest): void {
+      const isLocal = request.operation === "get" && isRecent(request, this.node.instanceNumber);
+      super.receive(address, isLocal ? { ...request, local: true } : request);
+    }
+  }
+  return class extends FollowingNode {
+    override readonly clients: Clients = new TrustingClients(this);
+  };
+}
+
+/** Adds the writes of the command that ran last to its batch, even if the batch has ended before that command. */
+class KeepsLeftOutWrites extends Execution {
+  override complete(entry: Entry, maxBytes: number, source: CommandSource): Entry {
+    let last = null as Output | null;
+    const speculate: CommandSource["speculate"] = (...job) => {
+      const speculation = source.speculate(...job);
+      const run = speculation.run.bind(speculation);
+      speculation.run = (...call) => last = run(...call);
+      return speculation;
+    };
+    const done = super.complete(entry, maxBytes, { ...source, speculate });
+    const output = done.outputs?.at(-1);
+    if (!output?.writes || !last?.writes || !done.updates!.at(-1)!.batch) return done;
+    const writes = [...new Map([...output.writes, ...last.writes].map((write) => [write[0], write])).values()];
+    return { ...done, outputs: done.outputs!.with(-1, { ...output, writes }) };
+  }
+}
+
+export const BATCH_BUGS: readonly BugDefinition[] = causing(["linearizability"], [
+  {
+    // A and B choose a note. C has not heard of it, and answers a batch at once.
+    name: "batch-skips-barrier",
+    rule: BATCHED_QUERIES_RULE,
+    ruleRef: "C20",
+    ...withChange({ nodeClass: nodeTrusting(({ batch, atLeast }) => !!batch && atLeast === undefined) }, NOTING),
+  },
+  {
+    // The second result does not fit. The client would send that command again, and it would take effect twice.
+    name: "batch-keeps-extra-writes",
+    rule: BATCHED_COMMANDS_RULE,
+    ruleRef: "C20",
+    ...withBuggyParts({ Execution: KeepsLeftOutWrites }, NOTING),
+    kinds: ["exactly-once"],
+  },
+  {
+    // C is at the token's instance, so it has applied only those before it.
+    name: "token-off-by-one",
+    rule: TOKEN_RULE,
+    ruleRef: "C21",
+    ...withChange({ nodeClass: nodeTrusting(({ atLeast }, instance) => instance === atLeast) }, NOTING),
+  },
+]);

@@ -1,0 +1,88 @@
+import type { ChainState } from "../../node/apply/chain_state.ts";
+import type { ClientRequest, ClientResponse, GetRequest } from "../../node/protocol/requests.ts";
+import { commandsOf } from "../../node/state/calls.ts";
+import type { BatchResult } from "../../node/state/entry.ts";
+import { fromJson } from "../../node/state/json.ts";
+import type { UpdateResult } from "../../node/state/sessions.ts";
+import { isOfBatchWorkload } from "../storms/batch_workload.ts";
+import type { Violation } from "../world/events.ts";
+import { EARLIER_CLUSTER } from "../world/twin.ts";
+import type { Checker } from "./checker.ts";
+import type { TrueChain } from "./true_chain.ts";
+
+export const BATCHED_COMMANDS_RULE = "the commands of a batch run one by one, and one without a result has no effect";
+export const BATCHED_QUERIES_RULE = "a batch of queries sees every update that was chosen before it arrived";
+export const TOKEN_RULE = "a query with a token sees the command of that token";
+
+/** Replaces each new batch by the commands that it has results for, so that a model can treat them as single ones. */
+export function unbatched(results: readonly UpdateResult[]): UpdateResult[] {
+  return results.flatMap((whole) => {
+    if (whole.update.batch === undefined) return whole;
+    const { result: text, ...common } = whole;
+    const commands = commandsOf(whole.update);
+    return fromJson<BatchResult[]>(whole.applied && whole.isNew ? text! : "[]").map((result, at) => ({
+      ...common,
+      update: commands[at]!,
+      ...(typeof result === "string" ? { result } : result && { applied: false, code: result[0], result: result[1] }),
+    }));
+  });
+}
+
+/** Each answer to a query of `BatchWorkload` must be that of the single query, in a state that is recent enough. */
+export class BatchedReadChecker implements Checker {
+  /** Each request, with the first instance before which it may run. */
+  readonly #sent = new Map<string, Readonly<{ request: GetRequest; from: number }>>();
+  /** The instance after all those that a response has revealed. */
+  #revealed = 0;
+
+  /** `reference` is only for this checker, which restores the chain's states into it. */
+  constructor(private readonly chain: TrueChain, private readonly reference: ChainState) {}
+
+  requested(request: ClientRequest): void {
+    if (request.operation !== "get" || !isOfBatchWorkload(request)) return;
+    // A replay may lack the instance of a token.
+    this.#sent.set(request.requestId, { request, from: Math.min(this.#revealed, (request.atLeast ?? Infinity) + 1) });
+  }
+
+  answered(response: ClientResponse): Violation | null {
+    if (response.clusterId === EARLIER_CLUSTER) return null;
+    if (response.result === "proposed" && response.outcome === "chosen") {
+      this.#revealed = Math.max(this.#revealed, response.instanceNumber! + 1);
+    }
+    const sent = this.#sent.get(response.requestId);
+    if (sent === undefined || response.result !== "value") return null;
+    const { request: { key, batch = [key!], atLeast }, from } = sent;
+    const { node, nodeInstanceNumber, value, answers = [value] } = response;
+    const rule = atLeast === undefined ? BATCHED_QUERIES_RULE : TOKEN_RULE;
+    const violation = (what: string): Violation => ({ kind: "linearizability", rule, message: `node ${node} ${what}` });
+    if (nodeInstanceNumber < from) return violation(`answers ${batch[0]} without instance ${from - 1}`);
+    if (answers.length !== batch.length) return violation(`has ${answers.length} answers to ${batch.length} queries`);
+    for (const [at, answer] of answers.entries()) {
+      const text = Array.isArray(answer) ? JSON.stringify(answer[0]) : answer;
+      if ((typeof text !== "string" && text !== null) || this.#isAnswer(batch[at]!, text, from)) continue;
+      return violation(`answers ${batch[at]} with ${text}, which fits no state from instance ${from} on`);
+    }
+    if (atLeast === undefined) this.#revealed = Math.max(this.#revealed, nodeInstanceNumber);
+    return null;
+  }
+
+  #isAnswer(query: string, answer: string | null, from: number): boolean {
+    for (let at = this.chain.latest.instanceNumber; at >= from; at--) {
+      const snapshot = this.chain.before(at);
+      if (snapshot === undefined) continue;
+      this.reference.restore(snapshot);
+      try {
+        if (timeless(this.reference.read(query, at)) === timeless(answer)) return true;
+      } catch {
+        // The node may have had another build, which can read this state.
+        return true;
+      }
+    }
+    return false;
+  }
+}
+
+/** Whether a timer is listed as due depends on the node's clock. */
+function timeless(answer: string | null): string | undefined {
+  return answer?.replace(/"state":"(waiting|pending|running)"/g, "");
+}
