@@ -95,6 +95,11 @@ export interface RunOptions {
   readonly listen?: string;
   /** Whether to allow a non-loopback address without a secret. */
   readonly insecure?: boolean;
+  /**
+   * With `false`, the queries of the node's own client run faster, but like the program's other code: an endless one
+   * blocks the process, and one that crashes it is not refused after the restart. They stay linearizable.
+   */
+  readonly guardQueries?: boolean;
   /** Called for each event of the node. If it fails, the node goes on, and prints the first error. */
   readonly log?: (event: NodeEvent) => void;
 }
@@ -231,7 +236,8 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     options.log ? log({ kind: "trouble", text }) : console.error(escapeForTerminal(`Node ${name}: ${text}`));
   const warning = machine && contextWarning();
   if (warning) warn(warning);
-  const client = resources.adopt(await openLocalClient(server, configuration, warn), (client) => {
+  const guardsQueries = options.guardQueries !== false;
+  const client = resources.adopt(await openLocalClient(server, configuration, warn, guardsQueries), (client) => {
     routerOf(client).isStopping = true;
     client.close();
   });

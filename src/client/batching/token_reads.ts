@@ -2,14 +2,12 @@
 // command can answer it without asking its peers.
 import { AT_LEAST, withTimeLeft } from "../api/on_behalf.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
-import { nextTurn } from "../../system/platform/steady_timers.ts";
-import { type Found, outcomeOf, type QueryBatches } from "./query_batches.ts";
+import type { DirectReads } from "./direct_reads.ts";
+import type { Found, QueryBatches } from "./query_batches.ts";
 import type { Router } from "../routing/router.ts";
 import type { Support } from "./support.ts";
 import { within } from "../../system/platform/within.ts";
 
-/** A loop of direct reads never waits, so after this many, or this long, it must let the node handle its messages. */
-const PER_TURN = { reads: 512, ms: 2 };
 const MAX_STATUS_WAIT_MS = 1000;
 const TOKEN = /^([\w-]*)\.(\d{1,15})$/;
 
@@ -18,12 +16,12 @@ const FOREIGN = "the token in atLeast is not from this cluster, or is from befor
 
 export class TokenReads {
   #last: Readonly<{ token: string; clusterId: string; instance: number }> | undefined;
-  #turn: { reads: number; readonly untilMs: number; readonly ended: Promise<void> } | undefined;
 
   constructor(
     private readonly router: Router,
     private readonly support: Support,
     private readonly queries: QueryBatches,
+    private readonly direct: DirectReads,
   ) {}
 
   /** Returns a text if the token is refused. */
@@ -40,22 +38,9 @@ export class TokenReads {
       this.#last = { token: token as string, clusterId, instance: Number(instance) };
     }
     const { clusterId, instance } = this.#last;
-    const { exchange: { options: { local } }, isStopping } = this.router;
-    if (local?.readDirectly && !isStopping && (options.node ?? local.name) === local.name) {
-      const turn = this.#turn ??= this.#beginTurn();
-      if (turn.reads++ >= PER_TURN.reads || performance.now() >= turn.untilMs) {
-        return turn.ended.then(() => this.ask(name, text, options, token, isOnlyCall));
-      }
-      const answer = local.readDirectly(text, clusterId, instance);
-      const found = outcomeOf(answer, { nodeInstanceNumber: local.instanceNumber!(), node: local.name, read: "local" });
-      if (found !== null) return found;
-    }
-    return this.#request(name, text, options, clusterId, instance, isOnlyCall);
-  }
-
-  #beginTurn(): { reads: number; readonly untilMs: number; readonly ended: Promise<void> } {
-    const ended = new Promise<void>(nextTurn).then(() => this.#turn = undefined);
-    return { reads: 0, untilMs: performance.now() + PER_TURN.ms, ended };
+    const found = this.direct.atLeast(text, options, clusterId, instance);
+    if (found instanceof Promise) return found.then(() => this.ask(name, text, options, token, isOnlyCall));
+    return found ?? this.#request(name, text, options, clusterId, instance, isOnlyCall);
   }
 
   async #request(

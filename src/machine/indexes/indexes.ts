@@ -1,7 +1,8 @@
 import type { Key, Range } from "../keyed/definition.ts";
 import type { Items } from "../keyed/items.ts";
 import type { Bounds, IndexOutage, IndexReader, Keys } from "../../node/machine/replicated/program.ts";
-import { ENTRY_START, indexKeyIn, itemIn } from "./index_entry.ts";
+import type { IndexedItems } from "../keyed/indexed_items.ts";
+import { type DeclaredIndex, ENTRY_START, indexKeyIn, itemIn } from "./index_entry.ts";
 import { boundsOf, refuseMissingPrefix } from "../keyed/range.ts";
 import { decodeKey, encodeIndexPart, encodeKey } from "../keyed/key_encoding.ts";
 import { endOfPrefix } from "../../node/state/store/key_order.ts";
@@ -16,61 +17,72 @@ export function readerOrDefer(keys: Keys, fullName: string, reader: IndexReader 
   return keys.defer(`the index ${fullName} is being filled: try again later, and see paxos status`);
 }
 
-/** Returns an index as the machine's code sees it. `open` returns its current entries. */
-export function indexView(items: Items, fullName: string, open: () => IndexReader, isStrict: boolean): object {
-  const read = (range: Range<Key> | undefined): readonly [IndexReader, Bounds, prefixEnd: number] => {
-    if (isStrict) refuseMissingPrefix(range);
-    for (const bound of [range?.prefix, range?.from, range?.after, range?.before, range?.cursor]) {
-      if (Array.isArray(bound ?? [])) continue;
-      throw machineFailure(
-        `a bound of the index ${fullName} must be a list that starts with the index key, ` +
-          "as in { prefix: [email], cursor: [email, lastId] }",
-      );
-    }
-    const reader = open();
-    const prefix = encodeKey(range?.prefix ?? [], true, encodeIndexPart);
-    const encodeCursor = (cursor: unknown): string => {
-      const parts = encodeKey(cursor, false, encodeIndexPart);
-      // Without the item's key, the next page would repeat this one.
-      const isWhole = (cursor as unknown[]).length > keyLengthAt(reader, ENTRY_START + prefix);
-      if (isWhole && parts.startsWith(prefix)) return parts + lengthSuffixAt(reader, ENTRY_START + parts);
-      throw machineFailure(
-        `a cursor of the index ${fullName} must start with the prefix, and be complete: ` +
-          "give the index key and then the item's key, as in [email, lastId]",
-      );
-    };
-    const bounds = boundsOf(items.keys, ENTRY_START, range, encodeIndexPart, encodeCursor);
-    return [reader, bounds, ENTRY_START.length + prefix.length];
-  };
-  const checkPrefix = (idStart: number, prefixEnd: number): void => {
-    if (idStart >= prefixEnd) return;
-    // With lists of several lengths, an item's key would otherwise pass for a part of its index key.
-    throw machineFailure(`the prefix is longer than a key of the index ${fullName}: give all keys the same length`);
-  };
+/** Returns an index as the machine's code sees it. Its functions need no `this`. */
+export function indexView(source: IndexedItems, index: DeclaredIndex, isStrict: boolean): object {
   return {
-    scan(range?: Range<Key>): [Key, unknown][] {
-      const [reader, bounds, prefixEnd] = read(range);
-      const entries = reader.scan(bounds);
-      const cache = items.openCache();
-      return entries.map((entry) => {
-        const hit = cache?.find(entry);
-        if (hit === undefined) {
-          const [id, idStart] = itemIn(entry);
-          checkPrefix(idStart, prefixEnd);
-          return items.parse(cache, entry, id, items.stored(id)!, idStart);
-        }
-        const item = hit.derived as ParsedItem;
-        checkPrefix(item.idStart, prefixEnd);
-        items.keys.noteRead!(hit.key, hit.length);
-        return item.copy();
-      });
-    },
-    count(range?: Range<Key>): number {
-      const [reader, bounds, prefixEnd] = read(range);
-      for (const first of reader.scan({ ...bounds, limit: 1 })) checkPrefix(itemIn(first)[1], prefixEnd);
-      return reader.count(bounds);
-    },
+    scan: (range?: Range<Key>): [Key, unknown][] => scanItems(select(source, index, isStrict, range)),
+    count: (range?: Range<Key>): number => countItems(select(source, index, isStrict, range)),
   };
+}
+
+/** A range of an index. `prefixEnd` is where the range's prefix ends in an entry. */
+type Selection = Readonly<{ items: Items; fullName: string; reader: IndexReader; bounds: Bounds; prefixEnd: number }>;
+
+function select(source: IndexedItems, index: DeclaredIndex, isStrict: boolean, range?: Range<Key>): Selection {
+  const { items } = source;
+  const { fullName } = index;
+  if (isStrict) refuseMissingPrefix(range);
+  for (const bound of [range?.prefix, range?.from, range?.after, range?.before, range?.cursor]) {
+    if (Array.isArray(bound ?? [])) continue;
+    throw machineFailure(
+      `a bound of the index ${fullName} must be a list that starts with the index key, ` +
+        "as in { prefix: [email], cursor: [email, lastId] }",
+    );
+  }
+  const reader = source.open(index);
+  const prefix = encodeKey(range?.prefix ?? [], true, encodeIndexPart);
+  const encodeCursor = (cursor: unknown): string => {
+    const parts = encodeKey(cursor, false, encodeIndexPart);
+    // Without the item's key, the next page would repeat this one.
+    const isWhole = (cursor as unknown[]).length > keyLengthAt(reader, ENTRY_START + prefix);
+    if (isWhole && parts.startsWith(prefix)) return parts + lengthSuffixAt(reader, ENTRY_START + parts);
+    throw machineFailure(
+      `a cursor of the index ${fullName} must start with the prefix, and be complete: ` +
+        "give the index key and then the item's key, as in [email, lastId]",
+    );
+  };
+  const bounds = boundsOf(items.keys, ENTRY_START, range, encodeIndexPart, encodeCursor);
+  return { items, fullName, reader, bounds, prefixEnd: ENTRY_START.length + prefix.length };
+}
+
+function checkPrefix({ fullName, prefixEnd }: Selection, idStart: number): void {
+  if (idStart >= prefixEnd) return;
+  // With lists of several lengths, an item's key would otherwise pass for a part of its index key.
+  throw machineFailure(`the prefix is longer than a key of the index ${fullName}: give all keys the same length`);
+}
+
+function scanItems(selection: Selection): [Key, unknown][] {
+  const { items, reader, bounds } = selection;
+  const entries = reader.scan(bounds);
+  const cache = items.openCache();
+  return entries.map((entry) => {
+    const hit = cache?.find(entry);
+    if (hit === undefined) {
+      const [id, idStart] = itemIn(entry);
+      checkPrefix(selection, idStart);
+      return items.parse(cache, entry, id, items.stored(id)!, idStart);
+    }
+    const item = hit.derived as ParsedItem;
+    checkPrefix(selection, item.idStart);
+    items.keys.noteRead!(hit.key, hit.length);
+    return item.copy();
+  });
+}
+
+function countItems(selection: Selection): number {
+  const { reader, bounds } = selection;
+  for (const first of reader.scan({ ...bounds, limit: 1 })) checkPrefix(selection, itemIn(first)[1]);
+  return reader.count(bounds);
 }
 
 function firstWith(reader: IndexReader, prefix: string): string | undefined {

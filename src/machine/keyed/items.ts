@@ -8,15 +8,16 @@ import { ParsedItem } from "./parsed_item.ts";
 
 /** The rows of one collection. An item's `id` is its encoded key, and its `text` is JSON. */
 export class Items {
-  readonly prefix: string;
+  constructor(readonly keys: Keys, readonly name: string) {}
 
-  constructor(readonly keys: Keys, readonly name: string) {
-    this.prefix = `${MACHINE_PREFIX}${name}/`;
+  /** Every call opens all collections, and uses few. */
+  get prefix(): string {
+    return `${MACHINE_PREFIX}${this.name}/`;
   }
 
   /** `+` would build a rope, which V8 compares more slowly. */
   keyOf(id: string): string {
-    return [this.prefix, id].join("");
+    return [MACHINE_PREFIX, this.name, "/", id].join("");
   }
 
   stored(id: string): string | null {

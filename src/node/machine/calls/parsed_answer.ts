@@ -1,5 +1,5 @@
 // Copying a long answer is several times faster than encoding and parsing it.
-import { Call } from "../../state/calls.ts";
+import { type AnswerTaker, Call } from "../../state/calls.ts";
 
 /** A shorter answer is quicker as text, because the client needs that too. */
 const MIN_UNITS = 300;
@@ -15,7 +15,7 @@ const UNUSUAL = Symbol("unusual");
  * Takes a long answer of a query as plain data. The copy equals the result of encoding and parsing the answer, and
  * shares nothing with it.
  */
-export class ParsedAnswer {
+export class ParsedAnswer implements AnswerTaker {
   readonly call: Call;
   /** `null` until the query has run, and if it has returned its answer as text. */
   json: object | null = null;
@@ -24,12 +24,14 @@ export class ParsedAnswer {
 
   constructor(query: string, token?: string) {
     this.call = new Call("query", query, token);
-    this.call.takeAnswer = (answer) => {
-      this.units = 0;
-      const copy = typeof answer === "object" ? this.#copy(answer, 0) : UNUSUAL;
-      this.json = copy === UNUSUAL || this.units < MIN_UNITS ? null : copy as object;
-      return this.json !== null;
-    };
+    this.call.taker = this;
+  }
+
+  take(answer: unknown): boolean {
+    this.units = 0;
+    const copy = typeof answer === "object" ? this.#copy(answer, 0) : UNUSUAL;
+    this.json = copy === UNUSUAL || this.units < MIN_UNITS ? null : copy as object;
+    return this.json !== null;
   }
 
   #copy(value: unknown, depth: number): unknown {
@@ -44,19 +46,20 @@ export class ParsedAnswer {
   }
 
   #copyList(list: readonly unknown[], depth: number): unknown {
-    const copy: unknown[] = [];
+    // A scan returns pairs, and an empty array would grow to seventeen slots.
+    const copy: unknown[] = list.length === 2 ? [null, null] : [];
     for (let at = 0; at < list.length; at++) {
       const item = this.#copy(list[at] ?? null, depth);
       if (item === UNUSUAL) return UNUSUAL;
-      copy.push(item);
+      copy[at] = item;
     }
     return copy;
   }
 
   #copyObject(object: Readonly<Record<string, unknown>>, depth: number): unknown {
     const copy: Record<string, unknown> = {};
-    for (const name of Object.keys(object)) {
-      const given = object[name];
+    for (const name in object) {
+      const given = Object.prototype.hasOwnProperty.call(object, name) ? object[name] : undefined;
       if (given === undefined) continue;
       this.units += name.length + '"":'.length;
       const field = name === "__proto__" ? UNUSUAL : this.#copy(given, depth);

@@ -53,14 +53,15 @@ export class KeyedStore {
     if (this.isCommitting) throw new Error(INTERRUPTED_STEP);
     const keys = this.open(false);
     keys.reads = reads;
+    keys.layoutRow = this.store.contents.machine.layout;
     const place = reads?.observe(given) ?? given;
     if (this.dataVersion().isRestoring) throw new RefusalError(REFUSALS.restoring());
     const builtIn = builtInOf(call, this.limits.rules);
     if (builtIn !== undefined) return runBuiltIn(builtIn, call, keys, place, this.program) ?? null;
     this.checkVersion();
     // The conversion for an older caller needs the answer as text.
-    const take = keys.dataVersion > (call.binding?.version ?? Infinity) ? undefined : call.takeAnswer;
-    const run = (text: string): string | undefined => this.program.query(keys, text, place, take) ?? undefined;
+    const taker = keys.dataVersion > (call.binding?.version ?? Infinity) ? undefined : call.taker;
+    const run = (text: string): string | undefined => this.program.query(keys, text, place, taker) ?? undefined;
     return keys.run(() => runBound(this.program, keys, call, run)) ?? null;
   }
 }
