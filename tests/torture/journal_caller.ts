@@ -101,6 +101,13 @@ function observePaths(client: PaxosClient, count: (path: string, count: number) 
     if (answer !== false) count("direct reads", 1);
     return answer;
   };
+  const { readAtMaster } = local!;
+  if (readAtMaster === undefined) return;
+  Reflect.set(local!, "readAtMaster", (query: string) => {
+    const answer = readAtMaster(query);
+    if (answer !== false) count("direct reads at the master", 1);
+    return answer;
+  });
 }
 
 /** Returns the caller of a node's process. It prints each report as a line. */

@@ -1,4 +1,4 @@
-import { BATCH_COMMAND } from "../../node/state/calls.ts";
+import { batchCommand } from "../../node/state/calls.ts";
 import type { BatchCommand, BatchResult } from "../../node/state/entry.ts";
 import type { CallOptions } from "../api/options.ts";
 import { COMMAND_FIELDS, proposeUpdate } from "../calls/writes.ts";
@@ -22,6 +22,9 @@ type Chosen = Extract<ProposeOutcome, { outcome: "chosen" }>;
 
 /** Sends the commands of one turn as one update, which saves a session, a request and a transaction for each. */
 export class CommandBatches extends TurnQueue<ProposeOutcome> {
+  protected override readonly keepsOrder = true;
+  #command = newCommand();
+
   constructor(
     router: Router,
     support: Support,
@@ -30,7 +33,7 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
     super(router, support, MAX_BATCH_BYTES);
   }
 
-  /** The first command of a name goes alone. If its result ended a batch, later batches would overtake the rest. */
+  /** The first command of a name goes alone, because its result may be too long for a batch. */
   protected weightOf(job: Job<ProposeOutcome>, resultBytes = Infinity): number {
     const command = commandOf(job);
     const isValid = command[1] === undefined || idempotencyKeyError(command[1]) === null;
@@ -46,10 +49,12 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
   protected async sendBatch(jobs: readonly Job<ProposeOutcome>[], timeoutMs: number): Promise<void> {
     const startMs = performance.now();
     const options = { timeoutMs, [COMPLETES]: true, [COMMAND_FIELDS]: { batch: jobs.map(commandOf) } };
-    const whole = this.router.withAuthFailure(await proposeUpdate(this.router, BATCH_COMMAND, options));
+    const command = this.#command;
+    const whole = this.router.withAuthFailure(await proposeUpdate(this.router, command, options));
     if (whole.outcome === "unknown") return jobs.forEach(({ resolve }) => resolve({ ...whole }));
     const results = whole.outcome === "chosen" ? fromJson<BatchResult[]>(whole.result!) : [];
-    this.noteBatch(results.length > 0);
+    this.noteBatch(results.length === jobs.length);
+    if (results.length < jobs.length && command === this.#command) this.#command = newCommand();
     const leftMs = timeoutMs - (performance.now() - startMs);
     jobs.forEach((job, at) => {
       if (at < results.length) {
@@ -61,6 +66,10 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
       else job.resolve({ outcome: "not_chosen", reason: TOO_LATE, cause: "busy", node: whole.node });
     });
   }
+}
+
+function newCommand(): string {
+  return batchCommand(crypto.randomUUID().slice(0, 8));
 }
 
 function commandOf({ text, options }: Job<ProposeOutcome>): BatchCommand {

@@ -21,6 +21,8 @@ export interface Job<Outcome> {
 
 /** Collects the calls of one turn of the event loop, and sends them in batches, in their order. */
 export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
+  /** Whether the calls of a turn should run in their order, even if a batch is cut short. */
+  protected readonly keepsOrder: boolean = false;
   #jobs: Job<Outcome>[] = [];
   /** Whether the last turn had several calls. Callers that were answered together will call together again. */
   #wasCrowded = false;
@@ -62,28 +64,39 @@ export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
     const jobs = this.#jobs;
     this.#jobs = [];
     this.#wasCrowded = jobs.length > 1;
-    let batch: Job<Outcome>[] = [];
-    let weight = 0;
-    for (const job of jobs) {
-      const own = isUsual(job.options) ? this.weightOf(job, this.#answerUnits.get(job.name)) : Infinity;
-      const fits = weight + own <= this.maxWeight && batch.length < MAX_BATCH_CALLS;
-      if (batch.length > 0 && !(fits && this.canShare(batch[0]!, job))) {
+    const weights = jobs.map((job) =>
+      isUsual(job.options) ? this.weightOf(job, this.#answerUnits.get(job.name)) : Infinity
+    );
+    // A call that goes alone would overtake the rest of an earlier batch that is cut short.
+    const start = this.keepsOrder ? weights.findLastIndex((weight) => weight > this.maxWeight) + 1 : 0;
+    for (const job of jobs.slice(0, start)) this.#goAlone(job, job.options);
+    let followsBatch = false;
+    for (const batch of this.#split(jobs.slice(start), weights.slice(start))) {
+      if (batch.length === 1 && !followsBatch) this.#goAlone(batch[0]!, batch[0]!.options);
+      else {
         this.#send(batch);
-        [batch, weight] = [[], 0];
+        followsBatch = this.keepsOrder;
       }
-      batch.push(job);
-      weight += own;
     }
-    this.#send(batch);
+  }
+
+  #split(jobs: readonly Job<Outcome>[], weights: readonly number[]): Job<Outcome>[][] {
+    const batches: Job<Outcome>[][] = [];
+    let weight = 0;
+    jobs.forEach((job, at) => {
+      const batch = batches.at(-1);
+      weight += weights[at]!;
+      const fits = batch !== undefined && weight <= this.maxWeight && batch.length < MAX_BATCH_CALLS;
+      if (fits && this.canShare(batch[0]!, job)) return batch.push(job);
+      batches.push([job]);
+      weight = weights[at]!;
+    });
+    return batches;
   }
 
   #send(jobs: readonly Job<Outcome>[]): void {
-    const [first] = jobs as [Job<Outcome>];
-    if (jobs.length === 1) return this.#goAlone(first, first.options);
-    this.sendBatch(jobs, first.options.timeoutMs ?? DEFAULT_TIMEOUT_MS).catch((error) => {
-      const failure = Promise.reject(error);
-      failure.catch(() => {});
-      for (const { resolve } of jobs) resolve(failure);
+    this.sendBatch(jobs, jobs[0]!.options.timeoutMs ?? DEFAULT_TIMEOUT_MS).catch((error) => {
+      for (const { resolve } of jobs) resolve(rejected(error));
     });
   }
 
@@ -95,12 +108,13 @@ export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
 
   #goAlone({ name, text, resolve }: Job<Outcome>, options: CallOptions): void {
     const sending = this.sendAlone(text, { ...options, [COMPLETES]: true } as CallOptions);
-    resolve(sending.then((outcome) => {
+    // The call is not resolved with the promise, because a late answer to its batch may still come first.
+    sending.then((outcome) => {
       // During an outage, calls fail with or without a batch.
       if (outcome.outcome === "unknown") this.#pauseMs = FIRST_PAUSE_MS;
       else this.noteAnswer(name, this.unitsOf(outcome));
-      return outcome;
-    }));
+      resolve(outcome);
+    }, (error) => resolve(rejected(error)));
   }
 
   protected noteAnswer(name: string, units: number): void {
@@ -116,6 +130,13 @@ export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
     this.#pausedUntilMs = performance.now() + this.#pauseMs;
     this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);
   }
+}
+
+/** The call that gets this promise may have its outcome already, and ignore it. */
+function rejected(error: unknown): Promise<never> {
+  const failure = Promise.reject(error);
+  failure.catch(() => {});
+  return failure;
 }
 
 /** A call for one node goes alone, and so does one with an invalid timeout. */

@@ -40,7 +40,8 @@ export class ParsedItem {
 function bytesOf(value: unknown, depth: number): number {
   if (!isContainer(value)) return BYTES.scalar + (typeof value === "string" ? heapBytes(value) : 0);
   const names = Array.isArray(value) ? [] : Object.keys(value);
-  if (depth === MAX.depth || names.length > MAX.fields) return Infinity;
+  // V8 keeps fields with numbers as names, which come first, in an array that may be much longer than their count.
+  if (depth === MAX.depth || names.length > MAX.fields || /^\d+$/.test(names[0] ?? "")) return Infinity;
   const own = names.reduce((sum, name) => sum + BYTES.field + heapBytes(name), BYTES.object);
   return Object.values(value).reduce((sum: number, part) => sum + bytesOf(part, depth + 1), own);
 }

@@ -1,13 +1,13 @@
-import { BATCH_COMMAND } from "../state/calls.ts";
+import { batchCommand, isBatchCommand } from "../state/calls.ts";
 import type { Update } from "../state/entry.ts";
 import { footprintOf } from "../state/footprint.ts";
 import { keyError, MAX_SHORT_KEY_UNITS, MAX_TRANSACTION_BYTES, stepsTooLarge, tooLarge } from "../state/limits.ts";
 import type { ChainView } from "./chain_view.ts";
 
-export const BAD_BATCH = `a batch has the value ${BATCH_COMMAND}, a session, and no other field`;
+export const BAD_BATCH = `a batch has the value ${batchCommand("SERIES")}, a session, and no other field`;
 
 export function isPlainBatch({ value, session: _session, batch: _batch, ...others }: Update): boolean {
-  return value === BATCH_COMMAND && Object.keys(others).length === 0;
+  return isBatchCommand(value) && Object.keys(others).length === 0;
 }
 
 /** Explains why the cluster cannot take an update of this size; `null` if it can. */

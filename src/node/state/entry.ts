@@ -49,7 +49,7 @@ export interface Update extends Command {
    */
   readonly mayIgnoreKey?: boolean;
   /**
-   * Commands that a client has sent together. `value` is then `BATCH_COMMAND`, and the result is a list of
+   * Commands that a client has sent together. `value` is from `batchCommand`, and the result is a list of
    * `BatchResult`. Since protocol version 8.
    *
    * @internal

@@ -1,7 +1,7 @@
 import { Random } from "../../machine/random.ts";
 import { type ClientRequest, OPEN_ID } from "../../node/protocol/requests.ts";
 import { takesBatches } from "../../node/service/batch_replies.ts";
-import { BATCH_COMMAND } from "../../node/state/calls.ts";
+import { batchCommand } from "../../node/state/calls.ts";
 import type { BatchCommand } from "../../node/state/entry.ts";
 import { fnv1a } from "../../node/state/hash.ts";
 import { MAX_BATCH_BYTES } from "../../node/state/limits.ts";
@@ -57,7 +57,9 @@ export class BatchWorkload {
     );
     if (valueBytes(batch) > MAX_BATCH_BYTES) return false;
     const requestId = ID_PREFIX + ++this.#requests;
-    const update = { value: BATCH_COMMAND, batch, session: [node.instanceNumber, `b${this.#requests}`, 1] as const };
+    // A few batches share a series, so that some follow one that was cut.
+    const value = batchCommand(String(this.#requests >> 3));
+    const update = { value, batch, session: [node.instanceNumber, `b${this.#requests}`, 1] as const };
     const request: ClientRequest = { operation: "propose", requestId, update, timeoutMs: NODE_TIMEOUT_MS };
     this.#unanswered.add(requestId);
     this.#send(atMs, request, name);

@@ -70,7 +70,8 @@ const systems = [
 const headings = systems.map(({ heading }) => heading);
 const results = new Map<object, Round[][]>();
 
-for (const group of Map.groupBy(rows.filter((row) => "operation" in row), ({ hasMaster }) => hasMaster).values()) {
+const callRows = rows.filter((row) => "operation" in row);
+for (const group of Map.groupBy(callRows, (row) => `${row.hasMaster} ${row.isUnguarded}`).values()) {
   for await (const [row, measured] of measureCalls({ ...plan, systems }, group)) {
     results.set(row, measured);
     console.error(row.title);

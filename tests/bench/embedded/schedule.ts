@@ -32,12 +32,12 @@ interface Contestant {
   poolSize: number;
 }
 
-/** Yields the rounds of each system. The rows must agree in `hasMaster`, because they share their servers. */
+/** Yields the rounds of each system. The rows must agree in their mode, because they share their servers. */
 export async function* measureCalls(plan: Plan, rows: readonly CallRow[]): AsyncGenerator<[CallRow, Round[][]]> {
   await using stack = new AsyncDisposableStack();
   const all: Running[] = [];
   for (const system of plan.systems) {
-    const servers = await system.start(rows[0]!.hasMaster ?? false, stack);
+    const servers = await system.start(rows[0]!, stack);
     const orders = rows.some(({ operation }) => operation === "readPage") ? plan.orders : 0;
     all.push({ system, servers, knowledge: await call(await servers.embedded(), "fill", plan.accounts, orders) });
     await servers.settle();

@@ -10,6 +10,7 @@ import { startPostgresCluster } from "../apps/postgres_cluster.ts";
 import { versionOf } from "../apps/processes.ts";
 import type { Callers } from "./callers.ts";
 import type { Project } from "./projects.ts";
+import type { CallRow } from "./rows.ts";
 
 export interface Servers extends Pick<Database, "pids" | "settle"> {
   /** For PostgreSQL, it is the same as `remote`. */
@@ -21,7 +22,7 @@ export interface System {
   readonly heading: string;
   /** Runs process.ts. */
   readonly program: Program;
-  start(hasMaster: boolean, stack: AsyncDisposableStack): Promise<Servers>;
+  start(row: CallRow, stack: AsyncDisposableStack): Promise<Servers>;
 }
 
 /** Calls a method in another process, which must have answered the previous call. */
@@ -60,8 +61,9 @@ export function paxosSystem(project: Project, nodeJs: string): System {
   return {
     heading: project.heading,
     program,
-    async start(hasMaster, stack) {
+    async start({ hasMaster, isUnguarded }, stack) {
       const serveArgs = ["--node", join(project.directory, "shop.js"), ...hasMaster ? ["--master"] : []];
+      if (isUnguarded) serveArgs.push("--unguarded");
       const cluster = stack.use(await Cluster.create({ program, serveArgs }));
       await cluster.start();
       await cluster.until("A", "the newest protocol version is in use", ({ usage, rules }) => {

@@ -55,6 +55,12 @@ export const Bank = defineMachine({
       accounts.set("reports", (accounts.get("reports") ?? 0) + 1);
       return "x".repeat(length);
     },
+    /** Returns its position among all calls of `next`. */
+    next({ accounts }, { ms, length }: { ms: number; length: number; padding?: string }) {
+      for (const endMs = performance.now() + ms; performance.now() < endMs;);
+      accounts.set("next", (accounts.get("next") ?? 0) + 1);
+      return `${accounts.get("next")}`.padEnd(length);
+    },
     mistake({ accounts }) {
       accounts.set("mistake", 1);
       return Object(accounts).missing.field;
@@ -70,6 +76,10 @@ export const Bank = defineMachine({
       if (name === "secret") throw new Refusal({ name }, "the account is secret");
       while (name === "endless");
       return accounts.get(name) ?? 0;
+    },
+    wait(_, ms: number) {
+      for (const endMs = performance.now() + ms; performance.now() < endMs;);
+      return ms;
     },
     all: ({ accounts }) => accounts.scan(),
     rows: (_, __: number) => ROWS,

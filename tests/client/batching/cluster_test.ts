@@ -69,6 +69,20 @@ siteTest("a node that is cut off answers only the tokens that it has reached", a
   }
 });
 
+siteTest("a batch that takes over half of the timeout still answers its queries", async (site, client, sizes) => {
+  const bank = client.connect(Bank, { timeoutMs: 120 });
+  await times(4, () => bank.ask("all"));
+  const { exchange } = routerOf(client);
+  const ask = exchange.ask.bind(exchange);
+  exchange.ask = async (node, question, options) => {
+    await site.sleep(Math.min(70, options.timeoutMs));
+    return options.timeoutMs > 70 ? await ask(node, question, options) : null;
+  };
+  sizes.length = 0;
+  assertEquals(await times(4, (at) => bank.ask("balance", `${at}`)), [0, 0, 0, 0]);
+  assertEquals(sizes[0], 4);
+});
+
 siteTest("each command takes effect once, although datagrams are lost", async (site, client, sizes) => {
   let count = 0;
   site.network.isCut = () => count++ % 5 === 0;

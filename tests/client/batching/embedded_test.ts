@@ -97,6 +97,79 @@ systemTest("a caller who changes an answer changes neither its text, nor the ans
   assertEquals(Object(await bank.ask("rows", 0)).answer, expected.answer);
 });
 
+const UNUSUAL_COMMANDS: Record<string, (at: number) => object> = {
+  "they fill the time slice": () => ({ ms: 2 }),
+  "one has a long result": (at) => ({ length: at === 5 ? 1000 : 0 }),
+  "a large one follows a long result": (at) => ({
+    length: at === 5 ? 1000 : 0,
+    padding: "x".repeat(at === 50 ? 999 : 0),
+  }),
+};
+for (const [condition, argumentOf] of Object.entries(UNUSUAL_COMMANDS)) {
+  systemTest(`the commands of one turn run in their order, although ${condition}`, async () => {
+    await using node = await runNode({ machine: Bank });
+    const bank = node.client.connect(Bank);
+    await times(64, () => bank.do("next", { ms: 0, length: 0 }));
+    const sizes = requestSizes(node.client);
+    const positions = await times(61, (at) => bank.do("next", { ms: 0, length: 0, ...argumentOf(at) }));
+    assertEquals(positions.map(Number), positions.map((_, at) => 65 + at));
+    assert(sizes.some((size) => size > 5), `${sizes}`);
+  });
+}
+
+systemTest("the text of a long answer can be read through a proxy, and replaced", async () => {
+  await using node = await runNode({ machine: Bank });
+  const bank = node.client.machine(Bank);
+  const { value } = Object(await bank.ask("rows", 0));
+  const outcome = Object((await times(3, () => bank.ask("rows", 0)))[2]);
+  assertEquals([new Proxy(outcome, {}).value, structuredClone(outcome).value], [value, value]);
+  outcome.value = "changed";
+  assertEquals({ ...outcome }.value, "changed");
+});
+
+for (const master of [false, true]) {
+  systemTest(`an unguarded query has the same outcome and count as a guarded one (master: ${master})`, async () => {
+    await using guarded = await runNode({ machine: Bank, master });
+    await using node = await runNode({ machine: Bank, master, guardQueries: false });
+    const sizes = requestSizes(node.client);
+    const calls = [
+      ...Object.keys(ODD).flatMap((name) => [["odd", [name, false]], ["odd", [name, true]]]),
+      ...[["balance", "a"], ["balance", "secret"], ["mistake"], ["unknown"]],
+    ];
+    const run = async ({ client }: EmbeddedNode) => {
+      await client.machine(Bank).do("add", ["a", 1]);
+      return await times(calls.length, (at) => Object(client.machine(Bank)).ask(...calls[at]!).then(essenceOf));
+    };
+    assertEquals(await run(node), await run(guarded));
+    const failuresOf = async (one: EmbeddedNode) => (await countsOf(one)).filter((line) => !line.includes('"odd"'));
+    assertEquals(await failuresOf(node), await failuresOf(guarded));
+    sizes.length = 0;
+    const { answer, read } = Object(await node.client.machine(Bank).ask("balance", "a"));
+    assertEquals([answer, read, sizes], [1, "linearizable", master ? [] : [1]]);
+  });
+}
+
+systemTest("guardQueries: false lifts the time limit only for the node's own client", async () => {
+  await using node = await runNode({ machine: Bank, guardQueries: false, log() {} });
+  using remote = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
+  const own = node.client.connect(Bank);
+  assertEquals([await own.ask("wait", 300), await times(3, (at) => own.ask("wait", 300 * (at % 2)))], [300, [
+    0,
+    300,
+    0,
+  ]]);
+  assertEquals(Object(await remote.machine(Bank).ask("wait", 300)).code, "overlong");
+});
+
+systemTest("a loop of unguarded queries lets a master work", async () => {
+  await using node = await runNode({ machine: Bank, master: true, guardQueries: false });
+  const bank = node.client.connect(Bank);
+  await bank.do("add", ["a", 1]);
+  const writing = bank.do("add", ["a", 1]);
+  for (let reads = 0; await bank.ask("balance", "a") === 1; reads++) assert(reads < 1e7);
+  assertEquals(await writing, 2);
+});
+
 systemTest("each command of a batch has its own ID and random numbers", async () => {
   await using node = await runNode({ machine: Bank });
   const bank = node.client.connect(Bank);

@@ -1,9 +1,10 @@
 import { assert, assertEquals } from "../../assert.ts";
 import { Bank, requestSizes } from "./bank.ts";
-import { BATCH_COMMAND } from "../../../src/node/state/calls.ts";
+import { batchCommand } from "../../../src/node/state/calls.ts";
 import { COMMAND_FIELDS } from "../../../src/client/calls/writes.ts";
 import { HttpCluster } from "../../server/http/service.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
+import { routerOf } from "../../../src/client/calls/drain.ts";
 import { systemTest } from "../../permissions.ts";
 import { TestTokens } from "../../server/http/access.ts";
 import { until } from "../../support/until.ts";
@@ -34,7 +35,19 @@ systemTest("over HTTP, each call of a turn needs its own right", async () => {
     [2, "denied"],
   );
 
+  // With `after`, a node would run the key and not the batch.
+  const live = { operation: "get", local: true, timeoutMs: 1000, after: { ranAt: [0, 0], hash: 0 } };
+  for (const key of ['["all"]', undefined]) {
+    const question = { ...live, ...(key && { key }), batch: ['["balance","a"]'] } as never;
+    const response = await routerOf(client).exchange.ask(routerOf(client).nodes.candidates()[0]!, question, {
+      timeoutMs: 2000,
+    });
+    assertEquals(response?.result, "refused");
+  }
+
   // The access check would see only the name of the batch.
   using root = await PaxosClient.open({ urls: [http.url("")], token: "root" });
-  assert("denied" in await root.propose(BATCH_COMMAND, { [COMMAND_FIELDS]: { batch: [['["close","a"]']] } } as object));
+  assert(
+    "denied" in await root.propose(batchCommand("a"), { [COMMAND_FIELDS]: { batch: [['["close","a"]']] } } as object),
+  );
 });

@@ -5,6 +5,7 @@ import { DEFERS_COMMANDS } from "../../apply/chain_state.ts";
 import type { Entry, Output, Update } from "../../state/entry.ts";
 import { MAX_CHANGE_BYTES, MAX_GROWN_ENTRY_BYTES } from "../../state/limits.ts";
 import { type Refusal, REFUSALS, refusedOutput } from "../../state/refusals.ts";
+import { setBounded } from "../../replica/bounded_map.ts";
 import type { Reservation } from "./reservation.ts";
 import type { Room } from "../../replica/room/room.ts";
 import { BatchOutput } from "./batch_output.ts";
@@ -22,8 +23,12 @@ export interface RunParts {
   readonly scheduler: Scheduler;
   readonly timeLimit: TimeLimit;
   readonly reservation: Reservation;
+  /** The values of the latest batches that this node has cut short. */
+  readonly cutSeries: Map<string, true>;
   readonly isCommand: (update: Update) => boolean;
 }
+
+const MAX_CUT_SERIES = 1000;
 
 type Job = Readonly<{ entry: Entry; source: CommandSource; now: number; maxBytes: number; mayReserve: boolean }>;
 type Outcome = Pick<CommandRun, "updates" | "outputs"> & { readonly tookMs: number; readonly reserves: boolean };
@@ -113,7 +118,8 @@ export class EntryRun {
     const end = this.#position + positionsOf(update, null);
     const isLater = this.#done.length > 0;
     let next: Next = "continue";
-    for (const command of commands) {
+    // The client sends the rest of a cut batch again, and its later batches must not overtake that.
+    for (const command of this.parts.cutSeries.has(update.value!) ? [] : commands) {
       const output = speculation.hasRoom
         ? speculation.screen!(command) ?? this.#tryCall(command, speculation, elapsedMs)
         : null;
@@ -123,8 +129,7 @@ export class EntryRun {
       if (!batch.add(output)) next = "end";
       if (next === "end") break;
     }
-    // The next entry has time for the whole batch. Its rest would otherwise be overtaken by the client's later
-    // commands.
+    // The next entry has time for the whole batch.
     if (isLater && batch.size < commands.length && this.#usedMs >= SLICE_MS && this.#usedMs < SLOW_MS) {
       this.#batch = undefined;
       return "end";
@@ -146,8 +151,11 @@ export class EntryRun {
   /** This may be interrupted and repeated. */
   #endBatch(): Output | undefined {
     const batch = this.#batch;
-    const output = batch?.fold();
-    if (batch !== undefined && this.#done.at(-1)?.[0] !== batch.update) this.#done.push([batch.update, output!]);
+    if (batch === undefined) return;
+    const { update } = batch;
+    const output = batch.fold();
+    if (this.#done.at(-1)?.[0] !== update) this.#done.push([update, output]);
+    if (batch.size < update.batch!.length) setBounded(this.parts.cutSeries, update.value!, true, MAX_CUT_SERIES);
     this.#batch = undefined;
     return output;
   }

@@ -47,6 +47,7 @@ const PRIORITY_MS = 10_000;
 export class Execution implements RunParts {
   readonly isCommand = (update: Update): boolean => this.node[PARTS].runtime.isCommand(update);
   readonly reservation: Reservation;
+  readonly cutSeries: Map<string, true> = new Map();
   readonly #order: EntryOrder;
   /**
    * This node's latest run, or a peer's slow one. `untilMs` is the end of its priority. Only a slow run is kept beyond

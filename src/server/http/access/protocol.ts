@@ -10,6 +10,7 @@ import type { SessionTag } from "../../../node/state/entry.ts";
 import { isCommand, isQuery } from "../../../node/state/calls.ts";
 import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
 import type { Step } from "../../../node/state/store/steps.ts";
+import { RequestError } from "../requests.ts";
 import type { StoreOptions } from "../store.ts";
 import type { Access } from "./access.ts";
 import { missingLease, STAND_IN } from "./lease_steps.ts";
@@ -34,6 +35,9 @@ export async function relay(access: Access, request: ClientRequest, send: Send):
       return await propose(access, request, send);
     case "get": {
       const { key = "", batch = [] } = request;
+      if (batch.length > 0 && (request.key !== undefined || request.after !== undefined)) {
+        throw new RequestError("a get with a batch must have neither key nor after: send that query alone");
+      }
       for (const query of batch) access.get(query);
       const response = await send(access.get(batch[0] ?? key), withToken(access.chargedToken, request));
       // A lagging node may still run a machine with `initial`, which takes any key for a query. Hide such an answer
