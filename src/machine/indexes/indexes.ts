@@ -1,7 +1,6 @@
 import type { Key, Range } from "../keyed/definition.ts";
 import type { Items } from "../keyed/items.ts";
 import type { Bounds, IndexOutage, IndexReader, Keys } from "../../node/machine/replicated/program.ts";
-import type { IndexedItems } from "../keyed/indexed_items.ts";
 import { type DeclaredIndex, ENTRY_START, indexKeyIn, itemIn } from "./index_entry.ts";
 import { boundsOf, refuseMissingPrefix } from "../keyed/range.ts";
 import { decodeKey, encodeIndexPart, encodeKey } from "../keyed/key_encoding.ts";
@@ -17,8 +16,14 @@ export function readerOrDefer(keys: Keys, fullName: string, reader: IndexReader 
   return keys.defer(`the index ${fullName} is being filled: try again later, and see paxos status`);
 }
 
+interface IndexSource {
+  readonly items: Items;
+  /** Returns the current entries of an index. */
+  open(index: DeclaredIndex): IndexReader;
+}
+
 /** Returns an index as the machine's code sees it. Its functions need no `this`. */
-export function indexView(source: IndexedItems, index: DeclaredIndex, isStrict: boolean): object {
+export function indexView(source: IndexSource, index: DeclaredIndex, isStrict: boolean): object {
   return {
     scan: (range?: Range<Key>): [Key, unknown][] => scanItems(select(source, index, isStrict, range)),
     count: (range?: Range<Key>): number => countItems(select(source, index, isStrict, range)),
@@ -28,7 +33,7 @@ export function indexView(source: IndexedItems, index: DeclaredIndex, isStrict: 
 /** A range of an index. `prefixEnd` is where the range's prefix ends in an entry. */
 type Selection = Readonly<{ items: Items; fullName: string; reader: IndexReader; bounds: Bounds; prefixEnd: number }>;
 
-function select(source: IndexedItems, index: DeclaredIndex, isStrict: boolean, range?: Range<Key>): Selection {
+function select(source: IndexSource, index: DeclaredIndex, isStrict: boolean, range?: Range<Key>): Selection {
   const { items } = source;
   const { fullName } = index;
   if (isStrict) refuseMissingPrefix(range);

@@ -26,7 +26,6 @@ export class IndexedItems implements ItemWriter {
     this.#stored = storedIndexesOf(items, declared.indexes, layout);
   }
 
-  /** Returns the current entries of an index. */
   open(index: DeclaredIndex): IndexReader {
     const { keys } = this.items;
     const derived = keys.openIndex?.(this.functions.get(index)!) ?? "failed";

@@ -59,7 +59,7 @@ export const NOTING: Subject = {
   nodeClass: FollowingNode,
   createMachine: () => new Diary(),
   sample: (random) => JSON.stringify(["note", Math.floor(10 * random()) + (random() < 0.4 ? 500 : 0)]),
-  queries: ['["all",0]', '["all",500]'],
+  batchedQueries: ['["all",0]', '["all",500]'],
   createChecker: diaryChecker,
 };
 

@@ -22,7 +22,7 @@ const BUILT_IN_QUERIES = ['[".timers",{}]', '[".timers",{"state":"failed"}]'];
 const ID_PREFIX = `${OPEN_ID}batch`;
 
 export function sendsBatches(subject: Subject): boolean {
-  return (!subject.bare || subject.queries !== undefined) && isKeyed(subject);
+  return (!subject.bare || subject.batchedQueries !== undefined) && isKeyed(subject);
 }
 
 export function isOfBatchWorkload({ requestId }: { readonly requestId: string }): boolean {
@@ -38,12 +38,12 @@ export class BatchWorkload {
 
   constructor(
     readonly world: World,
-    { queries = [] }: Subject,
+    { batchedQueries = [] }: Subject,
     seed: number,
     readonly schedule: (atMs: number, item: Planned) => void,
   ) {
     this.#random = new Random(seed, 158);
-    this.#queries = [...BUILT_IN_QUERIES, ...queries];
+    this.#queries = [...BUILT_IN_QUERIES, ...batchedQueries];
   }
 
   /** May send a batch in place of a client's command. Returns whether it did. */

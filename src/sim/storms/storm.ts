@@ -5,12 +5,12 @@ import type { ClientOperation } from "../checkers/history.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Planned, Scheduler, WorldEvent } from "../world/events.ts";
 import { type Cluster, worldOf } from "../world/cluster.ts";
-import { drawLogging, SERVER_LOGGING } from "../world/logging.ts";
+import { drawStormLogging } from "./storm_logging.ts";
 import { drawConfigurations, drawReleases } from "../faults/extra_faults.ts";
 import { ActionWorkers } from "./action_workers.ts";
 import { BatchWorkload, sendsBatches } from "./batch_workload.ts";
 import { CustomCommands } from "./custom_commands.ts";
-import { hasActions, hasBulkWork, isKeyed } from "./machine_view.ts";
+import { isKeyed } from "./machine_view.ts";
 import { drawIndependentFaults } from "./independent_faults.ts";
 import { drawDeploys } from "../faults/deploys.ts";
 import { drawRefills } from "../faults/refills.ts";
@@ -42,12 +42,6 @@ const BOOTSTRAPPED_RATE = 0.7;
 
 /** Fraction of storms with the fault `store` whose session table is soon full. */
 const CROWDED_RATE = 0.2;
-
-/**
- * Fraction of storms whose hosts keep change logs without the fault `log`. A custom class of hosts may expect whole
- * states.
- */
-const LOG_RATE = 0.4;
 
 const CLIENTS = 4;
 /** The mean duration of a slow command. */
@@ -112,15 +106,9 @@ export class Storm implements Scheduler {
     const maxSessions = this.#random.pick(subject.bare ? [2, 4, null] : [2, 4, null, null, null, null]);
     const crowded = subject.faults?.includes("store") &&
       (subject.crowded ?? (!subject.bare && new Random(genes.seed, 95).chance(CROWDED_RATE)));
-    const logRandom = new Random(genes.seed, 96);
-    const logs = isKeyed(subject) || subject.createMachine === undefined &&
-        (subject.faults?.some((fault) => fault === "log" || fault === "disks") ||
-          (!subject.bare && !subject.hostClass && logRandom.chance(LOG_RATE)));
-    const hasUsualSizes = subject.faults?.includes("links") && !subject.createMachine && logRandom.chance(0.8);
-    const foldsCalls = hasActions(subject) || sendsBatches(subject);
+    const logging = drawStormLogging(genes.seed, subject, this.nodes);
     this.cluster = {
-      ...(hasUsualSizes && { logging: SERVER_LOGGING }),
-      ...(logs && { logging: drawLogging(logRandom, this.nodes, hasBulkWork(subject), foldsCalls) }),
+      ...(logging && { logging }),
       ...(!subject.bare && new Random(genes.seed, 121).chance(0.5) && { keepsLeader: true }),
       founded: subject.earlierBuilds !== undefined || (isBootstrapped && !files),
       ...(crowded ? { crowded } : maxSessions !== null && { maxSessions }),

@@ -68,7 +68,7 @@ export interface Subject {
    *
    * @internal
    */
-  readonly queries?: readonly string[];
+  readonly batchedQueries?: readonly string[];
   /** Throws if the state violates an invariant of this version of the state machine. */
   readonly check?: (state: unknown, version?: number) => void;
   /**

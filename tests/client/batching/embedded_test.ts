@@ -30,7 +30,7 @@ function conflict(...calls: [string, unknown, { idempotencyKey?: string }][]): b
 }
 
 for (const seed of [1, 2, 3]) {
-  systemTest(`commands have the same outcomes, effects and counts together as alone, with seed ${seed}`, async () => {
+  systemTest(`commands have the same outcomes, effects and counts together as alone, seed ${seed} (C20)`, async () => {
     const random = new Random(seed);
     const account = () => "abcdefghijkl"[random.below(12)]!;
     const calls = Array.from({ length: 150 }, (): [string, unknown, object] => {
@@ -216,16 +216,19 @@ systemTest("stop finishes the calls that wait for the end of their turn, and ref
   await stopped;
 });
 
-systemTest("a query with a token needs no request at an embedded node, and is counted", async () => {
-  await using node = await runNode({ machine: Bank });
-  const bank = node.client.connect(Bank);
-  assertEquals(bank.token, undefined);
-  await times(10, () => bank.do("add", ["a", 1]));
-  const sizes = requestSizes(node.client);
-  assertEquals(await times(5, () => bank.ask("balance", "a", { atLeast: bank.token })), [10, 10, 10, 10, 10]);
-  assertEquals(sizes, []);
-  assert((await countsOf(node)).some((line) => line.includes("balance") && line.endsWith(" 5")));
-});
+systemTest(
+  "a query with a token sees its command without a request at an embedded node, and is counted (C21)",
+  async () => {
+    await using node = await runNode({ machine: Bank });
+    const bank = node.client.connect(Bank);
+    assertEquals(bank.token, undefined);
+    await times(10, () => bank.do("add", ["a", 1]));
+    const sizes = requestSizes(node.client);
+    assertEquals(await times(5, () => bank.ask("balance", "a", { atLeast: bank.token })), [10, 10, 10, 10, 10]);
+    assertEquals(sizes, []);
+    assert((await countsOf(node)).some((line) => line.includes("balance") && line.endsWith(" 5")));
+  },
+);
 
 systemTest("a loop of queries with a token lets the node work", async () => {
   await using node = await runNode({ machine: Bank });
