@@ -46,8 +46,9 @@ export class ParsedAnswer implements AnswerTaker {
   }
 
   #copyList(list: readonly unknown[], depth: number): unknown {
-    // A scan returns pairs, and an empty array would grow to seventeen slots.
-    const copy: unknown[] = list.length === 2 ? [null, null] : [];
+    if (list.length > MAX_UNITS || Object.getPrototypeOf(list) !== Array.prototype) return UNUSUAL;
+    // The answers of a turn live together, so V8 would soon allocate those from a literal in the old generation.
+    const copy = list.slice();
     for (let at = 0; at < list.length; at++) {
       const item = this.#copy(list[at] ?? null, depth);
       if (item === UNUSUAL) return UNUSUAL;
