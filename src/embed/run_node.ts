@@ -175,7 +175,10 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   if (serverPlatform.refusal !== null) throw new ConfigurationError(serverPlatform.refusal);
   // A name from an unset environment variable must not turn a real node into a temporary one.
   const isDefault = !("name" in options || "config" in options);
-  const { config = isDefault ? SINGLE_NODE : undefined, master = false } = options;
+  const { config = isDefault ? SINGLE_NODE : undefined, master = false, guardQueries = true } = options;
+  if (typeof guardQueries !== "boolean") {
+    throw new ConfigurationError("The option guardQueries is no boolean: pass true or false.");
+  }
   const log = catchingErrors(options.log);
   const configuration = typeof config === "object"
     ? parseConfiguration(JSON.stringify(config), "the given configuration", { allowsAnyPort: true })
@@ -236,8 +239,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     options.log ? log({ kind: "trouble", text }) : console.error(escapeForTerminal(`Node ${name}: ${text}`));
   const warning = machine && contextWarning();
   if (warning) warn(warning);
-  const guardsQueries = options.guardQueries !== false;
-  const client = resources.adopt(await openLocalClient(server, configuration, warn, guardsQueries), (client) => {
+  const client = resources.adopt(await openLocalClient(server, configuration, warn, guardQueries), (client) => {
     routerOf(client).isStopping = true;
     client.close();
   });

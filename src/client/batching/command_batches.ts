@@ -11,9 +11,12 @@ import type { Router } from "../routing/router.ts";
 import type { Support } from "./support.ts";
 import { type Job, TurnQueue } from "./turn_queue.ts";
 import { valueBytes } from "../../node/state/sizes.ts";
+import { within } from "../../system/platform/within.ts";
 
 /** With less time left, a command is not sent again, because a timeout would make its outcome unknown. */
 const MIN_LEFT_MS = 20;
+/** How long the rest of a batch waits for the commands before it, which may be stuck or endless. */
+const MAX_WAIT_MS = 1000;
 /** Leaves room for results that are longer than the earlier ones. */
 const RESULT_MARGIN = 1.5;
 const TOO_LATE = "the cluster has not taken the command in time: try again, or raise timeoutMs";
@@ -24,6 +27,8 @@ type Chosen = Extract<ProposeOutcome, { outcome: "chosen" }>;
 export class CommandBatches extends TurnQueue<ProposeOutcome> {
   protected override readonly keepsOrder = true;
   #command = newCommand();
+  /** Resolves once all commands of the latest batch have their outcomes. */
+  #latest: Promise<void> = Promise.resolve();
 
   constructor(
     router: Router,
@@ -46,25 +51,35 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
     return (text?.length ?? 0) > MAX_BATCH_BYTES ? MAX_BATCH_BYTES : valueBytes(JSON.stringify(text));
   }
 
-  protected async sendBatch(jobs: readonly Job<ProposeOutcome>[], timeoutMs: number): Promise<void> {
-    const startMs = performance.now();
+  protected sendBatch(jobs: readonly Job<ProposeOutcome>[], timeoutMs: number): Promise<void> {
+    const sending = this.#send(jobs, timeoutMs, this.#latest);
+    this.#latest = sending.catch(() => {});
+    return sending;
+  }
+
+  async #send(jobs: readonly Job<ProposeOutcome>[], timeoutMs: number, previous: Promise<void>): Promise<void> {
+    const untilMs = performance.now() + timeoutMs;
     const options = { timeoutMs, [COMPLETES]: true, [COMMAND_FIELDS]: { batch: jobs.map(commandOf) } };
     const command = this.#command;
     const whole = this.router.withAuthFailure(await proposeUpdate(this.router, command, options));
     if (whole.outcome === "unknown") return jobs.forEach(({ resolve }) => resolve({ ...whole }));
     const results = whole.outcome === "chosen" ? fromJson<BatchResult[]>(whole.result!) : [];
     this.noteBatch(results.length === jobs.length);
-    if (results.length < jobs.length && command === this.#command) this.#command = newCommand();
-    const leftMs = timeoutMs - (performance.now() - startMs);
-    jobs.forEach((job, at) => {
-      if (at < results.length) {
-        const outcome = outcomeOf(results[at]!, whole as Chosen);
-        this.noteAnswer(job.name, this.unitsOf(outcome));
-        job.resolve(outcome);
-      } else if (leftMs >= MIN_LEFT_MS) this.repeatAlone(job, leftMs);
-      else if (whole.outcome === "not_chosen") job.resolve({ ...whole });
-      else job.resolve({ outcome: "not_chosen", reason: TOO_LATE, cause: "busy", node: whole.node });
+    jobs.slice(0, results.length).forEach((job, at) => {
+      const outcome = outcomeOf(results[at]!, whole as Chosen);
+      this.noteAnswer(job.name, this.unitsOf(outcome));
+      job.resolve(outcome);
     });
+    if (results.length >= jobs.length) return;
+    if (command === this.#command) this.#command = newCommand();
+    // The rest of the previous batch may be opening sessions, and this one would overtake it in a free session.
+    const waitMs = Math.min((untilMs - performance.now()) / 4, MAX_WAIT_MS);
+    await this.router.compoundWrite(options, () => within(waitMs, previous));
+    const leftMs = untilMs - performance.now();
+    const rest = jobs.slice(results.length);
+    if (leftMs >= MIN_LEFT_MS) return void await Promise.all(rest.map((job) => this.repeatAlone(job, leftMs)));
+    const tooLate = { outcome: "not_chosen", reason: TOO_LATE, cause: "busy", node: whole.node } as const;
+    for (const { resolve } of rest) resolve({ ...whole.outcome === "not_chosen" ? whole : tooLate });
   }
 }
 

@@ -11,8 +11,9 @@ import { within } from "../../system/platform/within.ts";
 const MAX_STATUS_WAIT_MS = 1000;
 const TOKEN = /^([\w-]*)\.(\d{1,15})$/;
 
-const INVALID = "the option atLeast is invalid: pass the token of a command's outcome unchanged";
-const FOREIGN = "the token in atLeast is not from this cluster, or is from before its recovery: ask without it";
+const INVALID = "the option atLeast is invalid: pass a connection's token unchanged, or undefined";
+const FOREIGN =
+  "the token in atLeast is not from this cluster, is ahead of it, or predates its recovery: ask without it";
 
 export class TokenReads {
   #last: Readonly<{ token: string; clusterId: string; instance: number }> | undefined;
@@ -38,7 +39,7 @@ export class TokenReads {
       this.#last = { token: token as string, clusterId, instance: Number(instance) };
     }
     const { clusterId, instance } = this.#last;
-    const found = this.direct.atLeast(text, options, clusterId, instance);
+    const found = this.direct.atLeast(text, options, isOnlyCall, clusterId, instance);
     if (found instanceof Promise) return found.then(() => this.ask(name, text, options, token, isOnlyCall));
     return found ?? this.#request(name, text, options, clusterId, instance, isOnlyCall);
   }

@@ -101,15 +101,15 @@ export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
   }
 
   /** Sends a call that its batch has not answered, with the rest of its time. */
-  protected repeatAlone(job: Job<Outcome>, leftMs: number): void {
+  protected repeatAlone(job: Job<Outcome>, leftMs: number): Promise<void> {
     const { options, options: { timeoutMs = DEFAULT_TIMEOUT_MS } } = job;
-    this.#goAlone(job, withTimeLeft(options, timeoutMs, Math.max(leftMs, 1)));
+    return this.#goAlone(job, withTimeLeft(options, timeoutMs, Math.max(leftMs, 1)));
   }
 
-  #goAlone({ name, text, resolve }: Job<Outcome>, options: CallOptions): void {
+  #goAlone({ name, text, resolve }: Job<Outcome>, options: CallOptions): Promise<void> {
     const sending = this.sendAlone(text, { ...options, [COMPLETES]: true } as CallOptions);
     // The call is not resolved with the promise, because a late answer to its batch may still come first.
-    sending.then((outcome) => {
+    return sending.then((outcome) => {
       // During an outage, calls fail with or without a batch.
       if (outcome.outcome === "unknown") this.#pauseMs = FIRST_PAUSE_MS;
       else this.noteAnswer(name, this.unitsOf(outcome));

@@ -117,6 +117,12 @@ export function judgeValue(response: ClientResponse): Verdict<GetOutcome> {
   return { kind: "final", value: { outcome: "value", value, instanceNumber, nodeInstanceNumber, node, read } };
 }
 
+/** A query with a token needs no other node, so what it has thrown on purpose is final. */
+export function judgeValueAtLeast(response: ClientResponse): Verdict<GetOutcome> {
+  const verdict = judgeValue(response);
+  return response.result === "refused" && response.code === "machine" ? { ...verdict, kind: "final" } : verdict;
+}
+
 /** Returns whether the state machine rejected a read, in which case retrying is pointless. */
 export function isRefusedByMachine(found: GetOutcome): boolean {
   return found.outcome === "refused" && found.cause === "refused";

@@ -71,6 +71,17 @@ siteTest("a node that is cut off answers only the tokens that it has reached", a
   }
 });
 
+siteTest("the refusal of a query with a token asks no other node", async (_, client) => {
+  const bank = client.machine(Bank);
+  const atLeast = Object(await bank.do("add", ["a", 1])).token;
+  const { exchange } = routerOf(client);
+  const ask = exchange.ask.bind(exchange);
+  const asked: string[] = [];
+  exchange.ask = (node, question, options) => (asked.push(question.operation), ask(node, question, options));
+  assertEquals(Object(await bank.ask("balance", "secret", { atLeast })).kind, "refusal");
+  assertEquals(asked.filter((operation) => operation === "get").length, 1);
+});
+
 siteTest("a batch that takes over half of the timeout still answers its queries", async (site, client, sizes) => {
   const bank = client.connect(Bank, { timeoutMs: 120 });
   await times(4, () => bank.ask("all"));

@@ -1,5 +1,5 @@
 // Batches and tokens at a real embedded node. A call that names a node always goes alone.
-import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Bank, ODD, requestSizes } from "./bank.ts";
 import { collection, defineMachine } from "../../../src/machine/machine.ts";
@@ -99,20 +99,22 @@ systemTest("a caller who changes an answer changes neither its text, nor the ans
 
 const UNUSUAL_COMMANDS: Record<string, (at: number) => object> = {
   "they fill the time slice": () => ({ ms: 2 }),
+  "one is slow": (at) => ({ ms: at === 5 ? 70 : 0 }),
   "one has a long result": (at) => ({ length: at === 5 ? 1000 : 0 }),
   "a large one follows a long result": (at) => ({
     length: at === 5 ? 1000 : 0,
-    padding: "x".repeat(at === 50 ? 999 : 0),
+    padding: "x".repeat(at === 100 ? 999 : 0),
   }),
 };
 for (const [condition, argumentOf] of Object.entries(UNUSUAL_COMMANDS)) {
   systemTest(`the commands of one turn run in their order, although ${condition}`, async () => {
     await using node = await runNode({ machine: Bank });
     const bank = node.client.connect(Bank);
-    await times(64, () => bank.do("next", { ms: 0, length: 0 }));
+    // With few sessions, the commands that are sent again must open more.
+    for (let round = 0; round < 4; round++) await times(3, () => bank.do("next", { ms: 0, length: 0 }));
     const sizes = requestSizes(node.client);
-    const positions = await times(61, (at) => bank.do("next", { ms: 0, length: 0, ...argumentOf(at) }));
-    assertEquals(positions.map(Number), positions.map((_, at) => 65 + at));
+    const positions = await times(150, (at) => bank.do("next", { ms: 0, length: 0, ...argumentOf(at) }));
+    assertEquals(positions.map(Number), positions.map((_, at) => 13 + at));
     assert(sizes.some((size) => size > 5), `${sizes}`);
   });
 }
@@ -229,6 +231,33 @@ systemTest(
     assert((await countsOf(node)).some((line) => line.includes("balance") && line.endsWith(" 5")));
   },
 );
+
+systemTest("a query with a token that throws a refusal runs once, as a function call", async () => {
+  await using node = await runNode({ machine: Bank });
+  const bank = node.client.machine(Bank);
+  const atLeast = Object(await bank.do("add", ["a", 1])).token;
+  const sizes = requestSizes(node.client);
+  const { kind, data } = Object(await bank.ask("balance", "secret", { atLeast }));
+  assertEquals([kind, data, sizes], ["refusal", { name: "secret" }, []]);
+  assert((await countsOf(node)).some((line) => line.includes('"refusal"') && line.endsWith(" 1")));
+});
+
+systemTest("a backlog of slow direct queries shares runs, times out, and outlasts a stop", async () => {
+  const node = await runNode({ machine: Bank, master: true, guardQueries: false });
+  const bank = node.client.machine(Bank);
+  await bank.do("add", ["a", 1]);
+  await times(64, () => bank.ask("wait", 5));
+  const runs = (await countsOf(node)).find((line) => line.includes('"wait"'))!.split(" ").at(-1);
+  assert(Number(runs) < 5, runs);
+  const late = await times(30, (at) => bank.ask("wait", 20 + at / 100, { timeoutMs: 100 }));
+  assert(late.some(({ outcome }) => outcome === "unknown"));
+  const [early] = await Promise.all([times(600, () => bank.ask("all")), node.stop()]);
+  assertEquals(new Set(early.map(({ outcome }) => outcome)), new Set(["value"]));
+});
+
+systemTest("runNode refuses a guardQueries that is no boolean", async () => {
+  await assertRejects(() => runNode({ machine: Bank, guardQueries: "false" as never }), Error, "pass true or false");
+});
 
 systemTest("a loop of queries with a token lets the node work", async () => {
   await using node = await runNode({ machine: Bank });
