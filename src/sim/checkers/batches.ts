@@ -1,5 +1,7 @@
 import type { ChainState } from "../../node/apply/chain_state.ts";
 import type { ClientRequest, ClientResponse, GetRequest } from "../../node/protocol/requests.ts";
+import type { BatchAnswer } from "../../node/protocol/responses.ts";
+import { readAtMaster, readDirectly } from "../../node/service/batch_replies.ts";
 import { commandsOf } from "../../node/state/calls.ts";
 import type { BatchResult } from "../../node/state/entry.ts";
 import { fromJson } from "../../node/state/json.ts";
@@ -7,12 +9,15 @@ import type { UpdateResult } from "../../node/state/sessions.ts";
 import { isOfBatchWorkload } from "../storms/batch_workload.ts";
 import type { Violation } from "../world/events.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
-import type { Checker } from "./checker.ts";
+import type { Checker, Running } from "./checker.ts";
 import type { TrueChain } from "./true_chain.ts";
 
 export const BATCHED_COMMANDS_RULE = "the commands of a batch run one by one, and one without a result has no effect";
 export const BATCHED_QUERIES_RULE = "a batch of queries sees every update that was chosen before it arrived";
 export const TOKEN_RULE = "a query with a token sees the command of that token";
+
+/** Direct reads are tried after one event in this many, because judging them restores states. */
+const DIRECT_EVERY = 64;
 
 /** Replaces each new batch by the commands that it has results for, so that a model can treat them as single ones. */
 export function unbatched(results: readonly UpdateResult[]): UpdateResult[] {
@@ -34,12 +39,15 @@ export class BatchedReadChecker implements Checker {
   readonly #sent = new Map<string, Readonly<{ request: GetRequest; from: number }>>();
   /** The instance after all those that a response has revealed. */
   #revealed = 0;
+  #moments = 0;
+  #latestQuery: string | undefined;
 
   /** `reference` is only for this checker, which restores the chain's states into it. */
   constructor(private readonly chain: TrueChain, private readonly reference: ChainState) {}
 
   requested(request: ClientRequest): void {
     if (request.operation !== "get" || !isOfBatchWorkload(request)) return;
+    this.#latestQuery = request.batch?.[0] ?? request.key;
     // A replay may lack the instance of a token.
     this.#sent.set(request.requestId, { request, from: Math.min(this.#revealed, (request.atLeast ?? Infinity) + 1) });
   }
@@ -58,12 +66,38 @@ export class BatchedReadChecker implements Checker {
     if (nodeInstanceNumber < from) return violation(`answers ${batch[0]} without instance ${from - 1}`);
     if (answers.length !== batch.length) return violation(`has ${answers.length} answers to ${batch.length} queries`);
     for (const [at, answer] of answers.entries()) {
-      const text = Array.isArray(answer) ? JSON.stringify(answer[0]) : answer;
-      if ((typeof text !== "string" && text !== null) || this.#isAnswer(batch[at]!, text, from)) continue;
-      return violation(`answers ${batch[at]} with ${text}, which fits no state from instance ${from} on`);
+      const mistake = this.#mistakeIn(answer, batch[at]!, from);
+      if (mistake !== null) return violation(mistake);
     }
     if (atLeast === undefined) this.#revealed = Math.max(this.#revealed, nodeInstanceNumber);
     return null;
+  }
+
+  /** Reads as the client of an embedded node does: at the master, and with the latest token at any node. */
+  moment(hosts: Iterable<Running>): Violation | null {
+    const query = this.#latestQuery;
+    if (query === undefined || ++this.#moments % DIRECT_EVERY !== 0) return null;
+    for (const { name, node, isWriting } of hosts) {
+      const clusterId = node?.state.clusterId;
+      if (node === null || isWriting || clusterId === undefined || clusterId === EARLIER_CLUSTER) continue;
+      const answers = [
+        [BATCHED_QUERIES_RULE, readAtMaster(node, query)],
+        [TOKEN_RULE, readDirectly(node, query, clusterId, this.#revealed - 1)],
+      ] as const;
+      for (const [rule, answer] of answers) {
+        const mistake = answer !== false && node.instanceNumber < this.#revealed
+          ? `answers ${query} without instance ${this.#revealed - 1}`
+          : this.#mistakeIn(answer, query, this.#revealed);
+        if (mistake !== null) return { kind: "linearizability", rule, message: `node ${name} directly ${mistake}` };
+      }
+    }
+    return null;
+  }
+
+  #mistakeIn(answer: BatchAnswer, query: string, from: number): string | null {
+    const text = Array.isArray(answer) ? JSON.stringify(answer[0]) : answer;
+    if ((typeof text !== "string" && text !== null) || this.#isAnswer(query, text, from)) return null;
+    return `answers ${query} with ${text}, which fits no state from instance ${from} on`;
   }
 
   #isAnswer(query: string, answer: string | null, from: number): boolean {
