@@ -13,6 +13,8 @@ const cycle = (): unknown => {
   return list[list.push(list) - 1];
 };
 
+export const slowAndLong = { runs: 0 };
+
 /** Values that JSON changes or refuses. */
 export const ODD: Record<string, () => unknown> = {
   plain: () => ({ a: [1, "b", true, null] }),
@@ -34,6 +36,11 @@ export const ODD: Record<string, () => unknown> = {
   bigint: () => 1n,
   cycle,
   long: () => "x".repeat(400_000),
+  slowAndLong() {
+    slowAndLong.runs++;
+    for (const endMs = performance.now() + 3; performance.now() < endMs;);
+    return "x".repeat(400_000);
+  },
   tooLong: () => "\0".repeat(400_000),
 };
 

@@ -1,7 +1,7 @@
 // Batches and tokens at a real embedded node. A call that names a node always goes alone.
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
 import { AsyncLocalStorage } from "node:async_hooks";
-import { Bank, ODD, requestSizes } from "./bank.ts";
+import { Bank, ODD, requestSizes, slowAndLong } from "./bank.ts";
 import { collection, defineMachine } from "../../../src/machine/machine.ts";
 import { type EmbeddedNode, runNode } from "../../../src/embed/run_node.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
@@ -249,6 +249,10 @@ systemTest("a backlog of slow direct queries shares runs, times out, and outlast
   await times(64, () => bank.ask("wait", 5));
   const runs = (await countsOf(node)).find((line) => line.includes('"wait"'))!.split(" ").at(-1);
   assert(Number(runs) < 5, runs);
+  // A direct run is discarded if its answer is very long.
+  slowAndLong.runs = 0;
+  await times(20, () => bank.ask("odd", ["slowAndLong", false]));
+  assert(slowAndLong.runs < 10, `${slowAndLong.runs}`);
   const late = await times(30, (at) => bank.ask("wait", 20 + at / 100, { timeoutMs: 100 }));
   assert(late.some(({ outcome }) => outcome === "unknown"));
   const [early] = await Promise.all([times(600, () => bank.ask("all")), node.stop()]);
