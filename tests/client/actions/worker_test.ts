@@ -221,9 +221,8 @@ workerTest("after timeoutMs, the attempt fails even if its handler ignores the s
 workerTest("cancelling an action whose result is forbidden frees its slot", async (proxy) => {
   proxy.intercept = (call, run) => call.includes("forbidden") ? { outcome: "not_chosen", reason: "denied" } : run();
   const [id] = proxy.post.order({ text: "forbidden" });
-  proxy.work(record, { concurrency: 1 });
-  await sleep(1000);
   proxy.post.order();
+  proxy.work(record, { concurrency: 1 });
   await sleep(5000);
   assertEquals(proxy.post.log(), []);
   proxy.post.do(".timers.cancel", { id });
