@@ -34,8 +34,8 @@ systemTest("the Node.js guide works as it is written, and its package installs n
   }
   assertMatch(outputs.get("npm test")!, /pass 3\n.*fail 0/);
   assertMatch(outputs.get("paxos status")!, /quorum: yes, 3 of 3/);
-  // The project itself, and its four direct dependencies.
-  assertEquals((await project.run("npm ls --omit=dev --all --parseable")).split("\n").length, 5);
+  // The project itself, and its four direct dependencies. npm may add warnings about the host's settings.
+  assertEquals((await project.run("npm ls --omit=dev --all --parseable")).match(/^\//gm)?.length, 5);
   assertEquals([await project.kill("A", "SIGTERM"), await project.kill("B", "SIGINT")], [0, 0]);
 }, { needs });
 
