@@ -1,7 +1,7 @@
 // Installs the package of each version in a project for Node.js, together with the benchmark's programs.
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync } from "node:fs";
-import { fromFileUrl, join, toFileUrl } from "@std/path";
+import { fromFileUrl, resolve, toFileUrl } from "@std/path";
 import { createNodeJsProject, packagerOf } from "../../torture/node_js_project.ts";
 import { programOf } from "../versions.ts";
 
@@ -19,11 +19,11 @@ export interface Project {
 export async function projectsOf(against: readonly string[]): Promise<Project[]> {
   const installed = Deno.env.get(INSTALLED);
   const root = installed ?? Deno.makeTempDirSync({ prefix: "paxos-bench-" });
-  const projects = [...against, "`paxos`"].map((heading, i) => ({ heading, directory: join(root, `${i}`) }));
+  const projects = [...against, "`paxos`"].map((heading, i) => ({ heading, directory: resolve(root, `${i}`) }));
   if (installed !== undefined) return projects;
   Deno.env.set(INSTALLED, root);
   addEventListener("unload", () => Deno.removeSync(root, { recursive: true }));
-  const modules = Object.entries(PROGRAMS).map(([name, source]) => bundle(source, join(root, name)));
+  const modules = Object.entries(PROGRAMS).map(([name, source]) => bundle(source, resolve(root, name)));
   for (const [i, { heading, directory }] of projects.entries()) {
     await using stack = new AsyncDisposableStack();
     Deno.mkdirSync(directory);

@@ -1,5 +1,5 @@
 // Starts the servers of each system, and the processes of its callers.
-import { join, toFileUrl } from "@std/path";
+import { resolve, toFileUrl } from "@std/path";
 import { Cluster } from "../../support/cluster.ts";
 import { PaxosProcess, type Program } from "../../support/paxos_process.ts";
 import { until } from "../../support/until.ts";
@@ -40,7 +40,7 @@ export function startProcess(program: Program, args: readonly string[], stack: A
 }
 
 function programIn({ directory }: Project, nodeJs: string): Program {
-  return { command: nodeJs, args: [join(directory, "process.js")] };
+  return { command: nodeJs, args: [resolve(directory, "process.js")] };
 }
 
 export function postgresSystem(bin: string, project: Project, nodeJs: string): System {
@@ -62,7 +62,7 @@ export function paxosSystem(project: Project, nodeJs: string): System {
     heading: project.heading,
     program,
     async start({ hasMaster, isUnguarded }, stack) {
-      const serveArgs = ["--node", join(project.directory, "shop.js"), ...hasMaster ? ["--master"] : []];
+      const serveArgs = ["--node", resolve(project.directory, "shop.js"), ...hasMaster ? ["--master"] : []];
       if (isUnguarded) serveArgs.push("--unguarded");
       const cluster = stack.use(await Cluster.create({ program, serveArgs }));
       await cluster.start();
@@ -82,6 +82,11 @@ export function paxosSystem(project: Project, nodeJs: string): System {
 /** The workers run in the benchmark's own process, as those of pg-boss do. */
 export async function versionForActions(project: Project, nodeJs: string): Promise<Version> {
   const { heading, directory } = project;
-  const { PaxosClient } = await import(toFileUrl(join(directory, "node_modules/@paxos/client/client.js")).href);
-  return { heading, program: programIn(project, nodeJs), machineFile: join(directory, "mail.js"), Client: PaxosClient };
+  const { PaxosClient } = await import(toFileUrl(resolve(directory, "node_modules/@paxos/client/client.js")).href);
+  return {
+    heading,
+    program: programIn(project, nodeJs),
+    machineFile: resolve(directory, "mail.js"),
+    Client: PaxosClient,
+  };
 }

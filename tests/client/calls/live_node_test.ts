@@ -172,7 +172,7 @@ longTest("the storms find a client that never checks its node", async () => {
 longTest("the storms find a check that needs no quorum", async () => {
   const { begin } = Reads.prototype;
   function skipQuorum(this: Reads, ...[asker, query, deadlineMs]: Parameters<typeof begin>) {
-    if (typeof query === "string") begin.call(this, asker, query, deadlineMs);
+    if (typeof query === "string" || !("operation" in query)) begin.call(this, asker, query, deadlineMs);
     else respondList(this.node, asker, query, "linearizable");
   }
   const plant = ({ scheduler }: QuerySite) => scheduler.replace(Reads.prototype, { begin: skipQuorum });

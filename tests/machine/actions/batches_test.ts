@@ -194,11 +194,8 @@ Deno.test("an action of a shared claim counts as running until the claim lapses"
   const post = jobs();
   const backlog = () => {
     const { state: { store }, time } = post.cluster.node("A");
-    const [{ pending, overdue, overdueMs } = {}] = [...actionBacklogs(store!, time.forQuery)] as Record<
-      string,
-      number
-    >[];
-    return [pending, overdue, Math.round(overdueMs! / 1000)];
+    const { pending, overdue, overdueMs } = Object([...actionBacklogs(store!, time.forQuery)][0]);
+    return [pending, overdue, Math.round(overdueMs / 1000)];
   };
   const [cancelled] = post.order({ count: 3 });
   post.claim({ limit: 3 });

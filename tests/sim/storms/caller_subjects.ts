@@ -107,7 +107,7 @@ function deploying(...builds: Build[]): Subject {
   return {
     ...builds.at(-1),
     earlierBuilds: builds.slice(0, -1),
-    queries: ['["balances"]@1', '["balances"]@4', '["visits"]@1'],
+    batchedQueries: ['["balances"]@1', '["balances"]@4', '["visits"]@1'],
     createChecker: () => new LedgerChecker(),
   };
 }
