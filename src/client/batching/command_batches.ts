@@ -15,8 +15,6 @@ import { within } from "../../system/platform/within.ts";
 
 /** With less time left, a command is not sent again, because a timeout would make its outcome unknown. */
 const MIN_LEFT_MS = 20;
-/** A timer with a longer delay fires at once. */
-const MAX_DELAY_MS = 2 ** 31 - 1;
 /** Leaves room for results that are longer than the earlier ones. */
 const RESULT_MARGIN = 1.5;
 const TOO_LATE = "the cluster has not taken the command in time: try again, or raise timeoutMs";
@@ -73,7 +71,7 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
     if (results.length >= jobs.length) return;
     if (command === this.#command) this.#command = newCommand();
     // The rest of the previous batch may be opening sessions, and this one would overtake it in a free session.
-    const waitMs = Math.min((untilMs - performance.now()) / 2, MAX_DELAY_MS);
+    const waitMs = (untilMs - performance.now()) / 2;
     await this.router.compoundWrite(options, () => within(waitMs, previous));
     const leftMs = untilMs - performance.now();
     const rest = jobs.slice(results.length);

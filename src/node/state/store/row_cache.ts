@@ -1,6 +1,6 @@
 import type { Place, SortedMap } from "./sorted_map.ts";
 
-export const MAX_CACHE_BYTES = 64_000_000;
+const MAX_CACHE_BYTES = 64_000_000;
 /** What a slot takes in the heap, besides its texts and what was derived from its row. */
 const SLOT_BYTES = 200;
 /**
@@ -14,7 +14,7 @@ const MAX_STREAK = 4;
 const MISSES_PER_RESET = 128;
 
 /** What a reader has derived from the row with this key. `length` is that of the key and the value together. */
-export type CachedRow = Readonly<{ key: string; length: number; derived: unknown }>;
+type CachedRow = Readonly<{ key: string; length: number; derived: unknown }>;
 
 interface Slot extends CachedRow, Place<unknown> {
   readonly name: string;
