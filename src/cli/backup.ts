@@ -1,12 +1,15 @@
+import { UsageError } from "../system/platform/errors.ts";
 import { save, SAVE_OPTIONS } from "./backup/save_command.ts";
 import { type Command, command } from "./shared/command.ts";
 
 export const backup: Command = command({
   name: "backup",
-  summary: "save all values to a file",
+  summary: "save all values, or every change, to a file",
   parameters: ["FILE"],
   options: {
     "prefix PREFIX": "save only the keys that begin with this",
+    follow: "keep every change in FILE, an SQLite archive, until this command is stopped",
+    "keep TIME": "with --follow: drop what was replaced or deleted this long ago, such as 30d (default: drop nothing)",
     ...SAVE_OPTIONS,
   },
   spellings: { output: "FILE", out: "FILE" },
@@ -17,10 +20,18 @@ export const backup: Command = command({
     "A new file has mode 0600. A replaced file keeps its owner. Its group keeps its access too, unless the file " +
     "was readable by everybody. If the values exceed 4 MB, this command, `restore` and `recover` need room for " +
     "all values in $TMPDIR.",
-    "Exit codes: 0 saved, 1 the file cannot be written, 3 no majority of the nodes answered in time.",
+    "With --follow, it waits through outages, and continues where FILE ends. `restore --at` then goes back to any " +
+    "moment, and sqlite3 can query FILE meanwhile, with a view for each collection.",
+    "Exit codes: 0 saved or stopped, 1 the file cannot be written, 3 no majority of the nodes answered in time.",
   ],
   examples: {
     "paxos backup values.json": "bring them back with: paxos restore values.json",
     "paxos backup --local values.json": "save what is left after losing a majority of the nodes",
+    "paxos backup --follow archive.db --keep 30d": "be able to restore any moment of the last 30 days",
   },
-}, ({ FILE: file, ...given }, terminal) => save({ ...given, file, prefix: given.prefix ?? "" }, terminal));
+}, async ({ FILE: file, ...given }, terminal) => {
+  const options = { ...given, file, prefix: given.prefix ?? "" };
+  if (given.follow) return await (await import("./backup/follow_command.ts")).follow(options, terminal);
+  if (given.keep !== undefined) throw new UsageError("--keep needs --follow");
+  return await save(options, terminal);
+});

@@ -6,6 +6,7 @@ import { ConfigurationError, UsageError } from "../system/platform/errors.ts";
 import { installState, recoveredState } from "../system/storage/recovery.ts";
 import { statePath } from "../system/storage/state_store.ts";
 import { isIntact, localSurvivors, readSurvivor, segmentsOf } from "../client/backup/survivors.ts";
+import { AT } from "./backup/open_input.ts";
 import { describeActions, HOLD_ACTIONS } from "./backup/restored_actions.ts";
 import { TaskProgress } from "./backup/task_progress.ts";
 import { warnIfAheadOfClock } from "./shared/advance.ts";
@@ -26,7 +27,8 @@ export const recover: Command = command(
     summary: "rebuild a cluster that has lost its majority",
     parameters: ["NODE"],
     options: {
-      "from FILE": "a state file of any node, or a backup (default: the newest state file on this host)",
+      "from FILE": "a state file of any node, a backup or an archive (default: the newest state file on this host)",
+      ...AT,
       "above INSTANCE":
         "the highest fencing token that was ever seen; it is needed only if a clock was wrong or the load was extreme",
       ...HOLD_ACTIONS,
@@ -61,12 +63,14 @@ export const recover: Command = command(
       if (from === "-" && !isFile(from)) {
         throw new UsageError("--from cannot read standard input: save the backup to a file, and name that");
       }
+      const { at, "hold-actions": holdActions } = given;
+      if (at !== undefined && from === undefined) throw new UsageError("--at needs --from with an archive");
       const { cluster, nodes } = configuration;
       const address = writeAddress(nodeAddress(configuration, name));
       const stateDir = stateDirectory(directory, configuration, terminal);
       using progress = new TaskProgress();
-      const holdActions = given["hold-actions"];
-      const search = { configuration, stateDir, holdActions, warn: progress.around(note), onProgress: progress.report };
+      const warn = progress.around(note);
+      const search = { configuration, stateDir, holdActions, at, warn, onProgress: progress.report };
       const local = localSurvivors(search);
       const nowMs = Date.now();
       const highest = Math.max(Number(above), local[0]?.instanceNumber ?? 0);

@@ -1,9 +1,11 @@
 import { ConfigurationError, UsageError } from "../system/platform/errors.ts";
-import { inputOf } from "./backup/open_input.ts";
+import { AT, inputOf } from "./backup/open_input.ts";
 import { Deletion } from "./backup/deletion.ts";
 import { parseStrip, selectItems } from "./backup/selection.ts";
 import { LOAD_EXIT_CODES, LOAD_OPTIONS, LoadCommand } from "./backup/load_command.ts";
+import { readIfArchive } from "../client/backup/archive/reader.ts";
 import { exportFormat, readAs } from "../client/backup/import/formats.ts";
+import type { Backup } from "../client/backup/item.ts";
 import { type Command, command } from "./shared/command.ts";
 
 export const restore: Command = command({
@@ -14,10 +16,11 @@ export const restore: Command = command({
     "prefix PREFIX": "restore only the keys that begin with this; app also matches app2/",
     "strip-prefix OLD": "restore only the keys that begin with OLD, and remove OLD from them",
     delete: "also delete the keys that the backup lacks",
+    ...AT,
     ...LOAD_OPTIONS,
   },
   help: [
-    "Sets the values in FILE (`-` for standard input): a backup, an export of paxos, Consul or etcd, or a flat JSON object. " +
+    "Sets the values in FILE (`-` for standard input): a backup, an archive, an export of paxos, Consul or etcd, or a flat JSON object. " +
     "It checks them all first. It writes up to 2 MB in one transaction, and larger inputs in batches. It does not " +
     "touch keys that already have the right value, or the keys of elections and locks. You can repeat it after an " +
     "interruption.",
@@ -29,6 +32,7 @@ export const restore: Command = command({
   examples: {
     "paxos restore values.json": "into a new cluster",
     "paxos restore values.json --prefix app/ --overwrite --delete": "roll app/ back",
+    "paxos restore archive.db --at '10m ago' --overwrite --delete --dry-run": "see what going back would change",
   },
 }, async (given, terminal) => {
   using load = new LoadCommand(given, terminal);
@@ -40,7 +44,8 @@ export const restore: Command = command({
     );
   }
   const advice = "Name a file that `paxos backup` wrote, or use `paxos kv import`";
-  using backup = readAs(await inputOf(terminal, given.FILE, "the backup", advice), exportFormat, load);
+  using backup: Backup = readIfArchive(given.FILE, given.at, load) ??
+    readAs(await inputOf(terminal, given.FILE, "the backup", advice), exportFormat, load);
   const selection = { only: prefix, strip, add: "" };
   const source = selectItems(backup, selection, load);
   const { count } = source;

@@ -1,3 +1,4 @@
+import { isDatabase, notAnArchive } from "../client/backup/archive/database.ts";
 import { exportFormat, readAs } from "../client/backup/import/formats.ts";
 import { type Backup, quotaFor } from "../client/backup/item.ts";
 import { firstOfMachine, headerProblem, machineOf } from "../client/backup/machine_header.ts";
@@ -5,24 +6,26 @@ import { sizeOf } from "../client/backup/plan.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../node/state/limits.ts";
 import { REFUSALS } from "../node/state/refusals.ts";
-import { inputOf } from "./backup/open_input.ts";
+import { AT, inputOf } from "./backup/open_input.ts";
 import { TaskProgress } from "./backup/task_progress.ts";
+import { verifyArchive } from "./backup/verify_archive.ts";
 import { type Command, command, EXIT, JSON_OUTPUT, QUIET } from "./shared/command.ts";
 import { counted } from "../system/platform/counted.ts";
 import { escapeForTerminal } from "../system/platform/escape.ts";
 
 export const verify: Command = command({
   name: "verify",
-  summary: "check a backup, without a cluster",
+  summary: "check a backup or an archive, without a cluster",
   parameters: ["FILE"],
-  options: { ...JSON_OUTPUT, ...QUIET },
+  options: { ...AT, ...JSON_OUTPUT, ...QUIET },
   help: [
     "Reads FILE (`-` for standard input) as `paxos restore` does, compares its checksum if it has one, and says what it holds. It needs " +
     "no configuration. If the values exceed 4 MB, it needs room for all values in $TMPDIR.",
+    "For an archive, it checks every version, and lists the periods that it has and the gaps between them.",
     "Exit codes: 0 valid, 1 edited or damaged (or $TMPDIR is unusable), 2 unreadable, invalid or not a backup.",
   ],
   examples: { "paxos verify values.json": "before you delete an older backup" },
-}, async ({ FILE: file, json }, terminal) => {
+}, async ({ FILE: file, at, json }, terminal) => {
   using progress = new TaskProgress();
   let hasWarned = false;
   const warn = progress.around((text) => {
@@ -30,6 +33,8 @@ export const verify: Command = command({
     terminal.note(escapeForTerminal(text));
   });
   const print = progress.around((text) => terminal.print(escapeForTerminal(text)));
+  if (isDatabase(file)) return verifyArchive({ file, at, json }, print, { warn, onProgress: progress.report });
+  if (at !== undefined) throw notAnArchive(file, "--at");
   const advice = "Name a file that `paxos backup` wrote";
   const input = await inputOf(terminal, file, "the backup", advice);
   using backup = readAs(input, exportFormat, { warn, onProgress: progress.report });

@@ -7,9 +7,12 @@ import { DEFAULT_QUOTA_BYTES } from "../node/state/limits.ts";
 import { PLACE, type StateMachine } from "../node/state/state_machine.ts";
 
 /**
- * Replaces the data of a machine without a cluster with a backup, runs its migrations, and returns it. Its clock is
- * `now`, or else the modification time of the file. No timer runs before `setTime`. With `holdActions`, `claimActions`
- * gets none of the backup's actions until `.timers.retry` releases them.
+ * Replaces the data of a machine without a cluster with a backup or a point of an archive, runs its migrations, and
+ * returns it. `at` selects the point like `paxos restore --at`, so a number is a revision.
+ *
+ * The machine's clock is `now`, or else the time of the point or the modification time of the backup. No timer runs
+ * before `setTime`. With `holdActions`, `claimActions` gets none of the backup's actions until `.timers.retry` releases
+ * them.
  *
  * @throws {Error} If the file is invalid or does not fit the machine, if a migration or an index fails, or if an item
  * does not fit a schema or a unique index.
@@ -17,7 +20,7 @@ import { PLACE, type StateMachine } from "../node/state/state_machine.ts";
 export function load<M extends StateMachine>(
   machine: M,
   path: string,
-  options: { readonly now?: number; readonly holdActions?: boolean } = {},
+  options: { readonly now?: number; readonly holdActions?: boolean; readonly at?: Date | string | number } = {},
 ): M {
   const { catalog: { definition: { name, version = 1 }, build }, limits } = standaloneOf(machine);
   if (typeof path !== "string") throw new TypeError("load needs the path of a backup, as a string");
@@ -28,7 +31,7 @@ export function load<M extends StateMachine>(
     path,
     { name, version },
     build,
-    options,
+    { ...options, at: textOfPoint(options) },
   );
   const versions = machine as StateMachine as Versions;
   limits.quota = isLimited(machine) ? quota : Infinity;
@@ -38,4 +41,13 @@ export function load<M extends StateMachine>(
   runMaintenance(versions);
   standaloneOf(machine).checkItems();
   return machine;
+}
+
+function textOfPoint(options: { readonly at?: Date | string | number }): string | undefined {
+  if (!("at" in options)) return undefined;
+  const { at } = options;
+  // An unset variable must not select the latest point.
+  const text = typeof at === "string" || typeof at === "number" ? String(at) : at?.toJSON?.();
+  if (typeof text === "string") return text;
+  throw new TypeError(`at is ${at}: pass a Date, a time as text, a revision or "latest"`);
 }

@@ -71,7 +71,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "system/processes": [PLATFORM],
   "client": [INSTANCE, STATE, REPLICATED, PROTOCOL, WIRE, "machine", "deprecated.ts", ...SYSTEM],
   [JOBS]: [PLATFORM, "client"],
-  "client/backup": [...NODE, WIRE, PLATFORM, CONFIG, STORAGE, "client", JOBS],
+  "client/backup": [...NODE, WIRE, PLATFORM, CONFIG, STORAGE, "machine", "client", JOBS],
   "client/diagnosis": [STATE, PROTOCOL, "node/service", ...SYSTEM, "client"],
   [HOST]: [...CONSENSUS, ...SYSTEM, STORAGE, "version.ts"],
   "server/user_code": [STATE, "mod.ts", "machine", PLATFORM, CONFIG, HOST],

@@ -3,6 +3,10 @@ import { explained } from "../../system/config/text_file.ts";
 import { readInput, STANDARD_INPUT } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
+export const AT = {
+  "at POINT": "with an archive: a time, such as '2027-02-01 09:10' or '10m ago', a revision, or latest",
+} as const;
+
 /** Opens a file, or standard input for `-`. Errors call it `what`, such as "the backup", and end with `advice`. */
 export async function inputOf(terminal: Terminal, file: string, what: string, advice: string): Promise<Input> {
   if (!STANDARD_INPUT.includes(file)) return fileInput(file, what, advice);

@@ -1,4 +1,5 @@
 // What `backup` and `kv export` do.
+import { isDatabase } from "../../client/backup/archive/database.ts";
 import { decodeChunks, fileInput } from "../../client/backup/input.ts";
 import { JsonScanner } from "../../client/backup/json_scanner.ts";
 import type { PaxosClient } from "../../client/client.ts";
@@ -21,7 +22,7 @@ import type { Terminal } from "../shared/terminal.ts";
 import { type Given, timeoutMs } from "../shared/arguments.ts";
 
 /** The file names that mean standard output. Deno would open /dev/stdout only with `--allow-all`. */
-const STANDARD_OUTPUT = ["-", "/dev/stdout"];
+export const STANDARD_OUTPUT: readonly string[] = ["-", "/dev/stdout"];
 
 /**
  * How many fields are read to find the header. That allows for some notes, without reading all of a large flat object.
@@ -51,6 +52,11 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
   const waitMs = timeoutMs(timeout);
   if (given.quiet && STANDARD_OUTPUT.includes(file)) {
     throw new UsageError("--quiet would discard the values: name a file with --output, or leave --quiet out");
+  }
+  if (!STANDARD_OUTPUT.includes(file) && isDatabase(file)) {
+    throw new ConfigurationError(
+      `${file} is an SQLite file, and is not replaced. Name another file, or continue an archive with backup --follow.`,
+    );
   }
   using progress = new TaskProgress();
   const note = progress.around((text) => terminal.note(escapeForTerminal(text)));

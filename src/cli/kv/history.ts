@@ -16,6 +16,7 @@ export const history: Command = command({
   options: {
     "limit N": `print at most this many versions (default: ${DEFAULT_VERSIONS}), and at most 5 MB`,
     "before REVISION": "print only versions older than this",
+    "from ARCHIVE": "read a file of `paxos backup --follow` instead of the cluster, and add the time after REVISION",
     ...COMMON,
   },
   help: [
@@ -23,16 +24,20 @@ export const history: Command = command({
     "`paxos kv get --revision` prints one value exactly, and `paxos kv rollback` puts it back.",
   ],
   examples: { "paxos kv history flags/dark --limit 2": "the current value and the one before" },
-}, (given, terminal) => {
+}, async (given, terminal) => {
   const key = checkKey(given.KEY);
   const options = {
     limit: given.limit === undefined ? DEFAULT_VERSIONS : integerInRange("--limit", given.limit, 1, 2 ** 52),
     before: given.before === undefined ? Infinity : checkRevision("--before", given.before),
     timeoutMs: timeoutMs(given.timeout),
   };
+  if (given.from !== undefined) {
+    const { printArchivedHistory } = await import("./archived_history.ts");
+    return printArchivedHistory(given.from, key, { ...options, json: given.json }, terminal);
+  }
   const lineOf = (version: Version): string =>
     `${version.revision} ${"deleted" in version ? "del" : `put ${valueField(version, terminal.isInteractive)}`}`;
-  return withClient(terminal, given, async (client, { explained }) => {
+  return await withClient(terminal, given, async (client, { explained }) => {
     await checkSmallStore(client, { key }, options.timeoutMs);
     const found = await explained(readHistory(client, key, options));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);

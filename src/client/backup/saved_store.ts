@@ -7,6 +7,7 @@ import type { RunningMachine } from "../../node/state/state_machine.ts";
 import { createRow, pickContent } from "../../node/state/store/row.ts";
 import { revisionAt, type Row } from "../../node/state/store/steps.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
+import { readIfArchive } from "./archive/reader.ts";
 import { decodeChunks, fileInput } from "./input.ts";
 import type { Backup, Origin } from "./item.ts";
 import { JsonScanner } from "./json_scanner.ts";
@@ -17,8 +18,8 @@ import { type RestoredWork, restoredWork } from "./restored_work.ts";
 export interface SavedStore extends Origin {
   readonly rows: readonly Row[];
   /**
-   * The given time, or else that of the file. A backup has no field for its own, which `verify` of earlier releases
-   * would call damage.
+   * The given time, or else that of the archive's point or the backup's file. A backup has no field for its own, which
+   * `verify` of earlier releases would call damage.
    */
   readonly now: number;
 }
@@ -28,17 +29,18 @@ export function readSavedStore(
   path: string,
   machine: RunningMachine,
   build: Build | undefined,
-  options: { readonly now?: number; readonly holdActions?: boolean },
+  options: { readonly now?: number; readonly holdActions?: boolean; readonly at?: string | undefined },
 ): SavedStore {
   const input = fileInput(path, "the backup", "Name a file that `paxos backup` wrote");
   const text = decodeChunks({ ...input, ifCompressed: "Unpack it with gunzip first" }, () => {});
   let backup: Backup | undefined;
   let work: RestoredWork | undefined;
   try {
-    backup = readBackup(new JsonScanner(text, path), { warn: console.warn });
+    const archived = readIfArchive(path, options.at, { warn: console.warn });
+    backup = archived ?? readBackup(new JsonScanner(text, path), { warn: console.warn });
     const problem = mismatch(backup, machine, build);
     if (problem !== null) throw new ConfigurationError(`Cannot load ${path}: ${problem}.`);
-    const now = options.now ?? Math.floor(statSync(path).mtimeMs);
+    const now = options.now ?? archived?.point.time ?? Math.floor(statSync(path).mtimeMs);
     work = restoredWork(backup, { ...options, now, warn: console.warn });
     const revision = revisionAt(0);
     const rows = Array.from(

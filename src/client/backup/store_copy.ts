@@ -13,6 +13,7 @@ import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import { revisionAt } from "../../node/state/store/steps.ts";
 import { namesHolder } from "./holders.ts";
 import type { Item, OnProgress, Origin } from "./item.ts";
+import { hasOutlivedLease } from "./leased_keys.ts";
 import { Spool } from "./spool.ts";
 import {
   describeStore,
@@ -195,14 +196,10 @@ class Copier {
     for await (const page of kv.leasePages(options)) {
       for (const { id, behavior } of orThrow(page).leases) releases.set(id, behavior === "release");
     }
-    // If a lease has ended since the last page, its behaviour is unknown, so check whether its keys still exist.
     const survivors = new Set<string>();
     for (const [key, , { lease, createRevision } = {}] of this.records.latest()) {
       if (lease === undefined || releases.has(lease)) continue;
-      const { entry } = orThrow(await kv.get(key, options));
-      if (entry === null || entry.createRevision !== createRevision) continue;
-      const holder = entry.lease === undefined ? null : orThrow(await kv.leases({ ...options, lease: entry.lease }));
-      if (holder === null || holder.leases[0]?.behavior === "release") survivors.add(key);
+      if (await hasOutlivedLease(this.client, key, createRevision, options)) survivors.add(key);
     }
     return (key, lease) => releases.get(lease) ?? survivors.has(key);
   }

@@ -10,9 +10,10 @@ import type { Survivor } from "../../system/storage/recovery.ts";
 import { readState } from "../../system/storage/saved_state.ts";
 import { segmentDirectory, SegmentStore } from "../../system/storage/segment_files.ts";
 import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
+import { readIfArchive } from "./archive/reader.ts";
 import { readAs } from "./import/formats.ts";
 import { fileInput } from "./input.ts";
-import type { OnProgress } from "./item.ts";
+import type { Backup, OnProgress } from "./item.ts";
 import { type ActionCounts, restoredWork } from "./restored_work.ts";
 import { survivorOfBackup } from "./survivor_of_backup.ts";
 
@@ -23,6 +24,8 @@ export interface Search {
   readonly configuration: ClusterConfiguration;
   readonly stateDir: string;
   readonly holdActions?: boolean;
+  /** Selects the point of an archive. */
+  readonly at?: string | undefined;
   warn(text: string): void;
   readonly onProgress: OnProgress;
 }
@@ -73,8 +76,8 @@ export function* segmentsOf(found: Found, task: string, { onProgress }: Search):
 }
 
 /**
- * Reads and checks a state file or a backup. `writtenAt` maps a backup's instance to the one at which its keys are
- * written.
+ * Reads and checks a state file, a backup or a point of an archive. `writtenAt` maps a backup's instance to the one at
+ * which its keys are written.
  */
 export function readSurvivor(
   path: string,
@@ -88,6 +91,8 @@ export function readSurvivor(
       `Cannot recover from ${path}: it is a directory. Name a backup, or a state file such as ${example} in a copy of the state directory.`,
     );
   }
+  const archived = readIfArchive(path, search.at, search);
+  if (archived !== null) return survivorFrom(archived, writtenAt, search);
   const size = info?.size ?? 0;
   const asState = () =>
     // A pipe can be read only once.
@@ -95,19 +100,9 @@ export function readSurvivor(
   // A state file is read whole, so a large file is first tried as a backup.
   let state = size > MAX_FILE_BYTES ? null : asState();
   if (state === null || typeof state === "string") {
-    using owned = new DisposableStack();
     try {
       const input = fileInput(path, "the backup", "Name a state file or a backup");
-      const backup = owned.use(readAs(input, "paxos", search));
-      const { source, origin } = backup;
-      const work = origin.backup_machine ? owned.use(restoredWork(backup, { ...search, now: Date.now() })) : null;
-      const survivor = survivorOfBackup(
-        work ? { ...work, source, origin } : backup,
-        writtenAt(origin.instance ?? 0),
-        search,
-      );
-      const kept = owned.move();
-      return { path, ...survivor, actions: work?.actions ?? [], [Symbol.dispose]: () => kept.dispose() };
+      return survivorFrom(readAs(input, "paxos", search), writtenAt, search);
     } catch (error) {
       if (!(error instanceof ConfigurationError)) throw error;
       if (typeof (state ??= asState()) === "string") {
@@ -120,6 +115,17 @@ export function readSurvivor(
   throw new ConfigurationError(
     `Cannot recover from ${path}: ${damage}. Use a complete copy from a stopped node, or a backup.`,
   );
+}
+
+/** The result owns the backup. */
+function survivorFrom(backup: Backup, writtenAt: (instance: number) => number, search: Search): Found & Disposable {
+  using owned = new DisposableStack();
+  const { source, origin } = owned.use(backup);
+  const work = origin.backup_machine ? owned.use(restoredWork(backup, { ...search, now: Date.now() })) : null;
+  const contents = work ? { ...work, source, origin } : backup;
+  const survivor = survivorOfBackup(contents, writtenAt(origin.instance ?? 0), search);
+  const kept = owned.move();
+  return { path: source, ...survivor, actions: work?.actions ?? [], [Symbol.dispose]: () => kept.dispose() };
 }
 
 /** Returns the survivor in a state file of any node, or how the file is damaged. */

@@ -8,6 +8,8 @@ const MIN_AHEAD_MS = 5000;
 
 /** @internal */
 export const AHEAD_MS: unique symbol = Symbol("ahead ms");
+/** @internal */
+export const CLOCK_MS: unique symbol = Symbol("clock ms");
 
 /**
  * Adds the cluster timestamp to proposed entries, for state machines that use it. Taking the median of the members'
@@ -66,6 +68,11 @@ export class ClusterTime {
   get [AHEAD_MS](): number | undefined {
     const leadMs = this.#leadMs() ?? 0;
     return leadMs > MIN_AHEAD_MS ? Math.round(leadMs) : undefined;
+  }
+
+  /** The median of the members' clocks, or else this node's clock, if it has one. */
+  get [CLOCK_MS](): number | undefined {
+    return this.#median() ?? this.node.env.wallNow?.();
   }
 
   /**

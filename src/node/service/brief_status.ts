@@ -9,7 +9,7 @@ const MEMBER_BYTES = 560;
  * the cluster supports, because both would not fit.
  */
 export function briefStatus(status: StatusResult, listsMembers: boolean): StatusResult {
-  const { result, nodeInstanceNumber, pid, uptimeMs, votes, rules } = status;
+  const { result, nodeInstanceNumber, pid, uptimeMs, votes, rules, clockMs } = status;
   const { mode, master, leaseRemainingMs, leaseWaitMs, usage, machine, transfer, noQuota, takesBatches } = status;
   const brief = {
     ...{ result, nodeInstanceNumber, pid, uptimeMs, votes },
@@ -25,6 +25,7 @@ export function briefStatus(status: StatusResult, listsMembers: boolean): Status
     ...(transfer && { transfer }),
     ...(noQuota && { noQuota }),
     ...(takesBatches && { takesBatches }),
+    ...(clockMs !== undefined && { clockMs }),
   };
 }
 

@@ -1,4 +1,4 @@
-import { AHEAD_MS } from "../replica/cluster_time.ts";
+import { AHEAD_MS, CLOCK_MS } from "../replica/cluster_time.ts";
 import type { TimerName } from "../replica/outbox.ts";
 import { excerptOf, MAX_DATAGRAM_BYTES, maxLeaseBytesOf } from "../state/limits.ts";
 import { STATUS_POLLS } from "../protocol/positions.ts";
@@ -124,6 +124,7 @@ export class Health {
     const { machine, timers, troubles } = runtimeOf(node).reports.status(this.#awaitedPeers);
     const noQuota = whyNoQuota(node);
     const timeAheadMs = node.time?.[AHEAD_MS];
+    const clockMs = node.time?.[CLOCK_MS];
     partsOf(this.node).progress.review(poll);
     return {
       result: "status",
@@ -150,6 +151,7 @@ export class Health {
       ...(timers !== undefined && { timers }),
       ...(noQuota !== null && { noQuota }),
       ...(timeAheadMs !== undefined && { timeAheadMs }),
+      ...(clockMs !== undefined && { clockMs }),
     };
   }
 

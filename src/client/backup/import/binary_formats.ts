@@ -5,6 +5,7 @@ import { ignoreErrors } from "../../../system/platform/errors.ts";
 
 /** Enough for the code tables of a gzip stream and its first bytes. */
 export const SIGNATURE_BYTES = 1024;
+export const SQLITE_SIGNATURE = "SQLite format 3\0";
 
 /** Returns the rest of a sentence about the input that begins with these bytes, or `null` if it may be text. */
 export function binaryProblem(
@@ -18,6 +19,10 @@ export function binaryProblem(
   // The magic number of a bbolt database follows the page header. The advice uses double quotes, because Windows' cmd
   // keeps single ones.
   if (content.startsWith("\xed\xda\x0c\xed", 16)) return snapshotOf("etcd", 'etcdctl get --prefix "" -w json');
+  if (content.startsWith(SQLITE_SIGNATURE)) {
+    const unpack = isCompressed ? "unpack it, and " : "";
+    return `is an SQLite file. If it is an archive, ${unpack}pass the name of its file to paxos restore or verify.`;
+  }
   return isCompressed ? `is compressed. ${ifCompressed}.` : null;
 }
 

@@ -1,0 +1,59 @@
+// What `backup --follow` does.
+import { Follower } from "../../client/backup/archive/follower.ts";
+import { ArchiveWriter } from "../../client/backup/archive/writer.ts";
+import { ReadError } from "../../client/backup/store_contents.ts";
+import { ConfigurationError, ReportedError, UsageError } from "../../system/platform/errors.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
+import { duration, refuseSeveral } from "../shared/arguments.ts";
+import { EXIT } from "../shared/command.ts";
+import { noteOutages, withLastingClient } from "../shared/outages.ts";
+import { abortOnStopSignal } from "../shared/signals.ts";
+import type { Terminal } from "../shared/terminal.ts";
+import { type SaveOptions, STANDARD_OUTPUT } from "./save_command.ts";
+import { TaskProgress } from "./task_progress.ts";
+
+const MAX_KEEP_SECONDS = 100 * 365 * 86_400;
+
+/** Follows the cluster into an archive until a stop signal arrives, and returns the exit code. */
+export async function follow(given: SaveOptions & { keep: string | undefined }, terminal: Terminal): Promise<number> {
+  const { file, prefix } = given;
+  for (const name of ["local", "node", "checksum", "json", "timeout"] as const) {
+    refuseSeveral({ "--follow": true, [`--${name}`]: given[name] });
+  }
+  if (STANDARD_OUTPUT.includes(file)) throw new UsageError("--follow needs a file, such as archive.db");
+  const keepMs = given.keep === undefined ? undefined : parseKeep(given.keep);
+  using progress = new TaskProgress();
+  const note = progress.around((text) => terminal.note(escapeForTerminal(text)));
+  using stop = abortOnStopSignal();
+  return await withLastingClient(terminal, given, async (client, { configuration: { cluster } }) => {
+    using archive = new ArchiveWriter(file, note);
+    const { prefix: followed = prefix } = archive.period ?? {};
+    if (followed !== prefix) {
+      const advice = followed === "" ? "Leave --prefix out" : `Pass --prefix ${followed}`;
+      throw new ConfigurationError(`${file} is an archive of other keys. ${advice}, or name another file.`);
+    }
+    using _outages = noteOutages(client, terminal);
+    using cleanup = new DisposableStack();
+    cleanup.defer(client.outages.limit(undefined, (reason) => stop.abort(new ReportedError(`${reason}.`))));
+    const { signal } = stop;
+    // Closing ends the requests that are waiting.
+    signal.addEventListener("abort", () => client.close());
+    try {
+      await new Follower(client, archive, { cluster, prefix, keepMs, signal, note, onProgress: progress.report }).run();
+    } catch (error) {
+      if (!(error instanceof ReadError)) throw error;
+      const advice = "denied" in error.failure
+        ? "Use a token with --read-all, or a --prefix that the token may read"
+        : "An archive needs the built-in key-value store or a state machine with collections";
+      throw new ReportedError(`Cannot follow the cluster: ${error.message}. ${advice}.`);
+    }
+    if (signal.reason instanceof ReportedError) throw signal.reason;
+    return EXIT.done;
+  }, { signal: stop.signal });
+}
+
+/** What is dropped is lost, so `30` must not mean seconds, nor `6m` minutes. */
+function parseKeep(time: string): number {
+  if (/^\d+(\.\d+)?[hd]$/.test(time)) return duration("--keep", time, 3600, MAX_KEEP_SECONDS);
+  throw new UsageError(`--keep is ${JSON.stringify(time)}: use hours or days, such as 12h or 30d`);
+}

@@ -1,0 +1,78 @@
+// What `verify` does with an archive.
+import { readArchive, UnreadableArchive } from "../../client/backup/archive/database.ts";
+import { checkArchive, type Delay, delaysOf } from "../../client/backup/archive/inspection.ts";
+import { describePoint, type PeriodSpan, PointFinder } from "../../client/backup/archive/points.ts";
+import { itemsAt } from "../../client/backup/archive/reader.ts";
+import { formatTime } from "../../client/backup/archive/times.ts";
+import type { ReadOptions } from "../../client/backup/item.ts";
+import { roughly } from "../../node/protocol/time_ahead.ts";
+import { counted } from "../../system/platform/counted.ts";
+import { EXIT } from "../shared/command.ts";
+
+export function verifyArchive(
+  { file, at = "latest", json }: { readonly file: string; readonly at: string | undefined; readonly json: boolean },
+  print: (line: string) => void,
+  { warn, onProgress }: Required<ReadOptions>,
+): number {
+  try {
+    readArchive(file, (database) => {
+      const nowMs = Date.now();
+      const finder = new PointFinder(database, warn);
+      const { periods } = finder;
+      const point = finder.find(at, nowMs);
+      const versions = checkArchive(database, periods, onProgress);
+      using items = itemsAt(database, point, onProgress);
+      const delays = delaysOf(database);
+      const ageMs = Math.max(nowMs - periods.at(-1)!.last.complete_at, 0);
+      if (json) {
+        const counts = { keys: items.count, versions, revision: point.revision, time: utc(point.time) };
+        const spans = { age_seconds: ageMs / 1000, periods: periods.map((period) => periodToJson(period, delays)) };
+        return print(JSON.stringify({ valid: true, checksum_matches: true, ...counts, ...spans }));
+      }
+      print(`${file} is an intact archive: its checksums match`);
+      print(`holds: ${counted(versions, "version")}, and ${counted(items.count, "value")} at ${describePoint(point)}`);
+      for (const [index, period] of periods.entries()) {
+        describePeriod(period, periods[index - 1], delays).forEach(print);
+      }
+      print(`age: it has the changes up to ${roughly(ageMs)} ago`);
+    });
+    return EXIT.done;
+  } catch (error) {
+    if (!(error instanceof UnreadableArchive)) throw error;
+    warn(`error: ${error.message}`);
+    if (json) print(JSON.stringify({ valid: false, checksum_matches: false }));
+    return EXIT.no;
+  }
+}
+
+function describePeriod(period: PeriodSpan, previous: PeriodSpan | undefined, delays: readonly Delay[]): string[] {
+  const { id, cluster, cluster_id, prefix, first, last } = period;
+  const span = (from: number, to: number): string => `${formatTime(from)} to ${formatTime(to)}`;
+  const gap = previous &&
+    `gap: ${span(endOf(previous), first.time)}${previous.last.is_final ? ", and then another cluster" : ""}`;
+  return [
+    ...gap ? [gap] : [],
+    `period ${id}: ${span(first.time, endOf(period))}`,
+    `  revisions ${first.revision} to ${last.last_revision} of cluster ${cluster} (${cluster_id})` +
+    (prefix && `, under ${prefix}`),
+    ...delays.filter((delay) => delay.period === id).map(({ from, to }) => `  times are late: ${span(from, to)}`),
+  ];
+}
+
+function periodToJson(period: PeriodSpan, delays: readonly Delay[]): object {
+  const { id, cluster, cluster_id, prefix, first, last } = period;
+  return {
+    ...{ period: id, cluster, cluster_id, prefix: prefix || null },
+    ...{ first_revision: first.revision, last_revision: last.last_revision },
+    ...{ from: utc(first.time), to: utc(endOf(period)) },
+    late: delays.filter((delay) => delay.period === id).map(({ from, to }) => ({ from: utc(from), to: utc(to) })),
+  };
+}
+
+function endOf({ last }: PeriodSpan): number {
+  return Math.max(last.time, last.complete_at);
+}
+
+function utc(unixMs: number): string {
+  return new Date(unixMs).toISOString();
+}

@@ -1,0 +1,50 @@
+// Tells a follower what the changes do not: the time, how far the cluster has got, and its settings.
+import { BRIEF_STATUS } from "../../../node/protocol/requests.ts";
+import type { RunningMachine } from "../../../node/state/state_machine.ts";
+import { revisionAt } from "../../../node/state/store/steps.ts";
+import type { PaxosClient } from "../../client.ts";
+import { CHANGES_VERSION } from "../../kv/changes.ts";
+import { orThrow, ReadError } from "../store_contents.ts";
+
+/** The last revision of the cluster at some time, and the node that has said so. */
+export interface Head {
+  readonly revision: number;
+  readonly time: number;
+  readonly node: string;
+}
+
+export class ClusterProbe {
+  quota: number | null = null;
+  machine: RunningMachine | undefined;
+  /** The nodes' clocks minus `performance.now()`; `null` before 0.9, whose nodes do not tell theirs. */
+  #offsetMs: number | null = null;
+
+  constructor(private readonly client: PaxosClient, private readonly clock: () => number) {}
+
+  /** Returns the time of this host and that of the nodes, the earlier one first. */
+  times(): [earlier: number, later: number] {
+    const own = this.clock();
+    const nodes = this.#offsetMs === null ? own : Math.ceil(performance.now() + this.#offsetMs);
+    return [Math.min(own, nodes), Math.max(own, nodes)];
+  }
+
+  /** Makes a linearizable read. Throws a `ReadError`. */
+  async ask(): Promise<Head> {
+    const { client } = this;
+    const beganMs = performance.now();
+    const { node, nodeInstanceNumber } = orThrow(await client.kv.get(client.probeKey, { keysOnly: true }));
+    const askedMs = performance.now();
+    const status = await client.status(node, BRIEF_STATUS);
+    if (status === null) throw new ReadError({ outcome: "unknown", reason: `node ${node} has stopped answering` });
+    if ((status.rules?.version ?? 1) < CHANGES_VERSION || client.clusterId === undefined) {
+      const reason = `an archive needs protocol version ${CHANGES_VERSION}: upgrade all members, and see paxos status`;
+      throw new ReadError({ outcome: "refused", cause: "busy", reason });
+    }
+    // Counting from the request makes the nodes' time at worst too late, so that no change seems older than it is.
+    this.#offsetMs = status.clockMs === undefined ? null : status.clockMs - askedMs;
+    this.quota = status.usage?.quota ?? null;
+    this.machine = status.machine;
+    const time = Math.floor(this.times()[1] - (performance.now() - beganMs));
+    return { revision: revisionAt(nodeInstanceNumber) - 1, time, node };
+  }
+}

@@ -1,0 +1,51 @@
+// Checks a whole archive, and reads the versions of one key.
+import type { OnProgress } from "../item.ts";
+import { type Database, UnreadableArchive } from "./database.ts";
+import { FIND_NAME, hashOf, type LogRow, nameOf, textOf, type Version, versionOf } from "./format.ts";
+import { LIVE_MS, type PeriodSpan } from "./points.ts";
+import { itemsAt } from "./reader.ts";
+
+/** A time in which the follower was down or behind. The archive has its changes, but with a later time. */
+export type Delay = { readonly period: number; readonly from: number; to: number };
+
+/** Returns the number of versions. Throws `UnreadableArchive` if any part is damaged. */
+export function checkArchive(database: Database, periods: readonly PeriodSpan[], onProgress: OnProgress): number {
+  const { integrity_check: problem } = database.get<{ integrity_check: string }>("PRAGMA integrity_check(1)")!;
+  if (problem !== "ok") throw new UnreadableArchive(database.path, problem.split("\n").at(-1)!);
+  let count = 0;
+  const sql = "SELECT store_key, revision, is_binary, flags, value, hash FROM _log LEFT JOIN _names n ON n.id = name";
+  for (const row of database.iterate<LogRow & { store_key: string | null; hash: number | null }>(sql)) {
+    if (row.store_key === null || hashOf(versionOf(textOf(row.store_key), row)) !== row.hash) {
+      throw new UnreadableArchive(database.path, `a version of revision ${row.revision} does not match its checksum`);
+    }
+    onProgress("checking", ++count, null);
+  }
+  for (const { last } of periods) if (last.is_final) itemsAt(database, last, onProgress)[Symbol.dispose]();
+  return count;
+}
+
+/** Returns the delays within periods, oldest first. */
+export function delaysOf(database: Database): Delay[] {
+  const sql = `SELECT period, "from", time AS "to" FROM
+    (SELECT period, time, lag(complete_at) OVER (ORDER BY id) AS "from", lag(period) OVER (ORDER BY id) AS previous
+      FROM _points)
+    WHERE previous = period AND time - "from" > ${LIVE_MS}`;
+  const delays: Delay[] = [];
+  for (const { period, from, to } of database.iterate<Delay>(sql)) {
+    const last = delays.at(-1);
+    if (last?.period === period && from <= last.to) last.to = to;
+    else delays.push({ period, from, to });
+  }
+  return delays;
+}
+
+/** Yields the versions of a key below a revision, newest first. */
+export function* versionsOf(database: Database, key: string, before: number): Generator<Version, void> {
+  const sql = `SELECT * FROM _log WHERE name = (${FIND_NAME}) AND revision < ? ORDER BY position DESC`;
+  let last: LogRow | undefined;
+  for (const row of database.iterate<LogRow>(sql, ...nameOf(key), before)) {
+    // Readers see only a transaction's last write to the key.
+    if (row.revision !== last?.revision || row.time !== last.time) yield versionOf(key, row);
+    last = row;
+  }
+}

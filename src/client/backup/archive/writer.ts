@@ -1,0 +1,227 @@
+// Appends to an archive. Each point is one transaction, so a crash or a full disk leaves the previous point.
+import { closeSync, openSync, realpathSync, statSync } from "node:fs";
+import { compareKeys } from "../../../node/state/store/key_order.ts";
+import { isSameContent } from "../../../node/state/store/row.ts";
+import { ConfigurationError, ignoreErrors, osCode, ReportedError } from "../../../system/platform/errors.ts";
+import { serverPlatform } from "../../../system/platform/server_platform.ts";
+import type { Item } from "../item.ts";
+import { Database, isDatabase, isSqliteError, reasonOf } from "./database.ts";
+import {
+  collectionView,
+  columnsOf,
+  FIND_NAME,
+  hashOf,
+  nameOf,
+  type Period,
+  type Point,
+  SCHEMA,
+  type Version,
+} from "./format.ts";
+import { prune } from "./pruning.ts";
+import { itemsAt } from "./reader.ts";
+
+/**
+ * - Applications delete what they have read back, so a commit must survive a power cut.
+ * - A checkpoint after each commit keeps a copy of the main file from silently lacking hours of changes.
+ * - What `--keep` drops may be personal data, so it is overwritten.
+ */
+const SETTINGS = `
+  PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA wal_autocheckpoint = 1; PRAGMA secure_delete = ON;
+  PRAGMA journal_size_limit = 64000000; PRAGMA cache_size = -48000`;
+
+/** Pruning looks at this many versions more than a commit adds, so that it catches up. */
+const PRUNING_LEAD = 5000;
+/** A listing pauses after this many keys. */
+const KEYS_PER_STEP = 5000;
+
+/** What the follower knows about a point. */
+export type Stamp = Pick<Point, "revision" | "time" | "complete_at" | "quota">;
+
+export class ArchiveWriter implements Disposable {
+  /** The latest point and its period; `undefined` in a new archive. */
+  last: Point | undefined;
+  period: (Period & { readonly id: number }) | undefined;
+  readonly #owned = new DisposableStack();
+  readonly #database: Database;
+  readonly #inode: bigint;
+  #position = 0;
+  #checksum = 0;
+  readonly #collections = new Set<string>();
+
+  /** Creates the archive if there is none. Throws a `ReportedError`, and then has changed no existing file. */
+  constructor(readonly path: string, private readonly warn: (text: string) => void) {
+    using owned = new DisposableStack();
+    try {
+      closeSync(openSync(path, "a", 0o600));
+      const stats = statSync(path, { bigint: true });
+      if (!stats.isFile() || (stats.size > 0 && !isDatabase(path))) {
+        throw new ConfigurationError(`${path} exists, and is no archive or a damaged one. Name another file.`);
+      }
+      this.#inode = stats.ino;
+      // SQLite locks only during a transaction, and on some systems a lock on its own file would block it.
+      const lockPath = `${realpathSync(path)}.lock`;
+      const lock = serverPlatform.files.openSync(lockPath, { write: true, create: true, mode: 0o600 });
+      owned.defer(() => lock.close());
+      if (!lock.tryLockSync(true)) {
+        throw new ReportedError(`Another process is writing ${path}. Stop it first, or name another file.`);
+      }
+      const database = this.#database = owned.adopt(new Database(path, false), (database) => database.close());
+      if (database.get<{ page_count: number }>("PRAGMA page_count")!.page_count === 0) {
+        database.exec(`BEGIN; ${SCHEMA} COMMIT`);
+      }
+      database.checkFormat();
+      database.exec(SETTINGS);
+      this.#readLast();
+    } catch (error) {
+      throw this.#explained(error);
+    }
+    this.#owned.use(owned.move());
+  }
+
+  /**
+   * Adds the changes since the last point. With `cutoffMs`, it also drops some of what is older than that, and returns
+   * whether there may be more.
+   */
+  append(versions: readonly Version[], stamp: Stamp, cutoffMs?: number): boolean {
+    try {
+      const { id, period, position, quota } = this.last!;
+      this.#database.exec("BEGIN IMMEDIATE");
+      for (const version of versions) this.#add(version);
+      if (this.#position > position || stamp.quota !== quota) this.#addPoint(period, stamp);
+      else {
+        const sql = "UPDATE _points SET last_revision = ?, complete_at = ? WHERE id = ?";
+        this.#database.run(sql, stamp.revision, stamp.complete_at, id);
+      }
+      const hasMore = cutoffMs !== undefined && prune(this.#database, cutoffMs, versions.length + PRUNING_LEAD);
+      this.#commit();
+      return hasMore;
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  /** Returns the items of the last point, for `beginPeriod`. */
+  lastItems(): ReturnType<typeof itemsAt> | null {
+    try {
+      return this.last ? itemsAt(this.#database, this.last) : null;
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  /**
+   * Starts a period with the differences between the last point's items and those of the store. It yields often, so
+   * that the caller can keep up with new changes. Dispose of the writer unless the generator has finished.
+   */
+  *beginPeriod(period: Period, stamp: Stamp, old: Iterable<Item>, items: Iterable<Item>): Generator<void, void> {
+    const database = this.#database;
+    try {
+      database.exec("BEGIN IMMEDIATE");
+      const { last } = this;
+      // The revisions of one cluster fall only if all its disks were replaced with old copies.
+      if (last && (this.period!.cluster_id !== period.cluster_id || stamp.revision < last.last_revision)) {
+        database.run("UPDATE _points SET is_final = 1 WHERE id = ?", last.id);
+      }
+      const { cluster, cluster_id, machine, prefix } = period;
+      const id = database.run("INSERT INTO _periods VALUES (NULL, ?, ?, ?, ?)", cluster, cluster_id, machine, prefix);
+      this.period = { ...period, id };
+      let count = 0;
+      for (const [key, before, item] of paired(old, items)) {
+        const isSame = before && item && before.value === item.value && isSameContent(before, item);
+        if (!isSame) this.#add({ key, revision: stamp.revision, time: stamp.time, item });
+        if (++count % KEYS_PER_STEP === 0) yield;
+      }
+      this.#addPoint(id, stamp);
+      this.#commit();
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  /** Closing rolls an unfinished transaction back. */
+  [Symbol.dispose](): void {
+    this.#owned.dispose();
+  }
+
+  #add(version: Version): void {
+    const database = this.#database;
+    const { key, revision, time, item } = version;
+    const name = nameOf(key);
+    const known = database.get<{ id: number; hash: number | null }>(
+      `SELECT id, (SELECT hash FROM _log WHERE name = id ORDER BY position DESC) AS hash FROM (${FIND_NAME})`,
+      ...name,
+    );
+    const replaced = known?.hash ?? null;
+    if (item === null && replaced === null) return;
+    const id = known?.id ?? database.run("INSERT INTO _names VALUES (NULL, ?, ?, ?)", ...name);
+    if (name[0] !== "" && !this.#collections.has(name[0]) && this.period!.machine !== null) this.#addView(name[0]);
+    const hash = hashOf(version);
+    this.#checksum = this.#checksum - (replaced ?? 0) + (hash ?? 0) | 0;
+    const [isBinary, flags, value] = columnsOf(item);
+    database.run(
+      "INSERT INTO _log VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+      ...[++this.#position, id, revision, time, isBinary, flags, hash, this.#checksum, value],
+    );
+  }
+
+  #addView(collection: string): void {
+    const database = this.#database;
+    this.#collections.add(collection);
+    if (database.get("SELECT 1 FROM _collections WHERE collection = ?", collection)) return;
+    // SQLite ignores case in names, and reserves some.
+    const isTaken = (name: string) =>
+      /^sqlite_/i.test(name) || database.get("SELECT 1 FROM sqlite_master WHERE name = ? COLLATE NOCASE", name);
+    let view = collection;
+    for (let number = 2; isTaken(view); number++) view = `_${collection}_${number}`;
+    database.exec(collectionView(view, collection));
+    database.run("INSERT INTO _collections VALUES (?, ?)", collection, view);
+    if (view !== collection) this.warn(`warning: SQLite cannot name a view ${collection}, so it is called ${view}`);
+  }
+
+  #addPoint(period: number, { revision, time, complete_at, quota }: Stamp): void {
+    this.#database.run(
+      "INSERT INTO _points VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, 0)",
+      ...[period, this.#position, revision, revision, time, complete_at, quota, this.#checksum],
+    );
+  }
+
+  #commit(): void {
+    // SQLite would go on writing to a file that nobody can open.
+    if (ignoreErrors(() => statSync(this.path, { bigint: true }).ino) !== this.#inode) {
+      throw new ReportedError(`${this.path} was moved, deleted or replaced. Stop this command before you do that.`);
+    }
+    this.#database.exec("COMMIT");
+    this.#readLast();
+  }
+
+  #readLast(): void {
+    const last = this.last = this.#database.get<Point>("SELECT * FROM _points ORDER BY id DESC");
+    if (last === undefined) return;
+    this.period = this.#database.get("SELECT * FROM _periods WHERE id = ?", last.period);
+    [this.#position, this.#checksum] = [last.position, last.checksum];
+  }
+
+  #explained(error: unknown): unknown {
+    if (error instanceof ReportedError || (osCode(error) === null && !isSqliteError(error))) return error;
+    return new ReportedError(
+      `Cannot write the archive ${this.path}: ${reasonOf(error)}. It keeps what it has. Check the free disk space, ` +
+        "and that no other program writes it, and start again. If `paxos verify` finds damage, follow into a new file.",
+      { cause: error },
+    );
+  }
+}
+
+/** Joins two sequences that are in key order. */
+function* paired(old: Iterable<Item>, items: Iterable<Item>): Generator<[string, Item | null, Item | null], void> {
+  const rest = old[Symbol.iterator]();
+  let next = rest.next();
+  for (const item of items) {
+    for (; !next.done && compareKeys(next.value.key, item.key) < 0; next = rest.next()) {
+      yield [next.value.key, next.value, null];
+    }
+    const before = !next.done && next.value.key === item.key ? next.value : null;
+    if (before) next = rest.next();
+    yield [item.key, before, item];
+  }
+  for (; !next.done; next = rest.next()) yield [next.value.key, next.value, null];
+}
