@@ -105,6 +105,16 @@ for name in first second; do
   "$@" token add "$name" --read-all --file "$dir/tokens" >/dev/null
 done
 "$@" verify "$dir/backup.json"
+# The executable must bring its own SQLite.
+"$@" backup --follow "$dir/archive.db" "${config[@]}" >"$dir/archive.log" 2>&1 &
+await archive "following from"
+"$@" kv put size small "${config[@]}"
+archived() { "$@" kv history size --from "$dir/archive.db" | grep small; }
+retry archived "$@"
+"$@" verify "$dir/archive.db"
+revision=$(await archive "revision [0-9]*")
+"$@" restore "$dir/archive.db" --at "$revision" --overwrite "${config[@]}"
+test "$("$@" kv get size "${config[@]}")" = large
 retry test -s "$dir/state/smoke/A.reserve"
 
 "$@" watch "${config[@]}" --key colour --from 0 >"$dir/watch.log" &

@@ -27,8 +27,9 @@ const localZone: Zone = (unixMs) => -new Date(unixMs).getTimezoneOffset() * MINU
 /** Formats a time in this host's time zone, in a form that `parseTime` reads. */
 export function formatTime(unixMs: number): string {
   const offset = localZone(unixMs);
+  if (Number.isNaN(offset)) return `@${unixMs / 1000}`;
   const zone = offset === 0 ? "Z" : (offset < 0 ? "-" : "+") + new Date(Math.abs(offset)).toISOString().slice(11, 16);
-  return ignoreErrors(() => new Date(unixMs + offset).toISOString().replace("Z", zone)) ?? `@${unixMs / 1000}`;
+  return new Date(unixMs + offset).toISOString().replace("Z", zone);
 }
 
 /** Returns Unix milliseconds. Without a zone, the time is this host's. Throws a `UsageError`. */
