@@ -66,7 +66,7 @@ systemTest("restore, load, verify and kv history read what a follower has stored
   await t.step("verify shows one period", async () => {
     assertMatch(
       await run(0, ["verify", path]),
-      /is an intact archive.*\nholds: .*\nperiod 1: .*\n  revisions .*\nage: /,
+      /is an intact archive.*\nholds: .*\nperiod 1: .*\n {2}revisions .*\nage: /,
     );
   });
 });

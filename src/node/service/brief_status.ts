@@ -8,8 +8,8 @@ const MEMBER_BYTES = 560;
  * Returns the answer to a `BRIEF_ID`. What only the format requires is empty. It has either the members or what
  * the cluster supports, because both would not fit.
  */
-export function briefStatus(status: StatusResult, listsMembers: boolean): StatusResult {
-  const { result, nodeInstanceNumber, pid, uptimeMs, votes, rules, clockMs } = status;
+export function briefStatus(status: StatusResult, listsMembers: boolean, clockMs?: number): StatusResult {
+  const { result, nodeInstanceNumber, pid, uptimeMs, votes, rules } = status;
   const { mode, master, leaseRemainingMs, leaseWaitMs, usage, machine, transfer, noQuota, takesBatches } = status;
   const brief = {
     ...{ result, nodeInstanceNumber, pid, uptimeMs, votes },
@@ -25,7 +25,7 @@ export function briefStatus(status: StatusResult, listsMembers: boolean): Status
     ...(transfer && { transfer }),
     ...(noQuota && { noQuota }),
     ...(takesBatches && { takesBatches }),
-    ...(clockMs !== undefined && { clockMs }),
+    ...(clockMs !== undefined && Number.isFinite(clockMs) && { clockMs }),
   };
 }
 

@@ -89,7 +89,8 @@ export class Health {
 
   #answer(asker: Asker, poll: Poll | null, reach: boolean): void {
     const status = this.status(poll);
-    respond(this.node, asker, asker.requestId.startsWith(BRIEF_ID) ? briefStatus(status, reach) : status);
+    const isBrief = asker.requestId.startsWith(BRIEF_ID);
+    respond(this.node, asker, isBrief ? briefStatus(status, reach, this.node.time?.[CLOCK_MS]) : status);
   }
 
   #beginPoll(asker: Asker): void {
@@ -124,7 +125,6 @@ export class Health {
     const { machine, timers, troubles } = runtimeOf(node).reports.status(this.#awaitedPeers);
     const noQuota = whyNoQuota(node);
     const timeAheadMs = node.time?.[AHEAD_MS];
-    const clockMs = node.time?.[CLOCK_MS];
     partsOf(this.node).progress.review(poll);
     return {
       result: "status",
@@ -151,7 +151,6 @@ export class Health {
       ...(timers !== undefined && { timers }),
       ...(noQuota !== null && { noQuota }),
       ...(timeAheadMs !== undefined && { timeAheadMs }),
-      ...(clockMs !== undefined && { clockMs }),
     };
   }
 
