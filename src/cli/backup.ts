@@ -9,7 +9,8 @@ export const backup: Command = command({
   options: {
     "prefix PREFIX": "save only the keys that begin with this",
     follow: "keep every change in FILE, an SQLite archive, until this command is stopped",
-    "keep TIME": "with --follow: drop what was replaced or deleted this long ago, such as 30d (default: drop nothing)",
+    "keep TIME":
+      "with --follow: drop what was replaced or deleted this long ago, such as 12h or 30d (default: drop nothing)",
     ...SAVE_OPTIONS,
   },
   spellings: { output: "FILE", out: "FILE" },

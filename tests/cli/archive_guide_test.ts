@@ -35,6 +35,12 @@ longTest("the guide to archives repairs the overwritten fields, and loses no lat
   await update(["changed", { taxPercent: 7 }], ["new", {}]);
   await update(...["acme", "changed", "racing", odd].map((id): [string, object] => [id, { taxPercent: 0 }]));
   await update(["acme", { status: "past_due" }]);
+  // A restore of another moment, and its undoing, leave a deletion in the history.
+  const key = "_machine/orgs/changed";
+  const item = await cluster.run(0, ["kv", "get", key]);
+  await cluster.run(0, ["kv", "del", "--repair", key]);
+  await cluster.run(0, ["kv", "put", "--repair", key, item, "--expect-none"]);
+  await update();
 
   const guide = Deno.readTextFileSync(new URL("../../src/docs/guides/archive.md", import.meta.url))
     .replace(/2027-02-01[T ]08:10/g, release);
@@ -49,13 +55,14 @@ longTest("the guide to archives repairs the overwritten fields, and loses no lat
   };
   assertMatch(await run(age), /^\d+\.\d\n$/);
   assertMatch(await run(questions), /^acme\|acme@example.com\n(\d+ \S+ put .*\n){3}$/);
-  const [select, write] = repair!.split("\n");
-  await run(select);
-  await update(["racing", { status: "closed" }]);
-  await run(write);
+  // The follower may lag, so the query can show an item that has changed since.
+  await follower[Symbol.asyncDispose]();
+  await billing.do("update", ["racing", { status: "closed" }]);
+  assertMatch(await run(repair), /^(_machine\S+\t\S+Z\t(7|19)\n){4}.*not repaired: _machine\/orgs\/racing\n$/s);
   const expected = ["acme past_due 19", "changed active 7", "exempt active 0", "new active 0", `${odd} active 19`];
   assertEquals(await billing.ask("all"), [...expected, "racing closed 0"]);
-  await follower.caughtUp();
+  await using restarted = follow(await cluster.servers.client(), `${cwd}/archive.db`);
+  await restarted.caughtUp();
   await run(repair);
   assertEquals(await billing.ask("all"), [...expected, "racing closed 19"]);
   assertMatch(await run(restore), /is an intact archive.*would delete _machine\/orgs\/new/s);

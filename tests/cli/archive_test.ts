@@ -1,4 +1,6 @@
 // Archives of real clusters. `deno task fault archive` adds kills, a gap and a migration.
+import { cpSync, rmSync } from "node:fs";
+import { ClusterProbe } from "../../src/client/backup/archive/cluster_probe.ts";
 import { load } from "../../src/embed/run_node.ts";
 import { collection, collectionsOf, machine } from "../../src/machine/machine.ts";
 import { ReadError } from "../../src/client/backup/store_contents.ts";
@@ -8,7 +10,7 @@ import { longTest, succeeds, systemTest } from "../permissions.ts";
 import { startWithTokens } from "../server/http/token_cluster.ts";
 import { launcherCommand, PaxosProcess } from "../support/paxos_process.ts";
 import { Servers } from "../support/servers.ts";
-import { until } from "../support/until.ts";
+import { HANG_MS, until } from "../support/until.ts";
 import { follow } from "./archive_follower.ts";
 import { start } from "./backup_cluster.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
@@ -85,7 +87,7 @@ longTest("a follower keeps what it has if the cluster comes back empty, and reco
   await (await servers.client()).kv.put("other", "1");
   await follower.caughtUp();
   assertMatch(await run(0, ["verify", path]), /gap: .*, and then another cluster\nperiod 2/);
-  const [, at] = /--at (\S+) for the end/.exec(await run(2, ["restore", path, "--overwrite", "--delete"]))!;
+  const [, at] = /--at (\S+) for the one/.exec(await run(2, ["restore", path, "--overwrite", "--delete"]))!;
   await cluster.recover("--from", path, "--at", at!);
   assertEquals(await cluster.values(), { k: "precious" });
 });
@@ -108,6 +110,49 @@ longTest("a follower's wrong clock neither makes a change older nor drops it", a
   }));
 });
 
+Deno.test("the time for pruning does not follow a clock that jumps ahead, and catches up after a stop", () => {
+  let time = 1e12;
+  const probe = new ClusterProbe(null as never, () => time);
+  assertEquals(probe.pruningTime(time - HOUR_MS), time - HOUR_MS);
+  time += 1000 * HOUR_MS;
+  const later = probe.pruningTime(time);
+  assert(later > 1e12 - HOUR_MS && later < 1e12);
+  time = 0;
+  assertEquals(probe.pruningTime(time), 0);
+});
+
+longTest(
+  "a follower notices a cluster whose disks were rolled back, and that has used its revisions again",
+  async () => {
+    await using cluster = await start(undefined, undefined, 2);
+    const { servers, servers: { directory } } = cluster;
+    const replaceFiles = async (from: string, to: string) => {
+      for (const name of ["A", "B"]) await servers.stop(name);
+      rmSync(`${directory}/${to}`, { recursive: true, force: true });
+      cpSync(`${directory}/${from}`, `${directory}/${to}`, { recursive: true });
+      await Promise.all(["A", "B"].map((name) => servers.start(name)));
+    };
+    const write = async (keys: string) => {
+      const { kv } = await servers.client();
+      for (const key of keys) assertEquals((await kv.put(key, "", { timeoutMs: HANG_MS })).outcome, "chosen");
+    };
+    await replaceFiles("test", "snapshot");
+    {
+      await using follower = follow(await servers.client(), `${directory}/archive.db`);
+      await follower.caughtUp();
+      await write("xy");
+      await follower.caughtUp();
+    }
+    await replaceFiles("snapshot", "test");
+    await write("abcdefgh");
+    await using follower = follow(await servers.client(), `${directory}/archive.db`);
+    await follower.caughtUp();
+    assertEquals(follower.query("SELECT key FROM _items WHERE deleted_at IS NULL ORDER BY key").join(""), "abcdefgh");
+    assertStringIncludes(follower.notes.join(), "continuing after");
+    assertStringIncludes(await cluster.run(0, ["verify", `${directory}/archive.db`]), "and then another cluster");
+  },
+);
+
 longTest("a follower needs only a token that may read its prefix", async () => {
   await using cluster = await startWithTokens({ all: { read: [""] }, some: { read: ["a/"] } });
   const { servers: { directory }, library } = cluster;
@@ -123,8 +168,8 @@ longTest("a follower needs only a token that may read its prefix", async () => {
 
 systemTest("backup --follow refuses options that would lose data or have no effect", async () => {
   const errors = {
-    "backup a.db --follow --keep 30": "use hours or days",
-    "backup a.db --follow --keep 6m": "use hours or days",
+    "backup a.db --follow --keep 30": "whole hours or days",
+    "backup a.db --follow --keep 6m": "whole hours or days",
     "backup a.db --follow --keep 0d": "--keep is",
     "backup a.db --keep 30d": "--keep needs --follow",
     "backup a.db --follow --local": "--local",

@@ -4,7 +4,7 @@ import { ArchiveWriter } from "../../client/backup/archive/writer.ts";
 import { ReadError } from "../../client/backup/store_contents.ts";
 import { ConfigurationError, ReportedError, UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
-import { duration, refuseSeveral } from "../shared/arguments.ts";
+import { refuseSeveral } from "../shared/arguments.ts";
 import { EXIT } from "../shared/command.ts";
 import { noteOutages, withLastingClient } from "../shared/outages.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
@@ -12,7 +12,7 @@ import type { Terminal } from "../shared/terminal.ts";
 import { type SaveOptions, STANDARD_OUTPUT } from "./save_command.ts";
 import { TaskProgress } from "./task_progress.ts";
 
-const MAX_KEEP_SECONDS = 100 * 365 * 86_400;
+const HOUR_MS = 3_600_000;
 
 /** Follows the cluster into an archive until a stop signal arrives, and returns the exit code. */
 export async function follow(given: SaveOptions & { keep: string | undefined }, terminal: Terminal): Promise<number> {
@@ -43,7 +43,7 @@ export async function follow(given: SaveOptions & { keep: string | undefined }, 
     } catch (error) {
       if (!(error instanceof ReadError)) throw error;
       const advice = "denied" in error.failure
-        ? "Use a token with --read-all, or a --prefix that the token may read"
+        ? "To follow all keys, use a token with --read-all"
         : "An archive needs the built-in key-value store or a state machine with collections";
       throw new ReportedError(`Cannot follow the cluster: ${error.message}. ${advice}.`);
     }
@@ -54,6 +54,7 @@ export async function follow(given: SaveOptions & { keep: string | undefined }, 
 
 /** What is dropped is lost, so `30` must not mean seconds, nor `6m` minutes. */
 function parseKeep(time: string): number {
-  if (/^\d+(\.\d+)?[hd]$/.test(time)) return duration("--keep", time, 3600, MAX_KEEP_SECONDS);
-  throw new UsageError(`--keep is ${JSON.stringify(time)}: use hours or days, such as 12h or 30d`);
+  const [, count, unit] = /^([1-9]\d{0,5})([hd])$/.exec(time) ?? [];
+  if (unit !== undefined) return Number(count) * (unit === "h" ? HOUR_MS : 24 * HOUR_MS);
+  throw new UsageError(`--keep is ${JSON.stringify(time)}: use whole hours or days, such as 12h or 30d`);
 }

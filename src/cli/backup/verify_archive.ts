@@ -1,7 +1,7 @@
 // What `verify` does with an archive.
 import { readArchive, UnreadableArchive } from "../../client/backup/archive/database.ts";
 import { checkArchive, type Delay, delaysOf } from "../../client/backup/archive/inspection.ts";
-import { describePoint, type PeriodSpan, PointFinder } from "../../client/backup/archive/points.ts";
+import { describePoint, endOf, LIVE_MS, type PeriodSpan, PointFinder } from "../../client/backup/archive/points.ts";
 import { itemsAt } from "../../client/backup/archive/reader.ts";
 import { formatTime } from "../../client/backup/archive/times.ts";
 import type { ReadOptions } from "../../client/backup/item.ts";
@@ -34,7 +34,7 @@ export function verifyArchive(
       for (const [index, period] of periods.entries()) {
         describePeriod(period, periods[index - 1], delays).forEach(print);
       }
-      print(`age: it has the changes up to ${roughly(ageMs)} ago`);
+      print(`age: ${ageMs < LIVE_MS ? "it is up to date" : `it lacks the changes of the last ${roughly(ageMs)}`}`);
     });
     return EXIT.done;
   } catch (error) {
@@ -49,10 +49,10 @@ function describePeriod(period: PeriodSpan, previous: PeriodSpan | undefined, de
   const { id, cluster, cluster_id, prefix, first, last } = period;
   const span = (from: number, to: number): string => `${formatTime(from)} to ${formatTime(to)}`;
   const gap = previous &&
-    `gap: ${span(endOf(previous), first.time)}${previous.last.is_final ? ", and then another cluster" : ""}`;
+    `gap: ${span(endOf(previous.last), first.time)}${previous.last.is_final ? ", and then another cluster" : ""}`;
   return [
     ...gap ? [gap] : [],
-    `period ${id}: ${span(first.time, endOf(period))}`,
+    `period ${id}: ${span(first.time, endOf(last))}`,
     `  revisions ${first.revision} to ${last.last_revision} of cluster ${cluster} (${cluster_id})` +
     (prefix && `, under ${prefix}`),
     ...delays.filter((delay) => delay.period === id).map(({ from, to }) => `  times are late: ${span(from, to)}`),
@@ -64,13 +64,9 @@ function periodToJson(period: PeriodSpan, delays: readonly Delay[]): object {
   return {
     ...{ period: id, cluster, cluster_id, prefix: prefix || null },
     ...{ first_revision: first.revision, last_revision: last.last_revision },
-    ...{ from: utc(first.time), to: utc(endOf(period)) },
+    ...{ from: utc(first.time), to: utc(endOf(last)) },
     late: delays.filter((delay) => delay.period === id).map(({ from, to }) => ({ from: utc(from), to: utc(to) })),
   };
-}
-
-function endOf({ last }: PeriodSpan): number {
-  return Math.max(last.time, last.complete_at);
 }
 
 function utc(unixMs: number): string {

@@ -1,7 +1,7 @@
 // What `kv history --from` does.
 import { isDatabase, notAnArchive, readArchive } from "../../client/backup/archive/database.ts";
 import { versionsOf } from "../../client/backup/archive/inspection.ts";
-import { PointFinder } from "../../client/backup/archive/points.ts";
+import { endOf, PointFinder } from "../../client/backup/archive/points.ts";
 import { formatTime } from "../../client/backup/archive/times.ts";
 import { entryOf } from "../../client/kv/encoding.ts";
 import { createRow, pickContent } from "../../node/state/store/row.ts";
@@ -39,9 +39,13 @@ export function printArchivedHistory(
         const change = entry ? `put ${valueField(entry, terminal.isInteractive)}` : "del";
         if (!terminal.print(`${revision} ${formatTime(time)} ${change}`)) return EXIT.unknown;
       }
-      if (more) note(`there are older versions: continue with --before ${versions.at(-1)!.revision}`);
-      const earlier = periods.length > 1 ? "; paxos verify lists the earlier periods" : "";
-      note(`${path} has every change from ${formatTime(first.time)} to ${formatTime(last.complete_at)}${earlier}`);
+      // An earlier cluster may have had higher revisions.
+      const isOneCluster = periods.every(({ last }) => !last.is_final);
+      const next = isOneCluster ? `continue with --before ${versions.at(-1)?.revision}` : "raise --limit";
+      if (more) note(`there are older versions: ${next}`);
+      if (versions.length === 0) note(`there is no version of ${key}; the views have each item's key as store_key`);
+      const earlier = "; paxos verify shows earlier periods, and where times are late";
+      note(`${path} has every change from ${formatTime(first.time)} to ${formatTime(endOf(last))}${earlier}`);
     }
     return versions.length > 0 ? EXIT.done : EXIT.no;
   });

@@ -1,4 +1,6 @@
 // Schemas of transactions and of the records of the built-in store.
+import type { StoreUsage } from "../protocol/requests.ts";
+import type { Reclaimable } from "../state/store/writer.ts";
 import {
   keyError,
   MAX_LEASE_MS,
@@ -8,7 +10,19 @@ import {
   RESULT_MARK,
 } from "../state/limits.ts";
 import type { Step } from "../state/store/steps.ts";
-import { flag, listOf, oneOf, openRecord, record, type Shape, text, tuple, variant, whole } from "./shapes.ts";
+import {
+  flag,
+  listOf,
+  oneOf,
+  openRecord,
+  record,
+  recordOf,
+  type Shape,
+  text,
+  tuple,
+  variant,
+  whole,
+} from "./shapes.ts";
 import { ATTRIBUTE_NAMES, ATTRIBUTES, CONTENT_NAMES } from "../state/store/row.ts";
 
 export const MAX_NOTE_UNITS = 200;
@@ -110,3 +124,17 @@ export const slice: Shape = openRecord(
   { since: whole(), upTo: whole(), changes: listOf(tuple([whole(), listOf(change)])) },
   { page: openRecord({ cursor, next: cursor, rows: listOf(row), leases: listOf(storedLease) }) },
 );
+
+export const usage: Shape = recordOf<StoreUsage>("remove", {
+  bytes: whole(),
+  maxBytes: whole(),
+  keys: whole(),
+  leases: whole(),
+  leaseBytes: whole(),
+  maxLeaseBytes: whole(),
+}, {
+  quota: whole(),
+  commandBytes: listOf(tuple([text(), whole()])),
+  indexBytes: whole(),
+  reclaimable: recordOf<Reclaimable>("remove", { bytes: whole(), keys: whole() }),
+});

@@ -10,6 +10,8 @@ import { APPLICATION_ID, FORMAT } from "./format.ts";
 
 /** How long to wait for another program's lock. Readers take none that stops a writer. */
 const BUSY_MS = 5000;
+/** The inner pages of a large archive do not fit in the default. */
+const CACHE_KB = 48_000;
 
 /** SQLite or a checksum has found that an archive cannot be read. */
 export class UnreadableArchive extends ConfigurationError {
@@ -42,7 +44,7 @@ export function notAnArchive(path: string, option: string): ConfigurationError {
   if (path !== "-") {
     explained(`the archive ${path}`, advice, () => platform.statSync(path).isFile && platform.openSync(path).close());
   }
-  return new ConfigurationError(`${option} needs an archive, and ${path} is none, or is damaged. ${advice}.`);
+  return new ConfigurationError(`${path} is not an archive, or is damaged, so ${option} cannot be used. ${advice}.`);
 }
 
 /** Deno's errors lack SQLite's result code, so their kinds cannot be told apart. */
@@ -62,7 +64,7 @@ export class Database {
       throw new ConfigurationError(`Cannot open ${path}: archives need Node.js 22.13 or later. Upgrade Node.js.`);
     }
     this.#connection = new sqlite.DatabaseSync(path, { readOnly });
-    this.exec(`PRAGMA busy_timeout = ${BUSY_MS}`);
+    this.exec(`PRAGMA busy_timeout = ${BUSY_MS}; PRAGMA cache_size = -${CACHE_KB}`);
   }
 
   /** Throws a `ConfigurationError` unless this is an archive in our format. */

@@ -7,7 +7,7 @@ import { revisionAt, revisionOf } from "../../../node/state/store/steps.ts";
 import { sleep } from "../../../system/platform/steady_timers.ts";
 import type { PaxosClient } from "../../client.ts";
 import { ChangeCursor } from "../../kv/change_cursor.ts";
-import { NO_HISTORY, REPLACED } from "../../kv/changes.ts";
+import { REPLACED } from "../../kv/changes.ts";
 import { namesHolder } from "../holders.ts";
 import type { OnProgress } from "../item.ts";
 import { outlivesLease } from "../leased_keys.ts";
@@ -15,7 +15,7 @@ import { type Failure, ReadError } from "../store_contents.ts";
 import { copyStore, InconsistentCopy } from "../store_copy.ts";
 import { ClusterProbe, type Head } from "./cluster_probe.ts";
 import type { Version } from "./format.ts";
-import { describePoint } from "./points.ts";
+import { describePoint, endOf } from "./points.ts";
 import type { ArchiveWriter, Stamp } from "./writer.ts";
 
 /** The minimum time between two commits, and so between two points. */
@@ -30,6 +30,15 @@ const COMMIT_BYTES = 4_000_000;
 /** The changes that may wait in memory while a listing is written. */
 const WAITING_BYTES = 40_000_000;
 const CONCURRENT_LEASE_READS = 64;
+
+/** Why a period ends. */
+const INTERRUPTIONS = {
+  gap: "the nodes' history no longer reaches back far enough",
+  replaced: REPLACED,
+  forked: "the cluster has lost changes that the archive has, as after a rollback of its disks",
+  machine: "the cluster runs another state machine",
+} as const;
+type Interruption = keyof typeof INTERRUPTIONS;
 
 export interface FollowOptions {
   readonly cluster: string;
@@ -52,7 +61,7 @@ export class Follower {
   #goal: Head | null = null;
   #completeAt = 0;
   /** Why the cursor cannot go on. */
-  #interruption: string | null = null;
+  #interruption: Interruption | null = null;
   #hasMoreToPrune = false;
 
   constructor(
@@ -87,7 +96,9 @@ export class Follower {
     // Without a quorum, a node may still have changes that the archive lacks, so this needs no answer to the probe.
     if (this.#cursor !== null) {
       await this.#gather(this.#cursor);
-      await this.#commit(this.#cursor);
+      if (this.#waiting.length > 0 && await this.#lacksLastChange()) {
+        [this.#interruption, this.#cursor, this.#waiting, this.#waitingBytes] = ["forked", null, [], 0];
+      } else await this.#commit(this.#cursor);
     }
     const { archive: { last }, options: { note } } = this;
     let head = await this.#probe.ask();
@@ -96,7 +107,8 @@ export class Follower {
       await sleep(RETRY_MS);
       head = await this.#probe.ask();
     }
-    const interruption = this.#interruption ?? this.#obstacle(head);
+    this.archive.hasCollections = this.#probe.machine !== undefined;
+    const interruption = this.#obstacle(head) ?? this.#interruption;
     if (last === undefined || interruption !== null) {
       this.#interruption = interruption;
       this.#cursor = null;
@@ -111,13 +123,23 @@ export class Follower {
   }
 
   /** Returns why the cluster does not continue the archive's last period, if so. */
-  #obstacle(head: Head): string | null {
+  #obstacle(head: Head): Interruption | null {
     const { client, archive: { last, period } } = this;
     if (last === undefined) return null;
-    if (client.clusterId !== period!.cluster_id) return REPLACED;
-    if (head.revision < last.last_revision) return `the cluster has gone back to revision ${head.revision}`;
+    if (client.clusterId !== period!.cluster_id) return "replaced";
+    if (head.revision < last.last_revision) return "forked";
     const name = MACHINE_PREFIX.startsWith(this.options.prefix) ? this.#probe.machine?.name : undefined;
-    return (name ?? null) === period!.machine ? null : "the cluster runs another state machine";
+    return (name ?? null) === period!.machine ? null : "machine";
+  }
+
+  /** A cluster whose disks are replaced with old copies keeps its ID, and may soon use the same revisions again. */
+  async #lacksLastChange(): Promise<boolean> {
+    const { key, revision, item } = this.archive.lastChange() ?? {};
+    if (key === undefined || this.#interruption === "replaced") return false;
+    const found = await this.client.changes({ key, prefix: false, after: revision! - 1 });
+    if (found.outcome !== "value" || found.through < revision!) return false;
+    const change = found.changes.findLast((change) => revisionOf(change) === revision);
+    return change === undefined || (!!item && change[1] !== null && change[1] !== item.value);
   }
 
   /** Lists the store, and starts a period with what differs from the last point. */
@@ -132,9 +154,9 @@ export class Follower {
     if (cluster_id === undefined || cluster_id !== client.clusterId) throw new InconsistentCopy(REPLACED);
     const reason = this.#interruption;
     [this.#interruption, this.#goal, this.#completeAt] = [null, null, head.time];
-    const stamp = this.#stampAt(cursor.position, this.#probe.times()[1]);
+    const stamp = this.#stampAt(cursor.position, this.#probe.stamp());
     let askedMs = performance.now();
-    const period = { cluster, cluster_id, machine, prefix };
+    const period = { cluster, cluster_id, machine, prefix, isFork: reason === "forked" };
     for (const _ of archive.beginPeriod(period, stamp, old?.items() ?? [], copy.items())) {
       if (signal.aborted) return;
       if (performance.now() - askedMs < COMMIT_MS) continue;
@@ -143,9 +165,9 @@ export class Follower {
       askedMs = performance.now();
     }
     this.#cursor = cursor;
-    if (before !== undefined) {
-      const kept = `The archive keeps what it had, up to ${describePoint({ ...before, time: before.complete_at })}`;
-      note(`warning: ${reason}. ${kept}, and lacks the changes from there to the next point`);
+    if (before !== undefined && reason !== null) {
+      const kept = `The archive keeps what it had, up to ${describePoint({ ...before, time: endOf(before) })}`;
+      note(`warning: ${INTERRUPTIONS[reason]}. ${kept}, and lacks the changes from there to the next point`);
     }
     note(`following from ${describePoint(stamp)}`);
   }
@@ -172,9 +194,9 @@ export class Follower {
       if (cursor.position === position) this.#goal = null;
     }
     if (found.kind === "refused") throw new ReadError({ outcome: "refused", cause: "refused", reason: found.reason });
-    if (found.kind !== "changes") this.#interruption = found.kind === "gap" ? NO_HISTORY : REPLACED;
+    if (found.kind !== "changes") this.#interruption = found.kind;
     else if (found.changes.length > 0) {
-      this.#waiting.push({ time: this.#probe.times()[1], changes: found.changes });
+      this.#waiting.push({ time: this.#probe.stamp(), changes: found.changes });
       for (const [key, value] of found.changes) {
         this.#waitingBytes += key.length + (value?.length ?? 0) + OVERHEAD_BYTES;
       }
@@ -186,10 +208,9 @@ export class Follower {
   async #commit(cursor: ChangeCursor): Promise<void> {
     const versions = await this.#versions();
     const { keepMs } = this.options;
-    const [earlier, later] = this.#probe.times();
-    const stamp = this.#stampAt(cursor.position, versions.at(-1)?.time ?? later);
-    // With the earlier time, one clock that jumps ahead does not empty the archive.
-    this.#hasMoreToPrune = this.archive.append(versions, stamp, keepMs === undefined ? undefined : earlier - keepMs);
+    const cutoffMs = keepMs && this.#probe.pruningTime(this.archive.last!.complete_at) - keepMs;
+    const stamp = this.#stampAt(cursor.position, versions.at(-1)?.time ?? this.#probe.stamp());
+    this.#hasMoreToPrune = this.archive.append(versions, stamp, cutoffMs);
     [this.#waiting, this.#waitingBytes] = [[], 0];
   }
 

@@ -69,7 +69,6 @@ export const SCHEMA = `
     complete_at INTEGER, quota INTEGER, checksum INTEGER, is_final INTEGER DEFAULT 0
   );
   CREATE INDEX _points_by_revision ON _points (period, revision);
-  CREATE INDEX _points_by_time ON _points (time);
   CREATE INDEX _points_final ON _points (position) WHERE is_final;
   CREATE TABLE _names (id INTEGER PRIMARY KEY, collection TEXT, key, store_key TEXT);
   CREATE INDEX _names_by_key ON _names (collection, key);

@@ -7,7 +7,8 @@ import { FIND_NAME, nameOf, type Period, type Point } from "./format.ts";
 import { formatTime, parseTime } from "./times.ts";
 
 /** An archive that is complete up to this long ago counts as following live. */
-export const LIVE_MS = 10_000;
+export const LIVE_MS = 6000;
+const MAX_CHOICES = 5;
 const DAY_MS = 86_400_000;
 const REVISION = /^(r|revision\s*)?(\d+)(?:\/(\d+))?$/i;
 
@@ -25,6 +26,11 @@ function periodsOf(database: Database): PeriodSpan[] {
     );
     return first && last ? [{ ...period, first, last }] : [];
   });
+}
+
+/** Returns the last time at which the store is known to have been in this state. */
+export function endOf({ time, complete_at }: Point): number {
+  return Math.max(time, complete_at);
 }
 
 export function describePoint({ revision, time }: Pick<Point, "revision" | "time">): string {
@@ -78,24 +84,34 @@ export class PointFinder {
   #latest(nowMs: number): Point {
     const { last } = this.periods.at(-1)!;
     if (nowMs - last.complete_at > LIVE_MS) {
-      this.warn(`warning: the archive ends at ${formatTime(last.complete_at)}, and lacks any later change`);
+      this.warn(`warning: the archive ends at ${formatTime(endOf(last))}, and lacks any later change`);
     }
     return last;
   }
 
   #atTime(time: number, nowMs: number): Point {
     // This is usually a mistake about the time zone, and would select the latest point.
-    if (time > Math.max(nowMs, this.periods.at(-1)!.last.time) + LIVE_MS) {
+    if (time > Math.max(nowMs, endOf(this.periods.at(-1)!.last)) + LIVE_MS) {
       this.#refuse(`cannot have ${formatTime(time)}, which is in the future. Check the time zone, or use --at latest`);
     }
-    const point = this.#lastWhere("time <= ?", time) ??
-      this.#refuse(`begins after ${formatTime(time)}, at ${describePoint(this.periods[0]!.first)}. Name a later point`);
+    // A clock may have jumped, so this takes the first point that reaches the time, and not the last one before it.
+    const reaching = this.database.get<Point>(
+      "SELECT * FROM _points WHERE max(time, complete_at) > ? ORDER BY id",
+      time,
+    );
+    if (reaching === undefined) return this.#latest(time);
+    const point = reaching.time <= time ? reaching : this.#lastWhere("id < ?", reaching.id) ??
+      this.#refuse(`begins after ${formatTime(time)}, at ${describePoint(reaching)}. Name a later point`);
+    const other = this.#lastWhere("time <= ?", time)!;
+    if (other.id > point.id) {
+      this.warn(`warning: a clock has jumped, so this time may also mean ${describePoint(other)}, which came later`);
+    }
     const next = this.#after(point);
-    if (next === undefined) return this.#latest(time);
+    if (next === undefined || time <= point.complete_at) return point;
     const span = `between ${formatTime(point.complete_at)} and ${formatTime(next.time)}`;
-    if (next.period !== point.period && time > point.complete_at) {
+    if (next.period !== point.period) {
       this.warn(`warning: the archive has a gap ${span}, so the point before that is used`);
-    } else if (time - point.complete_at > LIVE_MS) {
+    } else if (next.time - point.complete_at > LIVE_MS) {
       this.warn(
         `warning: the archive fell behind ${span}, and does not know when those changes were made. ` +
           "To include some of them, name a revision",
@@ -113,7 +129,9 @@ export class PointFinder {
       this.#refuse(`has revision ${revision} from several clusters. Use --at ${choices.join(", or ")}`);
     }
     if (found.length === 0) {
-      const ranges = this.periods.slice(-5).map(({ first, last }) => `${first.revision} to ${last.last_revision}`);
+      const ranges = this.periods.slice(-MAX_CHOICES).map(({ first, last }) =>
+        `${first.revision} to ${last.last_revision}`
+      );
       this.#refuse(`lacks revision ${revision}. Name a time, or a revision from ${ranges.join(", or ")}`);
     }
     const sql = "SELECT * FROM _points WHERE period = ? AND revision <= ? ORDER BY revision DESC, id DESC";
@@ -137,12 +155,10 @@ export class PointFinder {
 
   /** If the nodes have started empty, the latest point would delete everything. */
   #checkOneCluster(): void {
-    const earlier = this.periods.findLast(({ last }) => last.is_final);
-    if (earlier === undefined) return;
-    this.#refuse(
-      `has several clusters, so name a point: --at ${earlier.last.revision}/${earlier.id} for the end of the ` +
-        `previous cluster, at ${formatTime(earlier.last.complete_at)}, or --at latest for the present one`,
-    );
+    const ends = this.periods.filter(({ last }) => last.is_final).slice(-MAX_CHOICES)
+      .map(({ id, last }) => `--at ${last.revision}/${id} for the one that ended at ${formatTime(endOf(last))}`);
+    if (ends.length === 0) return;
+    this.#refuse(`has several clusters, so name a point: ${ends.join(", ")}, or --at latest for the present one`);
   }
 
   /** Digits may also be a date or a Unix time. */
@@ -152,7 +168,9 @@ export class PointFinder {
     const date = Date.parse(/^(\d{4})(\d\d)(\d\d)(\d\d){0,3}$/.exec(digits)?.slice(1, 4).join("-") ?? "");
     const time = [date, 1000 * +digits, +digits].find((time) => from <= time && time <= until);
     if (time === undefined) return;
-    this.#refuse(`may have ${digits} as a revision or a time. Write r${digits}, or a time such as ${formatTime(time)}`);
+    this.#refuse(
+      `may have ${digits} as a revision or a time. Write r${digits}, or @${time / 1000} for ${formatTime(time)}`,
+    );
   }
 
   #lastWhere(condition: string, ...values: number[]): Point | undefined {

@@ -16,10 +16,13 @@ export function prune(database: Database, cutoffMs: number, limit: number): bool
   let { point, position } = database.get<Progress>("SELECT * FROM _pruned")!;
   let end = database.get<Point>("SELECT * FROM _points WHERE id = ?", point)?.position ?? 0;
   if (position >= end) {
-    const next = database.get<Point>(
-      "SELECT * FROM (SELECT * FROM _points WHERE time <= ? AND +id > ? ORDER BY time LIMIT ?) ORDER BY id DESC",
-      ...[cutoffMs, point, POINTS_PER_STEP],
-    );
+    let next: Point | undefined;
+    // The search ends at the first later point, so that one with a wrong time does not take its predecessors along.
+    const sql = "SELECT * FROM _points WHERE id > ? ORDER BY id LIMIT ?";
+    for (const candidate of database.iterate<Point>(sql, point, POINTS_PER_STEP)) {
+      if (candidate.time > cutoffMs) break;
+      next = candidate;
+    }
     if (next === undefined) return false;
     database.run("DELETE FROM _points WHERE id < ? AND NOT is_final", next.id);
     [point, end] = [next.id, next.position];

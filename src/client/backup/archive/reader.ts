@@ -2,6 +2,7 @@
 import { DEFAULT_QUOTA_BYTES } from "../../../node/state/limits.ts";
 import { type ContentAttributes, pickContent } from "../../../node/state/store/row.ts";
 import { instanceOf } from "../../../node/state/store/steps.ts";
+import { counted } from "../../../system/platform/counted.ts";
 import type { Backup, Item, Items, OnProgress, ReadOptions } from "../item.ts";
 import { Spool } from "../spool.ts";
 import { type Database, isDatabase, notAnArchive, readArchive, UnreadableArchive } from "./database.ts";
@@ -22,12 +23,13 @@ const AT_POSITION = `
 export function readIfArchive(path: string, at: string | undefined, options: ReadOptions): ArchivedBackup | null {
   if (!isDatabase(path)) {
     if (at === undefined) return null;
-    throw notAnArchive(path, "--at");
+    throw notAnArchive(path, "a point");
   }
   return readArchive(path, (database) => {
     const point = new PointFinder(database, options.warn).find(at, Date.now());
     const backup = backupAt(database, point, options.onProgress);
-    options.warn(`using ${describePoint(point)} from ${path}`);
+    const which = at === undefined ? ", the latest point; --at selects an earlier one" : "";
+    options.warn(`using ${describePoint(point)} from ${path}, with ${counted(backup.count, "value")}${which}`);
     return backup;
   });
 }

@@ -42,8 +42,13 @@ export function parseTime(given: string, nowMs: number): number {
   if (/^@\d+(\.\d+)?$/.test(text)) return Math.floor(1000 * Number(text.slice(1)));
   if (/\sago$/i.test(text)) return nowMs - lengthOf(text.slice(0, -"ago".length), refuse);
 
+  const compact = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)?(?=Z|[+-]|$)/;
+  if (compact.test(text)) return parseTime(text.replace(compact, "$1-$2-$3 $4:$5:$6").replace(/:(?=\D|$)/, ""), nowMs);
+
   const [clock = "", hour, minute = "0", second = "0", fraction = "", half, attached] = CLOCK.exec(text) ?? [];
-  const words = text.replace(clock, clock && " ").replace(/\(.*\)$/, "").replace(WEEKDAY, "").split(/[\s,]+/)
+  // JavaScript prints an offset, and then the zone's name in parentheses.
+  const rest = text.replace(/(?<=GMT[+-]\d{4}) \(.*\)$/, "").replace(clock, clock && " ");
+  const words = rest.replace(WEEKDAY, "").split(/[\s,()]+/)
     .filter((word) => !/^(at)?$/i.test(word));
   const isZone = (word: string): boolean => OFFSET.test(word) || /^[a-z]+\/[\w/+-]+$/i.test(word);
   const zones = [...attached ? [attached] : [], ...words.filter(isZone)];
@@ -53,8 +58,10 @@ export function parseTime(given: string, nowMs: number): number {
   }
   const zone = zones.length === 0 ? localZone : zoneOf(zones.join(""), refuse);
   const dateWords = words.filter((word) => !isZone(word));
-  if (dateWords.length === 0 && WEEKDAY.test(text)) refuse("write the date instead of the weekday");
+  if (dateWords.length === 0 && WEEKDAY.test(rest)) refuse("write the date instead of the weekday");
   const day = dayOf(dateWords, nowMs + zone(nowMs), refuse);
+  const weekday = WEEKDAY.exec(rest)?.[1]?.slice(0, 3).toLowerCase() ?? "";
+  if (!new Date(day).toUTCString().toLowerCase().startsWith(weekday)) refuse("that date is on another weekday");
   if (hour === undefined) refuse(`add the time of day, as in '${text || "today"} 09:10'`);
   if (+hour > (half ? 12 : 23) || +minute > 59 || +second > 59) refuse("there is no such time of day");
   const hours = half ? +hour % 12 + (/p/i.test(half) ? 12 : 0) : +hour;
@@ -80,6 +87,8 @@ function lengthOf(text: string, refuse: Refuse): number {
 
 function zoneOf(name: string, refuse: Refuse): Zone {
   const [isOffset, sign, hours = 0, minutes = 0] = OFFSET.exec(name) ?? [];
+  // The other half of a range, such as 09:10-09:15, looks like an offset.
+  if (+hours > 14 || ![0, 30, 45].includes(+minutes)) refuse(`no time zone has the offset ${name}`);
   if (isOffset) return () => (sign === "-" ? -1 : 1) * (60 * +hours + +minutes) * MINUTE_MS;
   const format = ignoreErrors(() => new Intl.DateTimeFormat("en-US", { timeZone: name, timeZoneName: "longOffset" })) ??
     refuse(`there is no time zone ${name}`);
@@ -113,7 +122,9 @@ function dayOf(words: readonly string[], wallMs: number, refuse: Refuse): number
     else if (day <= 12 && day !== month) refuse("the day and the month could be swapped, so write the year first");
   }
   const date = new Date(Date.UTC(+year, month - 1, day));
-  return date.getUTCMonth() === month - 1 ? date.getTime() : refuse("there is no such date");
+  return date.getUTCMonth() === month - 1 && date.getUTCDate() === day
+    ? date.getTime()
+    : refuse("there is no such date");
 }
 
 function isAbbreviation(word: string): boolean {

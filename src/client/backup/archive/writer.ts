@@ -1,5 +1,5 @@
 // Appends to an archive. Each point is one transaction, so a crash or a full disk leaves the previous point.
-import { closeSync, openSync, realpathSync, statSync } from "node:fs";
+import { chmodSync, closeSync, openSync, realpathSync, statSync } from "node:fs";
 import { compareKeys } from "../../../node/state/store/key_order.ts";
 import { isSameContent } from "../../../node/state/store/row.ts";
 import { ConfigurationError, ignoreErrors, osCode, ReportedError } from "../../../system/platform/errors.ts";
@@ -11,11 +11,14 @@ import {
   columnsOf,
   FIND_NAME,
   hashOf,
+  type LogRow,
   nameOf,
   type Period,
   type Point,
   SCHEMA,
+  textOf,
   type Version,
+  versionOf,
 } from "./format.ts";
 import { prune } from "./pruning.ts";
 import { itemsAt } from "./reader.ts";
@@ -27,7 +30,7 @@ import { itemsAt } from "./reader.ts";
  */
 const SETTINGS = `
   PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA wal_autocheckpoint = 1; PRAGMA secure_delete = ON;
-  PRAGMA journal_size_limit = 64000000; PRAGMA cache_size = -48000`;
+  PRAGMA journal_size_limit = 64000000`;
 
 /** Pruning looks at this many versions more than a commit adds, so that it catches up. */
 const PRUNING_LEAD = 5000;
@@ -41,6 +44,8 @@ export class ArchiveWriter implements Disposable {
   /** The latest point and its period; `undefined` in a new archive. */
   last: Point | undefined;
   period: (Period & { readonly id: number }) | undefined;
+  /** Whether keys under `_machine/` are items. Without a machine, anybody who may write keys could add views. */
+  hasCollections = false;
   readonly #owned = new DisposableStack();
   readonly #database: Database;
   readonly #inode: bigint;
@@ -57,6 +62,8 @@ export class ArchiveWriter implements Disposable {
       if (!stats.isFile() || (stats.size > 0 && !isDatabase(path))) {
         throw new ConfigurationError(`${path} exists, and is no archive or a damaged one. Name another file.`);
       }
+      // `sqlite3` leaves an empty file that everybody can read if it is run too early.
+      if (stats.size === 0n && stats.mode & 0o007n) chmodSync(path, 0o600);
       this.#inode = stats.ino;
       // SQLite locks only during a transaction, and on some systems a lock on its own file would block it.
       const lockPath = `${realpathSync(path)}.lock`;
@@ -89,12 +96,24 @@ export class ArchiveWriter implements Disposable {
       for (const version of versions) this.#add(version);
       if (this.#position > position || stamp.quota !== quota) this.#addPoint(period, stamp);
       else {
-        const sql = "UPDATE _points SET last_revision = ?, complete_at = ? WHERE id = ?";
+        const sql = "UPDATE _points SET last_revision = ?, complete_at = max(complete_at, ?) WHERE id = ?";
         this.#database.run(sql, stamp.revision, stamp.complete_at, id);
       }
       const hasMore = cutoffMs !== undefined && prune(this.#database, cutoffMs, versions.length + PRUNING_LEAD);
       this.#commit();
       return hasMore;
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  /** Returns the last version, unless it comes from a listing. */
+  lastChange(): Version | undefined {
+    const sql = `SELECT * FROM _log JOIN _names n ON n.id = name WHERE position = ?
+      AND position > (SELECT position FROM _points WHERE period = ? ORDER BY revision, id)`;
+    try {
+      const row = this.#database.get<LogRow & { store_key: string }>(sql, this.last!.position, this.last!.period);
+      return row && versionOf(textOf(row.store_key), row);
     } catch (error) {
       throw this.#explained(error);
     }
@@ -111,15 +130,20 @@ export class ArchiveWriter implements Disposable {
 
   /**
    * Starts a period with the differences between the last point's items and those of the store. It yields often, so
-   * that the caller can keep up with new changes. Dispose of the writer unless the generator has finished.
+   * that the caller can keep up with new changes. `isFork` says that the cluster has lost changes of the archive.
+   * Dispose of the writer unless the generator has finished.
    */
-  *beginPeriod(period: Period, stamp: Stamp, old: Iterable<Item>, items: Iterable<Item>): Generator<void, void> {
+  *beginPeriod(
+    period: Period & { readonly isFork?: boolean },
+    stamp: Stamp,
+    old: Iterable<Item>,
+    items: Iterable<Item>,
+  ): Generator<void, void> {
     const database = this.#database;
     try {
       database.exec("BEGIN IMMEDIATE");
       const { last } = this;
-      // The revisions of one cluster fall only if all its disks were replaced with old copies.
-      if (last && (this.period!.cluster_id !== period.cluster_id || stamp.revision < last.last_revision)) {
+      if (last && (this.period!.cluster_id !== period.cluster_id || period.isFork)) {
         database.run("UPDATE _points SET is_final = 1 WHERE id = ?", last.id);
       }
       const { cluster, cluster_id, machine, prefix } = period;
@@ -154,7 +178,7 @@ export class ArchiveWriter implements Disposable {
     const replaced = known?.hash ?? null;
     if (item === null && replaced === null) return;
     const id = known?.id ?? database.run("INSERT INTO _names VALUES (NULL, ?, ?, ?)", ...name);
-    if (name[0] !== "" && !this.#collections.has(name[0]) && this.period!.machine !== null) this.#addView(name[0]);
+    if (name[0] !== "" && !this.#collections.has(name[0]) && this.hasCollections) this.#addView(name[0]);
     const hash = hashOf(version);
     this.#checksum = this.#checksum - (replaced ?? 0) + (hash ?? 0) | 0;
     const [isBinary, flags, value] = columnsOf(item);
@@ -203,11 +227,11 @@ export class ArchiveWriter implements Disposable {
 
   #explained(error: unknown): unknown {
     if (error instanceof ReportedError || (osCode(error) === null && !isSqliteError(error))) return error;
-    return new ReportedError(
-      `Cannot write the archive ${this.path}: ${reasonOf(error)}. It keeps what it has. Check the free disk space, ` +
-        "and that no other program writes it, and start again. If `paxos verify` finds damage, follow into a new file.",
-      { cause: error },
-    );
+    const advice = isSqliteError(error)
+      ? "It keeps what it has. Start again once the disk has room, and no other program is writing it. " +
+        "If `paxos verify` finds damage, follow into a new file"
+      : "Check that its directory exists, has room, and may be written by this user";
+    return new ReportedError(`Cannot write the archive ${this.path}: ${reasonOf(error)}. ${advice}.`, { cause: error });
   }
 }
 

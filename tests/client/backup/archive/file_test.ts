@@ -25,6 +25,10 @@ systemTest("an archive is private, and has one writer, also through a link", () 
   using archive = new SampleArchive();
   archive.list({ k: "secret" });
   for (const suffix of ["", "-wal", "-shm"]) assertEquals(Deno.statSync(archive.path + suffix).mode! & 0o777, 0o600);
+  const empty = `${archive.directory.path}/empty.db`;
+  Deno.writeTextFileSync(empty, "", { mode: 0o644 });
+  new ArchiveWriter(empty, () => {})[Symbol.dispose]();
+  assertEquals(Deno.statSync(empty).mode! & 0o777, 0o600);
   const link = `${archive.directory.path}/link.db`;
   Deno.symlinkSync(archive.path, link);
   for (const path of [archive.path, link]) {

@@ -70,7 +70,7 @@ systemTest("a time in a gap or a delay selects the point before it, with a warni
   archive.write({ k: "late" });
   [archive.time, archive.revision] = [archive.time + 60_000, 1000];
   archive.list({ k: "after the gap" });
-  const expected = { 2: /^using revision 10 /, 30: /fell behind/, 90: /has a gap/, 500: /ends at/ };
+  const expected = { 1: /^using revision 10 /, 30: /fell behind/, 90: /has a gap/, 500: /ends at/ };
   for (const [index, [seconds, warning]] of Object.entries(expected).entries()) {
     assertEquals(archive.read(secondsIn(+seconds))[0]!.value, ["listed", "listed", "late", "after the gap"][index]);
     assertMatch(archive.warnings[0]!, warning);
@@ -87,12 +87,25 @@ systemTest("a time in a gap or a delay selects the point before it, with a warni
   for (const [at, error] of Object.entries(refused)) assertThrows(() => archive.read(at), ConfigurationError, error);
 });
 
+systemTest("a point that was stamped by a clock that had jumped back is neither picked nor drops older ones", () => {
+  using archive = new SampleArchive();
+  archive.list({ k: "first" });
+  archive.write({ k: "good" });
+  archive.time -= 3_600_000;
+  archive.write({ k: "bad" });
+  archive.time += 3_600_000;
+  archive.write({ other: "" });
+  archive.prune(START);
+  assertEquals(archive.read(secondsIn(1.5)), itemsOf({ k: "first" }));
+  assertMatch(archive.warnings[0]!, /a clock has jumped, so this time may also mean revision 30/);
+});
+
 systemTest("an archive with several clusters needs a point, and a period for a revision that both have used", () => {
   using archive = new SampleArchive();
   archive.list({ k: "old" });
   archive.revision = 0;
   archive.list({}, "two");
-  assertThrows(() => archive.read(), ConfigurationError, "--at 10/1 for the end of the previous cluster");
+  assertThrows(() => archive.read(), ConfigurationError, "--at 10/1 for the one that ended");
   assertThrows(() => archive.read(10), ConfigurationError, "from several clusters");
   assertEquals([archive.read("10/1"), archive.read("latest")], [itemsOf({ k: "old" }), []]);
 });

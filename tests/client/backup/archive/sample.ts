@@ -32,6 +32,7 @@ export class SampleArchive implements Disposable {
   list(values: Values, cluster_id = "one", machine: string | null = "shop"): void {
     using old = this.writer.lastItems();
     const period = { cluster: "test", cluster_id, machine, prefix: "" };
+    this.writer.hasCollections = machine !== null;
     this.#advance();
     Array.from(this.writer.beginPeriod(period, this.#stamp(), old?.items() ?? [], itemsOf(values)));
   }
