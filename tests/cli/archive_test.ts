@@ -1,6 +1,5 @@
 // Archives of real clusters. `deno task fault archive` adds kills, a gap and a migration.
 import { cpSync, rmSync } from "node:fs";
-import { ClusterProbe } from "../../src/client/backup/archive/cluster_probe.ts";
 import { load } from "../../src/embed/run_node.ts";
 import { collection, collectionsOf, machine } from "../../src/machine/machine.ts";
 import { ReadError } from "../../src/client/backup/store_contents.ts";
@@ -108,17 +107,6 @@ longTest("a follower's wrong clock neither makes a change older nor drops it", a
     const sql = `SELECT value FROM _versions WHERE key = 'k${hours}' AND time >= '${before}' ORDER BY position`;
     assertEquals(follower.query(sql).join(""), "123");
   }));
-});
-
-Deno.test("the time for pruning does not follow a clock that jumps ahead, and catches up after a stop", () => {
-  let time = 1e12;
-  const probe = new ClusterProbe(null as never, () => time);
-  assertEquals(probe.pruningTime(time - HOUR_MS), time - HOUR_MS);
-  time += 1000 * HOUR_MS;
-  const later = probe.pruningTime(time);
-  assert(later > 1e12 - HOUR_MS && later < 1e12);
-  time = 0;
-  assertEquals(probe.pruningTime(time), 0);
 });
 
 longTest(

@@ -21,7 +21,7 @@ export function printArchivedHistory(
   const note = (text: string): void => terminal.note(escapeForTerminal(text));
   return readArchive(path, (database) => {
     const { periods } = new PointFinder(database, note);
-    const found = versionsOf(database, key, before).take(limit + 1).toArray();
+    const found = versionsOf(database, key, before, limit + 1);
     const more = found.length > limit;
     const versions = found.slice(0, limit).map(({ revision, time, item }) => {
       const entry = item && entryOf(createRow(key, item.value, revision, revision, pickContent(item)));

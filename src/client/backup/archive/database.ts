@@ -48,8 +48,14 @@ export function notAnArchive(path: string, option: string): ConfigurationError {
 }
 
 /** Deno's errors lack SQLite's result code, so their kinds cannot be told apart. */
-export function isSqliteError(error: unknown): boolean {
+function isSqliteError(error: unknown): boolean {
   return osCode(error) === "ERR_SQLITE_ERROR";
+}
+
+/** A damaged cell may also hold a number that is too large, another type, or a blob that is no JSON. */
+export function isDamage(error: unknown): boolean {
+  return isSqliteError(error) || ["ERR_OUT_OF_RANGE", "ERR_INVALID_ARG_TYPE"].includes(osCode(error) ?? "") ||
+    error instanceof SyntaxError;
 }
 
 /** A connection that keeps its prepared statements. */
@@ -121,14 +127,12 @@ export function readArchive<T>(path: string, read: (database: Database) => T): T
     database.checkFormat();
     return read(database);
   } catch (error) {
-    // A damaged cell may hold a number that is too large, or a blob that is no JSON.
-    const isDamage = isSqliteError(error) || osCode(error) === "ERR_OUT_OF_RANGE" || error instanceof SyntaxError;
-    throw isDamage ? new UnreadableArchive(path, reasonOf(error)) : error;
+    throw isDamage(error) ? new UnreadableArchive(path, reasonOf(error)) : error;
   } finally {
     database?.close();
   }
 }
 
 export function reasonOf(error: unknown): string {
-  return isSqliteError(error) ? (error as Error).message : osReason(error);
+  return isDamage(error) ? (error as Error).message : osReason(error);
 }

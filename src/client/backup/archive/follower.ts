@@ -13,6 +13,7 @@ import type { OnProgress } from "../item.ts";
 import { outlivesLease } from "../leased_keys.ts";
 import { type Failure, ReadError } from "../store_contents.ts";
 import { copyStore, InconsistentCopy } from "../store_copy.ts";
+import { ArchiveClock } from "./clock.ts";
 import { ClusterProbe, type Head } from "./cluster_probe.ts";
 import type { Version } from "./format.ts";
 import { describePoint, endOf } from "./points.ts";
@@ -33,7 +34,7 @@ const CONCURRENT_LEASE_READS = 64;
 
 /** Why a period ends. */
 const INTERRUPTIONS = {
-  gap: "the nodes' history no longer reaches back far enough",
+  gap: "the nodes' history no longer reaches back far enough, or a restore has skipped revisions",
   replaced: REPLACED,
   forked: "the cluster has lost changes that the archive has, as after a rollback of its disks",
   machine: "the cluster runs another state machine",
@@ -51,6 +52,7 @@ export interface FollowOptions {
 }
 
 export class Follower {
+  readonly #clock: ArchiveClock;
   readonly #probe: ClusterProbe;
   /** `null` until the cluster has answered, and whenever the store must be listed. */
   #cursor: ChangeCursor | null = null;
@@ -69,7 +71,8 @@ export class Follower {
     private readonly archive: ArchiveWriter,
     private readonly options: FollowOptions,
   ) {
-    this.#probe = new ClusterProbe(client, options.clock ?? Date.now);
+    this.#clock = new ArchiveClock(options.clock);
+    this.#probe = new ClusterProbe(client, this.#clock);
   }
 
   /** Runs until the signal aborts. Throws a `ReadError` if the cluster refuses for good, or the archive's error. */
@@ -96,7 +99,7 @@ export class Follower {
     // Without a quorum, a node may still have changes that the archive lacks, so this needs no answer to the probe.
     if (this.#cursor !== null) {
       await this.#gather(this.#cursor);
-      if (this.#waiting.length > 0 && await this.#lacksLastChange()) {
+      if (this.#cursor.position > this.archive.last!.last_revision && await this.#lacksLastChange()) {
         [this.#interruption, this.#cursor, this.#waiting, this.#waitingBytes] = ["forked", null, [], 0];
       } else await this.#commit(this.#cursor);
     }
@@ -154,7 +157,7 @@ export class Follower {
     if (cluster_id === undefined || cluster_id !== client.clusterId) throw new InconsistentCopy(REPLACED);
     const reason = this.#interruption;
     [this.#interruption, this.#goal, this.#completeAt] = [null, null, head.time];
-    const stamp = this.#stampAt(cursor.position, this.#probe.stamp());
+    const stamp = this.#stampAt(cursor.position, this.#clock.stamp());
     let askedMs = performance.now();
     const period = { cluster, cluster_id, machine, prefix, isFork: reason === "forked" };
     for (const _ of archive.beginPeriod(period, stamp, old?.items() ?? [], copy.items())) {
@@ -196,7 +199,7 @@ export class Follower {
     if (found.kind === "refused") throw new ReadError({ outcome: "refused", cause: "refused", reason: found.reason });
     if (found.kind !== "changes") this.#interruption = found.kind;
     else if (found.changes.length > 0) {
-      this.#waiting.push({ time: this.#probe.stamp(), changes: found.changes });
+      this.#waiting.push({ time: this.#clock.stamp(), changes: found.changes });
       for (const [key, value] of found.changes) {
         this.#waitingBytes += key.length + (value?.length ?? 0) + OVERHEAD_BYTES;
       }
@@ -208,9 +211,10 @@ export class Follower {
   async #commit(cursor: ChangeCursor): Promise<void> {
     const versions = await this.#versions();
     const { keepMs } = this.options;
-    const cutoffMs = keepMs && this.#probe.pruningTime(this.archive.last!.complete_at) - keepMs;
-    const stamp = this.#stampAt(cursor.position, versions.at(-1)?.time ?? this.#probe.stamp());
-    this.#hasMoreToPrune = this.archive.append(versions, stamp, cutoffMs);
+    const now = this.#clock.stamp();
+    const retention = { now, clock: this.#clock.forPruning(this.archive.pruningClock), keepMs };
+    const stamp = this.#stampAt(cursor.position, versions.at(-1)?.time ?? now);
+    this.#hasMoreToPrune = this.archive.append(versions, stamp, retention);
     [this.#waiting, this.#waitingBytes] = [[], 0];
   }
 

@@ -77,8 +77,8 @@ export const SCHEMA = `
     hash INTEGER, checksum INTEGER, value TEXT
   );
   CREATE INDEX _log_by_name ON _log (name, position, hash);
-  CREATE TABLE _pruned (point INTEGER, position INTEGER);
-  INSERT INTO _pruned VALUES (0, 0);
+  CREATE TABLE _pruned (point INTEGER, position INTEGER, clock INTEGER);
+  INSERT INTO _pruned VALUES (0, 0, NULL);
   CREATE TABLE _collections (collection TEXT PRIMARY KEY, view TEXT);
 
   CREATE VIEW _versions AS
@@ -92,7 +92,7 @@ export const SCHEMA = `
     CROSS JOIN _log last ON last.position = ${latest()};
   CREATE VIEW _status AS
     SELECT last_revision AS revision, ${utc("complete_at")} AS time,
-      round((julianday('now') - 2440587.5) * 86400 - complete_at / 1000.0, 1) AS age_seconds
+      round(abs((julianday('now') - 2440587.5) * 86400 - complete_at / 1000.0), 1) AS age_seconds
     FROM _points ORDER BY id DESC LIMIT 1;
   PRAGMA application_id = ${APPLICATION_ID};
   PRAGMA user_version = ${FORMAT};`;

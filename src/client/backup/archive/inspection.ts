@@ -5,6 +5,8 @@ import { FIND_NAME, hashOf, type LogRow, nameOf, textOf, type Version, versionOf
 import { LIVE_MS, type PeriodSpan } from "./points.ts";
 import { itemsAt } from "./reader.ts";
 
+type HashedRow = LogRow & { readonly hash: number | null };
+
 /** A time in which the follower was down or behind. The archive has its changes, but with a later time. */
 export type Delay = { readonly period: number; readonly from: number; to: number };
 
@@ -14,10 +16,8 @@ export function checkArchive(database: Database, periods: readonly PeriodSpan[],
   if (problem !== "ok") throw new UnreadableArchive(database.path, problem.split("\n").at(-1)!);
   let count = 0;
   const sql = "SELECT store_key, revision, is_binary, flags, value, hash FROM _log LEFT JOIN _names n ON n.id = name";
-  for (const row of database.iterate<LogRow & { store_key: string | null; hash: number | null }>(sql)) {
-    if (row.store_key === null || hashOf(versionOf(textOf(row.store_key), row)) !== row.hash) {
-      throw new UnreadableArchive(database.path, `a version of revision ${row.revision} does not match its checksum`);
-    }
+  for (const row of database.iterate<HashedRow & { store_key: string | null }>(sql)) {
+    checked(database, textOf(row.store_key ?? ""), row);
     onProgress("checking", ++count, null);
   }
   for (const { last } of periods) if (last.is_final) itemsAt(database, last, onProgress)[Symbol.dispose]();
@@ -39,13 +39,17 @@ export function delaysOf(database: Database): Delay[] {
   return delays;
 }
 
-/** Yields the versions of a key below a revision, newest first. */
-export function* versionsOf(database: Database, key: string, before: number): Generator<Version, void> {
-  const sql = `SELECT * FROM _log WHERE name = (${FIND_NAME}) AND revision < ? ORDER BY position DESC`;
-  let last: LogRow | undefined;
-  for (const row of database.iterate<LogRow>(sql, ...nameOf(key), before)) {
-    // Readers see only a transaction's last write to the key.
-    if (row.revision !== last?.revision || row.time !== last.time) yield versionOf(key, row);
-    last = row;
-  }
+/** Returns the versions of a key below a revision, newest first. */
+export function versionsOf(database: Database, key: string, before: number, limit: number): Version[] {
+  // Readers see only a transaction's last write to the key.
+  const sql = `SELECT * FROM _log l WHERE name = (${FIND_NAME}) AND revision < ? AND (revision, time) IS NOT
+    (SELECT revision, time FROM _log WHERE name = l.name AND position > l.position ORDER BY position LIMIT 1)
+    ORDER BY position DESC LIMIT ?`;
+  return database.all<HashedRow>(sql, ...nameOf(key), before, limit).map((row) => checked(database, key, row));
+}
+
+function checked(database: Database, key: string, row: HashedRow): Version {
+  const version = versionOf(key, row);
+  if (hashOf(version) === row.hash) return version;
+  throw new UnreadableArchive(database.path, `a version of revision ${row.revision} does not match its checksum`);
 }

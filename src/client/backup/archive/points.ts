@@ -94,20 +94,24 @@ export class PointFinder {
     if (time > Math.max(nowMs, endOf(this.periods.at(-1)!.last)) + LIVE_MS) {
       this.#refuse(`cannot have ${formatTime(time)}, which is in the future. Check the time zone, or use --at latest`);
     }
-    // A clock may have jumped, so this takes the first point that reaches the time, and not the last one before it.
-    const reaching = this.database.get<Point>(
-      "SELECT * FROM _points WHERE max(time, complete_at) > ? ORDER BY id",
-      time,
-    );
-    if (reaching === undefined) return this.#latest(time);
-    const point = reaching.time <= time ? reaching : this.#lastWhere("id < ?", reaching.id) ??
-      this.#refuse(`begins after ${formatTime(time)}, at ${describePoint(reaching)}. Name a later point`);
-    const other = this.#lastWhere("time <= ?", time)!;
-    if (other.id > point.id) {
-      this.warn(`warning: a clock has jumped, so this time may also mean ${describePoint(other)}, which came later`);
+    // A follower may have started with a wrong clock. So this takes the first point that reaches the time, and not the
+    // last one before it, and ignores times that are still in the future.
+    const future = Math.max(nowMs, time, endOf(this.periods.at(-1)!.last)) + LIVE_MS;
+    const sql = "SELECT * FROM _points WHERE max(time, complete_at) BETWEEN ? AND ? ORDER BY id";
+    const reaching = this.database.get<Point>(sql, time + 1, future);
+    const last = this.#lastWhere("time <= ?", time) ??
+      this.#refuse(`begins after ${formatTime(time)}, at ${describePoint(this.periods[0]!.first)}. Name a later point`);
+    if (reaching === undefined && this.#after(last) === undefined) return this.#latest(time);
+    // Of the points up to there, those that were stamped after a jump back have times that are too early.
+    const point = this.database.get<Point>(
+      "SELECT * FROM _points WHERE id <= ? AND time <= ? ORDER BY time DESC, id DESC LIMIT 1",
+      ...[reaching?.id ?? last.id, time],
+    ) ?? this.#refuse(`has a clock's jump before ${describePoint(last)}, so the time is unsure. Name a revision`);
+    if (last.id > point.id) {
+      this.warn(`warning: a clock has jumped, so this time may also mean ${describePoint(last)}, which came later`);
     }
     const next = this.#after(point);
-    if (next === undefined || time <= point.complete_at) return point;
+    if (next === undefined || time <= point.complete_at || next.time < point.time) return point;
     const span = `between ${formatTime(point.complete_at)} and ${formatTime(next.time)}`;
     if (next.period !== point.period) {
       this.warn(`warning: the archive has a gap ${span}, so the point before that is used`);

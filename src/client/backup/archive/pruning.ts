@@ -4,23 +4,34 @@ import type { Point } from "./format.ts";
 
 const POINTS_PER_STEP = 1000;
 
+export interface Retention {
+  /** No change has been made after this time. */
+  readonly now: number;
+  /** The time from which `keepMs` counts back. */
+  readonly clock: number;
+  readonly keepMs?: number | undefined;
+}
+
 /** `point` is the oldest one that is kept. The versions up to `position` have dropped those that they replace. */
 type Progress = { readonly point: number; readonly position: number };
 type Row = { readonly position: number; readonly name: number; readonly hash: number | null };
 
 /**
- * Keeps the last point before `cutoffMs`, all later ones, and the last point of each earlier cluster. Looks at up to
+ * Keeps the last point before the retention, all later ones, and the last point of each earlier cluster. Looks at up to
  * `limit` versions, and returns whether there may be more to drop.
  */
-export function prune(database: Database, cutoffMs: number, limit: number): boolean {
+export function prune(database: Database, { now, clock, keepMs }: Retention, limit: number): boolean {
+  database.run("UPDATE _pruned SET clock = ?", clock);
+  if (keepMs === undefined) return false;
   let { point, position } = database.get<Progress>("SELECT * FROM _pruned")!;
   let end = database.get<Point>("SELECT * FROM _points WHERE id = ?", point)?.position ?? 0;
   if (position >= end) {
     let next: Point | undefined;
     // The search ends at the first later point, so that one with a wrong time does not take its predecessors along.
-    const sql = "SELECT * FROM _points WHERE id > ? ORDER BY id LIMIT ?";
-    for (const candidate of database.iterate<Point>(sql, point, POINTS_PER_STEP)) {
-      if (candidate.time > cutoffMs) break;
+    // One from the future says nothing, and must not hold up pruning until then. `now` alone may be behind.
+    const sql = "SELECT * FROM _points WHERE id > ? AND time <= ? ORDER BY id LIMIT ?";
+    for (const candidate of database.iterate<Point>(sql, point, Math.max(now, clock), POINTS_PER_STEP)) {
+      if (candidate.time > clock - keepMs) break;
       next = candidate;
     }
     if (next === undefined) return false;

@@ -45,7 +45,10 @@ export function parseTime(given: string, nowMs: number): number {
   const compact = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)?(?=Z|[+-]|$)/;
   if (compact.test(text)) return parseTime(text.replace(compact, "$1-$2-$3 $4:$5:$6").replace(/:(?=\D|$)/, ""), nowMs);
 
-  const [clock = "", hour, minute = "0", second = "0", fraction = "", half, attached] = CLOCK.exec(text) ?? [];
+  const [clock = "", hour, minute = "0", second, fraction = "", half, attached] = CLOCK.exec(text) ?? [];
+  if (attached?.startsWith("-") && second === undefined && !clock.startsWith("T")) {
+    refuse(`it may be a range, so name its start, or write the zone as UTC${attached}`);
+  }
   // JavaScript prints an offset, and then the zone's name in parentheses.
   const rest = text.replace(/(?<=GMT[+-]\d{4}) \(.*\)$/, "").replace(clock, clock && " ");
   const words = rest.replace(WEEKDAY, "").split(/[\s,()]+/)
@@ -63,9 +66,9 @@ export function parseTime(given: string, nowMs: number): number {
   const weekday = WEEKDAY.exec(rest)?.[1]?.slice(0, 3).toLowerCase() ?? "";
   if (!new Date(day).toUTCString().toLowerCase().startsWith(weekday)) refuse("that date is on another weekday");
   if (hour === undefined) refuse(`add the time of day, as in '${text || "today"} 09:10'`);
-  if (+hour > (half ? 12 : 23) || +minute > 59 || +second > 59) refuse("there is no such time of day");
+  if (+hour > (half ? 12 : 23) || +minute > 59 || +(second ?? 0) > 59) refuse("there is no such time of day");
   const hours = half ? +hour % 12 + (/p/i.test(half) ? 12 : 0) : +hour;
-  const wall = day + (60 * hours + +minute) * MINUTE_MS + 1000 * +second + +fraction.padEnd(3, "0").slice(0, 3);
+  const wall = day + (60 * hours + +minute) * MINUTE_MS + 1000 * +(second ?? 0) + +fraction.padEnd(3, "0").slice(0, 3);
   const readings = [...new Set([zone(wall - DAY_MS), zone(wall + DAY_MS)])]
     .map((offset) => wall - offset).filter((time) => time + zone(time) === wall);
   if (readings.length === 1) return readings[0]!;
@@ -87,7 +90,6 @@ function lengthOf(text: string, refuse: Refuse): number {
 
 function zoneOf(name: string, refuse: Refuse): Zone {
   const [isOffset, sign, hours = 0, minutes = 0] = OFFSET.exec(name) ?? [];
-  // The other half of a range, such as 09:10-09:15, looks like an offset.
   if (+hours > 14 || ![0, 30, 45].includes(+minutes)) refuse(`no time zone has the offset ${name}`);
   if (isOffset) return () => (sign === "-" ? -1 : 1) * (60 * +hours + +minutes) * MINUTE_MS;
   const format = ignoreErrors(() => new Intl.DateTimeFormat("en-US", { timeZone: name, timeZoneName: "longOffset" })) ??

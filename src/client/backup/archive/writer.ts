@@ -5,7 +5,7 @@ import { isSameContent } from "../../../node/state/store/row.ts";
 import { ConfigurationError, ignoreErrors, osCode, ReportedError } from "../../../system/platform/errors.ts";
 import { serverPlatform } from "../../../system/platform/server_platform.ts";
 import type { Item } from "../item.ts";
-import { Database, isDatabase, isSqliteError, reasonOf } from "./database.ts";
+import { Database, isDamage, isDatabase, reasonOf } from "./database.ts";
 import {
   collectionView,
   columnsOf,
@@ -20,7 +20,7 @@ import {
   type Version,
   versionOf,
 } from "./format.ts";
-import { prune } from "./pruning.ts";
+import { prune, type Retention } from "./pruning.ts";
 import { itemsAt } from "./reader.ts";
 
 /**
@@ -44,6 +44,8 @@ export class ArchiveWriter implements Disposable {
   /** The latest point and its period; `undefined` in a new archive. */
   last: Point | undefined;
   period: (Period & { readonly id: number }) | undefined;
+  /** The stored `clock` of the last `Retention`. */
+  pruningClock: number | null = null;
   /** Whether keys under `_machine/` are items. Without a machine, anybody who may write keys could add views. */
   hasCollections = false;
   readonly #owned = new DisposableStack();
@@ -51,6 +53,9 @@ export class ArchiveWriter implements Disposable {
   readonly #inode: bigint;
   #position = 0;
   #checksum = 0;
+  /** The last point from before this process, and the latest time that this process has stored since. */
+  readonly #inherited: Pick<Point, "id" | "position">;
+  #latestTime = 0;
   readonly #collections = new Set<string>();
 
   /** Creates the archive if there is none. Throws a `ReportedError`, and then has changed no existing file. */
@@ -79,6 +84,7 @@ export class ArchiveWriter implements Disposable {
       database.checkFormat();
       database.exec(SETTINGS);
       this.#readLast();
+      this.#inherited = this.last ?? { id: 0, position: 0 };
     } catch (error) {
       throw this.#explained(error);
     }
@@ -86,20 +92,21 @@ export class ArchiveWriter implements Disposable {
   }
 
   /**
-   * Adds the changes since the last point. With `cutoffMs`, it also drops some of what is older than that, and returns
+   * Adds the changes since the last point. It also drops some of what `retention` does not cover, and returns
    * whether there may be more.
    */
-  append(versions: readonly Version[], stamp: Stamp, cutoffMs?: number): boolean {
+  append(versions: readonly Version[], stamp: Stamp, retention?: Retention): boolean {
     try {
       const { id, period, position, quota } = this.last!;
       this.#database.exec("BEGIN IMMEDIATE");
       for (const version of versions) this.#add(version);
       if (this.#position > position || stamp.quota !== quota) this.#addPoint(period, stamp);
       else {
-        const sql = "UPDATE _points SET last_revision = ?, complete_at = max(complete_at, ?) WHERE id = ?";
+        const sql = "UPDATE _points SET last_revision = ?, complete_at = ? WHERE id = ?";
         this.#database.run(sql, stamp.revision, stamp.complete_at, id);
       }
-      const hasMore = cutoffMs !== undefined && prune(this.#database, cutoffMs, versions.length + PRUNING_LEAD);
+      if (retention && Math.max(this.#latestTime, stamp.time) > retention.now) this.#capTimes(retention.now);
+      const hasMore = retention !== undefined && prune(this.#database, retention, versions.length + PRUNING_LEAD);
       this.#commit();
       return hasMore;
     } catch (error) {
@@ -203,10 +210,26 @@ export class ArchiveWriter implements Disposable {
   }
 
   #addPoint(period: number, { revision, time, complete_at, quota }: Stamp): void {
+    this.#latestTime = Math.max(this.#latestTime, time);
     this.#database.run(
       "INSERT INTO _points VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, 0)",
       ...[period, this.#position, revision, revision, time, complete_at, quota, this.#checksum],
     );
+  }
+
+  /**
+   * Corrects the times from a jump ahead that has ended. Those of an earlier process stay, because it may be this one
+   * that has started with a wrong clock.
+   */
+  #capTimes(now: number): void {
+    const { id, position } = this.#inherited;
+    this.#database.run("UPDATE _log SET time = ?1 WHERE position > ?2 AND time > ?1", now, position);
+    this.#database.run(
+      "UPDATE _points SET time = min(time, ?1), complete_at = min(complete_at, ?1) WHERE id > ?2 AND time > ?1",
+      ...[now, id],
+    );
+    this.#latestTime = now;
+    this.warn("warning: a clock was ahead, so the changes since then count as made now: check the clocks");
   }
 
   #commit(): void {
@@ -219,6 +242,7 @@ export class ArchiveWriter implements Disposable {
   }
 
   #readLast(): void {
+    this.pruningClock = this.#database.get<{ clock: number | null }>("SELECT clock FROM _pruned")!.clock;
     const last = this.last = this.#database.get<Point>("SELECT * FROM _points ORDER BY id DESC");
     if (last === undefined) return;
     this.period = this.#database.get("SELECT * FROM _periods WHERE id = ?", last.period);
@@ -226,8 +250,8 @@ export class ArchiveWriter implements Disposable {
   }
 
   #explained(error: unknown): unknown {
-    if (error instanceof ReportedError || (osCode(error) === null && !isSqliteError(error))) return error;
-    const advice = isSqliteError(error)
+    if (error instanceof ReportedError || (osCode(error) === null && !isDamage(error))) return error;
+    const advice = isDamage(error)
       ? "It keeps what it has. Start again once the disk has room, and no other program is writing it. " +
         "If `paxos verify` finds damage, follow into a new file"
       : "Check that its directory exists, has room, and may be written by this user";

@@ -23,6 +23,7 @@ export function binaryProblem(
     const unpack = isCompressed ? "unpack it, and " : "";
     return `is an SQLite file. If it is an archive, ${unpack}pass the name of its file to paxos restore or verify.`;
   }
+  if (content.startsWith("\0".repeat(16))) return "begins with zeros, so it is damaged. Keep it, and use another copy.";
   return isCompressed ? `is compressed. ${ifCompressed}.` : null;
 }
 

@@ -118,5 +118,14 @@ systemTest("a damaged archive gives an error or the right values, and verify fin
   assert(errors > 20);
   Deno.writeFileSync(archive.path, whole.with(text.indexOf("an old version"), 65));
   await assertFails(["verify", archive.path], 1, "a version of revision 10 does not match its checksum");
+  await assertFails(["kv", "history", "k", "--from", archive.path], 2, "does not match its checksum");
   assertEquals(archive.read(), itemsOf(values));
+  const [[root]] = archive.query("SELECT rootpage FROM sqlite_master WHERE name = '_log_by_name'") as [[number]];
+  Deno.writeFileSync(archive.path, whole.slice().fill(0xff, (root - 1) * 4096, root * 4096));
+  await assertFails(["kv", "history", "k", "--from", archive.path], 2, "malformed");
+  archive.writer = archive.open();
+  assertThrows(() => archive.write({ k: "more" }), ReportedError, "malformed");
+  archive.writer[Symbol.dispose]();
+  Deno.writeFileSync(archive.path, whole.slice().fill(0, 0, 100));
+  await assertFails(["restore", archive.path], 2, "so it is damaged");
 });

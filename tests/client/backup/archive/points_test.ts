@@ -87,19 +87,6 @@ systemTest("a time in a gap or a delay selects the point before it, with a warni
   for (const [at, error] of Object.entries(refused)) assertThrows(() => archive.read(at), ConfigurationError, error);
 });
 
-systemTest("a point that was stamped by a clock that had jumped back is neither picked nor drops older ones", () => {
-  using archive = new SampleArchive();
-  archive.list({ k: "first" });
-  archive.write({ k: "good" });
-  archive.time -= 3_600_000;
-  archive.write({ k: "bad" });
-  archive.time += 3_600_000;
-  archive.write({ other: "" });
-  archive.prune(START);
-  assertEquals(archive.read(secondsIn(1.5)), itemsOf({ k: "first" }));
-  assertMatch(archive.warnings[0]!, /a clock has jumped, so this time may also mean revision 30/);
-});
-
 systemTest("an archive with several clusters needs a point, and a period for a revision that both have used", () => {
   using archive = new SampleArchive();
   archive.list({ k: "old" });

@@ -47,7 +47,7 @@ export class SampleArchive implements Disposable {
   }
 
   prune(cutoffMs: number): void {
-    while (this.writer.append([], this.#stamp(), cutoffMs));
+    while (this.writer.append([], this.#stamp(), { now: this.time, clock: cutoffMs + 1, keepMs: 1 }));
   }
 
   read(at?: string | number): Item[] {
