@@ -22,6 +22,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "actions": ["tests/bench/actions/run.ts", "The rate of actions, beside pg-boss on PostgreSQL (needs root)"],
     "embedded": ["tests/bench/embedded/run.ts", "Calls at nodes embedded in Node.js, beside PostgreSQL (needs root)"],
     "archive": ["tests/bench/archive.ts", "An archive's follower, and reading its points beside reading a backup"],
+    "views": ["tests/bench/views.ts", "paxos machine and the page's requests, with many items and waiting actions"],
     "schemas": ["tests/bench/schemas.ts", "The CPU time of a start, with and without Zod's schemas"],
     "indexes": ["tests/bench/indexes.ts", "The build, heap and restart of a node with two indexes, beside a release"],
     "backlog": ["tests/bench/backlog.ts", "Commands and leases after a restart with overdue timers, beside a release"],

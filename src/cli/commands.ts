@@ -10,6 +10,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
     watch: () => import("./watch/watch.ts").then(({ watch }) => watch),
     kv: () => import("./kv/kv.ts").then(({ kv }) => kv),
     lease: () => import("./lease/lease.ts").then(({ lease }) => lease),
+    machine: () => import("./machine/machine.ts").then(({ machine }) => machine),
   },
   "Run jobs and services": {
     elect: () => import("./elect/elect.ts").then(({ elect }) => elect),

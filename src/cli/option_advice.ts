@@ -18,6 +18,7 @@ const PREFIX: Advice = [
   [/^kv txn$/, 'give a "delete" step the field "prefix": true'],
   [/^kv history$/, "for the changes of several keys, use `paxos kv watch PREFIX --prefix --from REVISION`"],
   [/^kv rollback$/, "to roll back several keys, use `paxos restore FILE --prefix PREFIX --overwrite`"],
+  [/^machine items$/, "KEY selects the items whose key begins with it"],
   [/^token (add|set)$/, "use --read PREFIX or --write PREFIX"],
   [/^verify$/, "to check a part of a backup, use `paxos restore FILE --prefix PREFIX --dry-run`"],
   [/^(backup|restore|kv export|jobs)$/, "use --prefix PREFIX"],
@@ -54,6 +55,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   "--recursive": PREFIX,
   "--all": [
     [/watch$/, "to watch every key, use `paxos kv watch '' --prefix`"],
+    [/^machine (items|actions|timers)$/, "use --limit all"],
     [/^kv get$/, "to read every key, use `paxos kv list`"],
     [/^(\w+ list|kv export|kv import|backup|restore|jobs|status)$/, "that is the default, so leave the option out"],
   ],
@@ -91,6 +93,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   "--raw": [
     [/^(propose|kv put)$/, "to store exact bytes, use `paxos kv put KEY - < FILE`"],
     [/watch$/, "use --json, or add `-- cat` to print each exact value"],
+    [/^machine/, "use --json"],
     [/^kv history$/, "use --json, or `paxos kv get KEY --revision N --raw` for one value"],
     [ANY, "for exact values, use `paxos kv get KEY --raw` or `paxos kv list --json`"],
   ],
@@ -119,8 +122,12 @@ const ADVICE: Readonly<Record<string, Advice>> = {
     [/^quota$/, "without SIZE, it shows the present use and changes nothing"],
     [/^token (?!list)/, "try it on a copy of the token file, with --file"],
     [/^(backup|kv export)$/, "it changes no key, and `paxos kv list --keys` shows which ones there are"],
-    [/(get|list|show|history|watch|jobs|status|doctor|verify|explain)$/, "it only reads, so leave the option out"],
-    [/^(serve|elect|lease grant|bench)$/, "try it on a temporary cluster, which `paxos serve --dev` starts"],
+    [/^machine (retry|cancel)$/, "`paxos machine actions --state failed` and `paxos machine timers` list them first"],
+    [
+      /(get|list|show|history|watch|jobs|status|doctor|verify|explain|items|ask|actions|timers)$/,
+      "it only reads, so leave the option out",
+    ],
+    [/^(serve|elect|lease grant|bench|machine do)$/, "try it on a temporary cluster, which `paxos serve --dev` starts"],
     [OFFLINE, "it does not change your cluster, so leave the option out"],
   ],
   "--expect": CONDITION,

@@ -100,6 +100,21 @@ export interface RunOptions {
    * blocks the process, and one that crashes it is not refused after the restart. They stay linearizable.
    */
   readonly guardQueries?: boolean;
+  /**
+   * Serves the page at `/ui` and the routes that only read, on a port of loopback or on `HOST:PORT`. Other hosts get
+   * data only with a certificate and a token. This and the next five options are like the flags of `paxos serve`.
+   */
+  readonly http?: string | number | undefined;
+  /** The file of named tokens, which `paxos token` writes. */
+  readonly httpTokens?: string;
+  /** The file with one token that may read everything. */
+  readonly httpToken?: string;
+  /** The file with the certificate for HTTPS. */
+  readonly httpCert?: string;
+  /** The file with the certificate's private key. */
+  readonly httpKey?: string;
+  /** Other host names under which browsers reach the page, separated by commas. */
+  readonly httpHost?: string;
   /** Called for each event of the node. If it fails, the node goes on, and prints the first error. */
   readonly log?: (event: NodeEvent) => void;
 }
@@ -138,6 +153,8 @@ export interface EmbeddedNode extends RunningNode, AsyncDisposable {
   readonly client: PaxosClient;
   /** The address at which other nodes and clients reach it. */
   readonly address: NodeAddress;
+  /** With the option `http`, the URL of its page. */
+  readonly pageUrl?: string;
   /**
    * Answers like the route of this name in `paxos serve --http`: with 200, or with 503 and the reason. The default is
    * `readyz`, which fails as soon as `stop` is called. Give a load balancer `serving`, which also fails while the
@@ -217,6 +234,11 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
       console.error(escapeForTerminal(`Node ${name}: ${event.text}`));
     }
   };
+  const warn = (text: string) =>
+    options.log ? log({ kind: "trouble", text }) : console.error(escapeForTerminal(`Node ${name}: ${text}`));
+  const hasPage = Object.entries(options).some(([option, value]) => option.startsWith("http") && value !== undefined);
+  const page = hasPage ? new (await import("./page.ts")).Page(name, options, warn, event) : null;
+  const ownLog = { showsMessages: false, sent: () => {}, received: () => {}, event };
   const server = await Server.start({
     name,
     configuration,
@@ -229,14 +251,15 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     listenOn: options.listen,
     insecure: options.insecure ?? false,
     composition: { nodeClass: master ? MasterNode : FollowingNode, ...(machine && { createMachine: () => machine }) },
-    log: { showsMessages: false, sent: () => {}, received: () => {}, event },
+    log: page?.observing(ownLog) ?? ownLog,
+    credentials: page?.credentials,
   });
   resources.adopt(server, async () => {
     server.stop();
     await server.finished;
   });
-  const warn = (text: string) =>
-    options.log ? log({ kind: "trouble", text }) : console.error(escapeForTerminal(`Node ${name}: ${text}`));
+  // The page starts before the waits below, because it shows why they last.
+  const pageUrl = await page?.start(server, configuration, resources);
   const warning = machine && contextWarning();
   if (warning) warn(warning);
   const client = resources.adopt(await openLocalClient(server, configuration, warn, guardQueries), (client) => {
@@ -265,6 +288,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   return {
     client,
     address: parseAddress(server.node.voter.address)!,
+    ...(pageUrl !== undefined && { pageUrl }),
     get finished() {
       isObserved = true;
       return finished;

@@ -1,7 +1,7 @@
 // Builds executables in dist/. `deno task compile` builds dist/paxos for this platform. `deno task release [NAME...]`
 // builds the named ones, by default all five, and their checksums.
 import { bundlePage } from "../cli/lab/site.ts";
-import { bundleUi } from "../cli/serve/ui_files.ts";
+import { bundleUi } from "../server/http/ui_files.ts";
 import { ALLOW_ENV, HOST_LIMITS, V8_FLAGS } from "../cli/shared/self.ts";
 import { currentCommit } from "../cli/version.ts";
 import { COMMIT } from "../version.ts";

@@ -1,5 +1,6 @@
 // `deno task package`: builds two packages for npm from the last commit, the program and the client.
 import { fromFileUrl } from "../system/platform/paths.ts";
+import { UI_FILES } from "../server/http/ui_files.ts";
 import { VERSION } from "../version.ts";
 
 const ROOT = fromFileUrl(new URL("../../", import.meta.url));
@@ -55,6 +56,7 @@ function buildClient(source: string, folder: string): void {
   // With a package.json, Deno would look for packages in node_modules.
   Deno.removeSync(`${source}/package.json`);
   run(source, Deno.execPath(), "pack", "--allow-dirty", "--output=types.tgz");
+  Deno.writeTextFileSync(`${source}/src/server/http/ui_files.ts`, builtInPage(source));
   for (const path of SELECTORS) rewrite(`${source}/${path}`, withoutTopLevelAwait);
   for (const layer of ["client", "embed", "server", "system"]) injectSteadyGlobals(`${source}/src/${layer}`, "..");
   for (const [format, output] of [["esm", `${source}/package`], ["cjs", `${source}/package/cjs`]] as const) {
@@ -96,6 +98,15 @@ function buildClient(source: string, folder: string): void {
   Deno.writeTextFileSync(`${source}/package/package.json`, JSON.stringify(manifest, null, 2));
   Deno.copyFileSync(`${source}/src/release/client_readme.md`, `${source}/package/README.md`);
   run(`${source}/package`, "npm", "pack", "--silent", `--pack-destination=${folder}`);
+}
+
+/** Returns a module with the files of the page at /ui, because users' bundlers would leave separate files behind. */
+function builtInPage(source: string): string {
+  run(source, Deno.execPath(), "bundle", "--platform=browser", "--minify", "--output=ui.js", UI_FILES["ui.js"]!);
+  const files = Object.entries({ ...UI_FILES, "ui.js": "ui.js" })
+    .map(([name, path]) => [name, Deno.readTextFileSync(`${source}/${path}`)]);
+  return `const files = new Map(${JSON.stringify(files)}.map(([name, text]) => [name, new TextEncoder().encode(text)]));
+    export const uiFiles = () => Promise.resolve(files);`;
 }
 
 function rewrite(path: string, change: (text: string) => string): void {

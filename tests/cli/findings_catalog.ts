@@ -244,7 +244,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
       "`/healthz` fails too if all calls have to wait.",
     fails: PROBLEM,
     next: "Fix the function and restart the nodes, correct the item with `paxos kv put --repair`, cancel the " +
-      "timer with `.timers.cancel`, or make room.",
+      "timer with `paxos machine cancel`, or make room.",
   },
   migration_mistake: {
     meaning: "The node's file lacks a migration, has `previous` although the data uses `migrations`, or " +

@@ -1,4 +1,4 @@
-import { readSingleToken } from "../../src/cli/token/single_token.ts";
+import { readSingleToken } from "../../src/server/credentials/single_token.ts";
 import { ConfigurationError } from "../../src/system/platform/errors.ts";
 import { assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";

@@ -85,7 +85,7 @@ systemTest("kv del names a command that removes the rows of an action or of a ke
   }
   async function followAdvice(prefix: string, isPrefix = false): Promise<void> {
     const advice = await node.run(1, "kv", "del", ...isPrefix ? [prefix, "--prefix"] : await keysUnder(prefix));
-    await node.run(0, "propose", /paxos propose '(.*)'/.exec(advice)![1]!);
+    await node.run(0, .../paxos (machine cancel .*)/.exec(advice)![1]!.split(" "));
     assertEquals(await keysUnder(prefix), []);
   }
   await node.restore({ "_machine/.timers_kept/000000000000001-result-1": '{"call":["add",1]}' });

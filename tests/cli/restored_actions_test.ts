@@ -107,7 +107,7 @@ systemTest("a restore counts the actions that will run, and can hold them until 
     assertEquals(await claim(), undefined);
     const text = await restore(0, backup, HOLD);
     assertStringIncludes(text, "no worker will get them: 3 mail, 1 ping");
-    assertStringIncludes(text, `'[".timers.retry",{"state":"held"}]'`);
+    assertStringIncludes(text, "machine retry --all --state held");
     assert(!text.includes("index rows"), text);
     assertEquals(await claim(), 0);
     assertStringIncludes(await run(1, ["doctor"]), "4 actions are held");

@@ -89,7 +89,7 @@ Deno.test("an unexpected exception is reported as an internal error with exit co
 Deno.test("--help lists every command once, grouped by purpose, with serve and propose first", async () => {
   const sections = (await paxos(["--help"])).printed[0]!.split("\n\nTry it:")[0]!.split("\n\n").slice(2);
   const groups = sections.map((section) => [...section.matchAll(/^ {2}(\w+)/gm)].map(([, name]) => name!));
-  assertEquals(groups[0], ["serve", "propose", "get", "watch", "kv", "lease"]);
+  assertEquals(groups[0], ["serve", "propose", "get", "watch", "kv", "lease", "machine"]);
   assertEquals(groups.flat(), [...COMMANDS.names]);
 });
 

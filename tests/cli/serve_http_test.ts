@@ -1,5 +1,5 @@
 import { credentialNotices } from "../../src/client/diagnosis/credentials.ts";
-import { Credentials } from "../../src/cli/serve/credentials.ts";
+import { Credentials } from "../../src/server/credentials/credentials.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";

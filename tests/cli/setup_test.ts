@@ -3,8 +3,9 @@ import { timeoutMs } from "../../src/cli/shared/arguments.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { builtInConfiguration, defaultStateDir, loadConfiguration } from "../../src/system/config/configuration.ts";
 import { assertEquals, assertMatch, assertRejects, assertThrows } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";
+import { until } from "../support/until.ts";
 import { Servers } from "../support/servers.ts";
 import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
 
@@ -104,6 +105,31 @@ systemTest("serve --dev serves alone, with HTTP, and deletes its state at exit",
     assertMatch(printed[3]!, /, 1 key, 0 leases$/);
     assertEquals(await node.kill("SIGTERM"), 0);
     await assertRejects(() => Deno.stat(/state in (\S+paxos-dev-\w+)/.exec(listens)![1]!), Deno.errors.NotFound);
+  } finally {
+    await node.kill();
+  }
+});
+
+longTest("serve --dev tells a caller the message of a bug, which other nodes keep to their log", async () => {
+  await using servers = new Servers();
+  const config = writeConfig(servers);
+  const file = `${servers.directory}/buggy.ts`;
+  Deno.writeTextFileSync(
+    file,
+    `import { machine } from "@paxos/paxos/machine";
+    const calls = { fail: (_, text) => { throw new TypeError("no " + text); } };
+    export default machine({ name: "m", collections: {}, commands: calls, queries: calls });`,
+  );
+  const node = new PaxosProcess(["serve", "--dev", "--http", "0", "--node", file, ...config]);
+  try {
+    await node.line(/is ready/);
+    for (const verb of ["do", "ask"]) {
+      const call = () => paxos(["machine", verb, "fail", "luck", ...config]);
+      const { noted } = await until("the call runs", call, {
+        holds: ({ noted }) => noted.join().includes("TypeError"),
+      });
+      assertMatch(noted.join(), /TypeError: no luck at .*buggy\.ts:2/);
+    }
   } finally {
     await node.kill();
   }

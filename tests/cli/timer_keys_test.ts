@@ -34,11 +34,11 @@ systemTest("the command line beside a pending and a failed timer", async (t) => 
   await t.step("kv del names a command that cancels the timer, also with --repair", async () => {
     const keys = await timerKeys();
     assertEquals(keys.length, 2);
-    assertStringIncludes(await run(1, ["kv", "del", "_machine/.timers_failed", "--prefix"]), '"state":"failed"');
+    assertStringIncludes(await run(1, ["kv", "del", "_machine/.timers_failed", "--prefix"]), "--state failed");
     for (const key of keys) {
-      const [advice, call] = /paxos propose '(.*)'/.exec(await run(1, ["kv", "del", key]))!;
+      const [advice, call] = /paxos (machine cancel .*)/.exec(await run(1, ["kv", "del", key]))!;
       assertStringIncludes(await run(1, ["kv", "del", key, "--repair"]), advice);
-      await run(0, ["propose", call!]);
+      await run(0, call!.split(" "));
     }
     assertEquals(await timerKeys(), []);
     assert(!(await run(1, ["kv", "del", "_machine/"])).includes("--repair"));

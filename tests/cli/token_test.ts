@@ -1,5 +1,5 @@
-import { encodeTokens, hashOf, parseTokens, TOKEN_NAME } from "../../src/cli/token/token_file.ts";
-import { Credentials } from "../../src/cli/serve/credentials.ts";
+import { encodeTokens, hashOf, parseTokens, TOKEN_NAME } from "../../src/server/credentials/token_file.ts";
+import { Credentials } from "../../src/server/credentials/credentials.ts";
 import { ConfigurationError } from "../../src/system/platform/errors.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../../src/system/security/polled_file.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";

@@ -1,6 +1,6 @@
 // Builds the lab as a teacher does. tests/release/smoke.sh does so with the real packages and the executable.
 import { cpSync, existsSync } from "node:fs";
-import { ROOT } from "../../src/cli/lab/page.ts";
+import { ROOT } from "../../src/server/http/page_sources.ts";
 import { fromFileUrl } from "../../src/system/platform/paths.ts";
 import { assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { chromiumTest, closeBrowser, newContext } from "../learn/lab/browser.ts";

@@ -2,7 +2,7 @@
 import { fromFileUrl } from "@std/path";
 import deno from "../../deno.json" with { type: "json" };
 import { bundlePage } from "../../src/cli/lab/site.ts";
-import { bundleUi, UI_FILES } from "../../src/cli/serve/ui_files.ts";
+import { bundleUi, UI_FILES } from "../../src/server/http/ui_files.ts";
 import { PAGE_FILES } from "../../src/learn/lab/files.ts";
 import { TARGETS } from "../../src/release/build.ts";
 import { spareInHeap } from "../../src/node/service/headroom.ts";

@@ -194,9 +194,9 @@ Deno.test("a halted step that closes the machine fails /healthz, and its advice 
   const { verdict, healthy, text, shown } = await observe(cluster);
   assertEquals(verdict, "ABC ready, status fails: migration_halted");
   assertEquals(healthy, "");
-  const [name, timer] = JSON.parse(/paxos propose '(.*?)'/.exec(text)![1]!);
-  assert(!text.includes("--repair") && !shown.includes(timer.id), text + shown);
-  cluster.command(name, timer);
+  const id = /paxos machine cancel ([\w-]+)`/.exec(text)![1]!;
+  assert(!text.includes("--repair") && !shown.includes(id), text + shown);
+  cluster.command(".timers.cancel", { id });
   cluster.run(6000);
   const later = (await observe(cluster)).text;
   assert(later.includes("migration 2 has failed") && !later.includes("or run"), later);

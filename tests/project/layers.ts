@@ -76,11 +76,15 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   [HOST]: [...CONSENSUS, ...SYSTEM, STORAGE, "version.ts"],
   "server/user_code": [STATE, "mod.ts", "machine", PLATFORM, CONFIG, HOST],
   [HTTP]: [INSTANCE, ...STORED, PROTOCOL, REPLICA, "node/service", WIRE, ...SYSTEM, HOST, "client", JOBS, "version.ts"],
+  "server/credentials": [PROTOCOL, ...SYSTEM, HTTP],
   "server/consul": [STATE, PROTOCOL, WIRE, NET, SECURITY, "client", HTTP, "version.ts"],
   "server/logs": [...STORED, PROTOCOL, REPLICA, "node/service", PLATFORM, HOST, HTTP],
-  "server/ui": [STATE, JOBS],
-  // Of HTTP, it uses only health and metrics. The server itself would fail the check for Node.js.
-  "embed": [...STORED, REPLICA, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "machine", "client", "client/backup"],
+  "server/ui": [STATE, "machine", PLATFORM, "client", JOBS],
+  // Of HTTP, it uses the routes. The server of `serve` would fail the check for Node.js.
+  "embed": [
+    ...[...STORED, REPLICA, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "server/credentials"],
+    ...["machine", "client", "client/backup"],
+  ],
   "sim": [...CONSENSUS, MACHINE, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
   "sim/model_checker": [...CONSENSUS, "machine", "sim"],
@@ -91,12 +95,12 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "cli": [
     ...[...CONSENSUS, "machine", ...SYSTEM, STORAGE, "system/processes"],
     ...["client", JOBS, "client/backup", "client/diagnosis"],
-    ...[HOST, "server/user_code", HTTP, "server/consul", "server/logs"],
+    ...[HOST, "server/user_code", HTTP, "server/credentials", "server/consul", "server/logs"],
     ...["sim", "sim/model_checker", "learn/exercises", "learn/lab", "version.ts"],
   ],
   "main.ts": ["cli"],
   // Build scripts, which are not shipped.
-  "release": [PLATFORM, "cli", "learn/lab", "version.ts"],
+  "release": [PLATFORM, HTTP, "cli", "learn/lab", "version.ts"],
 };
 
 /** Paths that exported files had in earlier releases. They forward to today's, and belong to no layer. */
@@ -115,6 +119,7 @@ const USES_NODE_MODULES = [
   "client/backup",
   HOST,
   "server/user_code",
+  "server/credentials",
   "server/logs",
   "cli",
 ];
@@ -150,6 +155,7 @@ const LONG_FILE_LINES = 250;
 const CHAIN_IMPORTERS: readonly string[] = ["src/node/service/chain_view.ts", "src/node/service/replicated_value.ts"];
 /** The only part of `src/server/http` that handles sockets, and so may import `node:` modules. */
 const HTTP_SERVER = "src/server/http/connections/";
+const PAGE_SOURCES = "src/server/http/page_sources.ts";
 /** The only file in `src/server/http` that may import the node, or more of the server than its events and counters. */
 const NODE_VIEW = "src/server/http/node_view.ts";
 const NODE_INTERNALS = /^src\/(node\/(replica|service)|server\/host(?!\/(log|messenger)\.ts))\//;
@@ -158,6 +164,7 @@ const MAX_CORE_LINES = 250;
 
 /** The entry points of the npm package. What they import must also run on Node.js. */
 const PORTABLE_ENTRIES = ["src/client/client.ts", "src/machine/machine.ts", "src/embed/run_node.ts"];
+const REPLACED_IN_PACKAGE = "src/server/http/ui_files.ts";
 /** The files that call Deno for the others. */
 const DENO_PLATFORM = [
   "src/system/platform/platform.ts",
@@ -255,7 +262,9 @@ function cycles(imports: Imports): string[] {
 /** Reports what would fail on Node.js, or take the process from the application, in the files of the npm package. */
 function unportable(files: Files, imports: Imports): string[] {
   const reached = new Set(PORTABLE_ENTRIES);
-  for (const path of reached) for (const target of imports.get(path) ?? []) reached.add(target);
+  for (const path of reached) {
+    for (const target of imports.get(path) ?? []) if (target !== REPLACED_IN_PACKAGE) reached.add(target);
+  }
   return [...reached].flatMap((path) => {
     const tokens = tokensOf(files.get(path) ?? "");
     return tokens.flatMap(({ text, line }, i) => {
@@ -283,7 +292,7 @@ function targetsOf(path: string, specifiers: readonly Token[]): string[] {
 
 function checkImport(path: string, specifier: string): string | null {
   if (specifier.startsWith("node:")) {
-    return USES_NODE_MODULES.includes(layerOf(path)) || path.startsWith(HTTP_SERVER)
+    return USES_NODE_MODULES.includes(layerOf(path)) || path.startsWith(HTTP_SERVER) || path === PAGE_SOURCES
       ? null
       : `it imports ${specifier}, which only the system layers and the command line may use`;
   }

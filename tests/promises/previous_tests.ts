@@ -39,7 +39,7 @@ const PATCHES: readonly (readonly [before: string | RegExp, after: string])[] = 
   [/import \{ httpAccess \}.*\n/, ""],
   [
     /httpAccess\(\{[^}]*\}\)\.token(.*)/s,
-    'readSingleToken(file)$1import { readSingleToken } from "../../src/cli/token/single_token.ts";',
+    'readSingleToken(file)$1import { readSingleToken } from "../../src/server/credentials/single_token.ts";',
   ],
   // The internal routes now get the store from a check of the caller's rights.
   [/(service\.answer\(.*), null\)/g, "$1, fullAccess(service.options))"],

@@ -86,7 +86,7 @@ for name in A B C; do url=$(await "$name" 'http://[0-9.:]*'); done
 test "$("$@" get B "${config[@]}" --timeout 30)" = hello
 
 # An installation runs these from its bundle. The help loads every subcommand.
-for command in kv lease; do "$@" "$command" --help >/dev/null; done
+for command in kv lease machine; do "$@" "$command" --help >/dev/null; done
 for command in status quota; do "$@" "$command" "${config[@]}" || [ $? = 1 ]; done
 for _ in $(seq 60); do "$@" kv put size large "${config[@]}" && break || sleep 1; done
 test "$("$@" kv get size "${config[@]}")" = large

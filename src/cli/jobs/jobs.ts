@@ -9,11 +9,10 @@ import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { keyField } from "../shared/listing.ts";
 import { reportFailedRead } from "../shared/requests.ts";
+import { formatTable } from "../shared/table.ts";
 import { awaitRenewals, findElected } from "./survey.ts";
 
 const MAX_WAIT_SECONDS = 86_400;
-/** Longer cells do not widen their column. */
-const MAX_WIDTH = 40;
 
 export const jobs: Command = command({
   name: "jobs",
@@ -76,8 +75,5 @@ function tableOf(all: readonly Elected[], isTerminal: boolean): string {
       resultText(job),
     ]),
   ];
-  const widths = rows[0]!.map((_, column) =>
-    Math.min(rows.reduce((width, row) => Math.max(width, row[column]!.length), 0), MAX_WIDTH)
-  );
-  return rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column]!)).join("  ").trimEnd()).join("\n");
+  return formatTable(rows);
 }

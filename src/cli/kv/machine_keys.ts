@@ -5,7 +5,9 @@ import { isRecurrenceKey } from "../../node/machine/timers/replicated/recurrence
 import { ALL_TIMERS, DROPPED_KEY, KEPT_PREFIX } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { quoted } from "../../system/platform/shell.ts";
 
-const cancel = (selection: object): string => `paxos propose ${quoted(JSON.stringify([".timers.cancel", selection]))}`;
+function cancel({ id, name, state }: Readonly<{ id?: string; name?: string; state?: string }>): string {
+  return `paxos machine cancel ${quoted(id ?? name ?? "--all")}${state ? ` --state ${state}` : ""}`;
+}
 
 /** Returns the advice for a key or prefix that `--repair` cannot change; `null` if it may be an item's. */
 export function adviceForInternalKey(key: string, isPrefix: boolean): string | null {

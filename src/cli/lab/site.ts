@@ -7,7 +7,8 @@ import { ConfigurationError, osCode, osReason } from "../../system/platform/erro
 import { dirname, fromFileUrl, join } from "../../system/platform/paths.ts";
 import { tryParse } from "../../node/state/json.ts";
 import { absentAsNull } from "../../system/storage/atomic_file.ts";
-import { bundleScript, ENTRY, HAS_SOURCES, loadModules, loadPage, ROOT } from "./page.ts";
+import { bundleScript, HAS_SOURCES, loadModules, ROOT } from "../../server/http/page_sources.ts";
+import { ENTRY, loadPage } from "./page.ts";
 
 /** The content of each file, by its path in the site. */
 type Site = Map<string, Uint8Array | string>;

@@ -1,7 +1,7 @@
 // Sets up the HTTP service that the flags of `paxos serve` describe.
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";
 import { ipv6OnlyWarning } from "../../system/net/addresses.ts";
-import { EventFeed } from "../../server/http/event_feed.ts";
+import { EventFeed, tee } from "../../server/http/event_feed.ts";
 import { logLine } from "../../server/http/event_json.ts";
 import type { HttpService } from "../../server/http/http_service.ts";
 import { SYSTEM_TIMERS } from "../../system/platform/timers.ts";
@@ -10,7 +10,7 @@ import type { NodeLog } from "../../server/host/log.ts";
 import type { Server } from "../../server/host/server.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { auditLog } from "../../server/logs/audit_log.ts";
-import { parseHttpAddress } from "./http_address.ts";
+import { parseHttpAddress } from "../../server/http/http_address.ts";
 import { checkCombination, type HttpFlags } from "./http_options.ts";
 
 const POLL_MS = 500;
@@ -42,7 +42,7 @@ export async function prepareHttp(
   const { HttpService } = await import("../../server/http/http_service.ts");
   const { CONSUL_API } = await import("../../server/consul/api.ts");
   const { orphanReaper } = await import("../../server/consul/orphans.ts");
-  const { uiFiles } = await import("./ui_files.ts");
+  const { uiFiles } = await import("../../server/http/ui_files.ts");
   const warn = (text: string) => log.event({ kind: "trouble", text });
   for (const [option, listened] of [["--http", address], ["--metrics", metricsAddress]] as const) {
     const warning = listened && ipv6OnlyWarning(option, listened.host);
@@ -50,7 +50,7 @@ export async function prepareHttp(
   }
   const credentials = (given["http-token"] ?? given["http-tokens"] ?? given["http-cert"]) === undefined
     ? null
-    : new (await import("./credentials.ts")).Credentials(given, {
+    : new (await import("../../server/credentials/credentials.ts")).Credentials(given, {
       warn: (text) => warn(`node ${name} ${text}`),
       reloaded: (text) => print(isJson ? logLine(name, "reloaded", { text }) : escapeForTerminal(text)),
     });
@@ -101,22 +101,5 @@ export async function prepareHttp(
       await service?.close();
       audit?.close();
     },
-  };
-}
-
-function tee(first: NodeLog, second: NodeLog): NodeLog {
-  return {
-    get showsMessages() {
-      return first.showsMessages || second.showsMessages;
-    },
-    sent(to, message) {
-      if (first.showsMessages) first.sent(to, message);
-      if (second.showsMessages) second.sent(to, message);
-    },
-    received(from, message) {
-      if (first.showsMessages) first.received(from, message);
-      if (second.showsMessages) second.received(from, message);
-    },
-    event: (event) => [first, second].forEach((log) => log.event(event)),
   };
 }

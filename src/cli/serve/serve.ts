@@ -32,7 +32,8 @@ const DESCRIPTION = {
   parameters: ["NODE?"],
   options: {
     ...CONFIG,
-    dev: `for development: run a one-node cluster with HTTP on port ${DEV_HTTP_PORT}, and delete its state at exit`,
+    dev:
+      `for development: run a one-node cluster with HTTP on port ${DEV_HTTP_PORT}, tell callers the messages of bugs, and delete its state at exit`,
     "state-dir DIR": "where to keep the state (default: stateDir in the configuration, else a directory of this user)",
     master: "elect one node as master, which speeds up reads; switch it on or off one node at a time",
     join: "wait until a running cluster admits this node, even under a new name; never start a new cluster",
@@ -146,6 +147,7 @@ async function runNode(
     configuration,
     stateDir: stateDirectory(given["state-dir"], configuration, terminal),
     isTemporary: given.dev || terminal.hasTemporaryState === true,
+    showsErrors: given.dev,
     join: given.join,
     listenOn: given.listen,
     // Release 0.1 used only UDP, so existing setups may serve HTTP on the node's own port number.

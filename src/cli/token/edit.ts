@@ -2,7 +2,13 @@ import { isNamed, osReason, ReportedError } from "../../system/platform/errors.t
 import { dirname } from "../../system/platform/paths.ts";
 import { absentAsNull } from "../../system/storage/atomic_file.ts";
 import { replaceFile } from "../shared/replace_file.ts";
-import { encodeTokens, MAX_TOKEN_FILE_BYTES, parseTokens, readTokensText, type TokenEntry } from "./token_file.ts";
+import {
+  encodeTokens,
+  MAX_TOKEN_FILE_BYTES,
+  parseTokens,
+  readTokensText,
+  type TokenEntry,
+} from "../../server/credentials/token_file.ts";
 
 /** Changes the token file under a lock, and undoes that if `deliver` throws. A missing file has no entries. */
 export function editTokens(

@@ -15,7 +15,14 @@ import { asTyped } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { editTokens } from "./edit.ts";
 import { ALL_TIMERS } from "../../node/machine/timers/replicated/timer_rows.ts";
-import { hashOf, NAME_ADVICE, parseTokens, readTokensText, TOKEN_NAME, type TokenEntry } from "./token_file.ts";
+import {
+  hashOf,
+  NAME_ADVICE,
+  parseTokens,
+  readTokensText,
+  TOKEN_NAME,
+  type TokenEntry,
+} from "../../server/credentials/token_file.ts";
 import { applicationWriter } from "./application_files.ts";
 
 const DEFAULT_FILE = "paxos.tokens";

@@ -88,7 +88,7 @@ export function restoredWork(source: Items, options: WorkOptions): RestoredWork 
   if (clock.leadMs > 0) {
     warn(
       `warning: the old cluster's time was about ${roughly(clock.leadMs)} ahead. Recurring commands, and the actions ` +
-        "that are known to have been due, do not wait for it. Other actions and timers keep their dates: check .timers",
+        "that are known to have been due, do not wait for it. Other actions and timers keep their dates: see paxos machine",
     );
   }
   const actions = [...counts.values()];

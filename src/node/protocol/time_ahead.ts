@@ -25,5 +25,6 @@ const UNITS = [["days", 86_400_000], ["hours", 3_600_000], ["minutes", 60_000]] 
 
 export function roughly(ms: number): string {
   const [unit, unitMs] = UNITS.find(([, unitMs]) => ms >= 2 * unitMs) ?? ["seconds", 1000];
-  return `${Math.round(ms / unitMs)} ${unit}`;
+  const count = Math.round(ms / unitMs);
+  return `${count} ${count === 1 ? "second" : unit}`;
 }

@@ -110,6 +110,12 @@ export interface NodeOptions {
    */
   readonly marksStatusPolls?: boolean;
   /**
+   * Whether callers get the message of a bug in the state machine, which may quote other users' data. For development.
+   *
+   * @internal
+   */
+  readonly showsErrors?: boolean;
+  /**
    * Smaller thresholds, for simulations and full disks.
    *
    * @internal

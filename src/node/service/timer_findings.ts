@@ -5,7 +5,7 @@ import type { TimerReport } from "../protocol/responses.ts";
 const WAITS: Readonly<Record<string, readonly [reason: string, next: string]>> = {
   missing: [
     "the state machine has no such command",
-    `deploy it again, cancel them with .timers.cancel, or redirect them: paxos propose '[".timers.retry",{"name":"OLD","as":"NEW"}]'`,
+    "deploy it again, cancel them with `paxos machine cancel`, or redirect them: paxos machine retry OLD --as NEW",
   ],
   no_room: ["the store has no room for their writes", "delete keys, or raise the quota"],
   unavailable: [
@@ -24,11 +24,13 @@ interface TimerFinding {
 }
 
 /** Failures are only a notice, because a machine may let its timers fail on purpose. */
-export function timerFindings({ failed, dropped, names, waiting, held }: TimerReport): TimerFinding[] {
+export function timerFindings(report: TimerReport): TimerFinding[] {
+  const { failed, failedActions = 0, actionNames = 0, dropped, names, waiting, held } = report;
   const findings = waiting.map(({ name, reason }): TimerFinding => {
     if (reason === "no_worker") {
       const text = `the action ${name} has waited for a worker for over a minute`;
-      const next = "start a worker with the data's version, or raise its concurrency";
+      const next =
+        "start a worker with the data's version, or raise its concurrency; `paxos machine` shows the backlog";
       return { code: "waiting_actions", level: "warning", text, next };
     }
     const [why, next] = WAITS[reason] ?? ["they cannot run", "see the log"];
@@ -39,17 +41,23 @@ export function timerFindings({ failed, dropped, names, waiting, held }: TimerRe
   });
   if (held) {
     const text = `${held} ${held === 1 ? "action is" : "actions are"} held since a restore`;
-    findings.push({ code: "held_actions", level: "warning", text, next: adviceOn("held") });
+    const next = "list them with `paxos machine actions --state held`, and then retry or cancel them";
+    findings.push({ code: "held_actions", level: "warning", text, next });
   }
-  const total = failed + dropped;
-  if (total === 0) return findings;
-  const text = `${total} ${total === 1 ? "timer has" : "timers have"} failed` +
-    (failed > 0 ? `, including calls of ${names.join(", ")}` : "") +
-    (dropped > 0 ? ` (${dropped} dropped to save room)` : "");
-  return [...findings, { code: "failed_timers", level: "notice", text, next: adviceOn("failed") }];
-}
-
-function adviceOn(state: "failed" | "held"): string {
-  return `list them with \`paxos get --key '[".timers",{"state":"${state}"}]'\`, ` +
-    "then propose .timers.retry or .timers.cancel with the same argument";
+  const timers = failed - failedActions + dropped;
+  const commands = names.slice(actionNames);
+  const failures = Object.entries({
+    actions: failedActions > 0 &&
+      `${failedActions} ${failedActions === 1 ? "action has" : "actions have"} failed (${
+        names.slice(0, actionNames).join(", ")
+      }${actionNames > names.length ? ", ..." : ""})`,
+    timers: timers > 0 && `${timers} ${timers === 1 ? "timer has" : "timers have"} failed` +
+        (commands.length > 0 ? `, including calls of ${commands.join(", ")}` : "") +
+        (dropped > 0 ? ` (${dropped} dropped to save room)` : ""),
+  }).filter(([, text]) => text);
+  if (failures.length === 0) return findings;
+  const text = failures.map(([, text]) => text).join(", and ");
+  const lists = failures.map(([kind]) => `\`paxos machine ${kind} --state failed\``).join(" and ");
+  const next = `see why with ${lists}, and then retry or cancel them`;
+  return [...findings, { code: "failed_timers", level: "notice", text, next }];
 }

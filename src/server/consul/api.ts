@@ -1,5 +1,5 @@
 // Consul's key, session and transaction API, as an adapter over the native store. The node knows nothing about it.
-import type { Adapter } from "../http/http_service.ts";
+import type { Adapter } from "../http/http_router.ts";
 import { notAllowed, text } from "../http/responses.ts";
 import type { Route } from "../http/access/access.ts";
 import { CLUSTER_ROUTES, DATACENTER } from "./cluster.ts";

@@ -57,6 +57,8 @@ export interface ServerOptions {
   readonly stateDir: string;
   /** Whether the state is not meant to last. */
   readonly isTemporary?: boolean;
+  /** See `NodeOptions.showsErrors`. */
+  readonly showsErrors?: boolean;
   /** Whether the node shares its process with an application. */
   readonly isEmbedded?: boolean;
   /** Wraps each step of the node, and must call it at once. */
@@ -148,6 +150,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     recalls: true,
     logsChanges: true,
     marksStatusPolls: true,
+    showsErrors: options.showsErrors === true,
     sizes,
     measureRoom: () => gauge.room(),
     hasRoomForIndexes: () => gauge.hasRoomForIndexes(),

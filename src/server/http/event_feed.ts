@@ -139,3 +139,21 @@ export class EventFeed implements NodeLog {
 function toServerSentEvent(line: string): string {
   return `data: ${line}\n\n`;
 }
+
+/** Returns a log that feeds two others. */
+export function tee(first: NodeLog, second: NodeLog): NodeLog {
+  return {
+    get showsMessages() {
+      return first.showsMessages || second.showsMessages;
+    },
+    sent(to, message) {
+      if (first.showsMessages) first.sent(to, message);
+      if (second.showsMessages) second.sent(to, message);
+    },
+    received(from, message) {
+      if (first.showsMessages) first.received(from, message);
+      if (second.showsMessages) second.received(from, message);
+    },
+    event: (event) => [first, second].forEach((log) => log.event(event)),
+  };
+}

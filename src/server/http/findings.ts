@@ -75,7 +75,7 @@ export function publicStatus<T extends StatusResult>(status: T): T {
     // `next` can stay, because a node never puts the error there. The relay also passes on the status of older nodes.
     if (trouble.code === "switch_failed" || trouble.code === "migration_halted") {
       // A timer's ID has its time.
-      const next = trouble.next?.replace(/"id":".*"/, '"id":"ID"');
+      const next = trouble.next?.replace(/"id":".*"/, '"id":"ID"').replace(/(machine cancel) [^`]+/, "$1 ID");
       return {
         ...trouble,
         ...(next && { next }),

@@ -1,197 +1,81 @@
 import type { PaxosClient } from "../../client/client.ts";
-import type { LocalNode } from "../../client/api/local_node.ts";
 import { drain } from "../../client/calls/drain.ts";
-import { isIpv6, isLoopback, lacksIpv6 } from "../../system/net/addresses.ts";
-import type { ClusterConfiguration } from "../../system/config/configuration.ts";
+import { lacksIpv6 } from "../../system/net/addresses.ts";
 import { NetworkError, osReason } from "../../system/platform/errors.ts";
-import { DirectReads } from "./direct_reads.ts";
-import { awaitRetry, connectionMemory, isIntact, type NodeView, refusalsOf, surplusMemory } from "./node_view.ts";
-import { HttpResponse, text } from "./responses.ts";
-import { openOwnClient } from "./own_client.ts";
-import { PauseDetector } from "./pause_detector.ts";
-import { crossSiteRefusal, protectInBrowser } from "./cross_site.ts";
-import type { Clocks } from "../../system/platform/clock.ts";
-import { ValueService } from "./value_service.ts";
-import { LongPolls } from "./long_polls.ts";
-import { CHECK_INTERVAL_MS, QuorumMonitor } from "./quorum_monitor.ts";
-import { admit } from "./admission.ts";
+import { connectionMemory, isIntact, surplusMemory } from "./node_view.ts";
 import { ConnectionLimit, freeFiles } from "./connections/connection_limit.ts";
 import type { Exchange } from "./connections/exchange.ts";
-import { type Certificate, certificateFor, HttpListener } from "./connections/listener.ts";
-import { createShares, MONITORING, OTHERS } from "./shares.ts";
-import { TokenLimits } from "./access/token_limits.ts";
-import { type RequestTarget, targetOf } from "./request_target.ts";
-import { type HttpRequest, RequestError, type RequestHeaders, responseTo } from "./requests.ts";
-import { type StoreOptions, TIMEOUT_MS } from "./store.ts";
-import type { TokenSource } from "../../system/security/token.ts";
-import { Access, type Route } from "./access/access.ts";
-import type { Audit } from "./access/audit.ts";
-import { bearerOf, Gate } from "./access/gate.ts";
-import { Monitoring, type MonitoringOptions } from "./monitoring.ts";
-import { type Handlers, pathsFor, type RouteEntry, routeOf } from "./routes.ts";
-import type { UiFiles } from "./ui_route.ts";
+import { certificateFor, HttpListener } from "./connections/listener.ts";
+import { type HttpAddress, urlOf } from "./http_address.ts";
+import { type HttpOptions, HttpRouter } from "./http_router.ts";
 
-/** Serves the store in another system's API, under `/v1/`. */
-export interface Adapter {
-  readonly route: Route;
-  /** Whether the path needs no token. */
-  readonly isPublic: (pathname: string) => boolean;
-  /** Returns the token, if the client has sent it in that API's own way. */
-  readonly tokenOf: (headers: RequestHeaders, url: RequestTarget) => string | null;
-  /** Rewrites every response, including refusals. */
-  readonly translate: (response: HttpResponse) => HttpResponse;
-}
-
-export interface HttpAddress {
-  /** An IP address or a host name, without brackets. */
-  readonly host: string;
-  /** The port. 0 means any free port. */
-  readonly port: number;
-}
-
-export interface HttpOptions extends MonitoringOptions {
-  /** Where to serve all routes. */
-  readonly address: HttpAddress | null;
-  /** Where to serve only metrics and health, without TLS. */
-  readonly metricsAddress?: HttpAddress | null;
-  readonly configuration: ClusterConfiguration;
-  /** Whether clients without a token may write values. */
-  readonly mayWrite: boolean;
-  /** Whether other hosts are served like this one, without TLS or a token. */
-  readonly trustsNetwork?: boolean;
-  /** Additional names accepted in the Host header. */
-  readonly hosts?: readonly string[];
-  /** Enables TLS. */
-  readonly certificate?: Certificate | undefined;
-  /** If given, values, status and events need one of these tokens. */
-  readonly tokens?: TokenSource | undefined;
-  /** Receives each write and refusal. */
-  readonly audit?: Audit | undefined;
-  /** Whether links are relative even if no proxy announces a path. Some clients append a link to the node's address. */
-  readonly hasRelativeLinks?: boolean;
-  readonly adapter?: Adapter;
-  readonly ui?: UiFiles;
-  /** The clocks that reveal a pause of the process. */
-  readonly clocks?: Clocks;
-}
-
+/** The HTTP server of `paxos serve`. */
 export class HttpService {
   /** The URL of `options.address`; empty if there is no such address. */
   readonly url: string = "";
   readonly metricsUrl: string = "";
+  readonly client: PaxosClient;
   readonly #server: HttpListener | null = null;
   readonly #metricsServer: HttpListener | null = null;
   readonly #connections: ConnectionLimit;
   readonly #options: HttpOptions;
-  readonly #hosts: readonly string[];
-  readonly #gate: Gate;
-  #requestCount = 0;
-  readonly #store: StoreOptions;
-  readonly #handlers: Handlers;
-  readonly #pauseDetector: PauseDetector;
-  readonly #onStale = (): void => awaitRetry(this.#options.observed.node);
-  readonly #quorumTimer: ReturnType<typeof setInterval>;
-  readonly #stopping: AbortController = new AbortController();
+  readonly #router: HttpRouter;
 
   /** Starts the service. Rejects with a `NetworkError` if it cannot listen. */
   static async start(options: HttpOptions): Promise<HttpService> {
-    const { configuration, name, observed } = options;
-    const localNode: LocalNode = {
-      name,
-      isInTouch: () => observed.node.health.isInTouch,
-      connect: (receive) => observed.connect(receive),
-    };
-    const client = await openOwnClient(configuration, localNode, observed.hostname);
+    const router = await HttpRouter.open(options);
     try {
-      return new HttpService(options, client, localNode);
+      return new HttpService(options, router);
     } catch (error) {
-      client.close();
+      await router.close();
       throw error;
     }
   }
 
-  private constructor(options: HttpOptions, readonly client: PaxosClient, localNode: LocalNode) {
-    const { feed, address, metricsAddress, name, configuration, certificate, tokens, mayWrite, audit } = options;
-    const { observed } = options;
-    const node: NodeView = observed.node;
+  private constructor(options: HttpOptions, router: HttpRouter) {
+    const { address, metricsAddress, certificate, observed } = options;
     this.#options = options;
-    this.#pauseDetector = new PauseDetector(options.clocks);
-    const addresses = [...address ? [address] : [], ...configuration.nodes.values()];
-    this.#hosts = [...addresses.map(({ host }) => host), ...options.hosts ?? []];
-    const stopping = this.#stopping.signal;
-    const quorum = new QuorumMonitor(node, client, stopping);
-    const refusals = refusalsOf(observed.node);
-    const shares = createShares(name, refusals, () => this.#connections.isBoundByMemory);
-    const limits = tokens ? new TokenLimits(node, tokens, refusals) : null;
+    this.#router = router;
+    this.client = router.client;
     const { host } = (address ?? metricsAddress)!;
-    this.#connections = new ConnectionLimit(shares.connections, (atMost) => freeFiles(host, atMost));
-    this.#store = {
-      client,
-      reads: new DirectReads(localNode, client, TIMEOUT_MS),
-      name,
-      node,
-      polls: new LongPolls(node, quorum, stopping, shares.polls),
-      shares,
-      quorum,
-      stopping,
-      arrivals: { total: () => observed.traffic.received + this.#requestCount, perRead: () => node.peers.length },
-    };
-    this.#handlers = {
-      values: new ValueService(this.#store),
-      monitoring: new Monitoring(options, client, shares, limits),
-      stopping,
-      ui: options.ui,
-    };
-    feed.extraFields = () => {
-      const { master, leaseRemainingMs } = node.leaseStatus();
-      return { nodes: node.state.members.names, master, lease_remaining_ms: leaseRemainingMs };
-    };
+    this.#connections = new ConnectionLimit(router.shares.connections, (atMost) => freeFiles(host, atMost));
+    router.isBoundByMemory = () => this.#connections.isBoundByMemory;
     try {
       if (address) this.#server = this.#listen(address, false);
       if (metricsAddress) this.#metricsServer = this.#listen(metricsAddress, true);
     } catch (error) {
-      this.#pauseDetector.close();
       this.#server?.close();
       throw error;
     }
-    const isEncrypted = certificate !== undefined;
-    if (this.#server) this.url = urlOf(this.#server.addr, isEncrypted);
+    if (this.#server) {
+      this.url = urlOf(this.#server.addr, certificate !== undefined);
+      router.listensOn(this.#server.addr.hostname);
+    }
     if (this.#metricsServer) this.metricsUrl = urlOf(this.#metricsServer.addr, false);
-    const isLocal = this.#server !== null && (options.trustsNetwork || isLoopback(this.#server.addr.hostname));
-    this.#gate = new Gate(this.#store, { isLocal, isEncrypted, tokens, limits, mayWrite, audit });
-    this.#quorumTimer = setInterval(() => {
-      if (isIntact(node.state)) this.#connections.limitMemory(connectionMemory(options.observed));
+    router.onCheck = () => {
+      if (isIntact(observed.node.state)) this.#connections.limitMemory(connectionMemory(observed));
       this.#server?.closeAbandoned();
-      limits?.review();
-      quorum.check(feed.showsMessages);
-      feed.reportQuorum(!quorum.isCutOff);
-    }, CHECK_INTERVAL_MS);
+    };
   }
 
   /** Whether any caller can get values at this address. */
   get servesValues(): boolean {
-    return this.#gate.closedBecause === null;
+    return this.#router.servesValues;
   }
 
   /**
    * Drains in-flight requests and stops. Call it before stopping the node, so that pending writes get definite
    * outcomes.
    */
-  async close(): Promise<void> {
-    if (this.#stopping.signal.aborted) return;
-    this.#stopping.abort();
-    clearInterval(this.#quorumTimer);
-    this.#pauseDetector.close();
-    this.#options.feed.close();
-    await Promise.all([this.#server?.close(() => drain(this.client)), this.#metricsServer?.close()]);
-    this.#gate.rules.limits?.close();
-    this.#store.reads.close();
-    this.client.close();
+  close(): Promise<void> {
+    return this.#router.close(() =>
+      Promise.all([this.#server?.close(() => drain(this.client)), this.#metricsServer?.close()])
+    );
   }
 
   #listen({ host, port }: HttpAddress, onlyProbes: boolean): HttpListener {
     const certificate = certificateFor(this.#options.certificate, surplusMemory(this.#options.observed));
-    const handler = (exchange: Exchange) => this.#handle(exchange, onlyProbes);
+    const handler = (exchange: Exchange) => this.#router.handle(exchange, onlyProbes);
     try {
       return new HttpListener(
         { hostname: host, port },
@@ -207,93 +91,5 @@ export class HttpService {
         cause: error,
       });
     }
-  }
-
-  #handle(request: Exchange, onlyProbes: boolean): Promise<HttpResponse> {
-    const { headers } = request;
-    const url = targetOf(request);
-    const startedAtMs = performance.now();
-    const { tokens, audit, certificate, hasRelativeLinks } = this.#options;
-    const adapter = url.pathname.startsWith("/v1/") ? this.#options.adapter : undefined;
-    const from = audit ? request.carrier.link.address.hostname : null;
-    // A browser is led from the root to the page. Other clients get the list of routes.
-    const path = url.pathname === "/" && headers.get("accept")?.includes("text/html") ? "/ui" : url.pathname;
-    const entry: RouteEntry | undefined = adapter
-      ? { answer: adapter.route, ...(adapter.isPublic(path) && { audience: "public" }) }
-      : routeOf(path);
-    // The metrics address has no TLS, so it takes no token.
-    const secret = tokens && !onlyProbes ? adapter?.tokenOf(headers, url) ?? bearerOf(headers) : null;
-    // Health probes count as a separate user. Otherwise one application's leak could starve them, and a load balancer
-    // would drop the node.
-    const name = entry?.audience === "probe" || onlyProbes ? null : this.#gate.identify(secret)?.name;
-    request.user = name ?? (entry?.audience === undefined ? OTHERS : MONITORING);
-    const route = () => {
-      // Skip the check at the metrics address: probes may use any host name, and it serves nothing that another site
-      // could misuse.
-      const refusal = onlyProbes ? null : crossSiteRefusal(request, path, this.#hosts, certificate?.names);
-      if (refusal !== null) return text(403, refusal);
-      if (entry === undefined || (onlyProbes && entry.audience !== "probe")) {
-        return text(404, `there is no ${url.pathname} here, but ${pathsFor(onlyProbes)}`);
-      }
-      const caller = {
-        secret,
-        from,
-        path: url.pathname,
-        mayBeStale: this.#pauseDetector.hasStaleRequests,
-        onStale: this.#onStale,
-        requester: request,
-      };
-      return this.#answer(entry, new Access(this.#gate, caller), request, url);
-    };
-    const finish = (given: HttpResponse) => {
-      const response = adapter?.translate(given) ?? given;
-      protectInBrowser(headers, response);
-      if (hasRelativeLinks || headers.get("x-forwarded-prefix")) makeLinksRelative(response, url.pathname);
-      this.#handlers.monitoring.requests.add(request.method, url, response.status, performance.now() - startedAtMs);
-      return response;
-    };
-    // An error affects only the request that caused it.
-    const fail = (error: unknown) =>
-      finish(error instanceof RequestError ? responseTo(error) : text(500, "this request has failed"));
-    this.#requestCount++;
-    return admit(this.#store.shares, request, route).then(finish).catch(fail);
-  }
-
-  /** Not async: thousands of long polls may be pending, and each `await` would keep a frame in memory. */
-  #answer(
-    entry: RouteEntry,
-    access: Access,
-    request: HttpRequest,
-    url: RequestTarget,
-  ): HttpResponse | Promise<HttpResponse> {
-    const { audience, isReadOnly, answer } = entry;
-    if (isReadOnly && request.method !== "GET" && request.method !== "HEAD") {
-      return text(405, `${url.pathname} is read-only: use GET`, { allow: "GET, HEAD" });
-    }
-    if (audience === "public" || audience === "probe") return answer(access, request, url, this.#handlers);
-    if (audience === "monitor") access.authenticate();
-    else access.cluster();
-    const response = answer(access, request, url, this.#handlers);
-    if (this.#options.tokens === undefined || response instanceof HttpResponse) return response;
-    // Sending the refusal aborts the request's signal, which ends its long poll.
-    return new Promise((resolve, reject) => response.then(resolve, reject).then(access.onRevoked(reject)));
-  }
-}
-
-function urlOf({ hostname, port }: Deno.NetAddr, isEncrypted: boolean): string {
-  return `${isEncrypted ? "https" : "http"}://${isIpv6(hostname) ? `[${hostname}]` : hostname}:${port}`;
-}
-
-/**
- * Makes `Link` and `Location` relative (RFC 3986, section 5.2), so that they survive a proxy which adds a path of its
- * own.
- */
-export function makeLinksRelative({ headers }: HttpResponse, requestPath: string): void {
-  // The client resolves `.` and `..` in its own path too.
-  const depth = new URL(`path://node/${requestPath.slice(1)}`).pathname.split("/").length - 2;
-  const root = "../".repeat(depth) || "./";
-  for (const name of ["link", "location"]) {
-    const link = headers.get(name);
-    if (link !== undefined) headers.set(name, link.replace(/^(<?)\//, `$1${root}`));
   }
 }

@@ -1,4 +1,5 @@
 // Renders a node's metrics in the Prometheus text format or as OpenMetrics 1.0.
+import { BACKLOG_STATES, type Backlogs } from "../../node/state/backlogs.ts";
 import type { CapacityReport, StatusResult } from "../../node/protocol/requests.ts";
 import type { Traffic } from "../host/messenger.ts";
 import { isStall } from "../../node/protocol/diagnostic.ts";
@@ -65,7 +66,7 @@ function familiesOf({ name, status, counts, traffic, activity, requests, users =
   ];
 }
 
-function activityFamilies({ commands, queries, timers }: Activity): Family[] {
+function activityFamilies({ commands, queries, timers, backlogs }: Activity): Family[] {
   const outcomes = (all: typeof commands) =>
     all.flatMap((calls) => OUTCOMES.map((outcome): Sample => [{ name: calls.name, outcome }, calls[outcome]]));
   const runs = Object.entries({ command: commands, query: queries }).flatMap(([type, all]) =>
@@ -82,6 +83,18 @@ function activityFamilies({ commands, queries, timers }: Activity): Family[] {
       gauge("paxos_timers_overdue", "Number of timers whose time has passed", timers.overdue),
       gauge("paxos_timers_overdue_seconds", "Delay of the oldest overdue timer", timers.overdue_ms / 1000),
     ],
+    ...backlogs?.actions.length ? actionGauges(backlogs) : [],
+  ];
+}
+
+function actionGauges({ actions }: Backlogs): Family[] {
+  const counts = actions.flatMap((action) =>
+    BACKLOG_STATES.map((state): Sample => [{ name: action.name, state }, action[state]])
+  );
+  const delays = byLabel("name", actions.map(({ name, waiting_ms }) => [name, waiting_ms / 1000]));
+  return [
+    gauge("paxos_actions", "Number of actions in each state", counts),
+    gauge("paxos_actions_waiting_seconds", "How long the oldest waiting action has been due", delays),
   ];
 }
 

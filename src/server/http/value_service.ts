@@ -236,7 +236,7 @@ export class ValueService {
     const sizeError = tooLarge(largeBytesOf({ value, key }));
     if (sizeError !== null) return text(413, `${sizeError}. If escapes make it that large, add ?binary`);
     const outcome = await this.#propose(access, key, write, conditions);
-    const headers = outcome.outcome === "chosen" ? { etag: tagOfWrite(outcome) } : {};
+    const headers: Record<string, string> = outcome.outcome === "chosen" ? { etag: tagOfWrite(outcome) } : {};
     return writeResponse(this.options, outcome, value, headers);
   }
 

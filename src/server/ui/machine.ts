@@ -1,32 +1,39 @@
 // The calls, timers and migration of a state machine.
 import { type Child, h } from "./dom.ts";
-import { duration, note, state, table, visible } from "./panel.ts";
+import { type Backlog, BACKLOG_STATES, type Backlogs } from "../../node/state/backlogs.ts";
+import { count, duration, link, note, state, table, visible } from "./panel.ts";
 
 type Count = "ok" | "refusal" | "argument" | "bug" | "unavailable" | "runs" | "run_ms";
 type Calls = { name: string } & Record<Count, number>;
-type Timers = Record<"pending" | "overdue" | "overdue_ms" | "failed", number>;
 type Migration = { step: string; done: number; total?: number; later: number; closed: boolean };
 
 export interface MachineStatus {
   readonly machine: { name: string; version: number; migration?: Migration } | null;
-  readonly activity?: { commands: Calls[]; queries: Calls[]; timers: Timers | null };
+  readonly activity?: { commands: Calls[]; queries: Calls[]; backlogs?: Backlogs };
 }
 
+/** A longer table would push the collections out of sight. */
+const MAX_OPEN_CALLS = 8;
 const COLUMNS = ["Succeeded", "Refused", "Wrong argument", "Bug", "Unavailable", "Runs here", "Mean time"];
-
-const count = (number: number): string => number.toLocaleString("en");
 
 export function machineView({ machine, activity }: MachineStatus): Child {
   if (machine === null || activity === undefined) return null;
-  const { commands, queries, timers } = activity;
+  const { commands, queries, backlogs } = activity;
+  const faults = [...commands, ...queries].reduce((sum, calls) => sum + calls["bug"], 0);
   return h(
     "div",
     { id: "machine", class: "stack" },
     h("h2", {}, `State machine ${visible(machine.name)}, version ${machine.version}`),
-    timers && h("div", { class: "cards" }, timerCard(timers), machine.migration && migrationCard(machine.migration)),
-    table(["Call", "Type", ...COLUMNS], [...rowsOf("command", commands), ...rowsOf("query", queries)]),
-    note(
-      "Since this node started. The outcomes of commands are the cluster's; queries, runs and times are this node's.",
+    machine.migration && h("div", { class: "cards" }, migrationCard(machine.migration)),
+    backlogs && backlogTable(backlogs),
+    h(
+      "details",
+      { open: commands.length + queries.length <= MAX_OPEN_CALLS },
+      h("summary", {}, "Calls", faults > 0 && " ", faults > 0 && state(`${count(faults)} with a bug`, false)),
+      table(["Call", "Type", ...COLUMNS], [...rowsOf("command", commands), ...rowsOf("query", queries)]),
+      note(
+        "Since this node started. The outcomes of commands are the cluster's; queries, runs and times are this node's.",
+      ),
     ),
   );
 }
@@ -42,10 +49,25 @@ function rowsOf(type: string, all: readonly Calls[]): Child[][] {
   ]);
 }
 
-function timerCard({ pending, overdue, overdue_ms: overdueMs, failed }: Timers): Child {
-  const delay = overdue > 0 && `, by up to ${duration(overdueMs)}`;
-  const others = note(`Overdue: ${count(overdue)}`, delay, ` · Failed: ${count(failed)}`);
-  return h("article", {}, h("h2", {}, "Timers"), h("strong", {}, `${count(pending)} pending`), others);
+function backlogTable({ timers, actions, held }: Backlogs): Child {
+  const rowOf = (label: string, backlog: Backlog, place: { kind: string; name?: string }): Child[] => [
+    label,
+    ...BACKLOG_STATES.map((name) => {
+      if (backlog[name] === 0) return "0";
+      const number = link(count(backlog[name]), { ...place, state: name });
+      return name === "failed" ? h("span", { class: "bad" }, number) : number;
+    }),
+    backlog.waiting > 0 ? duration(backlog.waiting_ms) : "-",
+  ];
+  const rows = actions.map((backlog) => rowOf(visible(backlog.name), backlog, { kind: "action", name: backlog.name }));
+  const names = ["Action", "Pending", "Waiting", "Running", "Failed", "Oldest"];
+  return h(
+    "article",
+    { id: "backlogs", class: "compact" },
+    table(names, [...rows, rowOf("(timers)", timers, { kind: "timer" })]),
+    note("Pending ones are not due yet, or pause after a failed attempt. Waiting ones have been due for up to Oldest."),
+    held > 0 && note("Held since a restore: ", link(count(held), { kind: "action", state: "held" })),
+  );
 }
 
 function migrationCard({ step, done, total, later, closed }: Migration): Child {

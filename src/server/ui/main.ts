@@ -1,11 +1,13 @@
 // The page at /ui: signs in, and keeps the panels current while the tab is visible.
 import { button, type Child, fill, h } from "./dom.ts";
 import { Api, type ApiError } from "./api.ts";
+import { CollectionBrowser } from "./collections.ts";
 import { JobList } from "./jobs.ts";
 import { KeyBrowser } from "./keys.ts";
 import { followLeases } from "./leases.ts";
 import { Overview } from "./overview.ts";
 import { note, Panel, state } from "./panel.ts";
+import { TimerList } from "./timers.ts";
 
 type Rights = Readonly<{ name: string | null; read: string[]; write: string[] }>;
 
@@ -70,22 +72,37 @@ function showCluster(token: string | null, rights: Rights | string): void {
   const keys = new KeyBrowser(roots, () => overview.lacksQuorum);
   const jobs = new JobList(keys.linkTo);
   const leases = new Panel("leases", h("h2", {}, "Leases"));
+  const timers = new TimerList(() => overview.lacksQuorum);
+  const collections = new CollectionBrowser(roots, () => overview.lacksQuorum);
+  timers.panel.element.hidden = collections.panel.element.hidden = true;
   const store = roots.length > 0
-    ? [keys.panel.element, jobs.panel.element, leases.element]
+    ? [timers.panel.element, collections.panel.element, keys.panel.element, jobs.panel.element, leases.element]
     : [note(`No keys are shown: ${typeof rights === "string" ? rights : "this token may read none"}`)];
   const account = [note("Read-only view", name && ` for ${name}`), token !== null && button("Sign out", signOut)];
   showScreen(account, overview.element, ...store);
   whileVisible(token, [], (api) => overview.follow(api));
   if (roots.length === 0) return;
   whileVisible(token, ["hashchange"], (api) => {
-    const given = new URLSearchParams(location.hash.slice(1));
-    const key = given.get("key");
-    const prefix = given.get("prefix") ?? key ?? roots[0]!;
-    const place = { prefix, key, cursor: given.get("cursor"), leases: given.get("leases") };
+    const given = placeOf("prefix", "key", "cursor", "leases");
+    const prefix = given.prefix ?? given.key ?? roots[0]!;
+    const place = { ...given, prefix };
     keys.follow(api, place);
     jobs.follow(api, prefix);
     followLeases(leases, api, place, keys.linkTo);
   });
+  overview.onMachine = (hasCollections) => {
+    if (!hasCollections || !collections.panel.element.hidden) return;
+    collections.panel.element.hidden = false;
+    whileVisible(token, ["hashchange"], (api) => {
+      timers.follow(api, placeOf("kind", "name", "state", "from"));
+      collections.follow(api, placeOf("collection", "search", "after"));
+    });
+  };
+}
+
+function placeOf<Name extends string>(...names: Name[]): Record<Name, string | null> {
+  const given = new URLSearchParams(location.hash.slice(1));
+  return Object.fromEntries(names.map((name) => [name, given.get(name)])) as Record<Name, string | null>;
 }
 
 /** Calls `follow` now and after each of the events. Its requests end at the next one, and while the tab is hidden. */

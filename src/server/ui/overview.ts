@@ -3,7 +3,7 @@ import { type Child, h } from "./dom.ts";
 import { formatBytes } from "../../node/state/byte_sizes.ts";
 import type { Api } from "./api.ts";
 import { type MachineStatus, machineView } from "./machine.ts";
-import { duration, note, Panel, state, table } from "./panel.ts";
+import { count, duration, note, Panel, state, table } from "./panel.ts";
 import { plots, type Reading, withReading } from "./plots.ts";
 
 type Count = "keys" | "leases" | "limit_leases" | "connections" | "polls";
@@ -26,6 +26,9 @@ interface Status extends MachineStatus {
 export class Overview extends Panel {
   #readings: readonly Reading[] = [];
 
+  /** Called after each refresh. */
+  onMachine: (hasCollections: boolean) => void = () => {};
+
   get lacksQuorum(): boolean {
     return this.#readings.at(-1)?.metrics.get("quorum") === 0;
   }
@@ -38,6 +41,7 @@ export class Overview extends Panel {
       const hasProblem = status.findings.some(({ level }) => level === "problem");
       const health = hasProblem ? "Degraded" : isHealthy ? "Healthy" : "Running short";
       const verdict = this.lacksQuorum ? "No quorum" : health;
+      this.onMachine(status.activity?.backlogs !== undefined);
       document.title = `Paxos node ${status.uid}`;
       this.show(
         h("h2", {}, state(verdict, isHealthy), ` as seen by node ${status.uid}`),
@@ -84,7 +88,6 @@ function quotaCard({ usage, machine }: Status): Child {
  * other callers.
  */
 function tokenTable({ tokens }: Status): Child {
-  const count = (number: number) => number.toLocaleString("en");
   const cell = (format: (number: number) => string, used: number | null, limit: number | null = null) =>
     used === null ? "-" : format(used) + (limit === null ? "" : ` of ${format(limit)}`);
   const hasCommands = tokens.some((token) => token.command_bytes);

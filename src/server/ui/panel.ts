@@ -40,6 +40,7 @@ function patchDom(shown: Node, wanted: Node): void {
   for (const [index, child] of children.entries()) {
     const old = shown.childNodes[index];
     if (old instanceof Element && child instanceof Element) old.ariaCurrent = child.ariaCurrent;
+    if (old instanceof HTMLDetailsElement && child instanceof HTMLDetailsElement) child.open = old.open;
     if (old === undefined) shown.appendChild(child);
     else if (old.cloneNode().isEqualNode(child.cloneNode())) patchDom(old, child);
     else old.replaceWith(child);
@@ -72,6 +73,27 @@ export function link(text: string, place: Query, isCurrent = false): HTMLElement
 export function visible(name: string): string {
   if (!/^$|^["\s]|\s$|\p{C}/u.test(name)) return name;
   return JSON.stringify(name).replace(/\p{C}/gu, (character) => `\\u{${character.codePointAt(0)!.toString(16)}}`);
+}
+
+export function count(number: number): string {
+  return number.toLocaleString("en");
+}
+
+/** Cuts text for a cell, without splitting a character. */
+export function shortened(text: string, length: number): string {
+  return text.length > length ? `${text.slice(0, length).replace(/[\ud800-\udbff]$/, "")}…` : text;
+}
+
+/** Shows a command line, with a button where the browser lets a page copy it. */
+export function commandToCopy(line: string): HTMLElement {
+  const copy = ({ target }: Event) =>
+    navigator.clipboard.writeText(line).then(() => (target as HTMLElement).textContent = "Copied");
+  return h(
+    "p",
+    { class: "row command", "data-line": line },
+    h("code", {}, line),
+    "clipboard" in navigator && h("button", { type: "button", onclick: copy }, "Copy"),
+  );
 }
 
 export function duration(ms: number): string {

@@ -1,5 +1,6 @@
 // `Deno.listenTls` cannot change its certificate. `node:tls` gets no socket of its own here: in Deno 2.9 it would read
 // without backpressure, and its server would stop accepting for good after EMFILE.
+import process from "node:process";
 import type { SecureContext } from "node:tls";
 import type { ByteStream } from "../platform/platform.ts";
 
@@ -7,7 +8,7 @@ export const ALPN_PROTOCOLS: string[] = ["h2", "http/1.1"];
 
 /** Loads `node:tls` only now, so that plain HTTP spends no memory on it. */
 export function secureContext(cert: string, key: string): SecureContext {
-  const { createSecureContext, TLSSocket } = globalThis.process.getBuiltinModule("node:tls");
+  const { createSecureContext, TLSSocket } = process.getBuiltinModule("node:tls");
   // This method emits the undocumented event that `terminateTls` needs.
   if (!("_tlsError" in TLSSocket.prototype)) {
     console.error("warning: this version of Deno may keep damaged TLS connections open: use --http-fixed-cert");
@@ -22,8 +23,8 @@ export interface SecureStream extends ByteStream {
 
 /** Returns the decrypted side of a client's connection. It ends when that does. */
 export async function terminateTls(client: ByteStream, secureContext: SecureContext): Promise<SecureStream> {
-  const { Duplex } = globalThis.process.getBuiltinModule("node:stream");
-  const { TLSSocket } = globalThis.process.getBuiltinModule("node:tls");
+  const { Duplex } = process.getBuiltinModule("node:stream");
+  const { TLSSocket } = process.getBuiltinModule("node:tls");
   let toClient: Promise<unknown> = Promise.resolve();
   const encrypted = new Duplex({
     read: () => {},

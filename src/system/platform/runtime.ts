@@ -58,6 +58,10 @@ export interface ServerPlatform {
   makeTempDirSync(prefix: string): string;
   makeTempFileSync(prefix: string): string;
   listenTcp(address: Pick<Deno.NetAddr, "hostname" | "port">, backlog: number): TcpListener;
+  /** Where a service on `host` may listen for a moment, preferably on loopback. `--allow-net` may leave nothing. */
+  spareHost?(host: string): string | undefined;
+  /** Throws unless Deno's own TLS takes this chain and key. */
+  tryTls?(hostname: string, cert: string, key: string): void;
   /** Returns whether the process may ask the operating system for this without a prompt. */
   mayAsk(kind: "statfs" | "systemMemoryInfo"): boolean;
   /** Returns whether the process may read this file without a prompt. */

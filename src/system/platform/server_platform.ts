@@ -14,6 +14,11 @@ export const serverPlatform: ServerPlatform = "Deno" in globalThis
       const listener = Deno.listen({ hostname, port, tcpBacklog });
       return { accept: () => listener.accept().then(streamOf), close: () => listener.close() };
     },
+    spareHost: (host) =>
+      ["127.0.0.1", host].find((host) =>
+        Deno.permissions.querySync({ name: "net", host: host.includes(":") ? `[${host}]` : host }).state === "granted"
+      ),
+    tryTls: (hostname, cert, key) => Deno.listenTls({ hostname, port: 0, cert, key }).close(),
     mayAsk: (kind) => Deno.permissions.querySync({ name: "sys", kind }).state === "granted",
     mayRead: (path) => Deno.permissions.querySync({ name: "read", path }).state === "granted",
     outputOf(command, [...args]) {

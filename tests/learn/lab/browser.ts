@@ -1,6 +1,7 @@
 // Serves the lab and opens it in headless Chromium.
 import type { Browser, BrowserContext, Page } from "playwright-core";
-import { bundleScript, ENTRY, loadPage, type PageFiles, ROOT } from "../../../src/cli/lab/page.ts";
+import { bundleScript, ROOT } from "../../../src/server/http/page_sources.ts";
+import { ENTRY, loadPage, type PageFiles } from "../../../src/cli/lab/page.ts";
 import { answer } from "../../../src/cli/lab/serving.ts";
 import { assertEquals } from "../../assert.ts";
 import { hasPermissions, longTest, type Requirement } from "../../permissions.ts";

@@ -2,7 +2,7 @@
 import { restoredWork } from "../../../src/client/backup/restored_work.ts";
 import { action, collection, defineMachine, Refusal } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
-import { actionBacklogs } from "../../../src/node/machine/actions/backlogs.ts";
+import { timerActivity } from "../../../src/node/machine/timers/timer_report.ts";
 import { withActions } from "../../../src/node/machine/actions/replicated/claim_answers.ts";
 import { ACTION_PREFIX } from "../../../src/node/machine/actions/replicated/rows.ts";
 import { Overlay } from "../../../src/node/machine/keyed/overlay.ts";
@@ -194,7 +194,7 @@ Deno.test("an action of a shared claim counts as running until the claim lapses"
   const post = jobs();
   const backlog = () => {
     const { state: { store }, time } = post.cluster.node("A");
-    const { pending, overdue, overdueMs } = Object([...actionBacklogs(store!, time.forQuery)][0]);
+    const { pending, overdue, overdue_ms: overdueMs } = timerActivity(store!, time.forQuery, null).timers!;
     return [pending, overdue, Math.round(overdueMs / 1000)];
   };
   const [cancelled] = post.order({ count: 3 });

@@ -95,11 +95,13 @@ Deno.test("the pages of an operator's call reach each action, failed timer and f
 Deno.test("the metrics of timers and failed_timers include actions, without arguments or errors", async () => {
   const post = new ClusterPost();
   const { waiting } = oneOfEach(post);
-  await assertSeen(post.cluster, `${ALL_WELL}failed_timers`, "including calls of mail");
+  await assertSeen(post.cluster, `${ALL_WELL}failed_timers`, "1 action has failed (mail)");
   const { shown } = await observe(post.cluster);
   for (const secret of ["private", FINAL.error!]) assert(!shown.includes(secret), shown);
-  const activity = timerActivity(post.cluster.node("B").state.store!, post.listed({ id: waiting })[0]!.at + 700);
-  assertEquals(activity, { pending: 2, overdue: 1, overdue_ms: 700, failed: 1 });
+  const now = post.listed({ id: waiting })[0]!.at + 700;
+  const { timers, backlogs } = timerActivity(post.cluster.node("B").state.store!, now, null);
+  assertEquals(timers, { pending: 2, overdue: 1, overdue_ms: 700, failed: 1 });
+  assertEquals(backlogs!.actions, [{ name: "mail", pending: 1, waiting: 1, running: 1, failed: 1, waiting_ms: 700 }]);
 });
 
 Deno.test("waiting_actions names an action that has had no worker for a minute", async () => {

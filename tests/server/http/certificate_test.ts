@@ -1,7 +1,7 @@
 import { createPrivateKey } from "node:crypto";
 import { liveStream, parseAttach } from "../../../src/cli/lab/live.ts";
-import { expiryWarning } from "../../../src/cli/serve/certificate.ts";
-import { Credentials } from "../../../src/cli/serve/credentials.ts";
+import { expiryWarning } from "../../../src/server/credentials/certificate.ts";
+import { Credentials } from "../../../src/server/credentials/credentials.ts";
 import { bodyOf } from "../../../src/server/http/requests.ts";
 import { HttpResponse, withBody } from "../../../src/server/http/responses.ts";
 import type { Certificate } from "../../../src/server/http/connections/listener.ts";

@@ -1,5 +1,5 @@
-import { parseHttpAddress } from "../../../src/cli/serve/http_address.ts";
-import { uiFiles } from "../../../src/cli/serve/ui_files.ts";
+import { parseHttpAddress } from "../../../src/server/http/http_address.ts";
+import { uiFiles } from "../../../src/server/http/ui_files.ts";
 import { isTrustedHost } from "../../../src/server/http/cross_site.ts";
 import { UsageError } from "../../../src/system/platform/errors.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";

@@ -1,7 +1,7 @@
 import { auditLog } from "../../../src/server/logs/audit_log.ts";
 import { BURST_LINES } from "../../../src/server/logs/log_budget.ts";
 import type { AuditRecord } from "../../../src/server/http/access/audit.ts";
-import { makeLinksRelative } from "../../../src/server/http/http_service.ts";
+import { makeLinksRelative } from "../../../src/server/http/http_router.ts";
 import { HttpResponse } from "../../../src/server/http/responses.ts";
 import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
 import { revisionAt } from "../../../src/node/state/store/steps.ts";

@@ -1,7 +1,7 @@
 // From `token add --output` and a home-made certificate to a request over HTTPS.
 import { once } from "node:events";
 import { connect } from "node:tls";
-import { Credentials } from "../../../src/cli/serve/credentials.ts";
+import { Credentials } from "../../../src/server/credentials/credentials.ts";
 import { platform as commonJs } from "../../../src/system/platform/node_platform.ts";
 import { assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { paxos } from "../../cli/fake_terminal.ts";

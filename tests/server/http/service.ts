@@ -1,6 +1,7 @@
 import { CONSUL_API } from "../../../src/server/consul/api.ts";
 import { EventFeed } from "../../../src/server/http/event_feed.ts";
-import { type HttpOptions, HttpService } from "../../../src/server/http/http_service.ts";
+import type { HttpOptions } from "../../../src/server/http/http_router.ts";
+import { HttpService } from "../../../src/server/http/http_service.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { LongPolls } from "../../../src/server/http/long_polls.ts";
 import { QuorumMonitor } from "../../../src/server/http/quorum_monitor.ts";

@@ -1,4 +1,4 @@
-import { uiFiles } from "../../../src/cli/serve/ui_files.ts";
+import { uiFiles } from "../../../src/server/http/ui_files.ts";
 import { Counts } from "../../../src/server/http/counts.ts";
 import { uiResponse } from "../../../src/server/http/ui_route.ts";
 import { observe } from "../../../src/server/ui/jobs.ts";

@@ -1,5 +1,5 @@
 // Opens the page at /ui in headless Chromium.
-import { uiFiles } from "../../../src/cli/serve/ui_files.ts";
+import { uiFiles } from "../../../src/server/http/ui_files.ts";
 import { assertEquals } from "../../assert.ts";
 import { HttpCluster } from "../http/service.ts";
 import { newContext } from "../../learn/lab/browser.ts";

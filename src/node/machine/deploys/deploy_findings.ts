@@ -51,7 +51,7 @@ export function strandedTimerFindings({ name }: KeyedNode, commands: readonly st
   return [{
     code: "missing_command",
     text: `the file of node ${name} cannot run the waiting timers of ${listOf(commands)}`,
-    next: "keep the command, give it a conversion in calls, or cancel the timers with .timers.cancel",
+    next: "keep the command, give it a conversion in calls, or cancel the timers with `paxos machine cancel`",
   }];
 }
 
@@ -60,8 +60,8 @@ export function strandedActionFindings({ name }: KeyedNode, actions: readonly st
   return [{
     code: "missing_command",
     text: `the file of node ${name} cannot run the waiting actions ${listOf(actions)}`,
-    next: "keep the name in actions, with a conversion if its argument has changed, cancel them with .timers.cancel, " +
-      `or rename them: paxos propose '[".timers.retry",{"name":"${shortName(actions[0]!)}","as":"NEW"}]'`,
+    next: "keep the name in actions, with a conversion if its argument has changed, cancel them, " +
+      `or rename them: paxos machine retry ${shortName(actions[0]!)} --as NEW`,
   }];
 }
 
@@ -71,6 +71,7 @@ export function unversionedTimerFindings({ name }: KeyedNode, commands: readonly
     code: "unversioned_timers",
     text: `timers of ${listOf(commands)} have no stored version, so node ${name} runs them unconverted, ` +
       "although they may be older than their entry in calls",
-    next: 'list them with .timers, and give .timers.retry their "id" or "name", and the "version" that scheduled them',
+    next:
+      'list them with `paxos machine timers`, and give .timers.retry their "id" or "name", and the "version" that scheduled them',
   }];
 }

@@ -149,7 +149,7 @@ function otherRemedy(error: string): string {
   const key = /migration (?:\d+|of (\S+)) has failed/.exec(error)?.[1];
   if (key === undefined) return "";
   if (!key.startsWith(ALL_TIMERS)) return ", or run `paxos kv put|del --repair KEY`";
-  return `, or run \`paxos propose '[".timers.cancel",{"id":"${key.split("/").at(-1)}"}]'\``;
+  return `, or run \`paxos machine cancel ${key.split("/").at(-1)}\``;
 }
 
 /**

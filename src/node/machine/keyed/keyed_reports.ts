@@ -75,11 +75,11 @@ export function keyedReports(
       };
     },
     activity(isVisible, hasQuorum) {
-      const { env, state: { store }, time } = node;
+      const { env, state: { store, runner }, time } = node;
       const activity = common.activity(isVisible, hasQuorum);
       // Without a quorum the cluster time stands still, but the timers are late all the same.
       const now = hasQuorum ? time.forQuery : env.wallNow?.() ?? time.forQuery;
-      return activity && { ...activity, timers: store && timerActivity(store, now) };
+      return activity && { ...activity, ...(store && timerActivity(store, now, runner.program)) };
     },
   };
 }

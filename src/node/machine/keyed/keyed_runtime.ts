@@ -48,7 +48,8 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
     refusalOf: (update) => this.routing.refusalOf(update),
     speculate: (entry, limitMs) => {
       const page = this.background.pageLimits(limitMs);
-      return new KeyedSpeculation(this.node.state, this.rollout, entry, page, this.#maintenance.idempotencyTtlMs);
+      const { state, options: { showsErrors } } = this.node;
+      return new KeyedSpeculation(state, this.rollout, entry, page, this.#maintenance.idempotencyTtlMs, showsErrors);
     },
   };
 

@@ -1,3 +1,4 @@
+import { isResultKey } from "../actions/replicated/rows.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import { describeText } from "../../state/entry_text.ts";
 import { expiryUpdate } from "../replicated/kept_answers.ts";
@@ -118,7 +119,8 @@ export class Maintenance {
       if (rules.hasBuiltIns && ++count > MAX_LINES) continue;
       const call = describeText(value ?? "", MAX_LOGGED);
       const fate = rules.hasBuiltIns ? "" : ", and was removed";
-      out.put({ kind: "trouble", text: `the timer ${call} has failed${fate}: ${result}` });
+      const subject = isResultKey(timer) ? "an action's result" : "the timer";
+      out.put({ kind: "trouble", text: `${subject} ${call} has failed${fate}: ${result}` });
     }
     if (count > MAX_LINES) out.put({ kind: "trouble", text: `${count} timers have failed at once: see paxos status` });
   }

@@ -3,14 +3,15 @@
 import type { Store } from "../../state/store/store.ts";
 import type { Activity } from "../../protocol/activity.ts";
 import { DROPPED_KEY, KEPT_PREFIX } from "./replicated/timer_rows.ts";
-import { FAILED_PREFIX, TIMER_PREFIX } from "../../state/machine_keys.ts";
+import { FAILED_PREFIX } from "../../state/machine_keys.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { TimerReport } from "../../protocol/responses.ts";
 import { droppedIn } from "./replicated/failed_timers.ts";
 import { timerOf } from "./replicated/timer_calls.ts";
-import { ACTION_PREFIX, QUEUE_PREFIX } from "../actions/replicated/rows.ts";
-import { actionBacklogs } from "../actions/backlogs.ts";
-import { backlogOf, countWithPrefix, sumOfBacklogs } from "./backlogs.ts";
+import type { Backlog, Backlogs } from "../../state/backlogs.ts";
+import type { Bounds, Program } from "../replicated/program.ts";
+import { Workspace } from "../replicated/workspace.ts";
+import { backlogsOf } from "./replicated/backlogs.ts";
 
 /** How many failed timers are read for the names of their commands. */
 const SAMPLED_ROWS = 20;
@@ -27,21 +28,21 @@ const shortened = (name: unknown): string =>
 export function timerReport({ state, time }: KeyedNode, waiting: ReadonlyMap<string, string>): TimerReport | null {
   const { store, rules, now, runner: { program } } = state;
   if (store === null) return null;
-  const actions = [...actionBacklogs(store, time.forQuery)];
+  const { timers, actions, held } = storedBacklogs(store, time.forQuery);
+  const failing = actions.filter(({ failed }) => failed > 0);
   const oldest = [KEPT_PREFIX, FAILED_PREFIX].flatMap((
     prefix,
   ) => [...Iterator.from(store.rows.withPrefix(prefix)).take(SAMPLED_ROWS)]);
   const names = [
-    ...actions.filter(({ failed }) => failed > 0).map(({ name }) => name),
+    ...failing.map(({ name }) => name),
     ...oldest.map((row) => timerOf(row, now).call[0]),
   ];
   const unscheduled = rules.hasBuiltIns ? [] : program.recurring ?? [];
-  const unclaimed = actions.filter(({ overdueMs }) => overdueMs >= UNCLAIMED_MS);
-  // Every action has a queue row unless it is held.
-  const held = countWithPrefix(store, ACTION_PREFIX) - countWithPrefix(store, QUEUE_PREFIX);
+  const unclaimed = actions.filter(({ waiting_ms }) => waiting_ms >= UNCLAIMED_MS);
   return {
     ...(held > 0 && { held }),
-    failed: countFailures(store, actions),
+    failed: sumOf([timers, ...actions], "failed"),
+    ...(failing.length > 0 && { failedActions: sumOf(failing, "failed"), actionNames: failing.length }),
     dropped: droppedIn(store.rows.get(DROPPED_KEY)?.[1]),
     names: [...new Set(names.map(shortened))].slice(0, MAX_NAMES),
     waiting: [
@@ -52,13 +53,29 @@ export function timerReport({ state, time }: KeyedNode, waiting: ReadonlyMap<str
   };
 }
 
-export function timerActivity(store: Store, now: number): Activity["timers"] {
-  const actions = [...actionBacklogs(store, now)];
-  const { pending, overdue, overdueMs } = sumOfBacklogs([backlogOf(store, TIMER_PREFIX, now), ...actions]);
-  return { pending, overdue, overdue_ms: overdueMs, failed: countFailures(store, actions) };
+/** The totals of `timers` include the actions, and count a running one as pending. */
+export function timerActivity(
+  store: Store,
+  now: number,
+  program: Program | null,
+): Pick<Activity, "timers" | "backlogs"> {
+  const backlogs = storedBacklogs(store, now, program);
+  const all = [backlogs.timers, ...backlogs.actions];
+  const timers = {
+    pending: sumOf(all, "pending") + sumOf(all, "running"),
+    overdue: sumOf(all, "waiting"),
+    overdue_ms: Math.max(...all.map(({ waiting_ms }) => waiting_ms)),
+    failed: sumOf(all, "failed"),
+  };
+  return { timers, backlogs };
 }
 
-function countFailures(store: Store, actions: readonly { readonly failed: number }[]): number {
-  const timers = store.contents.failedTimers.count + countWithPrefix(store, KEPT_PREFIX);
-  return actions.reduce((sum, { failed }) => sum + failed, timers);
+function storedBacklogs({ rows }: Store, now: number, program: Program | null = null): Backlogs {
+  const count = ({ start, end }: Bounds): number => rows.rank(end) - rows.rank(start);
+  const keys = Object.assign(new Workspace(rows, false, Infinity), { rules: { sharesClaims: true }, count });
+  return backlogsOf(keys, now, program);
+}
+
+function sumOf(backlogs: readonly Backlog[], field: keyof Backlog): number {
+  return backlogs.reduce((sum, backlog) => sum + backlog[field], 0);
 }

@@ -1,5 +1,4 @@
 // Limits connections, because the node needs memory for its store, and files to save its state and to reach its peers.
-import { isIpv6 } from "../../../system/net/addresses.ts";
 import { isOutOfDescriptors } from "../../../system/platform/errors.ts";
 import { platform } from "../../../system/platform/platform.ts";
 import { serverPlatform } from "../../../system/platform/server_platform.ts";
@@ -129,7 +128,7 @@ export class ConnectionLimit {
 /** Counts free descriptors by taking them for a moment: Deno tells the limit only to a process with all permissions. */
 export function freeFiles(host: string, atMost: number): number {
   using taken = new DisposableStack();
-  const hostname = spareHost(host);
+  const hostname = serverPlatform.spareHost!(host);
   let count = 0;
   try {
     for (; hostname !== undefined && count < atMost; count++) taken.use(Deno.listen({ hostname, port: 0 }));
@@ -137,13 +136,6 @@ export function freeFiles(host: string, atMost: number): number {
     if (isOutOfDescriptors(error)) return count;
   }
   return atMost;
-}
-
-/** Where a service on `host` may listen for a moment, preferably on loopback. `--allow-net` may leave nothing. */
-export function spareHost(host: string): string | undefined {
-  return ["127.0.0.1", host].find((host) =>
-    Deno.permissions.querySync({ name: "net", host: isIpv6(host) ? `[${host}]` : host }).state === "granted"
-  );
 }
 
 /** Returns the open-file limit of the process; `Infinity` if it is unknown. */

@@ -11,6 +11,17 @@ const PIECE_BYTES = 65_536;
 /** Shared, because thousands of long polls can end at once, and each default reason would capture a stack. */
 const OVER = new Error("the exchange is over");
 
+/** The certificate of the service, as PEM. If it changes, new connections get the new one. */
+export interface Certificate {
+  /** The certificate chain. */
+  readonly cert: string;
+  readonly key: string;
+  /** The host names that it is valid for, which may begin with `*.`. */
+  readonly names?: readonly string[];
+  /** Whether it never changes, so that the runtime can terminate TLS, with less memory and CPU time. */
+  readonly isFixed?: boolean;
+}
+
 /** Answers a request. It must never reject. */
 export type Handler = (exchange: Exchange) => HttpResponse | Promise<HttpResponse>;
 

@@ -5,7 +5,7 @@ import { ALPN_PROTOCOLS, secureContext, type SecureStream, terminateTls } from "
 import { isNamed, isOutOfDescriptors } from "../../../system/platform/errors.ts";
 import { streamOf } from "../../../system/platform/deno_streams.ts";
 import { type Admitted, type ConnectionLimit, openFileLimit } from "./connection_limit.ts";
-import type { Handler } from "./exchange.ts";
+import type { Certificate, Handler } from "./exchange.ts";
 import { Http1Connection } from "./http1.ts";
 import { serveHttp2 } from "./http2.ts";
 
@@ -18,17 +18,6 @@ const RESPONSE_TIMEOUT_MS = 100;
 const BYTES = { plain: 18_000, tls: 46_000, fixedTls: 25_000, http2: 22_000 } as const;
 /** The time after which Linux begins to send keepalive probes. */
 const MAX_IDLE_MS = 2 * 3_600_000;
-
-/** The certificate of the service, as PEM. If it changes, new connections get the new one. */
-export interface Certificate {
-  /** The certificate chain. */
-  readonly cert: string;
-  readonly key: string;
-  /** The host names that it is valid for, which may begin with `*.`. */
-  readonly names?: readonly string[];
-  /** Whether it never changes, so that the runtime can terminate TLS, with less memory and CPU time. */
-  readonly isFixed?: boolean;
-}
 
 /**
  * Keeps a certificate fixed only if the host may need the memory that this saves. `Deno.listenTls` sends each record by

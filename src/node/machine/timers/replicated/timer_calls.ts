@@ -2,6 +2,7 @@
 import { invalidArgument } from "../../../state/refusals.ts";
 import { tryParse } from "../../../state/json.ts";
 import type { Item, Keys, Program } from "../../replicated/program.ts";
+import { candidates } from "./candidates.ts";
 import { endTimer, recurrenceOf } from "./recurrences.ts";
 import { ALL_TIMERS, DROPPED_KEY, KEPT_PREFIX, pageOf, timeOf, withoutVersion, withVersion } from "./timer_rows.ts";
 import { FAILED_PREFIX, LAYOUT_KEY, TIMER_PREFIX } from "../../../state/machine_keys.ts";
@@ -24,7 +25,7 @@ const NO_REASON = "its worker has died, its conversion has failed, or the store 
 const MAX_SKIPPED = 10;
 const SELECTORS: readonly string[] = ["id", "name", "state", "after"];
 
-type Options = Readonly<Partial<Record<"id" | "name" | "state" | "after" | "as" | "version", string>>>;
+type Options = Readonly<Partial<Record<"id" | "name" | "state" | "kind" | "after" | "as" | "version", string>>>;
 
 interface Timer {
   readonly id: string;
@@ -38,7 +39,13 @@ interface Timer {
 type Paged<Result> = Result & { readonly after: string | undefined };
 
 export function listTimers(keys: Keys, argument: unknown, now: number): Paged<{ timers: Timer[] }> {
-  const page = select(keys, optionsOf(keys, argument, SELECTORS), now);
+  const { limit = Infinity, ...rest } = Object(argument);
+  const options = optionsOf(keys, limit === Infinity ? argument : rest, [...SELECTORS, "kind"]);
+  if (limit !== Infinity && !(Number.isSafeInteger(limit) && limit >= 1)) {
+    throw invalidArgument('"limit" must be a whole number from 1');
+  }
+  if (!["timer", "action"].includes(options.kind ?? "timer")) throw invalidArgument('"kind" must be timer or action');
+  const page = select(keys, options, now, limit);
   // As in 0.8, the version of a timer is listed only once a switch has changed a call.
   if (!keys.rules?.versionsTimers || parseLayout(keys.peek(LAYOUT_KEY)).deploy?.changedCalls !== undefined) return page;
   return {
@@ -176,30 +183,22 @@ function optionsOf(keys: Keys, argument: unknown, names: readonly string[]): Opt
   return id ? { ...options, id } : options;
 }
 
-function select(keys: Keys, options: Options, now: number): Paged<{ timers: Timer[] }> {
+/** A `limit` marks a query. */
+function select(keys: Keys, options: Options, now: number, limit?: number): Paged<{ timers: Timer[] }> {
   const { name, state = "all" } = options;
-  const page = [...pageOf(candidates(keys, options))];
   const shared = new SharedClaims(keys);
-  const timers = page.map((row) => timerOf(row, now, shared))
-    .filter((timer) => (state === "all" || timer.state === state) && (name === undefined || timer.call[0] === name));
-  const after = page.at(-1)?.[0];
-  const isLast = after === undefined || candidates(keys, { ...options, after }).next().done;
-  return { timers, after: isLast ? undefined : after };
-}
-
-/** Failed timers come last, so that the pages miss none that fails meanwhile, and retry none twice. */
-function* candidates(keys: Keys, { id, state = "all", after = "" }: Options): Generator<Item, void> {
-  for (
-    const prefix of keys.hasActions
-      ? [TIMER_PREFIX, ACTION_PREFIX, FAILED_PREFIX, KEPT_PREFIX]
-      : [TIMER_PREFIX, FAILED_PREFIX]
-  ) {
-    if (state !== "all" && prefix !== ACTION_PREFIX && (state === "failed") === (prefix === TIMER_PREFIX)) continue;
-    const first = prefix + (id ?? "");
-    const within = (key: string): boolean => id === undefined ? key.startsWith(prefix) : key === first;
-    let [row] = keys.scan(after < first ? first : `${after}\0`, within, 1);
-    for (; row !== undefined; [row] = keys.scan(`${row[0]}\0`, within, 1)) yield row;
+  const timers: Timer[] = [];
+  let after: string | undefined;
+  for (const row of pageOf(candidates(keys, options, now, limit !== undefined))) {
+    const timer = timerOf(row, now, shared);
+    if ((state === "all" || timer.state === state) && (name === undefined || timer.call[0] === name)) {
+      timers.push(timer);
+    }
+    after = row[2];
+    if (timers.length === limit) break;
   }
+  const isLast = after === undefined || candidates(keys, { ...options, after }, now, limit !== undefined).next().done;
+  return { timers, after: isLast ? undefined : after };
 }
 
 /** Accepts any value, because a restore can write one, and the row must still be removable. */

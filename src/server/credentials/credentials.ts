@@ -1,22 +1,25 @@
-import type { Certificate } from "../../server/http/connections/listener.ts";
+import type { Certificate } from "../http/connections/exchange.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../../system/platform/clock.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../../system/security/polled_file.ts";
 import { withRecentTokens } from "../../system/security/recent_tokens.ts";
 import type { NamedToken, Token, TokenSource } from "../../system/security/token.ts";
 import { counted } from "../../system/platform/counted.ts";
-import { readSingleToken } from "../token/single_token.ts";
-import { hashOf, parseTokens, readTokensText } from "../token/token_file.ts";
+import { readSingleToken } from "./single_token.ts";
+import { hashOf, parseTokens, readTokensText } from "./token_file.ts";
 import { certificateFormat, type DatedCertificate, expiryWarning } from "./certificate.ts";
 import { CredentialFile, type CredentialFormat, type ReloadLog } from "./credential_file.ts";
-import { parseHttpAddress } from "./http_address.ts";
-import type { HttpFlags } from "./http_options.ts";
+import { parseHttpAddress } from "../http/http_address.ts";
+
+export type CredentialFlags =
+  & Readonly<Partial<Record<"http" | `http-${"token" | "tokens" | "cert" | "key"}`, string | undefined>>>
+  & { readonly "http-fixed-cert"?: boolean };
 
 type TokensByHash = ReadonlyMap<string, Token>;
 
 const RENEW = "replace the files of --http-cert and --http-key";
 
-/** The tokens and the certificate that the flags of `paxos serve` name, kept up to date. */
+/** The tokens and the certificate that the flags of `paxos serve` or the options of `runNode` name, kept up to date. */
 export class Credentials {
   readonly tokens: TokenSource | undefined;
   readonly certificate: Certificate | undefined;
@@ -27,7 +30,7 @@ export class Credentials {
 
   /** Throws a `ConfigurationError` if a file is unusable. */
   constructor(
-    given: Partial<HttpFlags>,
+    given: CredentialFlags,
     private readonly log: ReloadLog,
     private readonly clocks: Clocks = SYSTEM_CLOCKS,
   ) {

@@ -1,5 +1,6 @@
 import { readText } from "../../system/config/text_file.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
+import { platform } from "../../system/platform/platform.ts";
 import { MAX_SECRET_BYTES, MIN_SECRET_BYTES, privacyProblem, variableAt } from "../../system/security/secret.ts";
 
 /** Reads the file of `--http-token`, which holds the token itself. */
@@ -13,7 +14,7 @@ export function readSingleToken(path: string): string {
   const problem = /^\{\s*"tokens"|"sha256"/.test(token)
     ? "it holds the hashes of named tokens, so pass it as --http-tokens"
     : isToken
-    ? privacyProblem(path, Deno.statSync(path), "read and write every key")
+    ? privacyProblem(path, platform.statSync(path), "read and write every key")
     : `write one line of ${MIN_SECRET_BYTES} to ${MAX_SECRET_BYTES} ASCII characters, without comments`;
   if (problem === null) return token;
   throw new ConfigurationError(`Cannot use the token ${value === undefined ? "file" : "in"} ${path}: ${problem}.`);

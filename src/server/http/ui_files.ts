@@ -1,6 +1,7 @@
-// The files of the page at /ui, which are loaded and built like those of the lab.
-import type { UiFiles } from "../../server/http/ui_route.ts";
-import { bundleScript, HAS_SOURCES, load, loadModules, ROOT } from "../lab/page.ts";
+// The files of the page at /ui, which are loaded and built like those of the lab. The npm package of the client
+// replaces this module with one that contains them.
+import type { UiFiles } from "./ui_route.ts";
+import { bundleScript, HAS_SOURCES, load, loadModules, ROOT } from "./page_sources.ts";
 
 const BUILT = `${ROOT}dist/ui/`;
 const SCRIPT = "ui.js";

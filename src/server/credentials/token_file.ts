@@ -1,8 +1,9 @@
 // The file of named tokens. It is one JSON document, so that a partial copy is invalid rather than a shorter list.
-import { hash } from "node:crypto";
+import { createHash } from "node:crypto";
 import { fieldsOf, parseJson, refuse } from "../../system/config/json_document.ts";
 import { readText } from "../../system/config/text_file.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
+import { platform } from "../../system/platform/platform.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import type { Token } from "../../system/security/token.ts";
 
@@ -19,7 +20,7 @@ export interface TokenEntry extends Token {
 
 /** Tokens are 256 random bits, so neither a salt nor a slow hash would add anything. */
 export function hashOf(token: string): string {
-  return hash("sha256", token, "hex");
+  return createHash("sha256").update(token).digest("hex");
 }
 
 export function encodeTokens(tokens: readonly TokenEntry[]): string {
@@ -29,7 +30,7 @@ export function encodeTokens(tokens: readonly TokenEntry[]): string {
 export function readTokensText(path: string): string {
   const advice = "Name a readable file that `paxos token add` has written";
   const text = readText(path, "the token file", advice, MAX_TOKEN_FILE_BYTES);
-  if (Deno.build.os === "windows" || !(Deno.statSync(path).mode! & 0o002)) return text;
+  if (platform.os === "windows" || !(platform.statSync(path).mode! & 0o002)) return text;
   throw new ConfigurationError(`Every user can add tokens to ${path}. Run: chmod o-w ${quoted(path)}`);
 }
 

@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto";
 import { readText } from "../../system/config/text_file.ts";
-import { spareHost } from "../../server/http/connections/connection_limit.ts";
-import type { Certificate } from "../../server/http/connections/listener.ts";
+import type { Certificate } from "../http/connections/exchange.ts";
 import { secureContext } from "../../system/net/tls_termination.ts";
 import { ConfigurationError, isNamed, osReason } from "../../system/platform/errors.ts";
+import { serverPlatform } from "../../system/platform/server_platform.ts";
 import type { CredentialFormat } from "./credential_file.ts";
 
 const DAY_MS = 86_400_000;
@@ -30,21 +30,21 @@ export function certificateFormat(
   const refuse = (why: string): never => {
     throw new ConfigurationError(`Cannot use the certificate ${certPath} with the key ${keyPath}: ${why}.`);
   };
-  const hostname = spareHost(host);
+  const hostname = serverPlatform.spareHost?.(host);
   const validate = (cert: string, keys: string): DatedCertificate => {
     try {
       // If the file has several keys, choose in the order that `Deno.serve` uses. `node:tls` would take the first.
       const key = ["RSA ", "", "EC "].map((type) => firstBlock(keys, `${type}PRIVATE KEY`)).find(Boolean) ?? keys;
       // This checks the whole chain and the key, before a handshake can fail on them.
-      if (hostname !== undefined) Deno.listenTls({ hostname, port: 0, cert, key }).close();
+      if (hostname !== undefined) serverPlatform.tryTls!(hostname, cert, key);
       if (!isFixed) secureContext(cert, key);
       const leaf = new X509Certificate(firstBlock(cert, "CERTIFICATE") ?? cert);
       const names = leaf.subjectAltName?.match(/(?<=^DNS:|, DNS:)[^,]+/g) ?? [];
-      return { cert, key, names, isFixed, fromMs: leaf.validFromDate.getTime(), untilMs: leaf.validToDate.getTime() };
+      return { cert, key, names, isFixed, fromMs: Date.parse(leaf.validFrom), untilMs: Date.parse(leaf.validTo) };
     } catch (error) {
       if (isNamed(error, "NotCapable")) throw error;
       return refuse(
-        /KeyMismatch/.test(String(error))
+        /KeyMismatch|key values mismatch/.test(String(error))
           ? "the key belongs to another certificate. Name the matching key, and put the node's own certificate first in its file"
           : `${osReason(error)}. --http-cert needs a complete PEM chain, and --http-key a PEM key without a passphrase`,
       );

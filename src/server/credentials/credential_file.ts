@@ -1,3 +1,4 @@
+import { platform } from "../../system/platform/platform.ts";
 import { PolledFile } from "../../system/security/polled_file.ts";
 import { variableAt } from "../../system/security/secret.ts";
 
@@ -31,7 +32,7 @@ export class CredentialFile<T> {
     const { paths, read, parse, mustSettle } = format;
     const first = paths.map((path) => read(path));
     // A pipe can be read only once, and opening it again may block the node.
-    const isRegular = paths.map((path) => variableAt(path) === undefined && Deno.statSync(path).isFile);
+    const isRegular = paths.map((path) => variableAt(path) === undefined && platform.statSync(path).isFile);
     let latest = first;
     this.#file = new PolledFile({ texts: first as readonly string[], parsed: parse(first, null) }, () => {
       const before = this.#file.content;

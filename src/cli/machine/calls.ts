@@ -1,0 +1,89 @@
+import { orThrow } from "../../client/backup/store_contents.ts";
+import { idempotencyOptions } from "../../client/calls/writes.ts";
+import { textOf } from "../../client/kv/encoding.ts";
+import { bind } from "../../node/state/calls.ts";
+import { tryParse } from "../../node/state/json.ts";
+import { MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
+import { outcomeToJson, withKind } from "../../server/http/json.ts";
+import { UsageError } from "../../system/platform/errors.ts";
+import { integerInRange, refuseGarbled } from "../shared/arguments.ts";
+import { type Command, command, EXIT } from "../shared/command.ts";
+import { awaitWrite, failureText, readInput, WRITE_EXIT } from "../shared/requests.ts";
+import type { Terminal } from "../shared/terminal.ts";
+import { argumentOf } from "./call_argument.ts";
+import { COMMON, withMachine } from "./shared.ts";
+
+const VERSION = {
+  "machine-version N": "the version for which you have written the call; the nodes convert it if they have a later one",
+} as const;
+
+const ARGUMENT_HELP = "The argument is one value, or an object with one NAME=VALUE for each field. A value that is " +
+  `valid JSON, such as 19, true or [1,2], counts as that, and any other as text. So write '"19"' for that text. ` +
+  "With `-`, the argument is JSON from standard input. It prints the answer as JSON.";
+
+export const ask: Command = command({
+  name: "machine ask",
+  summary: "run a query",
+  parameters: ["QUERY", "ARGUMENT..."],
+  options: { ...VERSION, ...COMMON },
+  help: [ARGUMENT_HELP],
+  examples: { "paxos machine ask latest ann@example.com": "a query whose argument is text" },
+}, async (given, terminal) => {
+  const key = await callText(given.QUERY, given.ARGUMENT, given["machine-version"], terminal);
+  return await withMachine(given, terminal, async ({ client, call }) => {
+    const { value, node } = orThrow(await client.get({ ...call, key }));
+    const answer = tryParse(value ?? "null");
+    const text = given.json ? JSON.stringify({ answer, node }) : answerText(answer, terminal);
+    return terminal.print(text) ? EXIT.done : EXIT.unknown;
+  });
+});
+
+export const run: Command = command({
+  name: "machine do",
+  summary: "run a command",
+  parameters: ["COMMAND", "ARGUMENT..."],
+  options: {
+    ...VERSION,
+    "idempotency-key ID": "run the command once: a repeat with this ID gets the first answer",
+    ...COMMON,
+  },
+  help: [ARGUMENT_HELP],
+  examples: { "paxos machine do setTax org=acme percent=19": 'the argument is {"org":"acme","percent":19}' },
+}, async (given, terminal) => {
+  const text = await callText(given.COMMAND, given.ARGUMENT, given["machine-version"], terminal);
+  return await withMachine(given, terminal, async ({ client, call }) => {
+    const once = idempotencyOptions(given["idempotency-key"]);
+    const outcome = await awaitWrite(client.propose(text, { ...call, ...once }));
+    const answer = outcome.outcome === "chosen" ? tryParse(outcome.result ?? "null") : null;
+    if (given.json) {
+      const { value: _call, result: _result, ...fields } = outcomeToJson(text, withKind(outcome));
+      terminal.print(JSON.stringify({ ...fields, answer }));
+    } else if (outcome.outcome !== "chosen") terminal.note(failureText(outcome));
+    else if (outcome.result === null) terminal.note("done");
+    else terminal.print(answerText(answer, terminal));
+    return WRITE_EXIT[outcome.outcome];
+  });
+});
+
+async function callText(
+  name: string,
+  words: readonly string[],
+  stated: string | undefined,
+  terminal: Terminal,
+): Promise<string> {
+  const version = stated === undefined ? undefined : integerInRange("--machine-version", stated, 1, 1e15);
+  for (const value of words) refuseGarbled({ value });
+  const argument = words.join() === "-" ? await readArgument(terminal) : argumentOf(words);
+  const call = `[${JSON.stringify(name)}${argument === null ? "" : `,${argument}`}]`;
+  return version === undefined ? call : bind(call, { since: version, version });
+}
+
+async function readArgument(terminal: Terminal): Promise<string> {
+  const text = textOf(await readInput(terminal, "the argument", MAX_UPDATE_BYTES))?.trim();
+  if (text !== undefined && (tryParse(text) !== null || text === "null")) return text;
+  throw new UsageError("standard input is not JSON in UTF-8: correct it, or give the argument on the command line");
+}
+
+function answerText(answer: unknown, { isInteractive }: Terminal): string {
+  return JSON.stringify(answer, null, isInteractive ? 2 : 0);
+}

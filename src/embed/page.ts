@@ -1,0 +1,83 @@
+// The option `http` of `runNode`: the page at /ui, with the routes and the access rules of `paxos serve --http`.
+import { Credentials } from "../server/credentials/credentials.ts";
+import type { NodeEvent, NodeLog } from "../server/host/log.ts";
+import type { Server } from "../server/host/server.ts";
+import { listenForReads } from "../server/http/connections/read_only_server.ts";
+import { EventFeed, tee } from "../server/http/event_feed.ts";
+import { type HttpAddress, parseHttpAddress, urlOf } from "../server/http/http_address.ts";
+import { HttpRouter } from "../server/http/http_router.ts";
+import { uiFiles } from "../server/http/ui_files.ts";
+import type { ClusterConfiguration } from "../system/config/configuration.ts";
+import { ConfigurationError } from "../system/platform/errors.ts";
+import type { Resources } from "../system/platform/resources.ts";
+
+const POLL_MS = 500;
+const FILES = ["httpToken", "httpTokens", "httpCert", "httpKey"] as const;
+
+type Options = Readonly<
+  { http?: string | number | undefined } & Partial<Record<typeof FILES[number] | "httpHost", string>>
+>;
+
+export class Page {
+  readonly #address: HttpAddress;
+  readonly #credentials: Credentials;
+  readonly #feed: EventFeed;
+  readonly credentials = (): ReturnType<Credentials["report"]> => this.#credentials.report(this.name);
+
+  /** Checks the options and their files before the node starts. */
+  constructor(
+    private readonly name: string,
+    private readonly options: Options,
+    private readonly warn: (text: string) => void,
+    log: (event: NodeEvent) => void,
+  ) {
+    const { http, httpToken, httpTokens, httpCert, httpKey } = options;
+    for (const option of Object.keys(options).filter((option) => /^http./.test(option))) {
+      if (![...FILES, "httpHost"].includes(option)) refuse(`There is no option ${option}: check its spelling`);
+      // An unset variable must not open the page to everybody.
+      if (!options[option as "httpHost"]) refuse(`The option ${option} is empty: give it a value, or leave it out`);
+      if (http === undefined) refuse(`The option ${option} needs the option http`);
+    }
+    if (!httpCert !== !httpKey) refuse("The options httpCert and httpKey go together: name both files");
+    this.#address = parseHttpAddress(String(http), "The option http");
+    this.#feed = new EventFeed(name);
+    const files = { "http-token": httpToken, "http-tokens": httpTokens, "http-cert": httpCert, "http-key": httpKey };
+    const reloaded = (text: string): void => log({ kind: "notice", text });
+    this.#credentials = new Credentials({ http: String(http), ...files }, { warn, reloaded });
+  }
+
+  observing(log: NodeLog): NodeLog {
+    return tee(log, this.#feed);
+  }
+
+  /** Returns the page's URL. */
+  async start(observed: Server, configuration: ClusterConfiguration, resources: Resources): Promise<string> {
+    const { name, options: { httpHost }, warn } = this;
+    const { tokens, certificate } = this.#credentials;
+    const hosts = httpHost?.split(",").map((host) => host.trim()) ?? [];
+    const address = this.#address;
+    const rules = { address, hosts, tokens, certificate, mayWrite: false };
+    const opened = await HttpRouter.open({ name, configuration, observed, feed: this.#feed, ui: uiFiles, ...rules });
+    const router = resources.adopt(opened, (router) => router.close());
+    const listening = await listenForReads(address, certificate, (exchange) => router.handle(exchange, false));
+    const server = resources.adopt(listening, (server) => server.close());
+    router.listensOn(server.hostname);
+    const poll = (): void => {
+      this.#credentials.poll();
+      server.reloadCertificate();
+    };
+    resources.adopt(setInterval(poll, POLL_MS), clearInterval);
+    const url = `${urlOf(server, certificate !== undefined)}/ui/`;
+    if (!router.servesValues) {
+      warn(`${url} shows no data, because other hosts can reach it: add the options httpCert, httpKey and httpTokens`);
+    }
+    if (this.options.httpTokens !== undefined && configuration.secretFile === undefined) {
+      warn(`the cluster has no secret, so whoever reaches node ${name}'s own port bypasses the tokens`);
+    }
+    return url;
+  }
+}
+
+function refuse(text: string): never {
+  throw new ConfigurationError(`${text}.`);
+}

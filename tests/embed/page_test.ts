@@ -1,0 +1,88 @@
+// The option `http` of `runNode`.
+import { runNode } from "../../src/embed/run_node.ts";
+import { encodeTokens, hashOf } from "../../src/server/credentials/token_file.ts";
+import { fromFileUrl } from "../../src/system/platform/paths.ts";
+import { ReportedError } from "../../src/system/platform/errors.ts";
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
+import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
+import { Hall } from "../machine/actions/hall.ts";
+import { GIT_CHECKOUT, longTest, succeeds, systemTest } from "../permissions.ts";
+import { findNodeJs, installPackage, NODE_JS } from "../support/node_js.ts";
+
+const pathOf = (name: string) => fromFileUrl(new URL(`../server/http/certificate/${name}`, import.meta.url));
+const TOKENS = encodeTokens([{ name: "seats", read: [], write: ["_machine/seats/"], sha256: [hashOf("seats")] }]);
+
+async function ask(url: string | URL, init?: RequestInit): Promise<string> {
+  const response = await fetch(url, init);
+  return `${response.status} ${await response.text()}`;
+}
+
+systemTest("an embedded node serves its page and reads, refuses writes, and frees its port when it stops", async () => {
+  const node = await runNode({ machine: Hall, http: 0 });
+  const at = (path: string) => new URL(path, node.pageUrl);
+  try {
+    await node.client.connect(Hall).do("seat", { hall: "a", count: 2 });
+    assertStringIncludes(await ask(at(".")), "200 <!DOCTYPE html>");
+    assertStringIncludes(await ask(at("/queries/.collections")), '{"name":"seats","count":2}');
+    assertStringIncludes(await ask(at("/metrics")), 'paxos_actions{name="mail",state="waiting"} 0');
+    for (const path of ["/values/k", "/commands/seat", "/rpc"]) {
+      assertStringIncludes(await ask(at(path), { method: "POST", body: "1" }), "405 ");
+    }
+    assertStringIncludes(await ask(at("/status"), { headers: { origin: "http://evil.example" } }), "403 ");
+    await assertRejects(() => runNode({ http: at(".").port }), ReportedError, "Give the option http another address");
+    // An open stream must not hold up the stop.
+    const events = await fetch(at("/events"));
+    await Promise.all([node.stop(), events.text().catch(() => {})]);
+  } finally {
+    await node.stop();
+  }
+  await (await runNode({ http: at(".").port })).stop();
+});
+
+systemTest("an embedded node refuses options that would leave its page open by mistake", async () => {
+  const refused: [object, string][] = [
+    [{ http: 0, httpTokens: undefined }, "httpTokens is empty"],
+    [{ http: 0, httpTokenFile: "tokens" }, "no option httpTokenFile"],
+    [{ httpTokens: "tokens" }, "needs the option http"],
+    [{ http: 0, httpCert: "cert.pem" }, "go together"],
+    [{ http: 0, httpTokens: "missing" }, "missing"],
+    [{ http: NaN }, "use a port"],
+  ];
+  for (const [options, error] of refused) await assertRejects(() => runNode(options), ReportedError, error);
+});
+
+const PROGRAM = `
+  import { get } from "node:https";
+  import { readFileSync } from "node:fs";
+  import { text } from "node:stream/consumers";
+  import { collection, machine } from "@paxos/client/machine";
+  import { runNode } from "@paxos/client/server";
+  const Hall = machine({ name: "hall", collections: { seats: collection(), notes: collection() }, commands: {} });
+  const [httpCert, httpKey] = process.argv.slice(2);
+  const options = { machine: Hall, http: "0.0.0.0:0", log() {} };
+  const open = await runNode(options);
+  const local = (node, path) => new URL(path, node.pageUrl.replace("0.0.0.0", "127.0.0.1"));
+  for (const path of ["ui.js", "/status", "/values?prefix="]) console.log((await fetch(local(open, path))).status);
+  await open.stop();
+  const secured = await runNode({ ...options, httpCert, httpKey, httpTokens: "tokens" });
+  for (const [token, name] of [["wrong", "seats"], ["seats", "notes"], ["seats", "seats"]]) {
+    const call = { ca: readFileSync(httpCert), servername: "localhost", headers: { authorization: "Bearer " + token } };
+    const url = local(secured, "/queries/.collections?argument=" + JSON.stringify({ name }));
+    const response = await new Promise((resolve, reject) => get(url, call, resolve).on("error", reject));
+    console.log(response.statusCode, (await text(response)).includes('"count":0'));
+  }
+  await secured.stop();`;
+
+longTest("on Node.js, other hosts get the page's data only with a certificate and a token's rights", async () => {
+  using directory = temporaryDirectory("paxos-test-");
+  const cwd = directory.path;
+  installPackage(cwd);
+  Deno.writeTextFileSync(`${cwd}/main.mjs`, PROGRAM);
+  Deno.writeTextFileSync(`${cwd}/tokens`, TOKENS, { mode: 0o600 });
+  // In a namespace of its own, 0.0.0.0 is only loopback.
+  const command = ["-rn", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", findNodeJs()!, "main.mjs"];
+  const args = [...command, pathOf("cert.pem"), pathOf("key.pem")];
+  const { stdout, stderr } = await new Deno.Command("unshare", { args, cwd }).output();
+  const lines = new TextDecoder().decode(stdout).trim().split("\n");
+  assertEquals(lines, ["200", "200", "403", "401 false", "403 false", "200 true"], new TextDecoder().decode(stderr));
+}, { needs: [GIT_CHECKOUT, NODE_JS, "npm", "ip", succeeds("network namespaces", "unshare", "-rn", "true")] });

@@ -1,0 +1,80 @@
+// Listing and counting actions by their queues.
+import { Random } from "../../../src/machine/random.ts";
+import { BACKLOG_STATES, type Backlogs } from "../../../src/node/state/backlogs.ts";
+import { assert, assertEquals, assertThrows } from "../../assert.ts";
+import { ClusterPost } from "./cluster_post.ts";
+import { FINAL, type Listed, type PostCalls, standalone } from "./post.ts";
+
+function pagesOf(post: PostCalls, selection: object): Listed[][] {
+  const pages: { timers: Listed[]; after?: string }[] = [];
+  do pages.push(post.ask(".timers", { ...selection, after: pages.at(-1)?.after })); while (pages.at(-1)!.after);
+  return pages.map(({ timers }) => timers);
+}
+
+Deno.test("the lists and counts of each state agree with the list of everything", () => {
+  const random = new Random(1);
+  const post = new ClusterPost();
+  const seen = new Set<string>();
+  for (let round = 0; round < 25; round++) {
+    const name = random.pick(["mail", "mailAll"]);
+    post.order({ name: random.pick([name, "record"]), count: 3, inMs: random.pick([0, 0, 1e6]) });
+    for (const claim of post.claim({ name, limit: 1 + random.below(3) })) {
+      if (random.chance(0.5)) post.finish(claim, random.pick([FINAL, { error: "again" }, {}]), name);
+    }
+    post.wait(random.pick([0, 0, 11_000]));
+    const all = post.listed();
+    const { actions, timers } = post.ask<Backlogs>(".timers.counts");
+    for (const state of BACKLOG_STATES) {
+      const ids = (list: Listed[]) => list.map(({ id }) => id).sort();
+      const inState = all.filter((timer) => timer.state === state);
+      const named = inState.filter(({ call }) => call[0] === name);
+      assertEquals(ids(pagesOf(post, { state, limit: 2 }).flat()), ids(inState), state);
+      assertEquals(ids(pagesOf(post, { state, name, kind: "action" }).flat()), ids(named), state);
+      assertEquals(actions.find((counts) => counts.name === name)![state], named.length, state);
+      assertEquals(timers[state], inState.filter(({ action }) => !action).length, state);
+      if (named.length > 0) seen.add(state);
+    }
+  }
+  assertEquals(seen.size, BACKLOG_STATES.length);
+});
+
+Deno.test("a failed action is on the first page, and is retried in one call, however many others wait", () => {
+  const post = standalone();
+  post.order({ name: "mailAll", count: 300, text: "x".repeat(2000) });
+  const failed = post.begin();
+  post.finish(failed, FINAL);
+  assert(pagesOf(post, {}).length > 2);
+  assertEquals(pagesOf(post, { state: "failed" }).map((page) => page.map(({ id }) => id)), [[failed.id]]);
+  assertEquals(post.do(".timers.retry", { state: "failed" }), { retried: 1 });
+});
+
+Deno.test("the pages of a retry do not reach an action again that has failed again meanwhile", () => {
+  const post = standalone();
+  const failAll = () => {
+    for (let claims = post.claim({ limit: 50 }); claims.length > 0; claims = post.claim({ limit: 50 })) {
+      claims.forEach((one) => post.finish(one, FINAL));
+    }
+  };
+  post.order({ count: 60, text: "x".repeat(9000) });
+  failAll();
+  const counts: number[] = [];
+  let after: string | undefined;
+  while (counts.length === 0 || (after !== undefined && counts.length < 10)) {
+    const page = post.do<{ retried: number; after?: string }>(".timers.retry", { state: "failed", after });
+    counts.push(page.retried);
+    after = page.after;
+    post.wait(counts.length % 2);
+    failAll();
+  }
+  assertEquals([counts.length, counts.reduce((a, b) => a + b)], [3, 60]);
+});
+
+Deno.test(".timers and .collections refuse invalid options", () => {
+  const post = standalone();
+  for (const limit of [0, "1", 1.5, null]) assertThrows(() => post.listed({ limit }), Error, '"limit" must');
+  assertThrows(() => post.listed({ kind: "job" }), Error, '"kind" must');
+  assertThrows(() => post.do(".timers.cancel", { state: "all", kind: "timer" }), Error, "some of these");
+  for (const argument of [{ name: ".timers" }, { name: "log/" }, { names: "log" }]) {
+    assertThrows(() => post.ask(".collections", argument), Error, 'only the "name"');
+  }
+});

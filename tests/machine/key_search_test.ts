@@ -1,0 +1,43 @@
+import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
+import { keyText, prefixesFor } from "../../src/machine/keyed/key_search.ts";
+import { Random } from "../../src/machine/random.ts";
+import { assert, assertEquals } from "../assert.ts";
+
+const PARTS = ["", "a", "a b", "a, b", "7", "007", "-", '"', "[1]", "!", "\n", "\ud800", "é", 7, -7, 0, 70];
+const matches = (search: string, key: unknown) =>
+  prefixesFor(search).filter((prefix) => encodeKey(key).startsWith(prefix)).length;
+
+Deno.test("different keys are shown differently, and each is found once by what is shown", () => {
+  const keys = [...PARTS, ...PARTS.map((part) => [part]), ...PARTS.flatMap((a) => PARTS.map((b) => [a, b]))];
+  const texts = keys.map((key) => keyText(encodeKey(key)));
+  assertEquals(new Set(texts).size, keys.length);
+  keys.forEach((key, index) => assertEquals(matches(texts[index]!, key), 1, texts[index]));
+});
+
+Deno.test("a search finds keys by their start, whether their parts are text or numbers", () => {
+  const found: [string, unknown][] = [
+    ["", 5],
+    ["main", ["main hall", 1]],
+    ["main hall, 1", ["main hall", 1]],
+    ["main hall,1", ["main hall", "12b"]],
+    ['["main hall", 1', ["main hall", 1, "x"]],
+    ['["main h', ["main hall", 1]],
+    ["42", 42],
+    ["42", "42nd"],
+    ["1,2,3,4,5", [1, 2, 3, 4, 5]],
+  ];
+  for (const [search, key] of found) assertEquals(matches(search, key), 1, search);
+  const missed: [string, unknown][] = [["42", 420], ['"42"', 42], ['["main"]', ["main hall"]], ["hall", "main hall"]];
+  for (const [search, key] of missed) assertEquals(matches(search, key), 0, search);
+});
+
+Deno.test("any text gives a few prefixes", () => {
+  const random = new Random(1);
+  for (let round = 0; round < 3000; round++) {
+    const text = Array.from({ length: random.below(30) }, () => random.pick([...'[]",,11-. a\\', "null", "{}"])).join(
+      "",
+    );
+    const { length } = prefixesFor(text);
+    assert(length >= 1 && length <= 10, text);
+  }
+});
