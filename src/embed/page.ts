@@ -1,4 +1,5 @@
 // The option `http` of `runNode`: the page at /ui, with the routes and the access rules of `paxos serve --http`.
+import { resolve } from "node:path";
 import { Credentials } from "../server/credentials/credentials.ts";
 import type { NodeEvent, NodeLog } from "../server/host/log.ts";
 import type { Server } from "../server/host/server.ts";
@@ -10,6 +11,7 @@ import { uiFiles } from "../server/http/ui_files.ts";
 import type { ClusterConfiguration } from "../system/config/configuration.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import type { Resources } from "../system/platform/resources.ts";
+import { variableAt } from "../system/security/secret.ts";
 
 const POLL_MS = 500;
 const FILES = ["httpToken", "httpTokens", "httpCert", "httpKey"] as const;
@@ -31,17 +33,19 @@ export class Page {
     private readonly warn: (text: string) => void,
     log: (event: NodeEvent) => void,
   ) {
-    const { http, httpToken, httpTokens, httpCert, httpKey } = options;
+    const { http, httpCert, httpKey } = options;
     for (const option of Object.keys(options).filter((option) => /^http./.test(option))) {
       if (![...FILES, "httpHost"].includes(option)) refuse(`There is no option ${option}: check its spelling`);
       // An unset variable must not open the page to everybody.
       if (!options[option as "httpHost"]) refuse(`The option ${option} is empty: give it a value, or leave it out`);
-      if (http === undefined) refuse(`The option ${option} needs the option http`);
     }
     if (!httpCert !== !httpKey) refuse("The options httpCert and httpKey go together: name both files");
     this.#address = parseHttpAddress(String(http), "The option http");
     this.#feed = new EventFeed(name);
-    const files = { "http-token": httpToken, "http-tokens": httpTokens, "http-cert": httpCert, "http-key": httpKey };
+    // The files are reloaded, and the application may change its working directory.
+    const [token, tokens, cert, key] = FILES.map((option) => options[option])
+      .map((path) => path === undefined || variableAt(path) !== undefined ? path : resolve(path));
+    const files = { "http-token": token, "http-tokens": tokens, "http-cert": cert, "http-key": key };
     const reloaded = (text: string): void => log({ kind: "notice", text });
     this.#credentials = new Credentials({ http: String(http), ...files }, { warn, reloaded });
   }

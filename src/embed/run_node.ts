@@ -236,7 +236,8 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   };
   const warn = (text: string) =>
     options.log ? log({ kind: "trouble", text }) : console.error(escapeForTerminal(`Node ${name}: ${text}`));
-  const hasPage = Object.entries(options).some(([option, value]) => option.startsWith("http") && value !== undefined);
+  // Options that come from an application's own settings may have a field of that name for something else.
+  const hasPage = typeof options.http === "string" || typeof options.http === "number";
   const page = hasPage ? new (await import("./page.ts")).Page(name, options, warn, event) : null;
   const ownLog = { showsMessages: false, sent: () => {}, received: () => {}, event };
   const server = await Server.start({

@@ -1,9 +1,11 @@
+import { machine } from "@paxos/paxos/machine";
 import { argumentOf } from "../../src/cli/machine/call_argument.ts";
 import { UsageError } from "../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import { failOnce, Hall, HOSTILE } from "../machine/actions/hall.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { startWithTokens } from "../server/http/token_cluster.ts";
+import Counter from "../support/counter.ts";
 import { until } from "../support/until.ts";
 import { start } from "./backup_cluster.ts";
 import { paxos } from "./fake_terminal.ts";
@@ -43,6 +45,8 @@ systemTest("paxos machine shows, calls and mends a state machine", async (t) => 
     assertStringIncludes(await run(1, "ask", "echo", "--machine-version", "2"), "version");
     assertEquals((await json("do", "seat", "hall=foyer", "count=1")).answer, 1);
     assertMatch(await run(1, "do", "crash"), /^not chosen: [^:]* TypeError$/);
+    assertStringIncludes(await run(1, "do", "Seat"), "did you mean seat?");
+    assertStringIncludes(await run(1, "ask", "seat"), "use `paxos machine do`");
   });
 
   await t.step("items shows keys as they were written, in pages that follow each other", async () => {
@@ -66,7 +70,9 @@ systemTest("paxos machine shows, calls and mends a state machine", async (t) => 
 
   await t.step("the overview and the status lead to the failures", async () => {
     const overview = await run(0);
-    for (const line of [/seats +13\n/, /hook +2 +0 +0 +0/, /mail +0 +0 +0 +15/, /attempts of hook have failed/]) {
+    for (
+      const line of [/seats +13\n/, /hook +2 +0 +0 +0/, /mail +0 +0 +0 +15/, /hook is being retried after 1 failed/]
+    ) {
       assertMatch(overview, line);
     }
     const status = await cluster.run(0, ["status"]);
@@ -95,6 +101,8 @@ systemTest("paxos machine shows, calls and mends a state machine", async (t) => 
     assertStringIncludes(await run(1, "retry", "hook", "--as", "seat"), "can become only another action");
     assertEquals(await run(0, "cancel", "--all"), "cancelled 15");
     assertEquals((await json("cancel", "--all", "--state", "waiting")).cancelled, 3);
+    await run(0, "do", "later", "1000000");
+    assertStringIncludes(await run(1, "cancel", "crash"), "--state all");
   });
 });
 
@@ -104,6 +112,20 @@ systemTest("paxos machine writes nothing to a cluster without a state machine", 
     assertStringIncludes(await cluster.run(1, ["machine", ...words]), "runs no state machine");
   }
   assertEquals(JSON.parse(await cluster.backup()).value, null);
+});
+
+systemTest("paxos machine calls a machine without collections, but none that lacks named calls", async () => {
+  const Total = machine({
+    name: "total",
+    initial: { sum: 0 },
+    commands: { add: (state, amount: number) => state.sum += amount },
+    queries: { sum: ({ sum }) => sum },
+  });
+  await using total = await start(Total, undefined, 2);
+  assertEquals(await total.run(0, ["machine", "do", "add", "2"]), "2");
+  assertEquals(await total.run(0, ["machine", "ask", "sum"]), "2");
+  await using counter = await start(Counter, undefined, 2);
+  assertStringIncludes(await counter.run(1, ["machine", "do", "add", "1"]), "has no named calls");
 });
 
 longTest("paxos machine shows a token only what it may read", async () => {
@@ -124,6 +146,11 @@ longTest("paxos machine shows a token only what it may read", async () => {
   assert(/^0 .*mail/s.test(overview) && !overview.includes("seats"), overview);
   const refused = [["seats", "actions"], ["seats", "items notes"], ["timers", "items seats"], ["timers", "retry mail"]];
   for (const [token, line] of refused) assertEquals(await run(token!, line!), "1 ", line);
+  for (const [token, name] of [["seats", "(other)"], ["timers", "mail"]]) {
+    const { text } = await cluster.ask(token!, "GET /metrics");
+    assertStringIncludes(text, `paxos_actions{name="${name}",state="failed"} 1`);
+    assertEquals(text.includes("hook"), token === "timers");
+  }
   const counts = (query: string) => cluster.ask("seats", `GET /queries/.collections${query}`);
   assertEquals((await counts("")).status, 403);
   assertEquals(JSON.parse((await counts('?argument={"name":"seats"}')).text).collections, [{

@@ -43,7 +43,6 @@ systemTest("an embedded node refuses options that would leave its page open by m
   const refused: [object, string][] = [
     [{ http: 0, httpTokens: undefined }, "httpTokens is empty"],
     [{ http: 0, httpTokenFile: "tokens" }, "no option httpTokenFile"],
-    [{ httpTokens: "tokens" }, "needs the option http"],
     [{ http: 0, httpCert: "cert.pem" }, "go together"],
     [{ http: 0, httpTokens: "missing" }, "missing"],
     [{ http: NaN }, "use a port"],
@@ -51,9 +50,17 @@ systemTest("an embedded node refuses options that would leave its page open by m
   for (const [options, error] of refused) await assertRejects(() => runNode(options), ReportedError, error);
 });
 
+systemTest("options of an application that begin with http start no page, as in 0.8", async () => {
+  await using node = await runNode({ httpPort: 3000, http: { port: 3000 } } as object);
+  assertEquals(node.pageUrl, undefined);
+});
+
 const PROGRAM = `
   import { get } from "node:https";
-  import { readFileSync } from "node:fs";
+  import { once } from "node:events";
+  import { readFileSync, writeFileSync } from "node:fs";
+  import { connect } from "node:net";
+  import { setTimeout } from "node:timers/promises";
   import { text } from "node:stream/consumers";
   import { collection, machine } from "@paxos/client/machine";
   import { runNode } from "@paxos/client/server";
@@ -71,7 +78,18 @@ const PROGRAM = `
     const response = await new Promise((resolve, reject) => get(url, call, resolve).on("error", reject));
     console.log(response.statusCode, (await text(response)).includes('"count":0'));
   }
-  await secured.stop();`;
+  process.chdir("/");
+  writeFileSync(new URL("tokens", import.meta.url), ${JSON.stringify(encodeTokens([]))});
+  const call = { ca: readFileSync(httpCert), servername: "localhost", headers: { authorization: "Bearer seats" } };
+  const status = () => new Promise((done) => get(local(secured, "/status"), call, (one) => done(one.resume().statusCode)));
+  for (let tries = 0; tries < 200 && await status() === 200; tries++) await setTimeout(50);
+  console.log(await status());
+  // A connection without a handshake must not hold up the stop.
+  await once(connect(local(secured, "/").port, "127.0.0.1").on("error", () => {}), "connect");
+  await status();
+  const limit = setTimeout(10_000, "hangs", { ref: false });
+  console.log(await Promise.race([secured.stop(), limit]));
+  process.exit();`;
 
 longTest("on Node.js, other hosts get the page's data only with a certificate and a token's rights", async () => {
   using directory = temporaryDirectory("paxos-test-");
@@ -84,5 +102,6 @@ longTest("on Node.js, other hosts get the page's data only with a certificate an
   const args = [...command, pathOf("cert.pem"), pathOf("key.pem")];
   const { stdout, stderr } = await new Deno.Command("unshare", { args, cwd }).output();
   const lines = new TextDecoder().decode(stdout).trim().split("\n");
-  assertEquals(lines, ["200", "200", "403", "401 false", "403 false", "200 true"], new TextDecoder().decode(stderr));
+  const expected = ["200", "200", "403", "401 false", "403 false", "200 true", "401", "null"];
+  assertEquals(lines, expected, new TextDecoder().decode(stderr));
 }, { needs: [GIT_CHECKOUT, NODE_JS, "npm", "ip", succeeds("network namespaces", "unshare", "-rn", "true")] });

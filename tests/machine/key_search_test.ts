@@ -22,6 +22,8 @@ Deno.test("a search finds keys by their start, whether their parts are text or n
     ["main hall,1", ["main hall", "12b"]],
     ['["main hall", 1', ["main hall", 1, "x"]],
     ['["main h', ["main hall", 1]],
+    ['["main hall", ', ["main hall", 1]],
+    ['"a,', "a, b"],
     ["42", 42],
     ["42", "42nd"],
     ["1,2,3,4,5", [1, 2, 3, 4, 5]],

@@ -306,6 +306,19 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   "0.8": [
     {
       file: "tests/cli/run_test.ts",
+      test: "--help lists every command once, grouped by purpose, with serve and propose first",
+      reason: "there is the new command machine",
+    },
+    ...[
+      ["tests/cli/one_node_test.ts", "kv del names a command that removes the rows of an action or of a kept result"],
+      ["tests/cli/timer_keys_test.ts", "the command line beside a pending and a failed timer"],
+    ].map(([file, test]) => ({
+      file: file!,
+      test: test!,
+      reason: "the advice names paxos machine instead of a call in JSON; today's suite has the same test",
+    })),
+    {
+      file: "tests/cli/run_test.ts",
       test: "commands.md matches the output of `deno task generate commands`",
       reason: "the help describes status --saved; the recorded options.json checks every old option",
     },

@@ -1,17 +1,19 @@
 import { orThrow } from "../../client/backup/store_contents.ts";
 import { idempotencyOptions } from "../../client/calls/writes.ts";
 import { textOf } from "../../client/kv/encoding.ts";
+import type { MachineContents } from "../../node/machine/replicated/key_counts.ts";
 import { bind } from "../../node/state/calls.ts";
 import { tryParse } from "../../node/state/json.ts";
 import { MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
 import { outcomeToJson, withKind } from "../../server/http/json.ts";
 import { UsageError } from "../../system/platform/errors.ts";
+import { didYouMean } from "../../system/platform/spelling.ts";
 import { integerInRange, refuseGarbled } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { argumentOf } from "./call_argument.ts";
-import { COMMON, withMachine } from "./shared.ts";
+import { COMMON, type MachineSession, withMachine } from "./shared.ts";
 
 const VERSION = {
   "machine-version N": "the version for which you have written the call; the nodes convert it if they have a later one",
@@ -30,8 +32,12 @@ export const ask: Command = command({
   examples: { "paxos machine ask latest ann@example.com": "a query whose argument is text" },
 }, async (given, terminal) => {
   const key = await callText(given.QUERY, given.ARGUMENT, given["machine-version"], terminal);
-  return await withMachine(given, terminal, async ({ client, call }) => {
-    const { value, node } = orThrow(await client.get({ ...call, key }));
+  return await withMachine(given, terminal, async (session) => {
+    const found = await session.client.get({ ...session.call, key });
+    if (found.outcome === "refused" && !given.json && await notesUnknownName(session, found, "ask", given.QUERY)) {
+      return EXIT.no;
+    }
+    const { value, node } = orThrow(found);
     const answer = tryParse(value ?? "null");
     const text = given.json ? JSON.stringify({ answer, node }) : answerText(answer, terminal);
     return terminal.print(text) ? EXIT.done : EXIT.unknown;
@@ -51,19 +57,42 @@ export const run: Command = command({
   examples: { "paxos machine do setTax org=acme percent=19": 'the argument is {"org":"acme","percent":19}' },
 }, async (given, terminal) => {
   const text = await callText(given.COMMAND, given.ARGUMENT, given["machine-version"], terminal);
-  return await withMachine(given, terminal, async ({ client, call }) => {
+  return await withMachine(given, terminal, async (session) => {
+    const { client, call } = session;
     const once = idempotencyOptions(given["idempotency-key"]);
     const outcome = await awaitWrite(client.propose(text, { ...call, ...once }));
     const answer = outcome.outcome === "chosen" ? tryParse(outcome.result ?? "null") : null;
     if (given.json) {
       const { value: _call, result: _result, ...fields } = outcomeToJson(text, withKind(outcome));
       terminal.print(JSON.stringify({ ...fields, answer }));
-    } else if (outcome.outcome !== "chosen") terminal.note(failureText(outcome));
-    else if (outcome.result === null) terminal.note("done");
+    } else if (outcome.outcome !== "chosen") {
+      if (!await notesUnknownName(session, outcome, "do", given.COMMAND)) terminal.note(failureText(outcome));
+    } else if (outcome.result === null) terminal.note("done");
     else terminal.print(answerText(answer, terminal));
     return WRITE_EXIT[outcome.outcome];
   });
 });
+
+/** The nodes' own advice is about calls in JSON. Returns whether it has been replaced. */
+async function notesUnknownName(
+  session: MachineSession,
+  failure: object,
+  verb: "ask" | "do",
+  name: string,
+): Promise<boolean> {
+  const isUnknown = "code" in failure && failure.code === "unknown_name";
+  const calls = isUnknown ? await session.queryIfAble<MachineContents>(".collections") : null;
+  if (calls === null) return false;
+  const [kind, names, others] = verb === "do"
+    ? ["command", calls.commands, calls.queries]
+    : ["query", calls.queries, calls.commands];
+  if (names.includes(name)) return false;
+  const advice = others.includes(name)
+    ? `use \`paxos machine ${verb === "do" ? "ask" : "do"}\` for it`
+    : didYouMean(name, names) ?? `the machine has: ${names.join(", ") || "none"}`;
+  session.note(`${name} is no ${kind} of this machine; ${advice}`);
+  return true;
+}
 
 async function callText(
   name: string,

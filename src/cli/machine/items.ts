@@ -21,7 +21,8 @@ export const items: Command = command({
   options: { ...LIMIT, "after CURSOR": "continue where an earlier list has ended", ...COMMON },
   help: [
     "With KEY, it lists only the items whose key begins with that. Separate the parts of a list with commas, or write " +
-    "it as it is shown. Items appear as they are stored, so a running migration shows both shapes.",
+    "it as it is shown. A number matches only as a whole. Items appear as they are stored, so a running " +
+    "migration shows both shapes.",
     "--json adds the store_key of each item, for `paxos kv history` and `paxos kv put --repair`.",
   ],
   examples: {

@@ -2,7 +2,7 @@
 import { orThrow, ReadError } from "../../client/backup/store_contents.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { commandLine } from "../../client/diagnosis/findings.ts";
-import { BRIEF_STATUS, type StatusResult } from "../../node/protocol/requests.ts";
+import type { StatusResult } from "../../node/protocol/requests.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { failedQueryToJson } from "../../server/http/json.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
@@ -15,7 +15,7 @@ import { asTyped, quoted } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 export const COMMON = { ...JSON_OUTPUT, ...NODE, ...TIMEOUT, ...CONNECTION } as const;
-export const DEFAULT_LIMIT = 50;
+const DEFAULT_LIMIT = 50;
 export const LIMIT = { "limit N": `print at most this many, or all (default: ${DEFAULT_LIMIT})` } as const;
 
 export function limitOf(text: string = String(DEFAULT_LIMIT)): number {
@@ -75,11 +75,18 @@ export function withMachine(
       const nodes = reached.outcome === "refused" && reached.cause === "refused" && !reached.denied
         ? client.nodes
         : [orThrow(reached).node];
-      const statuses = await Promise.all(nodes.map((node) => client.status(node, { ...call, ...BRIEF_STATUS })));
+      const statuses = await Promise.all(nodes.map((node) => client.status(node, call)));
       const status = statuses.find((status) => status !== null);
       if (!status) throw new ReadError({ outcome: "unknown", reason: `node ${nodes[0]} has stopped answering` });
       if (status.machine === undefined) {
         throw new ReportedError("This cluster runs no state machine. For its keys, use `paxos kv`.");
+      }
+      // A machine with only `apply` and `read` would take a call as any other text.
+      const refusesKeys = reached.outcome === "refused" && reached.code === "unknown_name";
+      if (status.timers === undefined && !refusesKeys) {
+        throw new ReportedError(
+          "This cluster's state machine has no named calls. Use `paxos propose` and `paxos get`.",
+        );
       }
       return await use(new MachineSession(client, call, status.machine, given, terminal));
     } catch (error) {

@@ -1,11 +1,11 @@
-import type { ListedTimer } from "../../client/calls/connection.ts";
 import type { MachineContents } from "../../node/machine/replicated/key_counts.ts";
 import { roughly } from "../../node/protocol/time_ahead.ts";
 import { type Backlog, BACKLOG_STATES, type Backlogs } from "../../node/state/backlogs.ts";
+import { counted } from "../../system/platform/counted.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { formatTable } from "../shared/table.ts";
-import { COMMON, DEFAULT_LIMIT, type MachineSession, withMachine } from "./shared.ts";
+import { COMMON, withMachine } from "./shared.ts";
 
 export const show: Command = command({
   name: "machine show",
@@ -33,23 +33,20 @@ export const show: Command = command({
     const needs = "a machine with collections, nodes of 0.9, and a token, if any, that may read";
     if (contents === null) session.note(`to list the collections and calls, you need ${needs} _machine/`);
     if (backlogs === null) session.note(`to count the timers and actions, you need ${needs} _machine/.timers`);
-    for (const { name, failed, pending, running } of given.json ? [] : backlogs?.actions ?? []) {
+    for (const { name, failed, failed_attempts } of given.json ? [] : backlogs?.actions ?? []) {
       if (failed > 0) session.suggest(`${name} has failed; to see why`, "actions", name, "--state", "failed");
-      else if (pending + running > 0 && await hasFailedAttempts(session, name, pending > 0 ? "pending" : "running")) {
-        session.suggest(`attempts of ${name} have failed; to see why`, "actions", name);
+      else if (failed_attempts > 0) {
+        session.suggest(
+          `${name} is being retried after ${counted(failed_attempts, "failed attempt")}; to see why`,
+          "actions",
+          name,
+        );
       }
     }
     if (backlogs?.timers.failed) session.suggest("to see why timers have failed", "timers", "--state", "failed");
     if (backlogs?.held) session.suggest(`to see the ${backlogs.held} held actions`, "actions", "--state", "held");
     return contents ?? backlogs ? EXIT.done : EXIT.no;
   }));
-
-/** No count tells a pause after a failed attempt from a first run, so this looks at the next actions. */
-async function hasFailedAttempts(session: MachineSession, name: string, state: string): Promise<boolean> {
-  const selection = { kind: "action", name, state, limit: DEFAULT_LIMIT };
-  const page = await session.queryIfAble<{ timers: ListedTimer[] }>(".timers", selection);
-  return page?.timers.some(({ error }) => error !== undefined) ?? false;
-}
 
 function contentTables({ collections, commands, queries }: MachineContents): string[] {
   const rows = collections.map(({ name, count }) => [escapeForTerminal(name), String(count)]);

@@ -34,11 +34,12 @@ export const retry: Command = command({
 
 export const cancel: Command = command({
   name: "machine cancel",
-  summary: "delete failed or other actions or timers",
+  summary: "delete actions or timers, by default the failed ones",
   parameters: ["NAME_OR_ID?"],
   options: { ...OPTIONS, ...COMMON },
   help: [
-    "This cannot be undone. If an action is running, its side effect may still happen, but its result is dropped.",
+    "This cannot be undone. If an action is running, its side effect may still happen, but its result is dropped. " +
+    "The ID of a recurring command's timer cancels only that run.",
   ],
   examples: { "paxos machine cancel sendMail --state all": "also the mails that have yet to be sent" },
 }, (given, terminal) => change("cancelled", given, terminal));

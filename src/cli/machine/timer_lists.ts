@@ -23,7 +23,8 @@ function listCommand(kind: Kind, example: string): Command {
     parameters: ["NAME_OR_ID?"],
     options: { "state STATE": `only those in this state: ${STATE_NAMES}`, ...LIMIT, ...COMMON },
     help: [
-      "Failed ones come first. An action that pauses after a failed attempt is pending, with its error. With an ID, it also prints the argument and the whole error.",
+      "Failed ones come first. Between two attempts, an action is pending, with its error. With an ID, it also " +
+      "prints the whole argument and error.",
     ],
     examples: { [example]: "see why they have failed" },
   }, (given, terminal) => {
@@ -38,7 +39,7 @@ function listCommand(kind: Kind, example: string): Command {
         : [tableOf(shown, kind), ...selection.id ? shown.flatMap(detailsOf) : []].join("\n");
       if ((given.json || shown.length > 0) && !terminal.print(text)) return EXIT.unknown;
       if (shown.length === 0) await noteNothing(session, `${kind}s`, selection);
-      if (more && !given.json) session.note(`only ${limit} are shown: raise --limit, or give a name or --state`);
+      if (more && !given.json) session.note(`there are more than ${limit}: raise --limit, or give a name or --state`);
       const failed = shown.filter(({ state, error }) => state === "failed" || (state === "pending" && error));
       for (const name of new Set(failed.map(({ call, id }) => selection.id ? id : String(call[0] ?? id)))) {
         session.suggest("to run those with an error again now", "retry", name);
@@ -77,18 +78,28 @@ function toJson({ id, call: [name = null, argument = null], state, at, ...rest }
 function tableOf(timers: readonly ListedTimer[], kind: Kind): string {
   const nowMs = Date.now();
   const when = (at: number): string => at > nowMs ? `in ${roughly(at - nowMs)}` : `${roughly(nowMs - at)} ago`;
-  const rows = timers.map(({ id, call: [name = "-"], state, at, failed_at, error = "-", attempt, attempts }) =>
+  const rows = timers.map((
+    { id, call: [name = "-", argument = null], state, at, failed_at, error = "-", attempt, attempts },
+  ) =>
     [
       id,
       String(name),
       failed_at === undefined ? state : `${state} ${when(Math.min(failed_at, nowMs))}`,
-      ...kind === "action" ? [attempts === undefined ? "-" : `${attempt} of ${attempts}`] : [],
+      kind === "timer"
+        ? shortened(JSON.stringify(argument), ID_WIDTH - 3)
+        : attempts === undefined
+        ? "-"
+        : `${attempt} of ${attempts}`,
       state === "pending" ? when(at) : state === "waiting" ? `due ${when(at)}` : "-",
-      String(error).length > MAX_ERROR_LENGTH ? `${String(error).slice(0, MAX_ERROR_LENGTH)}...` : String(error),
+      shortened(String(error), MAX_ERROR_LENGTH),
     ].map(escapeForTerminal)
   );
-  const names = ["ID", "NAME", "STATE", ...kind === "action" ? ["ATTEMPTS"] : [], "NEXT RUN", "LAST ERROR"];
+  const names = ["ID", "NAME", "STATE", kind === "action" ? "ATTEMPTS" : "ARGUMENT", "NEXT RUN", "LAST ERROR"];
   return formatTable([names, ...rows], ID_WIDTH);
+}
+
+function shortened(text: string, length: number): string {
+  return text.length > length ? `${text.slice(0, length).toWellFormed()}...` : text;
 }
 
 function detailsOf({ call: [, argument = null], error }: ListedTimer): string[] {

@@ -30,6 +30,16 @@ export async function noteNothing(
   const which = id ? ` with the ID ${id}` : name ? ` named ${name}` : "";
   session.note(`there are no ${state && state !== "all" ? `${state} ` : ""}${what}${which}`);
   if (id !== undefined || what === "timers") return;
+  if (what === "actions or timers" && name !== undefined) {
+    const page = await session.queryIfAble<{ timers: unknown[] }>(".timers", { kind: "timer", name, limit: 1 });
+    if (page?.timers.length) {
+      return session.note(
+        state === "all"
+          ? `${name} recurs, so only single runs can be cancelled, by their ID; to end it, remove it from the machine`
+          : `${name} has timers in other states: select them with --state all`,
+      );
+    }
+  }
   const { actions = [] } = await session.queryIfAble<Backlogs>(".timers.counts") ?? {};
   const named = actions.filter((action) => action.name === (name ?? action.name));
   const counts = BACKLOG_STATES.flatMap((state) => {
@@ -37,7 +47,7 @@ export async function noteNothing(
     return count > 0 ? [`${count} ${state}`] : [];
   });
   if (counts.length > 0) {
-    session.note(`other states have actions: ${counts.join(", ")}. One that pauses after a failed attempt is pending`);
+    session.note(`other states have actions: ${counts.join(", ")}. Between two attempts, an action is pending`);
   }
   if (named.length === 0 && actions.length > 0) {
     session.note(`the machine's actions are: ${actions.map(({ name }) => name).join(", ")}`);

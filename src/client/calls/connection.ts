@@ -192,8 +192,14 @@ export interface TimerSelection {
  * {@link CallError}, the earlier pages have taken effect.
  */
 export interface TimerCalls {
-  /** Returns the selected timers and actions; by default, all. */
-  list(selection?: TimerSelection, options?: CallOptions): Promise<ListedTimer[]>;
+  /**
+   * Returns the selected timers and actions; by default, all. With `kind: "action"` and a `state`, it does not pass the
+   * others, and sorts by name and time. `kind` needs nodes of 0.9.
+   */
+  list(
+    selection?: TimerSelection & { readonly kind?: "timer" | "action" },
+    options?: CallOptions,
+  ): Promise<ListedTimer[]>;
   /** Cancels them, and returns their number. It needs `id` or `state`. */
   cancel(selection: TimerSelection, options?: CallOptions): Promise<number>;
   /**

@@ -19,7 +19,9 @@ export function keyText(encoded: string): string {
 export function prefixesFor(text: string): string[] {
   const prefixes = [encodeKey(text)];
   const ends = /^\s*["[]/.test(text) ? ["", "]", '"]', '"'] : [];
-  const json = ends.map((end) => tryParse(text + end)).find((parsed) => parsed || parsed === "");
+  const json = ends.map((end) => tryParse(text.replace(/(?<=["\d]),\s*$/, "") + end)).find((parsed) =>
+    parsed || parsed === ""
+  );
   const parts = [json ?? []].flat();
   if (json !== undefined && parts.every((part) => typeof part === "string" || Number.isSafeInteger(part))) {
     // A closing bracket means that the last part is whole.

@@ -5,7 +5,7 @@ import type { TimerReport } from "../protocol/responses.ts";
 const WAITS: Readonly<Record<string, readonly [reason: string, next: string]>> = {
   missing: [
     "the state machine has no such command",
-    "deploy it again, cancel them with `paxos machine cancel`, or redirect them: paxos machine retry OLD --as NEW",
+    "deploy it again, or run `paxos machine cancel OLD --state all` or `paxos machine retry OLD --as NEW`",
   ],
   no_room: ["the store has no room for their writes", "delete keys, or raise the quota"],
   unavailable: [
@@ -57,7 +57,9 @@ export function timerFindings(report: TimerReport): TimerFinding[] {
   }).filter(([, text]) => text);
   if (failures.length === 0) return findings;
   const text = failures.map(([, text]) => text).join(", and ");
-  const lists = failures.map(([kind]) => `\`paxos machine ${kind} --state failed\``).join(" and ");
+  // A node of 0.8 counts actions as timers.
+  const kinds = report.failedActions === undefined ? ["actions", "timers"] : failures.map(([kind]) => kind);
+  const lists = kinds.map((kind) => `\`paxos machine ${kind} --state failed\``).join(" and ");
   const next = `see why with ${lists}, and then retry or cancel them`;
   return [...findings, { code: "failed_timers", level: "notice", text, next }];
 }

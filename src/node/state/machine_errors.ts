@@ -68,6 +68,12 @@ export function describeBuiltInError(
   return `${error.name}: ${textOf(error)}${place === undefined ? "" : ` ${place}`}`;
 }
 
+/** Returns the text of a refusal with the message of a built-in error, or `null` for any other value. */
+export function revealingText(error: unknown): string | null {
+  const description = describeBuiltInError(error);
+  return description && REFUSALS.machineFailed(description).text;
+}
+
 function isBuiltIn(error: unknown): error is Error {
   if (typeof error !== "object" || error === null) return false;
   // DOMException is not part of the language.

@@ -92,9 +92,11 @@ function actionGauges({ actions }: Backlogs): Family[] {
     BACKLOG_STATES.map((state): Sample => [{ name: action.name, state }, action[state]])
   );
   const delays = byLabel("name", actions.map(({ name, waiting_ms }) => [name, waiting_ms / 1000]));
+  const attempts = byLabel("name", actions.map(({ name, failed_attempts }) => [name, failed_attempts]));
   return [
     gauge("paxos_actions", "Number of actions in each state", counts),
     gauge("paxos_actions_waiting_seconds", "How long the oldest waiting action has been due", delays),
+    gauge("paxos_actions_failed_attempts", "Most failed attempts among sampled actions that will run again", attempts),
   ];
 }
 

@@ -17,6 +17,7 @@ export type ItemPlace = Readonly<Record<"collection" | "search" | "after", strin
 
 export class CollectionBrowser {
   #selected: string | null = null;
+  #shown: ItemPlace | undefined;
   readonly #input: HTMLInputElement = h("input", {
     ...{ type: "search", placeholder: "Keys that begin with…", "aria-label": "Key of an item" },
     ...{ autocapitalize: "off", spellcheck: "false" },
@@ -40,7 +41,11 @@ export class CollectionBrowser {
       const current = { ...place, collection: name };
       const page = await readPage(api, current, local);
       const tabs = all.map((one) =>
-        link(`${visible(one.name)} ${count(one.count)}`, { collection: one.name }, one.name === name)
+        link(
+          `${visible(one.name)} ${count(one.count)}`,
+          { collection: one.name, search: place.search },
+          one.name === name,
+        )
       );
       const first = place.after !== null && link("First page", { ...current, after: null });
       const next = page.more && link("Next page", { ...current, after: page.entries.at(-1)!.key });
@@ -50,6 +55,11 @@ export class CollectionBrowser {
           note(place.search ? "No key begins with that." : "There are no items here."),
         h("p", { class: "row" }, first, next),
       );
+      // Another collection or page begins at the top, also if the link was far below it.
+      const { after, collection } = this.#shown ?? place;
+      const isChosen = place.collection !== null && (place.after !== after || name !== (collection ?? name));
+      if (isChosen) this.panel.element.scrollIntoView({ block: "start" });
+      this.#shown = current;
     });
   }
 

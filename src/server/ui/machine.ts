@@ -1,6 +1,13 @@
 // The calls, timers and migration of a state machine.
 import { type Child, h } from "./dom.ts";
-import { type Backlog, BACKLOG_STATES, type Backlogs } from "../../node/state/backlogs.ts";
+import {
+  type ActionBacklog,
+  type Backlog,
+  BACKLOG_STATES,
+  type Backlogs,
+  OTHER_ACTIONS,
+} from "../../node/state/backlogs.ts";
+import { counted } from "../../system/platform/counted.ts";
 import { count, duration, link, note, state, table, visible } from "./panel.ts";
 
 type Count = "ok" | "refusal" | "argument" | "bug" | "unavailable" | "runs" | "run_ms";
@@ -54,6 +61,7 @@ function backlogTable({ timers, actions, held }: Backlogs): Child {
     label,
     ...BACKLOG_STATES.map((name) => {
       if (backlog[name] === 0) return "0";
+      if (place.name === OTHER_ACTIONS) return count(backlog[name]);
       const number = link(count(backlog[name]), { ...place, state: name });
       return name === "failed" ? h("span", { class: "bad" }, number) : number;
     }),
@@ -65,9 +73,16 @@ function backlogTable({ timers, actions, held }: Backlogs): Child {
     "article",
     { id: "backlogs", class: "compact" },
     table(names, [...rows, rowOf("(timers)", timers, { kind: "timer" })]),
-    note("Pending ones are not due yet, or pause after a failed attempt. Waiting ones have been due for up to Oldest."),
+    ...actions.filter(({ failed_attempts }) => failed_attempts > 0).map(retryWarning),
+    note("Pending: not due yet, or between two attempts. Waiting: due. Oldest: how long the first has been waiting."),
     held > 0 && note("Held since a restore: ", link(count(held), { kind: "action", state: "held" })),
   );
+}
+
+function retryWarning({ name, pending, waiting, failed_attempts }: ActionBacklog): Child {
+  const text = `${visible(name)} is being retried after ${counted(failed_attempts, "failed attempt")}`;
+  const place = { kind: "action", name, state: pending > 0 ? "pending" : waiting > 0 ? "waiting" : "running" };
+  return h("p", {}, state(text, false), " ", name !== OTHER_ACTIONS && link("See why", place));
 }
 
 function migrationCard({ step, done, total, later, closed }: Migration): Child {

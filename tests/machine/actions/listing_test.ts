@@ -44,7 +44,10 @@ Deno.test("a failed action is on the first page, and is retried in one call, how
   const failed = post.begin();
   post.finish(failed, FINAL);
   assert(pagesOf(post, {}).length > 2);
-  assertEquals(pagesOf(post, { state: "failed" }).map((page) => page.map(({ id }) => id)), [[failed.id]]);
+  const pages = pagesOf(post, { kind: "action", state: "failed" });
+  assertEquals(pages.map((page) => page.map(({ id }) => id)), [[failed.id]]);
+  const waiting = pagesOf(post, { state: "waiting" }).flat().map(({ id }) => id);
+  assertEquals(waiting, waiting.toSorted(), "without a kind, the order is that of 0.8");
   assertEquals(post.do(".timers.retry", { state: "failed" }), { retried: 1 });
 });
 
@@ -67,6 +70,18 @@ Deno.test("the pages of a retry do not reach an action again that has failed aga
     failAll();
   }
   assertEquals([counts.length, counts.reduce((a, b) => a + b)], [3, 60]);
+});
+
+Deno.test("the counts show failed attempts behind a long queue, until the action succeeds", () => {
+  const post = standalone();
+  const attempts = () => post.ask<Backlogs>(".timers.counts").actions.find(({ name }) => name === "mail")!;
+  post.order({ count: 50 });
+  assertEquals(attempts().failed_attempts, 0);
+  post.finish(post.claim({ limit: 1 })[0]!, { error: "again" });
+  assertEquals(attempts().failed_attempts, 1);
+  post.wait(3_600_000);
+  for (const claim of post.claim({ limit: 50 })) post.finish(claim, {});
+  assertEquals(attempts().failed_attempts, 0);
 });
 
 Deno.test(".timers and .collections refuse invalid options", () => {

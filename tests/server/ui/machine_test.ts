@@ -12,6 +12,7 @@ chromiumTest("the page lists items and failed actions as text, within a token's 
   const { page, sees, follow, client } = tab;
   await client.connect(Hall).do("seat", { hall: "main hall", count: 30, guest: HOSTILE });
   await failOnce(client, "mail", 27);
+  await failOnce(client, "hook", 1);
   await page.goto(tab.http.url("/ui/"));
   await tab.signIn("all");
 
@@ -24,6 +25,8 @@ chromiumTest("the page lists items and failed actions as text, within a token's 
   await sees("#versions pre", '{"guest":"<img');
   assertEquals(await page.locator("#collections tbody tr").count(), 1);
 
+  await follow("See why");
+  await sees("#timers tr", /hook1 of .*<img src=x/);
   await sees("#backlogs tr", "mail00027");
   await follow("27");
   await sees("#timers tr", /mail1 of 1.*<img src=x/);
@@ -39,7 +42,8 @@ chromiumTest("the page lists items and failed actions as text, within a token's 
   await page.getByRole("button", { name: "Sign out" }).click();
   await tab.signIn("notes");
   await sees("#collections nav", /^notes 0$/);
-  await follow("27");
+  await page.evaluate('location.hash = "kind=action&name=mail&state=failed"');
+  await sees("#backlogs tr", /^\(other\).*27/);
   await sees("#timers .problem", "_machine/.timers");
   assertEquals(await page.getByText("<img").count(), 0);
 });

@@ -100,7 +100,8 @@ function interpret(url: string, token: string | undefined, status: number, body:
   if (status === 400) return failure("invalid");
   if (status === 413) return failure("too_large", line || "raise the proxy's limit on request bodies to 2 MiB");
   if (status === 404 || status === 405) {
-    const advice = "check that the path leads to the --http address of a node with release 0.5 or later";
+    const advice = "check that the path leads to the --http address of a node with release 0.5 or later, " +
+      "and not to the page of an embedded one";
     return failure("misconfigured", `it has no /rpc; ${advice}`);
   }
   if (status >= 300 && status < 400) return failure("misconfigured", "redirects are not followed; use the final URL");

@@ -51,7 +51,7 @@ export function strandedTimerFindings({ name }: KeyedNode, commands: readonly st
   return [{
     code: "missing_command",
     text: `the file of node ${name} cannot run the waiting timers of ${listOf(commands)}`,
-    next: "keep the command, give it a conversion in calls, or cancel the timers with `paxos machine cancel`",
+    next: "keep the command, give it a conversion in calls, or run `paxos machine cancel COMMAND --state all`",
   }];
 }
 
@@ -71,7 +71,7 @@ export function unversionedTimerFindings({ name }: KeyedNode, commands: readonly
     code: "unversioned_timers",
     text: `timers of ${listOf(commands)} have no stored version, so node ${name} runs them unconverted, ` +
       "although they may be older than their entry in calls",
-    next:
-      'list them with `paxos machine timers`, and give .timers.retry their "id" or "name", and the "version" that scheduled them',
+    next: 'list them with `paxos machine timers`, and give .timers.retry their "id" or "name", ' +
+      'and the "version" that scheduled them',
   }];
 }

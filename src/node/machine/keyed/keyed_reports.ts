@@ -8,6 +8,7 @@ import { bytesByToken } from "../replicated/command_bytes.ts";
 import { callReports } from "../calls/call_reports.ts";
 import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "../deploys/rollout_report.ts";
 import { reclaimableIn } from "../timers/replicated/failed_timers.ts";
+import { TIMERS } from "../replicated/program.ts";
 import { storeOf } from "../../state/values.ts";
 import { timerActivity, timerReport } from "../timers/timer_report.ts";
 import { INDEXES } from "../../apply/chain_state.ts";
@@ -79,7 +80,8 @@ export function keyedReports(
       const activity = common.activity(isVisible, hasQuorum);
       // Without a quorum the cluster time stands still, but the timers are late all the same.
       const now = hasQuorum ? time.forQuery : env.wallNow?.() ?? time.forQuery;
-      return activity && { ...activity, ...(store && timerActivity(store, now, runner.program)) };
+      const timers = store && timerActivity(store, now, runner.program, isVisible("queries", TIMERS));
+      return activity && { ...activity, ...timers };
     },
   };
 }

@@ -8,7 +8,7 @@ import type { KeyedNode } from "../runtime_node.ts";
 import type { TimerReport } from "../../protocol/responses.ts";
 import { droppedIn } from "./replicated/failed_timers.ts";
 import { timerOf } from "./replicated/timer_calls.ts";
-import type { Backlog, Backlogs } from "../../state/backlogs.ts";
+import { type Backlog, type Backlogs, withoutNames } from "../../state/backlogs.ts";
 import type { Bounds, Program } from "../replicated/program.ts";
 import { Workspace } from "../replicated/workspace.ts";
 import { backlogsOf } from "./replicated/backlogs.ts";
@@ -42,7 +42,7 @@ export function timerReport({ state, time }: KeyedNode, waiting: ReadonlyMap<str
   return {
     ...(held > 0 && { held }),
     failed: sumOf([timers, ...actions], "failed"),
-    ...(failing.length > 0 && { failedActions: sumOf(failing, "failed"), actionNames: failing.length }),
+    ...(names.length > 0 && { failedActions: sumOf(failing, "failed"), actionNames: failing.length }),
     dropped: droppedIn(store.rows.get(DROPPED_KEY)?.[1]),
     names: [...new Set(names.map(shortened))].slice(0, MAX_NAMES),
     waiting: [
@@ -58,6 +58,7 @@ export function timerActivity(
   store: Store,
   now: number,
   program: Program | null,
+  showsNames: boolean,
 ): Pick<Activity, "timers" | "backlogs"> {
   const backlogs = storedBacklogs(store, now, program);
   const all = [backlogs.timers, ...backlogs.actions];
@@ -67,7 +68,7 @@ export function timerActivity(
     overdue_ms: Math.max(...all.map(({ waiting_ms }) => waiting_ms)),
     failed: sumOf(all, "failed"),
   };
-  return { timers, backlogs };
+  return { timers, backlogs: showsNames ? backlogs : withoutNames(backlogs) };
 }
 
 function storedBacklogs({ rows }: Store, now: number, program: Program | null = null): Backlogs {

@@ -1,7 +1,7 @@
 // Serves GET and HEAD with the runtime's own HTTP server, for a node that shares its process with an application.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Server as HttpsServer } from "node:https";
-import type { AddressInfo } from "node:net";
+import type { AddressInfo, Socket } from "node:net";
 import { NetworkError, osReason } from "../../../system/platform/errors.ts";
 import type { HttpAddress } from "../http_address.ts";
 import { text } from "../responses.ts";
@@ -33,6 +33,9 @@ export async function listenForReads(
   const server = cert === undefined
     ? (await import("node:http")).createServer(onRequest)
     : (await import("node:https")).createServer({ cert, key }, onRequest);
+  // The server's own list lacks those that have not finished their TLS handshake.
+  const sockets = new Set<Socket>();
+  server.on("connection", (socket: Socket) => sockets.add(socket.on("close", () => sockets.delete(socket))));
   server.maxConnections = MAX_CONNECTIONS;
   server.timeout = IDLE_MS;
   try {
@@ -57,6 +60,7 @@ export async function listenForReads(
       new Promise((resolve) => {
         server.close(() => resolve());
         server.closeAllConnections();
+        for (const socket of sockets) socket.destroy();
       }),
   };
 }

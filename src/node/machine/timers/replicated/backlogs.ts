@@ -2,12 +2,22 @@
 import { FAILED_PREFIX, TIMER_PREFIX } from "../../../state/machine_keys.ts";
 import { endOfPrefix } from "../../../state/store/key_order.ts";
 import { dueKeys } from "../../actions/replicated/claims.ts";
-import { ACTION_PREFIX, type ActionState, QUEUE_PREFIX, queueOf } from "../../actions/replicated/rows.ts";
+import {
+  ACTION_PREFIX,
+  type ActionState,
+  isRunning,
+  QUEUE_PREFIX,
+  queueOf,
+  readAction,
+} from "../../actions/replicated/rows.ts";
 import { SharedClaims } from "../../actions/replicated/shared_claims.ts";
 import { countWithPrefix, foldersIn } from "../../replicated/key_counts.ts";
 import type { Keys, Program } from "../../replicated/program.ts";
 import { KEPT_PREFIX, paddedTime, timeOf } from "./timer_rows.ts";
 import type { Backlog, Backlogs } from "../../../state/backlogs.ts";
+
+/** How many actions are read at an end of a queue. */
+const SAMPLED_ACTIONS = 10;
 
 /** Returns the timers, and each action that is stored or that this node's file declares. */
 export function backlogsOf(keys: Keys, now: number, program: Program | null): Backlogs {
@@ -16,7 +26,9 @@ export function backlogsOf(keys: Keys, now: number, program: Program | null): Ba
   const names = new Set([...foldersIn(keys, QUEUE_PREFIX), ...program?.actions?.names ?? []]);
   return {
     timers: { pending: later, waiting: due, running: 0, failed, waiting_ms: now - oldest },
-    actions: [...names].sort().map((name) => ({ name, ...actionBacklog(keys, name, now) })),
+    actions: [...names].sort().map((name) => (
+      { name, ...actionBacklog(keys, name, now), failed_attempts: failedAttempts(keys, name) }
+    )),
     held: countHeld(keys),
   };
 }
@@ -62,4 +74,20 @@ function actionBacklog(keys: Keys, name: string, now: number): Backlog {
     failed: countWithPrefix(keys, queueOf(name, "failed")),
     waiting_ms: now - Math.min(...times, ...claimed.map(({ oldest }) => oldest)),
   };
+}
+
+/** No key tells a pause after a failure from a first run. Pauses grow, so the worst are often at the queue's end. */
+function failedAttempts(keys: Keys, name: string): number {
+  const pending = queueOf(name, "pending");
+  const rows = [
+    ...[pending, queueOf(name, "running")].flatMap((prefix) =>
+      keys.scan(prefix, (key) => key.startsWith(prefix), SAMPLED_ACTIONS, endOfPrefix(prefix))
+    ),
+    ...keys.scanBefore(endOfPrefix(pending), (key) => key.startsWith(pending), SAMPLED_ACTIONS, pending),
+  ];
+  const counts = rows.map(([key]) => {
+    const action = readAction(keys, key.slice(key.lastIndexOf("/") + 1));
+    return action?.error === undefined ? 0 : action.attempts - action.left - Number(isRunning(action));
+  });
+  return Math.max(0, ...counts);
 }

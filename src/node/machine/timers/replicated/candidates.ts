@@ -15,6 +15,7 @@ export type Candidate = readonly [key: string, value: string, cursor: string];
 /**
  * Failed timers come last, so that the pages miss none that fails meanwhile, and retry none twice. For the same reason,
  * a command takes only failed actions from their queues: any other could move to a later place while the pages go on.
+ * A query without `kind` keeps the order of the IDs, as in 0.8.
  */
 export function* candidates(keys: Keys, selection: Selection, now: number, isQuery: boolean): Generator<Candidate> {
   const { id, state = "all", kind, after = "" } = selection;
@@ -25,7 +26,7 @@ export function* candidates(keys: Keys, selection: Selection, now: number, isQue
     if (kind !== undefined && (kind === "action") !== hasActions) continue;
     if (state !== "all" && !hasActions && (state === "failed") === (prefix === TIMER_PREFIX)) continue;
     const mayUseQueues = keys.rules?.hasActionLifecycle && id === undefined &&
-      (isQuery ? state !== "all" : state === "failed");
+      (isQuery ? state !== "all" && kind !== undefined : state === "failed");
     if (mayUseQueues && isInQueues && prefix === TIMER_PREFIX) continue;
     if (mayUseQueues && hasActions && (isInQueues || (after < prefix && countHeld(keys) === 0))) {
       yield* queued(keys, { ...selection, after: isInQueues ? after : "" }, now);
