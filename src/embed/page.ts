@@ -1,5 +1,4 @@
 // The option `http` of `runNode`: the page at /ui, with the routes and the access rules of `paxos serve --http`.
-import { resolve } from "node:path";
 import { Credentials } from "../server/credentials/credentials.ts";
 import type { NodeEvent, NodeLog } from "../server/host/log.ts";
 import type { Server } from "../server/host/server.ts";
@@ -11,6 +10,7 @@ import { uiFiles } from "../server/http/ui_files.ts";
 import type { ClusterConfiguration } from "../system/config/configuration.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import type { Resources } from "../system/platform/resources.ts";
+import { absolutePath } from "../system/platform/runtime.ts";
 import { variableAt } from "../system/security/secret.ts";
 
 const POLL_MS = 500;
@@ -27,13 +27,28 @@ export class Page {
   readonly credentials = (): ReturnType<Credentials["report"]> => this.#credentials.report(this.name);
 
   /** Checks the options and their files before the node starts. */
-  constructor(
+  static async prepare(
+    name: string,
+    given: Options,
+    warn: (text: string) => void,
+    log: (event: NodeEvent) => void,
+  ): Promise<Page> {
+    const options = { ...given };
+    // The files are reloaded, and the application may change its working directory.
+    for (const option of FILES) {
+      const path = given[option];
+      if (path && variableAt(path) === undefined) options[option] = await absolutePath(path);
+    }
+    return new Page(name, options, warn, log);
+  }
+
+  private constructor(
     private readonly name: string,
     private readonly options: Options,
     private readonly warn: (text: string) => void,
     log: (event: NodeEvent) => void,
   ) {
-    const { http, httpCert, httpKey } = options;
+    const { http, httpToken, httpTokens, httpCert, httpKey } = options;
     for (const option of Object.keys(options).filter((option) => /^http./.test(option))) {
       if (![...FILES, "httpHost"].includes(option)) refuse(`There is no option ${option}: check its spelling`);
       // An unset variable must not open the page to everybody.
@@ -42,10 +57,7 @@ export class Page {
     if (!httpCert !== !httpKey) refuse("The options httpCert and httpKey go together: name both files");
     this.#address = parseHttpAddress(String(http), "The option http");
     this.#feed = new EventFeed(name);
-    // The files are reloaded, and the application may change its working directory.
-    const [token, tokens, cert, key] = FILES.map((option) => options[option])
-      .map((path) => path === undefined || variableAt(path) !== undefined ? path : resolve(path));
-    const files = { "http-token": token, "http-tokens": tokens, "http-cert": cert, "http-key": key };
+    const files = { "http-token": httpToken, "http-tokens": httpTokens, "http-cert": httpCert, "http-key": httpKey };
     const reloaded = (text: string): void => log({ kind: "notice", text });
     this.#credentials = new Credentials({ http: String(http), ...files }, { warn, reloaded });
   }

@@ -238,7 +238,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     options.log ? log({ kind: "trouble", text }) : console.error(escapeForTerminal(`Node ${name}: ${text}`));
   // Options that come from an application's own settings may have a field of that name for something else.
   const hasPage = typeof options.http === "string" || typeof options.http === "number";
-  const page = hasPage ? new (await import("./page.ts")).Page(name, options, warn, event) : null;
+  const page = hasPage ? await (await import("./page.ts")).Page.prepare(name, options, warn, event) : null;
   const ownLog = { showsMessages: false, sent: () => {}, received: () => {}, event };
   const server = await Server.start({
     name,

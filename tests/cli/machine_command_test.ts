@@ -1,5 +1,7 @@
-import { machine } from "@paxos/paxos/machine";
+import { defineMachine } from "@paxos/paxos/machine";
 import { argumentOf } from "../../src/cli/machine/call_argument.ts";
+import { runNode } from "../../src/embed/run_node.ts";
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { UsageError } from "../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import { failOnce, Hall, HOSTILE } from "../machine/actions/hall.ts";
@@ -115,17 +117,24 @@ systemTest("paxos machine writes nothing to a cluster without a state machine", 
 });
 
 systemTest("paxos machine calls a machine without collections, but none that lacks named calls", async () => {
-  const Total = machine({
+  const Total = defineMachine({
     name: "total",
     initial: { sum: 0 },
     commands: { add: (state, amount: number) => state.sum += amount },
     queries: { sum: ({ sum }) => sum },
   });
-  await using total = await start(Total, undefined, 2);
-  assertEquals(await total.run(0, ["machine", "do", "add", "2"]), "2");
-  assertEquals(await total.run(0, ["machine", "ask", "sum"]), "2");
-  await using counter = await start(Counter, undefined, 2);
-  assertStringIncludes(await counter.run(1, ["machine", "do", "add", "1"]), "has no named calls");
+  const outputs = [];
+  for (const machine of [Total, Counter]) {
+    using directory = temporaryDirectory("paxos-test-");
+    await using node = await runNode({ machine });
+    const config = `${directory.path}/paxos.json`;
+    Deno.writeTextFileSync(config, JSON.stringify({ cluster: "embedded", nodes: { A: node.address } }));
+    for (const line of ["do add 2", "ask sum"]) {
+      const { code, printed, noted } = await paxos(["machine", ...line.split(" "), "--config", config]);
+      outputs.push(code === 0 ? printed.join() : noted.join().includes("has no named calls"));
+    }
+  }
+  assertEquals(outputs, ["2", "2", true, true]);
 });
 
 longTest("paxos machine shows a token only what it may read", async () => {

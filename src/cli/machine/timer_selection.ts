@@ -29,7 +29,9 @@ export async function noteNothing(
 ): Promise<void> {
   const which = id ? ` with the ID ${id}` : name ? ` named ${name}` : "";
   session.note(`there are no ${state && state !== "all" ? `${state} ` : ""}${what}${which}`);
-  if (id !== undefined || what === "timers") return;
+  if (id !== undefined) return;
+  // The status of a node of 0.8 counts actions as timers.
+  if (what === "timers") return session.suggest("actions have their own list", "actions");
   if (what === "actions or timers" && name !== undefined) {
     const page = await session.queryIfAble<{ timers: unknown[] }>(".timers", { kind: "timer", name, limit: 1 });
     if (page?.timers.length) {

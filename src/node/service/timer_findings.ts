@@ -57,9 +57,7 @@ export function timerFindings(report: TimerReport): TimerFinding[] {
   }).filter(([, text]) => text);
   if (failures.length === 0) return findings;
   const text = failures.map(([, text]) => text).join(", and ");
-  // A node of 0.8 counts actions as timers.
-  const kinds = report.failedActions === undefined ? ["actions", "timers"] : failures.map(([kind]) => kind);
-  const lists = kinds.map((kind) => `\`paxos machine ${kind} --state failed\``).join(" and ");
+  const lists = failures.map(([kind]) => `\`paxos machine ${kind} --state failed\``).join(" and ");
   const next = `see why with ${lists}, and then retry or cancel them`;
   return [...findings, { code: "failed_timers", level: "notice", text, next }];
 }

@@ -42,7 +42,7 @@ export function timerReport({ state, time }: KeyedNode, waiting: ReadonlyMap<str
   return {
     ...(held > 0 && { held }),
     failed: sumOf([timers, ...actions], "failed"),
-    ...(names.length > 0 && { failedActions: sumOf(failing, "failed"), actionNames: failing.length }),
+    ...(failing.length > 0 && { failedActions: sumOf(failing, "failed"), actionNames: failing.length }),
     dropped: droppedIn(store.rows.get(DROPPED_KEY)?.[1]),
     names: [...new Set(names.map(shortened))].slice(0, MAX_NAMES),
     waiting: [
