@@ -29,7 +29,10 @@ Deno.test("a search finds keys by their start, whether their parts are text or n
     ["1,2,3,4,5", [1, 2, 3, 4, 5]],
   ];
   for (const [search, key] of found) assertEquals(matches(search, key), 1, search);
-  const missed: [string, unknown][] = [["42", 420], ['"42"', 42], ['["main"]', ["main hall"]], ["hall", "main hall"]];
+  const missed: [string, unknown][] = [["42", 420], ['"42"', 42], ['["main"]', ["main hall"]], ["hall", "main hall"], [
+    '["a",',
+    ["ab", 1],
+  ], ['"a1,', "a1"]];
   for (const [search, key] of missed) assertEquals(matches(search, key), 0, search);
 });
 

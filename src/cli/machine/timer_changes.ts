@@ -20,6 +20,11 @@ type Verb = "retried" | "cancelled";
 type Total = { count: number; readonly skipped: { id: string; reason: string }[] };
 type Page = Readonly<Partial<Record<Verb, number> & Pick<Total, "skipped">>>;
 
+const TIMER_RULES: Readonly<Record<Verb, string>> = {
+  retried: "only failed ones can be retried",
+  cancelled: "none was selected. Use --state all, or for one run of a recurring command, its ID",
+};
+
 export const retry: Command = command({
   name: "machine retry",
   summary: "run failed actions or timers again",
@@ -63,7 +68,9 @@ function change(verb: Verb, given: Change, terminal: Terminal, as?: string): Pro
     if (given.json) terminal.print(JSON.stringify({ [verb]: count, skipped, complete: code === EXIT.done }));
     else if (count > 0) terminal.print(`${verb} ${count}`);
     if (code !== EXIT.done || count > 0) return skipped.length > 0 && code === EXIT.done ? EXIT.no : code;
-    if (verb === "cancelled" || selection.state === "failed") {
+    if (named.name !== undefined && as === undefined && await hasTimers(session, named.name)) {
+      session.note(`nothing was ${verb}: ${named.name} has timers, but ${TIMER_RULES[verb]}`);
+    } else if (verb === "cancelled" || selection.state === "failed") {
       await noteNothing(session, "actions or timers", selection);
     } else {
       const rule = as === undefined
@@ -73,6 +80,11 @@ function change(verb: Verb, given: Change, terminal: Terminal, as?: string): Pro
     }
     return EXIT.no;
   });
+}
+
+async function hasTimers(session: MachineSession, name: string): Promise<boolean> {
+  const page = await session.queryIfAble<{ timers: unknown[] }>(".timers", { kind: "timer", name, limit: 1 });
+  return page !== null && page.timers.length > 0;
 }
 
 /** A command must pass all actions to find the pending ones, which is slow if there are many. */

@@ -32,16 +32,6 @@ export async function noteNothing(
   if (id !== undefined) return;
   // The status of a node of 0.8 counts actions as timers.
   if (what === "timers") return session.suggest("actions have their own list", "actions");
-  if (what === "actions or timers" && name !== undefined) {
-    const page = await session.queryIfAble<{ timers: unknown[] }>(".timers", { kind: "timer", name, limit: 1 });
-    if (page?.timers.length) {
-      return session.note(
-        state === "all"
-          ? `${name} recurs, so only single runs can be cancelled, by their ID; to end it, remove it from the machine`
-          : `${name} has timers in other states: select them with --state all`,
-      );
-    }
-  }
   const { actions = [] } = await session.queryIfAble<Backlogs>(".timers.counts") ?? {};
   const named = actions.filter((action) => action.name === (name ?? action.name));
   const counts = BACKLOG_STATES.flatMap((state) => {

@@ -17,11 +17,12 @@ export function keyText(encoded: string): string {
  * of a key as `keyText` shows it, or of its parts separated by commas.
  */
 export function prefixesFor(text: string): string[] {
+  // A comma ends a part, as a closing bracket does.
+  const closed = text.trimEnd().replace(/,$/, "]");
+  if (closed !== text.trimEnd() && Array.isArray(tryParse(closed))) return prefixesFor(closed);
   const prefixes = [encodeKey(text)];
   const ends = /^\s*["[]/.test(text) ? ["", "]", '"]', '"'] : [];
-  const json = ends.map((end) => tryParse(text.replace(/(?<=["\d]),\s*$/, "") + end)).find((parsed) =>
-    parsed || parsed === ""
-  );
+  const json = ends.map((end) => tryParse(text + end)).find((parsed) => parsed || parsed === "");
   const parts = [json ?? []].flat();
   if (json !== undefined && parts.every((part) => typeof part === "string" || Number.isSafeInteger(part))) {
     // A closing bracket means that the last part is whole.

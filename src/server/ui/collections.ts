@@ -56,9 +56,11 @@ export class CollectionBrowser {
         h("p", { class: "row" }, first, next),
       );
       // Another collection or page begins at the top, also if the link was far below it.
-      const { after, collection } = this.#shown ?? place;
-      const isChosen = place.collection !== null && (place.after !== after || name !== (collection ?? name));
-      if (isChosen) this.panel.element.scrollIntoView({ block: "start" });
+      const { after, collection, search } = this.#shown ?? place;
+      const isOther = place.after !== after || name !== (collection ?? name);
+      if (isOther && place.collection !== null && place.search === search) {
+        this.panel.element.scrollIntoView({ block: "start" });
+      }
       this.#shown = current;
     });
   }

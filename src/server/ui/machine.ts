@@ -80,7 +80,8 @@ function backlogTable({ timers, actions, held }: Backlogs): Child {
 }
 
 function retryWarning({ name, pending, waiting, failed_attempts }: ActionBacklog): Child {
-  const text = `${visible(name)} is being retried after ${counted(failed_attempts, "failed attempt")}`;
+  const subject = name === OTHER_ACTIONS ? "An action" : visible(name);
+  const text = `${subject} is being retried after ${counted(failed_attempts, "failed attempt")}`;
   const place = { kind: "action", name, state: pending > 0 ? "pending" : waiting > 0 ? "waiting" : "running" };
   return h("p", {}, state(text, false), " ", name !== OTHER_ACTIONS && link("See why", place));
 }
