@@ -14,6 +14,7 @@ import type { NodeEvent } from "../../src/server/host/log.ts";
 import { join } from "../../src/system/platform/paths.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
+import { SampleArchive } from "../client/backup/archive/sample.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { read, sectionOf } from "../support/documents.ts";
@@ -82,6 +83,8 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
   );
   const steps = join(servers.directory, "steps.json");
   Deno.writeTextFileSync(steps, '[{"op":"grant","lease":"l","note":"token app\\n"},{"op":"delete","key":"none"}]');
+  using archive = new SampleArchive();
+  archive.list({ k: "v" });
   const printed: Record<string, unknown> = {
     propose: { ...proposed, ...outcomeToJson("x", outcome) },
     get: await ask("get"),
@@ -97,11 +100,12 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
       await ask("kv", "list", "--limit", "1"),
       await ask("kv", "watch", "k"),
       await ask("kv", "history", "k"),
+      await json("kv", "history", "k", "--from", archive.path),
       await ask("kv", "txn", steps),
       await ask("kv", "del", "k", "--dry-run"),
     ],
     backup: await ask("backup", `${steps}.backup`),
-    verify: await json("verify", `${steps}.backup`),
+    verify: [await json("verify", `${steps}.backup`), await json("verify", archive.path)],
     restore: [
       await ask("restore", `${steps}.backup`, "--dry-run"),
       Object.assign(new LoadReport({} as never, true, false, () => {}, () => {}), {

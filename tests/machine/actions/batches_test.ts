@@ -194,7 +194,7 @@ Deno.test("an action of a shared claim counts as running until the claim lapses"
   const post = jobs();
   const backlog = () => {
     const { state: { store }, time } = post.cluster.node("A");
-    const { pending, overdue, overdue_ms: overdueMs } = timerActivity(store!, time.forQuery, null).timers!;
+    const { pending, overdue, overdue_ms: overdueMs } = timerActivity(store!, time.forQuery, null, true).timers!;
     return [pending, overdue, Math.round(overdueMs / 1000)];
   };
   const [cancelled] = post.order({ count: 3 });

@@ -4,7 +4,7 @@ import { expiryWarning } from "../../../src/server/credentials/certificate.ts";
 import { Credentials } from "../../../src/server/credentials/credentials.ts";
 import { bodyOf } from "../../../src/server/http/requests.ts";
 import { HttpResponse, withBody } from "../../../src/server/http/responses.ts";
-import type { Certificate } from "../../../src/server/http/connections/listener.ts";
+import type { Certificate } from "../../../src/server/http/connections/exchange.ts";
 import { ConfigurationError } from "../../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { paxos } from "../../cli/fake_terminal.ts";
