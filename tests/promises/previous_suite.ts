@@ -26,6 +26,7 @@ export const SUITE: readonly (readonly [path: string, filter?: string])[] = [
 export const OMITTED: Readonly<Record<string, string>> = {
   "src/docs/internals/contributing.md": "its commands run the project's tests",
   "src/docs/internals/testing.md": "its commands run the fault tests",
+  "tests/cli/timer_keys_test.ts": "its only test expects advice in JSON; today's suite has it with paxos machine",
   "tests/http/access_test.ts": "its only test expects 401 under /v1/; today's suite has it with Consul's 403",
   "tests/http/https_limits_test.ts": "the internal HTTPS listener and its connection limit were replaced",
   "tests/http/relay_route_test.ts": "its set-up uses the deleted class Admission; today's suite has the same tests",
@@ -51,9 +52,16 @@ export const RENAMED: Readonly<Record<string, string>> = {
   "src/platform/platform.ts#streamOf": "src/system/platform/deno_streams.ts#streamOf",
 };
 
+const NEW_COMMAND: Difference = {
+  file: "tests/cli/run_test.ts",
+  test: "--help lists every command once, grouped by purpose, with serve and propose first",
+  reason: "there is the new command machine",
+};
+
 /** Accepted differences by release. One that users can notice also belongs in the changelog. */
 export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   "0.4": [
+    NEW_COMMAND,
     {
       file: "tests/project/commands_test.ts",
       test: "the commands in src/docs/guides/exercises.md behave as documented [long]",
@@ -150,6 +158,7 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
     })),
   ],
   "0.5": [
+    NEW_COMMAND,
     ...([
       ["consul/api", "the access rules cover every store route, and Consul routes take Consul's tokens"],
       ["http/rights", "a removed or narrowed token loses its open watches, and other watches go on"],
@@ -245,6 +254,7 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
     },
   ],
   "0.6": [
+    NEW_COMMAND,
     {
       file: "tests/cli/outage_cause_test.ts",
       test: "an outage is final if a majority has another cluster name, or a node has the newly configured one",
@@ -267,6 +277,7 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
     },
   ],
   "0.7": [
+    NEW_COMMAND,
     {
       file: "tests/cli/run_test.ts",
       test: "commands.md matches the output of `deno task generate commands`",
@@ -304,19 +315,12 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
     },
   ],
   "0.8": [
+    NEW_COMMAND,
     {
-      file: "tests/cli/run_test.ts",
-      test: "--help lists every command once, grouped by purpose, with serve and propose first",
-      reason: "there is the new command machine",
-    },
-    ...[
-      ["tests/cli/one_node_test.ts", "kv del names a command that removes the rows of an action or of a kept result"],
-      ["tests/cli/timer_keys_test.ts", "the command line beside a pending and a failed timer"],
-    ].map(([file, test]) => ({
-      file: file!,
-      test: test!,
+      file: "tests/cli/one_node_test.ts",
+      test: "kv del names a command that removes the rows of an action or of a kept result",
       reason: "the advice names paxos machine instead of a call in JSON; today's suite has the same test",
-    })),
+    },
     {
       file: "tests/cli/run_test.ts",
       test: "commands.md matches the output of `deno task generate commands`",
