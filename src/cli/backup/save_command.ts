@@ -1,5 +1,5 @@
 // What `backup` and `kv export` do.
-import { isDatabase } from "../../client/backup/archive/database.ts";
+import { isArchive } from "../../client/backup/archive/database.ts";
 import { decodeChunks, fileInput } from "../../client/backup/input.ts";
 import { JsonScanner } from "../../client/backup/json_scanner.ts";
 import type { PaxosClient } from "../../client/client.ts";
@@ -53,9 +53,9 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
   if (given.quiet && STANDARD_OUTPUT.includes(file)) {
     throw new UsageError("--quiet would discard the values: name a file with --output, or leave --quiet out");
   }
-  if (!STANDARD_OUTPUT.includes(file) && isDatabase(file)) {
+  if (!STANDARD_OUTPUT.includes(file) && isArchive(file)) {
     throw new ConfigurationError(
-      `${file} is an SQLite file, and is not replaced. Name another file, or continue an archive with backup --follow.`,
+      `${file} is an archive, and is not replaced. Name another file, or continue it with backup --follow.`,
     );
   }
   using progress = new TaskProgress();

@@ -12,6 +12,7 @@ import { APPLICATION_ID, FORMAT } from "./format.ts";
 const BUSY_MS = 5000;
 /** The inner pages of a large archive do not fit in the default. */
 const CACHE_KB = 48_000;
+const APPLICATION_ID_OFFSET = 68;
 
 /** SQLite or a checksum has found that an archive cannot be read. */
 export class UnreadableArchive extends ConfigurationError {
@@ -23,19 +24,27 @@ export class UnreadableArchive extends ConfigurationError {
   }
 }
 
-/** Returns whether the path names an SQLite file. A pipe is not read, because it can be read only once. */
 export function isDatabase(path: string): boolean {
+  return headerOf(path) !== null;
+}
+
+export function isArchive(path: string): boolean {
+  return headerOf(path)?.readUInt32BE(APPLICATION_ID_OFFSET) === APPLICATION_ID;
+}
+
+/** Returns `null` unless the path names an SQLite file. A pipe is not read, because it can be read only once. */
+function headerOf(path: string): Buffer | null {
   return ignoreErrors(() => {
-    if (!platform.statSync(path).isFile) return false;
-    const start = Buffer.alloc(SQLITE_SIGNATURE.length);
+    if (!platform.statSync(path).isFile) return null;
+    const header = Buffer.alloc(APPLICATION_ID_OFFSET + 4);
     const file = platform.openSync(path);
     try {
-      file.readSync(start);
+      file.readSync(header);
     } finally {
       file.close();
     }
-    return start.toString("latin1") === SQLITE_SIGNATURE;
-  }) ?? false;
+    return header.toString("latin1").startsWith(SQLITE_SIGNATURE) ? header : null;
+  }) ?? null;
 }
 
 /** Returns the error for a file that `option` cannot use. It throws a better one if the file is missing. */
