@@ -32,7 +32,6 @@
  * @module
  */
 import { FollowingNode, MasterNode } from "../mod.ts";
-import type { Settings } from "../node/replica/ports.ts";
 import type { StateMachine } from "../node/state/state_machine.ts";
 import { type NodeAddress, parseAddress } from "../system/net/addresses.ts";
 import { defaultStateDir, loadConfiguration, parseConfiguration } from "../system/config/configuration.ts";
@@ -55,69 +54,13 @@ import { drain, routerOf } from "../client/calls/drain.ts";
 import { Counts } from "../server/http/counts.ts";
 import { monitoringOf } from "./monitoring.ts";
 import { catchingErrors, openLocalClient, untilIndexed, untilReady } from "./own_node.ts";
+import { type ClusterDescription, misspeltOptions, type RunOptions } from "./run_options.ts";
 
 export { load } from "./load.ts";
+export type { ClusterDescription, RunOptions } from "./run_options.ts";
 export type * from "../mod.ts";
 export type { Message, NodeEvent, NodeLog } from "../server/host/log.ts";
 export type { NodeAddress } from "../system/net/addresses.ts";
-
-/** The description of a cluster. It has the same keys as `paxos.json`. */
-export interface ClusterDescription extends Partial<Settings> {
-  /** The name of the cluster. It must be unique. */
-  readonly cluster: string;
-  /** The addresses of the initial members. A single node may have port 0, for any free port. */
-  readonly nodes: Readonly<Record<string, NodeAddress>>;
-  /** Whether the nodes only join an existing cluster, and never bootstrap one. */
-  readonly join?: boolean;
-  /** Whether a new cluster needs an answer from every initial member. */
-  readonly waitForAll?: boolean;
-  /** The directory of the state files. */
-  readonly stateDir?: string;
-  /** The file with the shared secret. */
-  readonly secretFile?: string;
-}
-
-/** The options of `runNode`. */
-export interface RunOptions {
-  /** The name of the node to run. A one-node cluster needs none. */
-  readonly name: string;
-  /** The cluster, or the path of its file. With a name, the default is the file that `paxos serve` would use. */
-  readonly config?: string | ClusterDescription;
-  /** The directory of the state files. The default comes from the configuration or the platform. */
-  readonly stateDir?: string;
-  /** The state machine, as a class or as an instance that no other node uses. The default is the key-value store. */
-  readonly machine?: StateMachine | (new () => StateMachine);
-  /** Whether the cluster elects a master. It must be the same on all nodes. */
-  readonly master?: boolean;
-  /** Whether the node only joins an existing cluster, and never bootstraps one. */
-  readonly join?: boolean;
-  /** Where to listen, as `HOST` or `HOST:PORT`, if that is not the address in the configuration. */
-  readonly listen?: string;
-  /** Whether to allow a non-loopback address without a secret. */
-  readonly insecure?: boolean;
-  /**
-   * With `false`, the queries of the node's own client run faster, but like the program's other code: an endless one
-   * blocks the process, and one that crashes it is not refused after the restart. They stay linearizable.
-   */
-  readonly guardQueries?: boolean;
-  /**
-   * Serves the page at `/ui` and the routes that only read, on a port of loopback or on `HOST:PORT`. Other hosts get
-   * data only with a certificate and a token. This and the next five options are like the flags of `paxos serve`.
-   */
-  readonly http?: string | number | undefined;
-  /** The file of named tokens, which `paxos token` writes. */
-  readonly httpTokens?: string;
-  /** The file with one token that may read everything. */
-  readonly httpToken?: string;
-  /** The file with the certificate for HTTPS. */
-  readonly httpCert?: string;
-  /** The file with the certificate's private key. */
-  readonly httpKey?: string;
-  /** Other host names under which browsers reach the page, separated by commas. */
-  readonly httpHost?: string;
-  /** Called for each event of the node. If it fails, the node goes on, and prints the first error. */
-  readonly log?: (event: NodeEvent) => void;
-}
 
 /** A running node. */
 export interface RunningNode {
@@ -236,6 +179,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   };
   const warn = (text: string) =>
     options.log ? log({ kind: "trouble", text }) : console.error(escapeForTerminal(`Node ${name}: ${text}`));
+  for (const warning of misspeltOptions(options)) warn(warning);
   // Options that come from an application's own settings may have a field of that name for something else.
   const hasPage = typeof options.http === "string" || typeof options.http === "number";
   const page = hasPage ? await (await import("./page.ts")).Page.prepare(name, options, warn, event) : null;

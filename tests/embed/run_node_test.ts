@@ -157,3 +157,11 @@ console.log((await node.client.status("A")).result, await node.stop());`;
   Deno.removeSync(stateDir, { recursive: true });
   assertEquals(new TextDecoder().decode(stdout), "status null\n", new TextDecoder().decode(stderr));
 });
+
+systemTest("runNode warns of a misspelt option, but not of the application's own settings", async () => {
+  const warnings = [];
+  const log = (event) => void (event.kind === "trouble" && warnings.push(event.text));
+  await using node = await runNode({ statedir: "data", port: 8080, database: "x", logs: "on", log });
+  assertEquals(warnings, ["runNode ignores the unknown option statedir: did you mean stateDir?"]);
+  assertEquals((await node.client.propose("hello")).outcome, "chosen");
+});
