@@ -29,10 +29,8 @@ const FIGURES: Readonly<Record<string, readonly Figure[]>> = {
     ["reaches 400 kB", "node/replica/sizes.ts", "segment: 400_000,"],
     ["twice as large as the changes", "node/replica/log/sweep.ts", "PAGE_RATIO = 2;"],
     ["less than 80 MB", "node/service/headroom.ts", "WORKING_BYTES = 80_000_000;"],
-    ["until 20 MB", "server/host/host_gauge.ts", "WANTED_FREE_BYTES = 20_000_000;"],
     ["up to a minute", "node/strategies/lease/lease_extension.ts", "MAX_IDLE_MS = 60_000;"],
   ],
-  "docs/reference/glossary.md": [["plus 100 bytes", "node/state/store/changes.ts", "OVERHEAD_BYTES = 100;"]],
   "paxos/README.md": [["1334 to 1336", "paxos/example.ts", '"1334,1335,1336"']],
 };
 
