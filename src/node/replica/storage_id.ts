@@ -5,7 +5,10 @@ export function randomId(env: Pick<Env, "random">): string {
   return Math.floor(env.random() * 2 ** 52).toString(36);
 }
 
-/** Returns the ID for a cluster that is bootstrapped now. It ends with the time, as far as the node knows it. */
+/**
+ * Returns the ID for a cluster that is bootstrapped now. If the node knows the time, the ID ends with `_` and that time
+ * in base 36. Peers parse this suffix, so its format is fixed.
+ */
 export function timedClusterId(env: Pick<Env, "random" | "wallNow">): string {
   const wallMs = env.wallNow?.() ?? 0;
   return randomId(env) + (wallMs > 0 ? `_${Math.floor(wallMs).toString(36)}` : "");
