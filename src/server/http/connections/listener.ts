@@ -14,7 +14,7 @@ const RETRY_MS = 10;
 const DRAIN_TIMEOUT_MS = 1000;
 /** How long it then waits for the responses to slower calls to be sent. */
 const RESPONSE_TIMEOUT_MS = 100;
-/** The memory of a connection with a long poll, and what HTTP/2 adds. The table in hosts.md has the same figures. */
+/** The memory of a connection with a long poll, and what HTTP/2 adds. `deno task bench connections` measures it. */
 const BYTES = { plain: 18_000, tls: 46_000, fixedTls: 25_000, http2: 22_000 } as const;
 /** The time after which Linux begins to send keepalive probes. */
 const MAX_IDLE_MS = 2 * 3_600_000;
