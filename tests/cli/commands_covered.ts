@@ -1,10 +1,15 @@
-// The paragraphs of the help that commands.md leaves out, because another page of the manual covers them.
+// The parts of the help that commands.md leaves out, because another page of the manual covers them, the command prints
+// them itself, or they only repeat the general exit codes.
 
 interface Covered {
   /** Links to those pages. */
-  readonly by: readonly string[];
+  readonly by?: readonly string[];
   /** The first words of each paragraph. */
-  readonly paragraphs: readonly string[];
+  readonly paragraphs?: readonly string[];
+  /** The first words of single sentences in the other paragraphs. */
+  readonly sentences?: readonly string[];
+  /** The first words of each table's title. */
+  readonly tables?: readonly string[];
 }
 
 export const COVERED: Readonly<Record<string, Covered>> = {
@@ -18,46 +23,72 @@ export const COVERED: Readonly<Record<string, Covered>> = {
   },
   "watch": {
     by: ["[Live queries](machines.md#live-queries)", "[Stopping](elections.md#how-a-command-is-stopped)"],
-    paragraphs: ["If KEY is a query", "When watch is stopped"],
+    paragraphs: ["If KEY is a query", "When watch is stopped", "Without a terminal"],
   },
   "kv": { by: ["[Keys](../guides/keys.md)"], paragraphs: ["Any node may"] },
-  "kv put": { by: ["[Keys](../guides/keys.md)"], paragraphs: ["Without --ttl"] },
-  "kv del": { by: ["[JSON](json.md#commands)"], paragraphs: ["With --prefix or --all"] },
+  "kv put": { by: ["[Keys](../guides/keys.md)"], paragraphs: ["Without --ttl"], sentences: ["Exit codes are"] },
+  "kv del": {
+    by: ["[JSON](json.md#commands)", "[Many keys](../guides/keys.md#many-keys)"],
+    paragraphs: ["With --prefix or --all"],
+    sentences: ["A prefix is deleted", "In that case"],
+  },
+  "kv list": { by: ["[Many keys](../guides/keys.md#many-keys)"], sentences: ["Keys may change"] },
+  "kv watch": { by: ["[Keys](../guides/keys.md#watch-for-changes)"], sentences: ["If a key changes quickly"] },
   "kv import": { by: ["[Import](../guides/import.md)", "[Formats](formats.md)"], paragraphs: ["FILE ("] },
   "kv export": {
     by: ["[Export](../guides/import.md#export-a-prefix)", "[Backups](backups.md)"],
-    paragraphs: ["Writes a consistent"],
+    paragraphs: ["Writes a consistent", "Exit codes"],
   },
   "kv history": { by: ["[Keys](../guides/keys.md#undo-a-mistake)"], paragraphs: ["`paxos kv get"] },
+  "kv rollback": { paragraphs: ["It refuses"], sentences: ["Exit codes are"] },
   "lease": { by: ["[Leases](../guides/keys.md#leases)"], paragraphs: ["When a lease ends"] },
+  "lease show": { by: ["[lease list](#lease-list)"], sentences: ["The remaining time", "It can be too high"] },
+  "machine retry": { by: ["[Actions](actions.md)"], sentences: ["A failed action gets"] },
   "elect": {
     by: ["[Guide](../guides/elect.md)", "[Elections](elections.md)"],
     paragraphs: ["Run the same", "A service runs", "A host that resumes", "If a job succeeds quickly", "Times are"],
+    sentences: ["Your storage should"],
   },
   "jobs": { by: ["[States](../guides/elect.md#see-what-runs)"], paragraphs: ["A holder is shown"] },
   "init": {
-    by: ["[Deploy](../guides/deploy.md)", "[Security](../guides/security.md#the-secret)"],
+    by: [
+      "[Deploy](../guides/deploy.md)",
+      "[Security](../guides/security.md#the-secret)",
+      "[Configuration](configuration.md)",
+    ],
     paragraphs: ["A cluster that other"],
+    sentences: ["Copy the file"],
+    tables: ["Keys of paxos.json"],
   },
+  "status": { paragraphs: ["Prints a table"] },
   "doctor": {
     by: ["[Diagnose](../guides/operations.md#diagnose)", "[Findings](findings.md)"],
-    paragraphs: ["Asks all nodes"],
+    paragraphs: ["Asks all nodes", "Exit codes"],
   },
+  "quota": { paragraphs: ["Exit codes"] },
   "remove": {
     by: ["[Operations](../guides/operations.md#remove-a-member)"],
-    paragraphs: ["Use it to", "To let a removed"],
+    paragraphs: ["Use it to", "It is refused", "To let a removed"],
   },
   "backup": {
-    by: ["[Guide](../guides/recovery.md#back-up-and-restore)", "[Backups](backups.md)"],
-    paragraphs: ["Writes all values"],
+    by: [
+      "[Guide](../guides/recovery.md#back-up-and-restore)",
+      "[Backups](backups.md)",
+      "[Archive](../guides/archive.md)",
+    ],
+    paragraphs: ["Writes all values", "With --follow", "Exit codes"],
   },
-  "verify": { by: ["[Checksums](backups.md#checksums)"], paragraphs: ["Reads FILE"] },
+  "verify": { by: ["[Checksums](backups.md#checksums)"], paragraphs: ["Reads FILE", "For an archive"] },
   "restore": {
     by: ["[Guide](../guides/recovery.md#back-up-and-restore)", "[Backups](backups.md)"],
     paragraphs: ["A state machine's keys"],
+    sentences: ["You can repeat it"],
   },
-  "recover": { by: ["[Recovery](../guides/recovery.md#disaster-recovery)"], paragraphs: ["Stop all nodes"] },
-  "secret": { by: ["[Security](../guides/security.md#rotate-the-secret)"], paragraphs: ["Each step"] },
+  "recover": {
+    by: ["[Recovery](../guides/recovery.md#disaster-recovery)"],
+    paragraphs: ["Stop all nodes", "Writes that are newer"],
+  },
+  "secret": { by: ["[Security](../guides/security.md#rotate-the-secret)"], paragraphs: ["Each step", "Exit codes"] },
   "token": { by: ["[Applications](../guides/applications.md)"], paragraphs: ["These commands"] },
   "demo": { by: ["[README](../../../README.md)"], paragraphs: ["Type a value"] },
   "lab": {
@@ -69,5 +100,6 @@ export const COVERED: Readonly<Record<string, Covered>> = {
   "explain": { by: ["[Tutorial](../guides/tutorial.md#3-start-three-nodes)"], paragraphs: ["Each change"] },
   "sim": { by: ["[Storms](../internals/testing.md#storms)"], paragraphs: ["A storm is", "For an exhaustive"] },
   "check": { by: ["[Testing](../internals/testing.md)"], paragraphs: ["Can two nodes", "Use it after"] },
+  "bench": { sentences: ["It reports operations"] },
   "version": { by: ["[JSON](json.md#commands)"], paragraphs: ["Prints the version"] },
 };

@@ -1,6 +1,6 @@
 // Generates src/docs/reference/commands.md from `paxos help`. Run with `deno task generate commands`.
 // The help of each command is complete in itself. The page prints what they share once, and leaves out examples,
-// aliases, and the paragraphs that another page covers.
+// aliases, and what another page or the command's own output covers.
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { commandHelp, generalHelp, wrap } from "../../src/cli/help.ts";
 import { optionsOf } from "../../src/cli/shared/arguments.ts";
@@ -29,13 +29,12 @@ export async function commandsPage(): Promise<string> {
   const printed: Printed = new Map();
   const sections: string[] = [];
   for (const command of commands) sections.push(await commandSection(command, commonKeys, printed));
-  const general = generalHelp([], asWritten);
   return [
     "# Commands",
-    "`deno task generate commands` generates this page from `paxos help`, which also has examples and aliases.",
+    "`deno task generate commands` generates this page from `paxos help`, which also has examples, aliases and details.",
     contents(parents),
-    // The README has the introduction and the first steps.
-    block(general.slice(general.indexOf("Environment:"))),
+    "[Configuration](configuration.md) describes `paxos.json` and the variables `PAXOS_*`.",
+    block(generalNotes(generalHelp([], asWritten))),
     "## Common options",
     "Most commands that talk to a cluster take these options. `paxos help COMMAND` lists the ones that apply.\n" +
     "[JSON output](json.md) describes the fields of `--json`. [Large values](client.md#timeouts-and-large-values) and\n" +
@@ -43,6 +42,16 @@ export async function commandsPage(): Promise<string> {
     block(common.map(([syntax, description]) => `--${syntax}\n${wrap(description, "    ")}`).join("\n")),
     ...sections,
   ].join("\n\n") + "\n";
+}
+
+/** Returns the end of the general help. The README and configuration.md have the rest. */
+function generalNotes(help: string): string {
+  const [environment, notes] = help.slice(help.indexOf("Environment:")).split("\n\n");
+  const lines = notes!.replace(/\n(?!Exit codes)/g, " ");
+  return [
+    environment!.replace(/\n {2}PAXOS_.*(?:\n {4}.*)*/g, ""),
+    wrap(without([lines], ["The manual starts"], "paxos")[0]!),
+  ].join("\n\n");
 }
 
 function contents(commands: readonly ListedCommand[]): string {
@@ -85,8 +94,8 @@ async function commandSection(command: Command, commonKeys: ReadonlySet<string>,
     references.getOrInsert("Commands", []).push(linkTo(name, word));
   }
   const covered = COVERED[command.name];
-  if (covered !== undefined) references.set("See", [...covered.by]);
-  const rest = withoutTable(text, "Commands:").replace(/\n\nOptions:(?!\n )/, "");
+  if (covered?.by !== undefined) references.set("See", [...covered.by]);
+  const rest = ["Commands:", ...covered?.tables ?? []].reduce(withoutTable, text).replace(/\n\nOptions:(?!\n )/, "");
   const list = [...references].map(([place, labels]) => listItem(place, labels)).join("\n");
   return `## ${command.name}\n\n${block(rest)}\n\n${list}`.trimEnd();
 }
@@ -97,10 +106,25 @@ function isVariantOfCommon(syntax: string, description: string): boolean {
 }
 
 function uncoveredHelp({ name, help = [] }: Command): string[] {
-  const starts = COVERED[name]?.paragraphs ?? [];
+  const { paragraphs: starts = [], sentences = [] } = COVERED[name] ?? {};
   const stale = starts.find((start) => !help.some((paragraph) => paragraph.startsWith(start)));
-  if (stale !== undefined) throw new Error(`no help of ${name} begins with "${stale}": update commands_covered.ts`);
-  return help.filter((paragraph) => !starts.some((start) => paragraph.startsWith(start)));
+  if (stale !== undefined) throw staleError(name, stale);
+  const rest = help.filter((paragraph) => !starts.some((start) => paragraph.startsWith(start)));
+  return without(rest, sentences, name);
+}
+
+/** Removes the sentences with these first words from the help of the command `name`. */
+function without(paragraphs: string[], starts: readonly string[], name: string): string[] {
+  for (const start of starts) {
+    const sentence = new RegExp(String.raw`(?:^|(?<=\.) )${RegExp.escape(start)}.*?\.(?=\s|$)`);
+    if (!paragraphs.some((paragraph) => sentence.test(paragraph))) throw staleError(name, start);
+    paragraphs = paragraphs.map((paragraph) => paragraph.replace(sentence, "").trim());
+  }
+  return paragraphs.filter((paragraph) => paragraph !== "");
+}
+
+function staleError(name: string, start: string): Error {
+  return new Error(`no help of ${name} begins with "${start}": update commands_covered.ts`);
 }
 
 const asWritten = (text: string): string => text;
@@ -112,7 +136,7 @@ function linkTo(command: string, label: string = command): string {
 }
 
 function withoutTable(help: string, title: string): string {
-  return help.split("\n\n").filter((part) => !part.startsWith(`${title}\n`)).join("\n\n");
+  return help.split("\n\n").filter((part) => !part.startsWith(title)).join("\n\n");
 }
 
 /** Wraps the item at 120 columns, as `deno fmt` would. */

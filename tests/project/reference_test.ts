@@ -241,8 +241,8 @@ systemTest("the help lists every exit code that a command uses", async () => {
   }
 });
 
-systemTest("configuration.md lists the settings and numeric defaults that `paxos help init` shows", () => {
-  const help = sectionOf(read("src/docs/reference/commands.md"), "init");
+systemTest("configuration.md lists the settings and numeric defaults that `paxos help init` shows", async () => {
+  const help = await commandHelp({ ...(await COMMANDS.load("init"))!, examples: {} });
   const expected = [...help.matchAll(/^ {2}(\w+) {2,}(.*(?:\n {4}.*)*)/gm)].map(([, name, text]) => [
     name,
     /default:\s+(\d+)/.exec(text!)?.[1],
