@@ -506,7 +506,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   },
   unversioned_timers: {
     meaning: "Timers that 0.8 or 0.7 has stored without a version may be older than their command's entry in `calls`.",
-    fails: WARNING,
+    fails: [],
     next: "[State their version](upgrades.md#timers-without-a-version) before they are due, or cancel them.",
   },
   unwritable_directory: {

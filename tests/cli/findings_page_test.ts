@@ -157,7 +157,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   unreachable: down({ port: "elsewhere" }),
   unusable_secret: about("A"),
   unused_segments: null,
-  unversioned_timers: refused,
+  unversioned_timers: noticed,
   unwritable_directory: null,
   upgrade_failed: about("A"),
   volatile_state: having({ volatileFileSystem: "tmpfs" }),

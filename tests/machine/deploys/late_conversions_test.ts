@@ -10,7 +10,7 @@ import { Wallet1, Wallet2 } from "./wallets.ts";
 
 type File = DeployCluster["Machine"];
 
-const REPORTED = "ABC ready, doctor fails: unversioned_timers";
+const REPORTED = `${ALL_WELL}unversioned_timers`;
 const RELEASE_0_8 = { newestVersion: 7 };
 const DELAY_MS = 25_000;
 const Forgetful2 = defineMachine({ ...Wallet2.definition, calls: { 2: {} } });
@@ -135,7 +135,7 @@ Deno.test("a failed timer without a version is reported, and stays failed when i
   cluster.run(500);
   cluster.switchTo(Forgetful2, 7);
   cluster.switchTo(defineMachine({ ...Wallet2.definition, calls: { 2: { pay: { argument: () => 100 } } } }));
-  await assertSeen(cluster, "ABC ready, doctor fails: unversioned_timers,failed_timers");
+  await assertSeen(cluster, `${ALL_WELL}unversioned_timers,failed_timers`);
   assertEquals(cluster.retry({ id, version: "1" }), { retried: 1 });
   cluster.run(3000);
   await assertSeen(cluster, `${ALL_WELL}failed_timers`);

@@ -45,13 +45,13 @@ export function keyedReports(
     ...editFindings(node),
     ...strandedTimerFindings(node, [...audit.commands].filter((name) => !isAction(name) && !isDue(name))),
     ...strandedActionFindings(node, [...audit.commands].filter(isAction)),
-    ...unversionedTimerFindings(node, [...audit.unversioned]),
   ];
   const common = callReports(node, calls, deployFindings);
   return {
     ...common,
     notices: (awaited) => [
       ...buildIdFindings(node, rollout),
+      ...unversionedTimerFindings(node, [...audit.unversioned]),
       ...routing.unbound.findings,
       ...rollout.trial.holdsCalls ? [] : lostCollectionFindings(node, awaited),
       ...otherSchemaFindings(node, rollout.trial),
