@@ -37,6 +37,7 @@ const Jobs = defineMachine({
     draw: ({ log }, _: void, { id, random, now }, timers) =>
       log.set(log.count(), [id, random(), timers.schedule(now + 60_000, "record", "later")]),
     pad: ({ log }, text: string) => log.set(log.count(), text.padEnd(9000, "x")),
+    overwrite: ({ log }, text: string) => log.set(0, text),
     cancel: (_, id: string, __, timers) => timers.cancel(id),
   },
   queries: { log: ({ log }) => log.scan().map(([, entry]) => entry) },
@@ -82,6 +83,14 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals([".claims", ".actions", ".results", ".timers"].flatMap((prefix) => keysOf(post, prefix)), []);
   });
 }
+
+Deno.test("each result that writes the same item has its own revision, so that a watch gets every value", () => {
+  const post = new ClusterPost(new DeployCluster(Jobs, QUICK));
+  const outputs = run(post, ["pending", "paid", "shipped"].map((text) => ["overwrite", text]));
+  const written = outputs.flatMap(({ writes = [] }) => writes.filter(([key]) => key.startsWith("_machine/log/")));
+  assertEquals(written.map(([, value]) => JSON.parse(value!)), ["pending", "paid", "shipped"]);
+  assertEquals(foldedIn(outputs), 1);
+});
 
 Deno.test("entries have neither the arguments of a shared claim nor the text of a folded report", () => {
   const post = new ClusterPost(new DeployCluster(Post, QUICK));

@@ -179,6 +179,7 @@ export class EntryRun {
     this.#announce(timers);
     // The transaction must fit in a message, and the timers' share of it in the entry.
     let freeBytes = Math.min(MAX_GROWN_ENTRY_BYTES - outputBytes(output), this.job.maxBytes - this.#bytes);
+    const written = new Set<string>();
     for (const timer of timers) {
       const mayRun = this.parts.reservation.isQuick(timer) && this.#postpone(timer, speculation) === null &&
         this.#refusalOf(timer) === null;
@@ -186,12 +187,16 @@ export class EntryRun {
       if (typeof result === "string") break;
       const next = this.#advance(timer, result, speculation, elapsedMs);
       freeBytes -= growthBy([timer, result]);
-      if (result.refusal !== undefined || freeBytes < 0 || next === "end" || !speculation.hasRoom) {
-        // As an update of its own, the timer can fail or wait for room without the command.
+      const keys = result.writes?.map(([key]) => key) ?? [];
+      const overwrites = keys.some((key) => written.has(key));
+      if (result.refusal !== undefined || overwrites || freeBytes < 0 || next === "end" || !speculation.hasRoom) {
+        // As an update of its own, the timer can fail or wait for room without the command. It also has its own
+        // revision, so watches and archives get the value that it overwrites.
         this.#fold();
         this.#done.push([timer, result]);
         return next;
       }
+      for (const key of keys) written.add(key);
       this.#toFold.push([timer, result]);
     }
     this.#fold();
