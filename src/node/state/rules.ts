@@ -248,7 +248,7 @@ const VERSION_7: Rules = {
   hasActions: true,
 };
 
-/** Protocol version 8, which is not released yet, and may still get rules. Its state is saved in format 5 too. */
+/** Protocol version 8, from release 0.9. Its state is saved in format 5 too. */
 const VERSION_8: Rules = {
   ...VERSION_7,
   ignoresStacks: true,
