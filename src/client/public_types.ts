@@ -3,6 +3,7 @@ export type { ComposedCalls } from "./calls/composed.ts";
 export type { CallErrorKind, Connection, ListedTimer, TimerCalls, TimerSelection } from "./calls/connection.ts";
 export type {
   CommandOutcome,
+  ConnectionOptions,
   MachineClient,
   MachineOptions,
   MachineProxy,

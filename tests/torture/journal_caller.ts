@@ -39,7 +39,7 @@ export type Caller = (burst: Burst) => Promise<void>;
 
 /** The caller follows each confirmed command with a query that has its token. */
 export function callerOf(client: PaxosClient, report: (report: CallerReport) => void): Caller {
-  const journal = client.machine<typeof Journal>({ timeoutMs: TIMEOUT_MS });
+  const journal = client.machine<typeof Journal>({ timeoutMs: TIMEOUT_MS, batchCommands: true });
   let paths: Record<string, number> = {};
   observePaths(client, (path, count) => paths[path] = (paths[path] ?? 0) + count);
   const tell = (results: Omit<CallerReport, "paths">) => {

@@ -15,9 +15,9 @@ import { UpdateQueues, type ValueChange } from "./update.ts";
 import { ALL_VALUES, keyError } from "../../node/state/limits.ts";
 import type { ActionsOf } from "../actions/types.ts";
 import {
+  type ConnectionOptions,
   createProxy,
   type MachineClient,
-  type MachineOptions,
   type MachineProxy,
   type MachineType,
   type Transport,
@@ -191,16 +191,18 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    *
    * @throws {TypeError} If the machine has no versions, like one from `defineMachine` without `migrations`.
    */
-  connect<Machine extends MachineType>(machine: Machine, options?: MachineOptions): Connection<Machine>;
+  connect<Machine extends MachineType>(machine: Machine, options?: ConnectionOptions): Connection<Machine>;
   /** Needs only the machine's type: `client.connect<typeof Votes>({ version: 2 })`. */
-  connect<Machine extends MachineType>(options: MachineOptions & { readonly version: number }): Connection<Machine>;
+  connect<Machine extends MachineType>(options: ConnectionOptions & { readonly version: number }): Connection<Machine>;
   connect<Machine extends MachineType>(
-    given: Machine | MachineOptions,
-    more: MachineOptions = {},
+    given: Machine | ConnectionOptions,
+    more: ConnectionOptions = {},
   ): Connection<Machine> {
-    if (typeof given === "function") requireVersion((given as Machine).definition, more);
-    else requireVersion(undefined, { ...given as MachineOptions });
-    return createConnection(this.machine<Machine, UntypedProxy>(given as Machine, more));
+    const [definition, options] = definitionAndOptions(given, more);
+    requireVersion(definition, options);
+    const batchCommands = options.batchCommands ?? true;
+    const proxy: unknown = createProxy(definition, { ...options, batchCommands }, this.#transport);
+    return createConnection(proxy as UntypedProxy);
   }
 
   /**
@@ -227,17 +229,17 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    */
   machine<Machine extends MachineType, Client = MachineProxy<Machine> & ActionsOf<Machine>>(
     machine: Machine,
-    options?: MachineOptions,
+    options?: ConnectionOptions,
   ): Client;
   /**
    * Needs only the machine's type: `client.machine<typeof Stock>({ version: 2 })`.
    */
   machine<Machine extends MachineType, Client = MachineProxy<Machine> & ActionsOf<Machine>>(
-    options: MachineOptions & { readonly version: number },
+    options: ConnectionOptions & { readonly version: number },
   ): Client;
   /** Without `version`, the calls are unbound, and run in whichever version the data has. */
   machine<Machine extends MachineType, Client = MachineProxy<Machine>>(
-    options?: MachineOptions | CallOptions,
+    options?: ConnectionOptions | CallOptions,
   ): Client;
   /**
    * The signature that wrappers and test doubles must match. They also match the others, because TypeScript ignores
@@ -245,12 +247,16 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    */
   machine<Machine extends MachineType>(options?: CallOptions): MachineClient<Machine>;
   machine<Machine extends MachineType>(
-    given: Machine | MachineOptions = {},
-    more: MachineOptions = {},
+    given: Machine | ConnectionOptions = {},
+    more: ConnectionOptions = {},
   ): MachineProxy<Machine> {
-    const [definition, options] = typeof given === "function"
-      ? [(given as Machine).definition, more]
-      : [undefined, given as MachineOptions];
-    return createProxy(definition, options, this.#transport);
+    return createProxy(...definitionAndOptions(given, more), this.#transport);
   }
+}
+
+function definitionAndOptions(
+  given: MachineType | ConnectionOptions,
+  more: ConnectionOptions,
+): [definition: object | undefined, options: ConnectionOptions] {
+  return typeof given === "function" ? [(given as MachineType).definition, more] : [undefined, { ...given as object }];
 }

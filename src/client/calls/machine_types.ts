@@ -11,6 +11,16 @@ export interface MachineOptions extends CallOptions {
   readonly version?: number | undefined;
 }
 
+/** The options of `connect` and `machine` that a single call cannot change. */
+export interface ConnectionOptions extends MachineOptions {
+  /**
+   * Whether the commands of one turn of the event loop are sent together, which is faster. They then share a revision,
+   * so watches and archives get only their last write of each item, and a later write may overtake them. The default
+   * is `true` for `connect`, and `false` for `machine`.
+   */
+  readonly batchCommands?: boolean | undefined;
+}
+
 /** The options of a query. */
 export interface QueryOptions extends MachineOptions {
   /**

@@ -3,7 +3,8 @@ import type { MachineClient } from "../../../src/client/client.ts";
 import type { Operations } from "./database.ts";
 import type Shop from "./machines/shop.ts";
 
-export const PATIENT = { timeoutMs: 120_000 };
+/** Commands are sent together, as by `client.connect`, which the releases in a comparison may lack. */
+export const PATIENT = { timeoutMs: 120_000, batchCommands: true };
 /** A query may read only so much, so the audit adds up pages. */
 const SALES_PER_QUERY = 5000;
 

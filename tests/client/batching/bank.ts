@@ -107,3 +107,6 @@ export function requestSizes(client: PaxosClient): number[] {
   };
   return sizes;
 }
+
+/** Makes `client.machine` send commands together, as `client.connect` does. */
+export const BATCHES = { batchCommands: true };

@@ -1,6 +1,6 @@
 // Batches and tokens with the real client and servers, in virtual time.
 import { assert, assertEquals } from "../../assert.ts";
-import { Bank, requestSizes } from "./bank.ts";
+import { Bank, BATCHES, requestSizes } from "./bank.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { routerOf } from "../../../src/client/calls/drain.ts";
 import { maxDatagramBytes } from "../../../src/system/net/datagram_socket.ts";
@@ -50,7 +50,7 @@ siteTest("the calls of one turn take few requests, and queries share one poll", 
 });
 
 siteTest("a node that is cut off answers only the tokens that it has reached", async (site, client) => {
-  const bank = client.machine(Bank);
+  const bank = client.machine(Bank, BATCHES);
   const old = Object(await bank.do("add", ["a", 1])).token;
   await site.sleep(3000);
   site.partition([site.node("C")]);
@@ -72,7 +72,7 @@ siteTest("a node that is cut off answers only the tokens that it has reached", a
 });
 
 siteTest("the refusal of a query with a token asks no other node", async (_, client) => {
-  const bank = client.machine(Bank);
+  const bank = client.machine(Bank, BATCHES);
   const atLeast = Object(await bank.do("add", ["a", 1])).token;
   const { exchange } = routerOf(client);
   const ask = exchange.ask.bind(exchange);
@@ -135,7 +135,7 @@ siteTest("each command takes effect once, although datagrams are lost", async (s
 siteTest(
   "without a quorum, the calls of a batch end on time, and batches resume afterwards",
   async (site, client, sizes) => {
-    const bank = client.machine(Bank, { timeoutMs: 1000 });
+    const bank = client.machine(Bank, { ...BATCHES, timeoutMs: 1000 });
     site.partition([site.node("A")], [site.node("B")]);
     await site.sleep(20_000);
     const beganMs = site.scheduler.nowMs;

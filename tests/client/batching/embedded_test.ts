@@ -1,7 +1,7 @@
 // Batches and tokens at a real embedded node. A call that names a node always goes alone.
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
 import { AsyncLocalStorage } from "node:async_hooks";
-import { Bank, ODD, requestSizes, slowAndLong } from "./bank.ts";
+import { Bank, BATCHES, ODD, requestSizes, slowAndLong } from "./bank.ts";
 import { collection, defineMachine } from "../../../src/machine/machine.ts";
 import { type EmbeddedNode, runNode } from "../../../src/embed/run_node.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
@@ -45,7 +45,7 @@ for (const seed of [1, 2, 3]) {
     await using alone = await runNode({ machine: Bank });
     const sizes = requestSizes(together.client);
     const call = (node: EmbeddedNode, [name, argument, options]: typeof calls[0], more = {}) =>
-      Object(node.client.machine(Bank)).do(name, argument, { ...options, ...more }).then(essenceOf);
+      Object(node.client.machine(Bank, BATCHES)).do(name, argument, { ...options, ...more }).then(essenceOf);
     const expected: unknown[] = [];
     for (const one of calls) expected.push(await call(alone, one, ALONE));
     const found: unknown[] = [];
@@ -89,7 +89,7 @@ systemTest("a query has the same outcome in a batch and with a token as alone, w
 
 systemTest("a caller who changes an answer changes neither its text, nor the answer of another", async () => {
   await using node = await runNode({ machine: Bank });
-  const bank = node.client.machine(Bank);
+  const bank = node.client.machine(Bank, BATCHES);
   const expected = Object(await bank.ask("rows", 0));
   const [, first, second] = (await times(3, () => bank.ask("rows", 0))).map(Object);
   first.answer[0].tags.push("changed");
@@ -119,9 +119,27 @@ for (const [condition, argumentOf] of Object.entries(UNUSUAL_COMMANDS)) {
   });
 }
 
+for (const how of ["client.machine", "batchCommands: false"]) {
+  systemTest(`with ${how}, each concurrent command has its own revision, and no later write overtakes it`, async () => {
+    await using node = await runNode({ machine: Bank });
+    const { client } = node;
+    const bank = how === "client.machine" ? client.machine(Bank) : client.connect(Bank, { batchCommands: false });
+    // Batches would start only after a few concurrent calls.
+    for (let round = 0; round < 4; round++) await times(3, () => bank.do("add", ["warm", 1]));
+    const from = Object(await client.kv.put("start", "")).revision;
+    await Promise.all([times(3, () => bank.do("add", ["a", 1])), client.kv.put("end", "")]);
+    const changed = [];
+    for await (const { written } of client.kv.watch("", { prefix: true, from })) {
+      changed.push(...written.map(({ key }) => key.split("/").at(-1)).filter((key) => key === "a" || key === "end"));
+      if (changed.includes("end")) break;
+    }
+    assertEquals(changed, ["a", "a", "a", "end"]);
+  });
+}
+
 systemTest("the text of a long answer can be read through a proxy, and replaced", async () => {
   await using node = await runNode({ machine: Bank });
-  const bank = node.client.machine(Bank);
+  const bank = node.client.machine(Bank, BATCHES);
   const { value } = Object(await bank.ask("rows", 0));
   const outcome = Object((await times(3, () => bank.ask("rows", 0)))[2]);
   assertEquals([new Proxy(outcome, {}).value, structuredClone(outcome).value], [value, value]);
@@ -184,7 +202,7 @@ systemTest("each command of a batch has its own ID and random numbers", async ()
 
 systemTest("an endless query among 63 good ones fails alone, and so does an endless command", async () => {
   await using node = await runNode({ machine: Bank, log() {} });
-  const bank = node.client.machine(Bank);
+  const bank = node.client.machine(Bank, BATCHES);
   const sizes = requestSizes(node.client);
   const failedOf = (outcomes: object[]) =>
     outcomes.flatMap((one, at) => "reason" in one ? [[at, Object(one).code]] : []);
@@ -202,7 +220,7 @@ systemTest("an endless query among 63 good ones fails alone, and so does an endl
 
 systemTest("stop finishes the calls that wait for the end of their turn, and refuses later ones", async () => {
   const node = await runNode({ machine: Bank });
-  const bank = node.client.machine(Bank);
+  const bank = node.client.machine(Bank, BATCHES);
   const { token } = Object(await bank.do("add", ["a", 1]));
   await times(4, () => bank.do("report", 1));
   const early = [times(100, (at) => bank.do("report", at % 7 === 6 ? 1000 : 1)), times(100, () => bank.ask("all"))];
@@ -234,7 +252,7 @@ systemTest(
 
 systemTest("a query with a token that throws a refusal runs once, as a function call", async () => {
   await using node = await runNode({ machine: Bank });
-  const bank = node.client.machine(Bank);
+  const bank = node.client.machine(Bank, BATCHES);
   const atLeast = Object(await bank.do("add", ["a", 1])).token;
   const sizes = requestSizes(node.client);
   const { kind, data } = Object(await bank.ask("balance", "secret", { atLeast }));
@@ -244,7 +262,7 @@ systemTest("a query with a token that throws a refusal runs once, as a function 
 
 systemTest("a backlog of slow direct queries shares runs, times out, and outlasts a stop", async () => {
   const node = await runNode({ machine: Bank, master: true, guardQueries: false });
-  const bank = node.client.machine(Bank);
+  const bank = node.client.machine(Bank, BATCHES);
   await bank.do("add", ["a", 1]);
   await times(64, () => bank.ask("wait", 5));
   const runs = (await countsOf(node)).find((line) => line.includes('"wait"'))!.split(" ").at(-1);
@@ -320,7 +338,7 @@ systemTest("other kinds of machines get no batches, but take tokens", async () =
   });
   for (const machine of [Plain, Everywhere]) {
     await using node = await runNode({ machine });
-    const counter = node.client.machine<typeof Plain>();
+    const counter = node.client.machine<typeof Plain>(BATCHES);
     const sizes = requestSizes(node.client);
     const atLeast = Object((await times(10, () => counter.do("add"))).at(-1)).token;
     const found = await times(3, () => counter.ask("n", undefined, { atLeast }));

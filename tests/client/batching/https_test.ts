@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../assert.ts";
-import { Bank, requestSizes } from "./bank.ts";
+import { Bank, BATCHES, requestSizes } from "./bank.ts";
 import { batchCommand } from "../../../src/node/state/calls.ts";
 import { COMMAND_FIELDS } from "../../../src/client/calls/writes.ts";
 import { HttpCluster } from "../../server/http/service.ts";
@@ -16,7 +16,7 @@ systemTest("over HTTP, each call of a turn needs its own right", async () => {
   });
   await using http = await HttpCluster.start({ size: 2, createMachine: () => new Bank(), tokens });
   using client = await PaxosClient.open({ urls: [http.url("")], token: "teller" });
-  const bank = client.machine(Bank);
+  const bank = client.machine(Bank, BATCHES);
   const sizes = requestSizes(client);
   const balances = () => ["a", "b", "c"].map((name) => bank.ask("balance", name));
   await until("queries are batched", async () => (await Promise.all(balances()), sizes.at(-1) === 3));

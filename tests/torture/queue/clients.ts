@@ -15,9 +15,9 @@ type Queue = MachineClient<typeof correct>;
 
 const CLIENTS = 8;
 /** Half of the clients retry through an outage. */
-const PATIENT = { timeoutMs: 120_000 };
+const PATIENT = { timeoutMs: 120_000, batchCommands: true };
 /** The other half give up, and are left with unknown outcomes. */
-const IMPATIENT = { timeoutMs: 1500 };
+const IMPATIENT = { timeoutMs: 1500, batchCommands: true };
 const VISIBILITY_MS = 3000;
 const ABANDONED_SHARE = 0.02;
 /** One job in this many is abandoned every time, and so must fail. */
