@@ -9,11 +9,11 @@ const TABLE = /^\| Measurement .*(\n\|.*)*/m;
 /** Each row's label, the title of its first occurrence on the page, and its unit. */
 const ROWS = [
   ["Writes, 64 clients", "put, 64 clients", "/s"],
-  ["Writes, one client", "put, 1 client", "/s"],
-  ["HTTP reads, 64 clients", "GET, 64 clients", "/s"],
   ["Outage after killing the leader", "outage after `kill -9`, ms", " ms"],
   ["Median write, quiet cluster", "put: median, ms", " ms"],
-  ["An application's queries", "queries for one item", "/s"],
+  ["Embedded commands", "transfers, embedded", "/s"],
+  ["Embedded queries", "one item, embedded", "/s"],
+  ["The same, one caller", "one item, one embedded caller", "/s"],
 ] as const;
 
 /** Returns the rows that the README should have. Each compares the default mode with a peer, and the better is bold. */
