@@ -54,7 +54,7 @@ import { drain, routerOf } from "../client/calls/drain.ts";
 import { Counts } from "../server/http/counts.ts";
 import { monitoringOf } from "./monitoring.ts";
 import { catchingErrors, openLocalClient, untilIndexed, untilReady } from "./own_node.ts";
-import { type ClusterDescription, misspeltOptions, type RunOptions } from "./run_options.ts";
+import { type ClusterDescription, type RunOptions, unknownOptionWarnings } from "./run_options.ts";
 
 export { load } from "./load.ts";
 export type { ClusterDescription, RunOptions } from "./run_options.ts";
@@ -179,7 +179,8 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   };
   const warn = (text: string) =>
     options.log ? log({ kind: "trouble", text }) : console.error(escapeForTerminal(`Node ${name}: ${text}`));
-  for (const warning of misspeltOptions(options)) warn(warning);
+  const isTemporary = isDefault && options.stateDir === undefined;
+  for (const warning of unknownOptionWarnings(options, isTemporary)) warn(warning);
   // Options that come from an application's own settings may have a field of that name for something else.
   const hasPage = typeof options.http === "string" || typeof options.http === "number";
   const page = hasPage ? await (await import("./page.ts")).Page.prepare(name, options, warn, event) : null;
@@ -189,7 +190,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     configuration,
     // The application may change its working directory.
     stateDir: await absolutePath(stateDir),
-    isTemporary: isDefault && options.stateDir === undefined,
+    isTemporary,
     isEmbedded: true,
     aroundStep: withoutContext,
     join: options.join ?? false,

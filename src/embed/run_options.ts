@@ -83,14 +83,16 @@ const OPTIONS: Readonly<Record<keyof RunOptions, true>> = {
 };
 
 /**
- * Returns a warning for each unknown option of `runNode` that resembles an omitted one. Without `stateDir`, for
- * example, a node may delete its state when it stops. Other unknown options pass, and none is refused, because released
- * programs pass objects that also hold their own settings.
+ * Returns a warning for each unknown option of `runNode` that may be a mistake. None is refused, because released
+ * programs pass objects that also hold their own settings. For a temporary node, every one is suspect: it may have been
+ * meant to name the state directory or the cluster.
  */
-export function misspeltOptions(options: object): string[] {
-  const omitted = Object.keys(OPTIONS).filter((option) => !(option in options));
+export function unknownOptionWarnings(options: object, isTemporary: boolean): string[] {
+  // An application's `secure` must not be "corrected" to its opposite.
+  const omitted = Object.keys(OPTIONS).filter((option) => !(option in options) && option !== "insecure");
   return Object.keys(options).filter((option) => !Object.hasOwn(OPTIONS, option)).flatMap((option) => {
-    const hint = didYouMean(option, omitted);
-    return hint === undefined ? [] : [`runNode ignores the unknown option ${option}: ${hint}`];
+    const advice = didYouMean(option, omitted) ??
+      (isTemporary ? "without name, config or stateDir, the node deletes its state when it stops" : undefined);
+    return advice === undefined ? [] : [`runNode ignores the unknown option ${option}: ${advice}`];
   });
 }

@@ -11,7 +11,7 @@ export interface Load {
   readonly ms: number;
 }
 
-const bank = (await serve()).client.machine<typeof Bank>({ timeoutMs: 30_000 });
+const bank = (await serve()).client.machine<typeof Bank>({ timeoutMs: 30_000, batchCommands: true });
 const below = (limit: number) => Math.floor(Math.random() * limit);
 
 for await (const line of createInterface(process.stdin)) {

@@ -158,10 +158,26 @@ console.log((await node.client.status("A")).result, await node.stop());`;
   assertEquals(new TextDecoder().decode(stdout), "status null\n", new TextDecoder().decode(stderr));
 });
 
-systemTest("runNode warns of a misspelt option, but not of the application's own settings", async () => {
-  const warnings = [];
-  const log = (event) => void (event.kind === "trouble" && warnings.push(event.text));
-  await using node = await runNode({ statedir: "data", port: 8080, database: "x", logs: "on", log });
-  assertEquals(warnings, ["runNode ignores the unknown option statedir: did you mean stateDir?"]);
+async function warningsFor(options: object): Promise<string[]> {
+  const warnings: string[] = [];
+  await using node = await runNode({
+    ...options,
+    log: (event) => void (event.kind === "trouble" && warnings.push(event.text)),
+  });
   assertEquals((await node.client.propose("hello")).outcome, "chosen");
+  return warnings;
+}
+
+systemTest("runNode warns of a misspelt option, but not of the application's own settings", async () => {
+  const stateDir = Deno.makeTempDirSync({ prefix: "paxos-test-" });
+  const warnings = await warningsFor({ stateDir, mashine: Counter, port: 8080, logs: "on", secure: true });
+  Deno.removeSync(stateDir, { recursive: true });
+  assertEquals(warnings, ["runNode ignores the unknown option mashine: did you mean machine?"]);
+});
+
+systemTest("a temporary node warns of every unknown option, because it may be meant to keep the state", async () => {
+  assertEquals(await warningsFor({ statedir: "data", dataDir: "data" }), [
+    "runNode ignores the unknown option statedir: did you mean stateDir?",
+    "runNode ignores the unknown option dataDir: without name, config or stateDir, the node deletes its state when it stops",
+  ]);
 });
