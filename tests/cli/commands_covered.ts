@@ -43,7 +43,6 @@ export const COVERED: Readonly<Record<string, Covered>> = {
   "kv rollback": { paragraphs: ["It refuses"], sentences: ["Exit codes are"] },
   "lease": { by: ["[Leases](../guides/keys.md#leases)"], paragraphs: ["When a lease ends"] },
   "lease show": { by: ["[lease list](#lease-list)"], sentences: ["The remaining time", "It can be too high"] },
-  "machine retry": { by: ["[Actions](actions.md)"], sentences: ["A failed action gets"] },
   "elect": {
     by: ["[Guide](../guides/elect.md)", "[Elections](elections.md)"],
     paragraphs: ["Run the same", "A service runs", "A host that resumes", "If a job succeeds quickly", "Times are"],
@@ -58,7 +57,7 @@ export const COVERED: Readonly<Record<string, Covered>> = {
     ],
     paragraphs: ["A cluster that other"],
     sentences: ["Copy the file"],
-    tables: ["Keys of paxos.json"],
+    tables: ["Keys of paxos.json", "Timing keys"],
   },
   "status": { paragraphs: ["Prints a table"] },
   "doctor": {
@@ -82,7 +81,6 @@ export const COVERED: Readonly<Record<string, Covered>> = {
   "restore": {
     by: ["[Guide](../guides/recovery.md#back-up-and-restore)", "[Backups](backups.md)"],
     paragraphs: ["A state machine's keys"],
-    sentences: ["You can repeat it"],
   },
   "recover": {
     by: ["[Recovery](../guides/recovery.md#disaster-recovery)"],
