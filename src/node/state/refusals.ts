@@ -195,8 +195,8 @@ export const REFUSALS = {
     code: "argument",
     text:
       `version ${changedIn} of the state machine has changed ${quote(name)}, so state the version N for which the ` +
-      `call was written, which is at most ${changedIn - 1} for an older caller: ` +
-      "use client.connect, the header Machine-Version: N, or a suffix, as in [NAME,ARGUMENT]@N",
+      `call was written (${changedIn - 1} for the shape before that change): ` +
+      "use client.connect, the header Machine-Version: N, --machine-version N, or a suffix, as in [NAME,ARGUMENT]@N",
   }),
   noIdempotency: () => ({
     code: "machine_failed",

@@ -39,9 +39,9 @@ const examples = (
   unboundCall: [
     [x, 2],
     "refused",
-    'version 2 of the state machine has changed "x", so state the version N for which the call was written, ' +
-    "which is at most 1 for an older caller: " +
-    "use client.connect, the header Machine-Version: N, or a suffix, as in [NAME,ARGUMENT]@N",
+    'version 2 of the state machine has changed "x", so state the version N for which the call was written ' +
+    "(1 for the shape before that change): " +
+    "use client.connect, the header Machine-Version: N, --machine-version N, or a suffix, as in [NAME,ARGUMENT]@N",
   ],
   keyReused: [
     [],

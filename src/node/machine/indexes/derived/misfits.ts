@@ -45,7 +45,7 @@ function schemaMisfits({ definition: { name }, failure, failedItems, halt }: Der
     summary: `the schema of ${name.split(".")[0]} rejects ${items}`,
     example: `${failure.key}: ${failure.error}`,
     next: "if a field was renamed or has changed, add a version whose data converts the items; if it is new, you can " +
-      `instead make it optional; keep a value that items still have in the schema, or change them ${REPAIR}`,
+      `instead make it optional; if you have removed an allowed value, allow it again, or change the items ${REPAIR}`,
   }];
 }
 
