@@ -1,5 +1,5 @@
 // The parts of the help that commands.md leaves out, because another page of the manual covers them, the command prints
-// them itself, or they only repeat the general exit codes.
+// them itself, they only repeat the general exit codes, or they describe output that explains itself.
 
 interface Covered {
   /** Links to those pages. */
@@ -32,8 +32,16 @@ export const COVERED: Readonly<Record<string, Covered>> = {
     paragraphs: ["With --prefix or --all"],
     sentences: ["A prefix is deleted", "In that case"],
   },
-  "kv list": { by: ["[Many keys](../guides/keys.md#many-keys)"], sentences: ["Keys may change"] },
-  "kv watch": { by: ["[Keys](../guides/keys.md#watch-for-changes)"], sentences: ["If a key changes quickly"] },
+  "kv list": {
+    by: ["[Many keys](../guides/keys.md#many-keys)"],
+    paragraphs: ["Control characters"],
+    sentences: ["Keys may change"],
+  },
+  "kv watch": {
+    by: ["[Keys](../guides/keys.md#watch-for-changes)"],
+    paragraphs: ["COMMAND runs once"],
+    sentences: ["If a key changes quickly"],
+  },
   "kv import": { by: ["[Import](../guides/import.md)", "[Formats](formats.md)"], paragraphs: ["FILE ("] },
   "kv export": {
     by: ["[Export](../guides/import.md#export-a-prefix)", "[Backups](backups.md)"],
@@ -42,13 +50,20 @@ export const COVERED: Readonly<Record<string, Covered>> = {
   "kv history": { by: ["[Keys](../guides/keys.md#undo-a-mistake)"], paragraphs: ["`paxos kv get"] },
   "kv rollback": { paragraphs: ["It refuses"], sentences: ["Exit codes are"] },
   "lease": { by: ["[Leases](../guides/keys.md#leases)"], paragraphs: ["When a lease ends"] },
+  "lease list": { sentences: ["Each line has", "A long list"] },
+  "machine": { paragraphs: ["Exit codes"] },
+  "machine items": { paragraphs: ["--json adds"] },
   "lease show": { by: ["[lease list](#lease-list)"], sentences: ["The remaining time", "It can be too high"] },
   "elect": {
     by: ["[Guide](../guides/elect.md)", "[Elections](elections.md)"],
     paragraphs: ["Run the same", "A service runs", "A host that resumes", "If a job succeeds quickly", "Times are"],
     sentences: ["Your storage should"],
   },
-  "jobs": { by: ["[States](../guides/elect.md#see-what-runs)"], paragraphs: ["A holder is shown"] },
+  "jobs": {
+    by: ["[States](../guides/elect.md#see-what-runs)"],
+    paragraphs: ["A holder is shown"],
+    sentences: ["Lists the jobs"],
+  },
   "init": {
     by: [
       "[Deploy](../guides/deploy.md)",
@@ -56,7 +71,7 @@ export const COVERED: Readonly<Record<string, Covered>> = {
       "[Configuration](configuration.md)",
     ],
     paragraphs: ["A cluster that other"],
-    sentences: ["Copy the file"],
+    sentences: ["Copy the file", "Writes paxos.json"],
     tables: ["Keys of paxos.json", "Timing keys"],
   },
   "status": { paragraphs: ["Prints a table"] },
@@ -64,7 +79,7 @@ export const COVERED: Readonly<Record<string, Covered>> = {
     by: ["[Diagnose](../guides/operations.md#diagnose)", "[Findings](findings.md)"],
     paragraphs: ["Asks all nodes", "Exit codes"],
   },
-  "quota": { paragraphs: ["Exit codes"] },
+  "quota": { by: ["[The quota](limits.md#the-quota)"], paragraphs: ["Exit codes"], sentences: ["Reads, deletions"] },
   "remove": {
     by: ["[Operations](../guides/operations.md#remove-a-member)"],
     paragraphs: ["Use it to", "It is refused", "To let a removed"],
@@ -86,18 +101,26 @@ export const COVERED: Readonly<Record<string, Covered>> = {
     by: ["[Recovery](../guides/recovery.md#disaster-recovery)"],
     paragraphs: ["Stop all nodes", "Writes that are newer"],
   },
-  "secret": { by: ["[Security](../guides/security.md#rotate-the-secret)"], paragraphs: ["Each step", "Exit codes"] },
+  "secret": {
+    by: ["[Security](../guides/security.md#rotate-the-secret)"],
+    paragraphs: ["Each step", "Without a step", "Exit codes"],
+  },
   "token": { by: ["[Applications](../guides/applications.md)"], paragraphs: ["These commands"] },
-  "demo": { by: ["[README](../../../README.md)"], paragraphs: ["Type a value"] },
+  "demo": { by: ["[README](../../../README.md)"], paragraphs: ["Type a value", "The nodes are real"] },
   "lab": {
     by: ["[Tutorial](../guides/tutorial.md#see-it-in-the-lab)", "[Hosting](../guides/exercises.md#host-the-lab)"],
     paragraphs: ["The page has"],
   },
   "exercise": { by: ["[Exercises](../guides/exercises.md)"], paragraphs: ["Without EXERCISE"] },
   "exercise serve": { by: ["[Exercises](../guides/exercises.md#run-them-together)"], paragraphs: ["Start A, B"] },
+  "exercise propose": { paragraphs: ["Adds a random tag"] },
   "explain": { by: ["[Tutorial](../guides/tutorial.md#3-start-three-nodes)"], paragraphs: ["Each change"] },
   "sim": { by: ["[Storms](../internals/testing.md#storms)"], paragraphs: ["A storm is", "For an exhaustive"] },
   "check": { by: ["[Testing](../internals/testing.md)"], paragraphs: ["Can two nodes", "Use it after"] },
-  "bench": { sentences: ["It reports operations"] },
+  "bench": {
+    by: ["[Benchmarks](benchmarks.md#measure-it-yourself)"],
+    paragraphs: ["To compare two"],
+    sentences: ["It reports operations", "The baseline is", "The fair baseline"],
+  },
   "version": { by: ["[JSON](json.md#commands)"], paragraphs: ["Prints the version"] },
 };

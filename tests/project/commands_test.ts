@@ -16,7 +16,7 @@ for (const document of hasPermissions ? documents() : []) {
   const needs = [
     SCRIPT,
     ...(/^curl .*localhost/m.test(document.text) ? ["curl"] : []),
-    ...(/^npm install zod$/m.test(document.text) ? ["npm"] : []),
+    ...(/^npm install zod\b/m.test(document.text) ? ["npm"] : []),
   ];
   const test = document.path === "README.md" ? systemTest : longTest;
   test(`the commands in ${document.path} behave as documented`, () => follow(steps), { needs });

@@ -222,7 +222,7 @@ export class DocSession implements AsyncDisposable {
   #spawn(line: string): TerminalProcess {
     // Paths in documents are relative to the repository root.
     const command = this.#localize(line).replaceAll(/(?<= )tests\//g, `${quoted(fromFileUrl(ROOT))}tests/`)
-      .replace(/^npm install zod$/, `npm install --prefix . --no-audit ${ZOD}`)
+      .replace(/^npm install zod\b/, `npm install --prefix . --no-audit ${ZOD}`)
       .replace(INSTANCE, (number) => this.#instances.get(number) ?? number);
     return new TerminalProcess(command, { cwd: this.directory, env: this.#environment });
   }
