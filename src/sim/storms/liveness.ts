@@ -16,7 +16,7 @@ import { Drill } from "../drills/drill.ts";
 import { isCrowded } from "../world/small_limits.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { Subject } from "./subject.ts";
-import { quorumLossAllowanceMs } from "./timeout_allowance.ts";
+import { quorumLossAllowanceMs, syncAllowanceMs } from "./timeout_allowance.ts";
 import type { World } from "../world/world.ts";
 
 /** Time limit for recovery after the last fault, measured on the slowest clock. */
@@ -94,8 +94,13 @@ export class LivenessPhase implements Scheduler {
     const isExcused = () => this.#hasSplitBootstrap || [...world.hosts.values()].some(lacksRoomToMigrate);
     const migration = () => this.subject.earlierBuilds ? unfinishedMigration(this.#healthyHosts()) : null;
     const isOver = () => isExcused() || (this.#driveWrites() && migration() === null && this.#converged());
+    const lastEvent = world.events + RECOVERY_LIMIT_EVENTS;
     const late = this.#runUntil(isOver, RECOVERY_LIMIT_MS);
-    if (late !== null) {
+    // In a partition, a node that has missed the last decision may have to wait for a periodic sync request.
+    const syncsLater = () =>
+      this.#connected !== null && this.#driveWrites() && migration() === null &&
+      this.#runUntil(isOver, syncAllowanceMs(newestMembers(world).length), lastEvent - world.events) === null;
+    if (late !== null && !syncsLater()) {
       const message = this.#driveWrites() ? "the nodes still differ" : "a client has not seen a new value chosen";
       return world.blame({ kind: "liveness", message: `${late} after the last fault ${migration() ?? message}` });
     }

@@ -1,5 +1,6 @@
-// A storm can leave a node with a high estimate of the round trip, so some deadlines allow for its longer timeouts.
-// The simulator's own settings cap that allowance. Otherwise a bug that inflates the timeouts would excuse itself.
+// Some deadlines allow for a node's timers: a storm can leave it with a high estimate of the round trip, and a
+// partition with few peers to ask. The simulator's own settings cap each allowance. Otherwise a bug that inflates the
+// timeouts would excuse itself.
 import { STORM_SETTINGS } from "../faults/fault_profile.ts";
 import type { Host } from "../world/host.ts";
 
@@ -27,4 +28,16 @@ export function quorumLossAllowanceMs(hosts: readonly Host[]): number {
 /** Whether a node's timeout or round-trip estimate is above `usualMs`, but no higher than a storm can explain. */
 export function isRaisedByStorm(reportedMs: number, usualMs: number, maxMs: number = MAX_TIMEOUT_MS): boolean {
   return reportedMs > usualMs && reportedMs <= maxMs;
+}
+
+/** The jitter lengthens a sync interval by at most this factor. */
+const MAX_SYNC_JITTER = 1.25;
+
+/**
+ * Returns the longest time between two sync requests of a node to one peer. `SyncSchedule` shuffles the peers for each
+ * round, so that peer may be the first of one round and the last of the next.
+ */
+export function syncAllowanceMs(members: number): number {
+  const peers = members - 1;
+  return (2 * peers - 1) * MAX_SYNC_JITTER * STORM_SETTINGS.syncIntervalMs;
 }

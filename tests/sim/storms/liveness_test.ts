@@ -1,5 +1,7 @@
 import { FollowingNode } from "../../../src/mod.ts";
+import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
 import { REPLACING } from "../../../src/sim/bugs/bug.ts";
+import { linksExcept } from "../../../src/sim/faults/connections.ts";
 import { isConnected } from "../../../src/sim/faults/losses.ts";
 import { Replay, replay } from "../../../src/sim/shrink/replay.ts";
 import { runStorm, Storm } from "../../../src/sim/storms/storm.ts";
@@ -69,6 +71,37 @@ for (const [list, steps] of Object.entries(REACHABLE)) {
     assertEquals(violationAfter(steps, NeverAdmitsNode), "liveness");
   });
 }
+
+/**
+ * Node D reaches only A, and hears of no proposal. So only a periodic sync request can tell it the last decision. The
+ * first request between the two is sent in the given interval.
+ */
+function violationIfFirstSyncIn(interval: number) {
+  class LateSyncNode extends FollowingNode {
+    #intervals = 0;
+
+    override pickSyncPeer() {
+      return this.name === "D" && ++this.#intervals >= interval ? "A" : undefined;
+    }
+
+    override receive(from: string, message: PeerMessage) {
+      if (this.name !== "D" || !("proposalId" in message)) super.receive(from, message);
+    }
+  }
+  const names = [..."ABCDEFG"];
+  const cuts = linksExcept(names, (name) => name === "A").map(([from, to]): Step => ({ kind: "cut", from, to }));
+  const schedule = scheduleOf(cuts, "liveness", 0);
+  const hosts = names.map((name, seed) => ({ ...schedule.hosts[0]!, name, seed }));
+  return replay({ ...schedule, hosts, shortcuts: ["saves"] }, { nodeClass: LateSyncNode }).violation?.message;
+}
+
+longTest(
+  "a node that reaches one of six peers may take two rounds of sync requests to catch up, but not forever",
+  () => {
+    assertEquals(violationIfFirstSyncIn(11), undefined);
+    assertEquals(violationIfFirstSyncIn(Infinity), "30 s after the last fault the nodes still differ");
+  },
+);
 
 longTest("large values from before a protocol upgrade do not fill a storm's small store", () => {
   assertStormsPass({ faults: ["store", "links", "versions"] }, 6, 2);
