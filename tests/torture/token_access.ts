@@ -6,10 +6,12 @@ import type Journal from "./journal.ts";
 
 /** A key that neither token may read or write. */
 const FORBIDDEN_KEY = "forbidden";
+const JOURNAL_RIGHTS = ["_machine/commands/append/", "_machine/.actions/deliver/", "_machine/commands/delivered/"];
 const TIMEOUT_MS = 30_000;
 
 /**
- * HTTPS with two named tokens: "app" may write one key and append to the journal, and "reader" may only read that key.
+ * HTTPS with two named tokens: "app" may write one key, append to the journal and run its actions, and "reader" may
+ * only read that key.
  */
 export class TokenAccess {
   readonly #authority = new Authority();
@@ -26,7 +28,7 @@ export class TokenAccess {
     for (const [file, text] of Object.entries({ ...this.#authority.issue(), ca: this.#authority.cert })) {
       await Deno.writeTextFile(`${this.directory}/${file}`, text, { mode: 0o600 });
     }
-    const rights = { app: ["--write", key, "--write", "_machine/commands/append/"], reader: ["--read", key] };
+    const rights = { app: [key, ...JOURNAL_RIGHTS].flatMap((prefix) => ["--write", prefix]), reader: ["--read", key] };
     for (const name of ["app", "reader"] as const) {
       const args = [...program, "token", "add", name, ...rights[name], "--file", `${this.directory}/tokens`];
       const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();

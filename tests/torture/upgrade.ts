@@ -3,7 +3,7 @@
  * versions write, read and watch:
  *
  *   deno task fault upgrade [--from VERSION] [--master] [--secret] [--stored MB] [--grow MB]
- *                           [--commands] [--timers] [--indexes] [--tokens] [--node-js]
+ *                           [--commands] [--timers] [--indexes | --actions] [--tokens] [--node-js]
  *
  * VERSION is 0.1 (the default), a later release, "previous" for the newest release, or a commit.
  *
@@ -18,6 +18,11 @@
  *
  * `--indexes` implies `--timers`. Commands and queries then depend on an index (0.7 or later). After the upgrade, the
  * store must lose the rows in which 0.7 kept it.
+ *
+ * `--actions` implies `--timers`. Each command then also schedules an action (0.8 or later), and every client runs a
+ * worker. Some first attempts fail, and each worker has handlers in progress at every restart and when the protocol
+ * version changes. Each action must succeed once and have that result recorded once, none may be left over, and workers
+ * of both releases must finish actions before, during and after the upgrade.
  *
  * With `--node-js`, node A is embedded in Node.js and serves no HTTP. It changes between the old release's own npm
  * package (0.6 or later) and that of the last commit.
@@ -41,6 +46,7 @@ import { checkLinearizability, explainLinearizability } from "../../src/sim/chec
 import { Cluster } from "../support/cluster.ts";
 import { checkOut } from "../support/releases.ts";
 import { sleep, until } from "../support/until.ts";
+import { ActionLoad } from "./action_load.ts";
 import { Ballast } from "./ballast.ts";
 import { CommandLoad } from "./command_load.ts";
 import { SteadyLoad } from "./steady_load.ts";
@@ -51,6 +57,8 @@ import { installOnNodeJs, onDeno, withOwnLibrary } from "./upgrade_programs.ts";
 interface UpgradeReport {
   /** Operations of clients, by kind and outcome. */
   readonly operations: Readonly<Record<string, number>>;
+  /** With `--actions`, what the workers have done. */
+  readonly actions: Readonly<Record<string, number>> | undefined;
   /** The longest interval without a chosen write, per step. */
   readonly gapsMs: Readonly<Record<string, number>>;
   readonly violations: readonly string[];
@@ -62,6 +70,7 @@ interface UpgradeOptions {
   readonly commands: boolean;
   readonly timers: boolean;
   readonly indexes: boolean;
+  readonly actions: boolean;
   readonly tokens: boolean;
   readonly nodeJs: boolean;
   /** The size of the store before the upgrade. */
@@ -95,12 +104,12 @@ const VERDICT_MS = 8000;
 
 /** Runs the rolling upgrade, starting from the checkout at `old`. */
 async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport> {
-  const { master, secret, commands, timers, indexes, tokens, nodeJs, storedBytes, growthBytes } = options;
+  const { master, secret, commands, timers, indexes, actions, tokens, nodeJs, storedBytes, growthBytes } = options;
   const programs = new Map<string, "old" | "new">();
   const violations: string[] = [];
   const isEmbedded = (name: string) => nodeJs && name === "A";
   const installed = (name: string) => (isEmbedded(name) ? embedded! : standalone)[programs.get(name) ?? "old"];
-  const machineFile = indexes ? "indexed_journal.ts" : timers ? "timed_journal.ts" : "journal.ts";
+  const machineFile = `${actions ? "action_" : indexes ? "indexed_" : timers ? "timed_" : ""}journal.ts`;
   await using cluster: Cluster = await Cluster.create({
     secret,
     program: (name) => installed(name).program,
@@ -148,6 +157,7 @@ async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport
   const target = commands || tokens ? { key: REGISTER } : {};
   const load = new SteadyLoad(clients, target);
   const commandLoad = commands ? new CommandLoad(clients) : null;
+  const actionLoad = actions ? new ActionLoad(clients, OldClient, TIMEOUT_MS) : null;
   const gapsMs: Record<string, number> = {};
   const watched: (string | null)[] = clients.map(() => null);
   for (const [index, client] of clients.entries()) {
@@ -165,6 +175,7 @@ async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport
   for (const [index, [name, program]] of steps.entries()) {
     const step = `${index + 1}: ${name} ${program}`;
     await sleep(STEP_MS);
+    await actionLoad?.beforeRestart();
     const [code] = await cluster.kill([name], "SIGTERM");
     if (code !== 0) violations.push(`${step}: the stopped node exited with ${code}`);
     programs.set(name, program);
@@ -182,6 +193,7 @@ async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport
     await cluster.until(name, "the upgrade is complete", ({ rules }) => rules?.version === NEWEST_VERSION, TIMEOUT_MS);
     violations.push(...await accessTo(name)?.checkRefusals(name, libraries, commands) ?? []);
   }
+  await actionLoad?.afterUpgrade();
   if (indexes) await awaitNoIndexRows(cluster);
   const confirmedBefore = commandLoad?.confirmed;
   await awaitQuota(cluster);
@@ -203,6 +215,7 @@ async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport
   const holds = (values: typeof watched) => values.every((value) => value === last);
   await until(`the watchers see "${last}"`, () => watched, { holds, timeoutMs: TIMEOUT_MS })
     .catch((error) => violations.push(error.message));
+  await actionLoad?.end(cluster.client);
   for (const client of clients) client.close();
   if (commandLoad !== null) {
     if (commandLoad.confirmed === confirmedBefore) violations.push("no command was confirmed after the upgrade");
@@ -217,6 +230,7 @@ async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport
   violations.push(...await restartAndCheck(cluster, ballast));
   violations.push(...await commandLoad?.check(cluster.client, cluster.names, TIMEOUT_MS) ?? []);
   if (timers) violations.push(...await checkTimers(cluster.client, cluster.names, TIMEOUT_MS));
+  violations.push(...await actionLoad?.check(cluster.client, cluster.names) ?? []);
   const checked = checkLinearizability(history, 1_000_000);
   if (checked.verdict !== "LINEARIZABLE") violations.push(explainLinearizability(checked));
   const kinds = Map.groupBy([
@@ -224,7 +238,7 @@ async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport
     ...commandLoad?.outcomes.flat().map((outcome) => `command ${outcome}`) ?? [],
   ], (kind) => kind);
   const operations = Object.fromEntries([...kinds].map(([kind, { length }]) => [kind, length]));
-  return { operations, gapsMs, violations };
+  return { operations, actions: actionLoad?.counts, gapsMs, violations };
 }
 
 /** Asks each node whether replicas differ. Returns the violations. */
@@ -278,18 +292,20 @@ async function restartAndCheck(cluster: Cluster, ballast: Ballast): Promise<stri
 if (import.meta.main) {
   const given = parseArgs(Deno.args, {
     string: ["from", "stored", "grow"],
-    boolean: ["master", "secret", "commands", "timers", "indexes", "tokens", "node-js"],
+    boolean: ["master", "secret", "commands", "timers", "indexes", "actions", "tokens", "node-js"],
     default: { from: "0.1", stored: "0", grow: "2" },
   });
-  const { from, stored, grow, master, secret, commands, timers, indexes, tokens, "node-js": nodeJs } = given;
+  const { from, stored, grow, master, secret, commands, timers, indexes, actions, tokens, "node-js": nodeJs } = given;
   if (!(Number(grow) > 0)) throw new Error(`--grow takes a number of megabytes, not ${grow}`);
   if (!(Number(stored) >= 0)) throw new Error(`--stored takes a number of megabytes, not ${stored}`);
+  if (indexes && actions) throw new Error("--indexes and --actions run different state machines: give only one");
   const options = {
     master,
     secret,
-    commands: commands || timers || indexes,
-    timers: timers || indexes,
+    commands: commands || timers || indexes || actions,
+    timers: timers || indexes || actions,
     indexes,
+    actions,
     tokens,
     nodeJs,
     storedBytes: Number(stored) * 1e6,

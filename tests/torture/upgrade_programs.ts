@@ -13,7 +13,7 @@ interface Installation {
 
 type Installations = Readonly<Record<"old" | "new", Installation>>;
 
-const MACHINES = ["./journal.ts", "./timed_journal.ts", "./indexed_journal.ts"].map((path) =>
+const MACHINES = ["./journal.ts", "./timed_journal.ts", "./indexed_journal.ts", "./action_journal.ts"].map((path) =>
   import.meta.resolve(path)
 );
 
