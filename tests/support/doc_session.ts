@@ -18,6 +18,7 @@ const SINGLE_NODE_MS = 3000;
 /** Addresses in documents, which are replaced with free loopback ports. */
 const ADDRESSES = /\b(?:localhost|127\.0\.0\.1|10\.0\.0\.\d+):(\d{4})\b|(?<=--(?:http|port) )(\d{4})\b/g;
 const ZOD = "zod@4.6.7";
+const NODE_TYPES = "@types/node@26.6.12";
 const BACKGROUND_JOB = / &( |$)/;
 const INSTANCE = /(?<=explain |--expect-instance |--from |after=)\d+/g;
 const CONFIGURED = /("?)host\1: "([\d.]+)", \1port\1: (\d+)/g;
@@ -222,7 +223,7 @@ export class DocSession implements AsyncDisposable {
   #spawn(line: string): TerminalProcess {
     // Paths in documents are relative to the repository root.
     const command = this.#localize(line).replaceAll(/(?<= )tests\//g, `${quoted(fromFileUrl(ROOT))}tests/`)
-      .replace(/^npm install zod\b/, `npm install --prefix . --no-audit ${ZOD}`)
+      .replace(/^npm install zod @types\/node$/, `npm install --prefix . --no-audit ${ZOD} ${NODE_TYPES}`)
       .replace(INSTANCE, (number) => this.#instances.get(number) ?? number);
     return new TerminalProcess(command, { cwd: this.directory, env: this.#environment });
   }

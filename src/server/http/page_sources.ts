@@ -26,7 +26,8 @@ export async function loadModules(entry: string): Promise<Map<string, string>> {
 }
 
 export function toJavaScript(source: string): string {
-  return stripTypeScriptTypes(source, { mode: "transform" });
+  // Deno has this mode, but a project that links this file may have the types of Node.js 26, which lack it.
+  return stripTypeScriptTypes(source, { mode: "transform" as "strip" });
 }
 
 /** Reads a local file, or downloads it when the program runs from a remote package. */
