@@ -125,9 +125,9 @@ for (const how of ["client.machine", "batchCommands: false"]) {
     const { client } = node;
     const bank = how === "client.machine" ? client.machine(Bank) : client.connect(Bank, { batchCommands: false });
     // Batches would start only after a few concurrent calls.
-    for (let round = 0; round < 4; round++) await times(3, () => bank.do("add", ["warm", 1]));
+    for (let round = 0; round < 4; round++) await times<unknown>(3, () => bank.do("add", ["warm", 1]));
     const from = Object(await client.kv.put("start", "")).revision;
-    await Promise.all([times(3, () => bank.do("add", ["a", 1])), client.kv.put("end", "")]);
+    await Promise.all([times<unknown>(3, () => bank.do("add", ["a", 1])), client.kv.put("end", "")]);
     const changed = [];
     for await (const { written } of client.kv.watch("", { prefix: true, from })) {
       changed.push(...written.map(({ key }) => key.split("/").at(-1)).filter((key) => key === "a" || key === "end"));
