@@ -25,6 +25,14 @@ Deno.test("the checkers see the votes and decisions that a replaced host does no
   for (const genes of [asOnlyMember, asProposer]) assertEquals(new Storm(genes, subject).run().violation, null);
 });
 
+Deno.test("an empty node does not bootstrap with a removed initial member that joins again", () => {
+  let wereBothEmpty = false;
+  const storm = new Storm({ seed: 160860, forks: [] }, SUBJECTS["members that replace each other"]!, () => {
+    wereBothEmpty ||= ["B", "C"].every((name) => storm.world.hosts.get(name)!.node?.instanceNumber === 0);
+  });
+  assertEquals([storm.run().violation, wereBothEmpty], [null, true]);
+});
+
 Deno.test("the checkers see a replaced host's decision while its replacement is down", () => {
   const storm = new Storm({ seed: 61329383, forks: [] }, SUBJECTS["replaced hosts that keep running"]!);
   const { world } = storm;

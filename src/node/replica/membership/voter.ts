@@ -64,6 +64,8 @@ export class Voter {
   #beganAtMs = Infinity;
   /** The peers whose replies to `join` count towards the claim. */
   #answeredBy = new Set<string>();
+  /** Those of them that count towards its majority. */
+  readonly #witnesses = new Set<string>();
   /** The peers whose `join` no longer triggers one in return. */
   #askedBack = new Set<string>();
 
@@ -198,6 +200,7 @@ export class Voter {
     this.hasLeftFounding = true;
     this.isCleared = false;
     this.#answeredBy.clear();
+    this.#witnesses.clear();
     this.node.proposals.dropChanges();
     if (acceptor.promisedId !== null) return this.renew();
     this.own.storageId = randomId(env);
@@ -244,10 +247,13 @@ export class Voter {
   }
 
   /** Counts a reply to this node's `join`. The snapshot in it has already been applied. */
-  receiveAnswer(from: string, { answers }: SnapshotHeader): void {
+  receiveAnswer(from: string, { answers, instanceNumber }: SnapshotHeader): void {
     if (answers !== this.storageId || this.hasVote || this.bootstrap.rivals.includes(from)) return;
     if (this.node[PARTS].v1Peers.delaysBootstrap(from)) return;
     this.#answeredBy.add(from);
+    // An empty node that was started with `join` has seen no vote, and may have replaced a member that had.
+    const hello = this.heartbeats.last(from);
+    if (instanceNumber > 0 || hello === null || hello.founders !== undefined) this.#witnesses.add(from);
     this.#claimOpenSeat();
   }
 
@@ -334,7 +340,8 @@ export class Voter {
     if (this.isCleared || node.options.join || this.#seat !== OPEN_SEAT || this.#isContested) return;
     const answers = peers.filter((peer) => this.#answeredBy.has(peer)).length;
     const isLate = env.now() - this.#beganAtMs >= settings.foundingMs && !this.waitsForAll;
-    if (answers + 1 < members.quorumSize || (answers < peers.length && !isLate)) return;
+    const witnesses = peers.filter((peer) => this.#witnesses.has(peer)).length;
+    if (witnesses + 1 < members.quorumSize || (answers < peers.length && !isLate)) return;
     this.isCleared = true;
     node.proposals.addChange(this.#ownAdmission(OPEN_SEAT));
     node.offerSoon();

@@ -63,7 +63,8 @@ Deno.test("a reply addressed to an earlier storage ID does not count towards boo
   const node = new PlainNode(optionsFor("A"));
   node.step({ kind: "start" });
   const snapshot = { type: "snapshot", instanceNumber: 0, snapshot: node.state.save(), lease: "none" } as const;
-  for (const peer of ["B", "C"]) node.heartbeats.receive(peer, { version: 4, memory: peer, asks: false });
+  const founders = ["A", "B", "C"];
+  for (const peer of ["B", "C"]) node.heartbeats.receive(peer, { version: 4, memory: peer, asks: false, founders });
   for (const memory of ["earlier", node.voter.storageId]) {
     for (const peer of ["B", "C"]) answers(node, peer, { ...snapshot, answers: memory });
     assertEquals(node.voter.hasVote, memory !== "earlier");
@@ -75,6 +76,24 @@ Deno.test("nodes started with join never bootstrap a cluster (M4)", () => {
   for (const name of ["A", "B", "C"]) cluster.start(name, { join: true });
   cluster.run(5000);
   assertEquals(cluster.chain.size, 0);
+});
+
+Deno.test("a node started with join does not complete the majority of an empty initial member (M4)", () => {
+  const cluster = new VirtualCluster({ founded: false });
+  cluster.start("B");
+  cluster.start("C", { join: true });
+  cluster.run(10_000);
+  assertEquals(cluster.node("B").voter.status, "bootstrapping");
+  cluster.start("A");
+  assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.isMember), 5000));
+});
+
+Deno.test("an initial member that is started with join does not delay a bootstrap, even with waitForAll", () => {
+  for (const waitForAll of [false, true]) {
+    const cluster = new VirtualCluster({ founded: false });
+    for (const name of "ABC") cluster.start(name, { waitForAll, join: name === "C" });
+    assert(cluster.runUntil(() => cluster.node("A").voter.isMember, cluster.node("A").settings.foundingMs / 2));
+  }
 });
 
 Deno.test("nodes with different initial members do not bootstrap, and both report it (M9)", () => {
