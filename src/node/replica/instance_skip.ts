@@ -2,6 +2,7 @@
 import type { Entry } from "../state/entry.ts";
 import { setBounded } from "./bounded_map.ts";
 import type { NodeView } from "./node_view.ts";
+import { LEAVE_CLUSTER } from "./service.ts";
 import { rulesOf } from "../state/rules.ts";
 
 /** Maximum number of targets that wait. The one that was requested longest ago is dropped first. */
@@ -33,6 +34,15 @@ export class InstanceSkip {
     const earlier = this.target > this.node.instanceNumber ? this.target : 0;
     setBounded(this.#deadlines, target, Math.max(this.#deadlines.get(target) ?? untilMs, untilMs), MAX_TARGETS);
     return target > earlier;
+  }
+
+  /**
+   * Drops all targets.
+   *
+   * @internal
+   */
+  [LEAVE_CLUSTER](): void {
+    this.#deadlines.clear();
   }
 
   /**

@@ -26,7 +26,7 @@ import { SyncSchedule } from "./peers/sync_schedule.ts";
 import { PendingUpdates } from "./pending_updates.ts";
 import type { Env, NodeOptions, Settings } from "./ports.ts";
 import type { StatusResult } from "../protocol/requests.ts";
-import { NO_SERVICE, type Service } from "./service.ts";
+import { LEAVE_CLUSTER, NO_SERVICE, type Service } from "./service.ts";
 import { DEFAULT_SIZES, type Sizes } from "./sizes.ts";
 import { randomId, type StorageIdentity } from "./storage_id.ts";
 import type { Donor } from "./transfer/donor.ts";
@@ -306,11 +306,14 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   }
 
   /**
-   * Returns to instance 0, so that the snapshot of another cluster is installed.
+   * Returns to instance 0, so that the snapshot of another cluster is installed. Waiting requests end here, because
+   * they were sent to the abandoned cluster, and checked against its members and protocol version.
    *
    * @internal
    */
   forgetPosition(): void {
+    // A subclass may have replaced a part with an object that lacks the method.
+    for (const part of [this.clients, this.memberChanges, this.instanceSkip]) part[LEAVE_CLUSTER]?.();
     this.instanceNumber = 0;
   }
 

@@ -3,7 +3,7 @@
 //
 // An update comes from a client (`add`) or from a peer (`addForwarded`). It is passed over while flow control or a
 // reservation holds it back. It leaves when it has a result (`settle`), at its deadline (`expire`), when another node
-// takes over (`handOver`, `dropForwarded`), or when its session sends a newer one.
+// takes over or this one leaves its cluster (`handOver`, `dropForwarded`), or when its session sends a newer one.
 //
 // States of the queue:
 // - Normal: it takes `MAX_PROPOSALS` updates.

@@ -4,6 +4,8 @@ import type { UpdateResult } from "../state/sessions.ts";
 
 /** @internal */
 export const IS_WATCHED: unique symbol = Symbol("is watched");
+/** @internal */
+export const LEAVE_CLUSTER: unique symbol = Symbol("leave cluster");
 
 /** The chain's interface to the layer that serves clients. */
 export interface Service {
@@ -25,6 +27,12 @@ export interface Service {
   skipped(): void;
   /** Sends clients that wait here to the node that can serve them, if there is one. */
   redirectAll(): void;
+  /**
+   * The node turns to another cluster, which must not get the writes that wait here.
+   *
+   * @internal
+   */
+  [LEAVE_CLUSTER]?(): void;
   /** Called when the named timer expires. */
   timerFired(name: string): void;
 }

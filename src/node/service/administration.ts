@@ -67,6 +67,16 @@ export class Administration {
     this.#isIdle = [...this.#tasks.values()].every(({ answer }) => answer !== null);
   }
 
+  /** Ends the waiting requests with this answer. */
+  answerAll(answer: ClientResult): void {
+    for (const task of this.#tasks.values()) {
+      if (task.answer !== null) continue;
+      task.answer = answer;
+      this.#endPoll(task);
+      respond(this.node, task.asker, answer);
+    }
+  }
+
   #advance({ deadlineMs }: Task, { instanceNumber: target }: AdvanceRequest): ClientResult | null {
     const { node, node: { instanceNumber, state: { version }, instanceSkip } } = this;
     if (instanceNumber >= target) return chosen(instanceNumber);

@@ -13,6 +13,7 @@
 // - No promise or vote with another cluster's ID reaches Paxos.
 // - A storage ID that has been a member never turns to another cluster.
 // - A node that turns takes a new storage ID, unless the new cluster already lists its present one.
+// - A node that turns proposes nothing that it was asked for before.
 // - `#foreign` serves only reports and readiness, and never decides whether a message counts.
 import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Entry } from "../../state/entry.ts";

@@ -4,6 +4,7 @@ import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Poll, Polls } from "../peers/polls.ts";
 import type { MemberChange } from "../../state/members.ts";
 import type { Context } from "../context.ts";
+import { LEAVE_CLUSTER } from "../service.ts";
 
 /** How long a join request counts, in units of `syncIntervalMs`. An applicant repeats it at least once per unit. */
 const JOIN_INTERVALS = 2;
@@ -77,6 +78,15 @@ export class MemberChanges {
   /** Stops proposing the change, with or without force. */
   withdraw(change: MemberChange): void {
     for (const isForced of [false, true]) this.#drop(keyOf(change, isForced));
+  }
+
+  /**
+   * Drops all changes.
+   *
+   * @internal
+   */
+  [LEAVE_CLUSTER](): void {
+    for (const key of this.#waiting.keys()) this.#drop(key);
   }
 
   /** Adds one safe change to the entry. Two might be safe each, but not together. */

@@ -73,6 +73,65 @@ Deno.test("an empty node that first meets a node of an earlier cluster finds the
   ]);
 });
 
+/** Returns a cluster whose new node D follows a leftover C of an earlier one, until `findLiveCluster`. */
+function misled(oldDisk: string, { nodes = "ABC", started = nodes, newestVersion = NEWEST_VERSION }: Live = {}) {
+  const cluster = new VirtualCluster({ founded: false, recalls: true, nodeClass: FollowingNode, nodes: [...nodes] });
+  for (const name of started) cluster.start(name, { newestVersion });
+  cluster.run(15_000);
+  choose(cluster, "A", "new");
+  cluster.crash("C");
+  cluster.disks.set("C", oldDisk);
+  cluster.start("C");
+  for (const name of started.replace("C", "")) cluster.cut(name, "D");
+  cluster.start("D", { join: true });
+  cluster.run(5000);
+  assertEquals(cluster.node("D").state.read(""), "old");
+  return cluster;
+}
+type Live = { nodes?: string; started?: string; newestVersion?: number };
+
+/** Asserts that the requests wait at D, and end with an unknown outcome once it has turned. */
+function findLiveCluster(cluster: VirtualCluster, ...requests: (readonly object[])[]): void {
+  cluster.run(100);
+  assertEquals(requests.flat(), []);
+  cluster.heal();
+  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 15_000));
+  cluster.run(5000);
+  assertEquals(requests.flat().map((answer) => Object(answer).outcome), requests.map(() => "unknown"));
+}
+
+Deno.test("updates that wait for a dead cluster do not reach the live one, whatever its version (M13)", () => {
+  const { oldDisk } = recreated();
+  for (const newestVersion of [1, 2, 3, NEWEST_VERSION]) {
+    const cluster = misled(oldDisk, { newestVersion });
+    const steps = [{ op: "set", key: "x", value: "1" }] as const;
+    findLiveCluster(
+      cluster,
+      cluster.propose("D", null, { steps, session: [1, "transaction", 1] }, 60_000),
+      cluster.propose("D", "1", { key: "y", session: [1, "write", 1] }, 60_000),
+    );
+    assertEquals(["", "x", "y"].map((key) => cluster.node("A").state.read(key)), ["new", null, null]);
+  }
+});
+
+Deno.test("a removal and a skip that wait for a dead cluster do not reach the live one (M13)", () => {
+  // B has never started, so its seat is open in both clusters.
+  const old = new VirtualCluster({ founded: false, logsChanges: false, seed: 7 });
+  for (const name of "AC") old.start(name);
+  old.run(15_000);
+  for (let count = 0; count < 20; count++) choose(old, "C", "old");
+  old.run(100);
+  const cluster = misled(old.disks.get("C")!, { nodes: "ABCEF", started: "ACEF" });
+  const timeoutMs = 60_000;
+  findLiveCluster(
+    cluster,
+    cluster.request("D", { operation: "remove", requestId: "1", member: "B", memory: null, force: true, timeoutMs }),
+    cluster.request("D", { operation: "advance", requestId: "2", instanceNumber: 1_000_000, timeoutMs }),
+  );
+  const { state, instanceNumber } = cluster.node("A");
+  assertEquals([state.members.names.includes("B"), instanceNumber < 1000], [true, true]);
+});
+
 Deno.test("a member that missed the choice of the ID catches up (M13)", () => {
   const cluster = new VirtualCluster({ version: 2 });
   cluster.run(100);
