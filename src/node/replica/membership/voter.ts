@@ -252,6 +252,7 @@ export class Voter {
     if (this.node[PARTS].v1Peers.delaysBootstrap(from)) return;
     this.#answeredBy.add(from);
     // An empty node that was started with `join` has seen no vote, and may have replaced a member that had.
+    // Only its heartbeat shows that option, so it still counts while that is missing or stale.
     const hello = this.heartbeats.last(from);
     if (instanceNumber > 0 || hello === null || hello.founders !== undefined) this.#witnesses.add(from);
     this.#claimOpenSeat();
@@ -283,6 +284,11 @@ export class Voter {
     const what = members.isFounding && !this.node.options.join ? "found the cluster" : "be admitted";
     const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
     const text = `node ${name} has no vote yet and waits to ${what}${missing}`;
+    const joining = peers.filter((peer) => this.#answeredBy.has(peer) && !this.#witnesses.has(peer));
+    if (this.status === "bootstrapping" && !missing && joining.length > 0) {
+      const advice = `if the cluster is new, restart ${joining.join(", ")} without join, which prevents a bootstrap`;
+      return diagnostic("waiting", name, text, advice);
+    }
     if (!this.waitsForAll || this.node.options.join || !missing) return diagnostic("waiting", name, text);
     const advice =
       "start every initial member, because waitForAll is set and one may have the data of an earlier cluster";

@@ -88,6 +88,13 @@ Deno.test("a node started with join does not complete the majority of an empty i
   assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.isMember), 5000));
 });
 
+Deno.test("a node that cannot bootstrap because the others have join names them", () => {
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of "ABC") cluster.start(name, { join: name !== "A" });
+  cluster.run(5000);
+  assertStringIncludes(cluster.node("A").voter.troubles[0]!.text, "restart B, C without join");
+});
+
 Deno.test("an initial member that is started with join does not delay a bootstrap, even with waitForAll", () => {
   for (const waitForAll of [false, true]) {
     const cluster = new VirtualCluster({ founded: false });
