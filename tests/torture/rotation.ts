@@ -17,10 +17,15 @@ import { assertEquals } from "../assert.ts";
 import { Authority, servedCertificate } from "../support/certificates.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runPaxos } from "../support/paxos_process.ts";
-import { HANG_MS, until } from "../support/until.ts";
+import { HANG_MS, sleep, until } from "../support/until.ts";
 import { HttpConnection, type HttpRequest } from "./http_connection.ts";
 
 const CLIENTS_PER_KIND = 30;
+/**
+ * Deno's TLS client occupies one of 32 threads for 100 ms to close a connection. Above 320 connections a second, this
+ * process would run out of file descriptors. The interval allows 240.
+ */
+const CONNECT_INTERVAL_MS = 125;
 
 const given = parseCommandLine(Deno.args, { options: { "rounds N": "" } });
 const rounds = integerInRange("--rounds", given.rounds ?? "20", 1, 100);
@@ -80,18 +85,22 @@ const counts: Record<string, { requests: number; failed: number }> = {};
 const inFlight = new Set<Promise<unknown>>();
 let isRunning = true;
 
-function count(kind: string, result: unknown, expected: unknown = 200): void {
+/** Returns whether the result is the expected one. */
+function count(kind: string, result: unknown, expected: unknown = 200): boolean {
   const row = counts[kind] ??= { requests: 0, failed: 0 };
   row.requests++;
   if (result !== expected && ++row.failed <= 3) console.error(`${kind}: got ${result} instead of ${expected}`);
+  return result === expected;
 }
 
 async function repeat(kind: string, ask: () => Promise<unknown>, expected?: unknown): Promise<void> {
   while (isRunning) {
     const result = ask().catch(String);
     inFlight.add(result);
-    count(kind, await result, expected);
+    const hasSucceeded = count(kind, await result, expected);
     inFlight.delete(result);
+    // A closed HTTP/2 session fails without I/O. Without a pause, no timeout would ever fire.
+    if (!hasSucceeded) await sleep(10);
   }
 }
 
@@ -108,6 +117,13 @@ const connections = Array.from(
   (_, index) => new HttpConnection(ports[index % ports.length]!, ca),
 );
 const sessions = urls.map((url) => connect(url, { ca }));
+// The clients stop before the nodes, or their errors would hide the one that ended the run.
+using cleanUp = new DisposableStack();
+cleanUp.defer(() => {
+  isRunning = false;
+  for (const session of sessions) session.destroy();
+  for (const connection of connections) connection.close();
+});
 const streams = await Promise.all(sessions.map((session) => askHttp2(session, "/events", watcher)));
 const longPolls = await Promise.all(connections.map(async (connection) => {
   const read = { method: "GET", path: "/v1/kv/app/end", headers: bearer(watcher) } as const;
@@ -115,7 +131,10 @@ const longPolls = await Promise.all(connections.map(async (connection) => {
   return { ...read, path: `${read.path}?wait=10m&index=${"header" in first && first.header("x-consul-index")}` };
 }));
 const clients = connections.flatMap(({ port }, index) => [
-  repeat("writes on new connections", () => askOnce(port, put("new", token))),
+  repeat("writes on new connections", async () => {
+    const [status] = await Promise.all([askOnce(port, put("new", token)), sleep(CONNECT_INTERVAL_MS)]);
+    return status;
+  }),
   repeat(
     "writes on kept HTTP/1.1 connections",
     async () => (await connections[index]!.ask(put("kept", token), HANG_MS)).status,
@@ -152,8 +171,6 @@ isRunning = false;
 assertEquals(await askOnce(ports[0]!, { ...put("end", token), body: "end" }), 200);
 await Promise.all(clients);
 for (const { hasEnded } of streams) count("streams across all rounds", hasEnded(), false);
-for (const session of sessions) session.destroy();
-for (const connection of connections) connection.close();
 console.table(counts);
 assertEquals(logged.filter((line) => line.includes("keeps its previous")), []);
 const failed = Object.values(counts).reduce((sum, row) => sum + row.failed, 0);
