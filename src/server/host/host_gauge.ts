@@ -1,5 +1,5 @@
 import { statfsSync } from "node:fs";
-import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
+import { getHeapSpaceStatistics, getHeapStatistics, type HeapSpaceInfo } from "node:v8";
 import { DEFAULT_SIZES, type Sizes } from "../../node/replica/sizes.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { dirname } from "../../system/platform/paths.ts";
@@ -35,6 +35,8 @@ import { memoryLimit } from "./memory_limit.ts";
 const MIN_YOUNG_BYTES = 24 * 2 ** 20;
 /** The margins of `spareInHeap` already allow for this much of the young generation. */
 const COVERED_YOUNG_BYTES = 12 * 2 ** 20;
+/** A new space with less room counts as full. Beyond its limit, it has at most one page of 256 KiB free. */
+const FULL_NEW_SPACE_BYTES = 2 ** 20;
 /**
  * Above this much free space, only the periodic check measures the disk, because listing a large store's segments takes
  * milliseconds.
@@ -170,10 +172,8 @@ export class HostGauge {
     const { heap_size_limit: heapBytes, used_heap_size: liveBytes, total_physical_size: resident } =
       getHeapStatistics();
     const sample = this.#sample = betterSample(this.#sample, this.#sampleOf(liveBytes));
-    // V8 does not report the young generation's size. Estimate it from the new space, which is two thirds of it and
-    // reaches its limit early when the store grows.
     const newSpace = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
-    this.#youngBytes = Math.max(this.#youngBytes, 1.5 * (newSpace?.space_size ?? 0));
+    this.#youngBytes = Math.max(this.#youngBytes, newSpace ? leastYoungBytes(newSpace) : 0);
     const memoryBytes = this.#memoryBytes;
     const otherBytes = Math.max(serverPlatform.residentBytes() - resident, 0);
     const oldBytes = heapBytes - this.#youngBytes + COVERED_YOUNG_BYTES;
@@ -200,6 +200,15 @@ export class HostGauge {
     this.segments.missingBytes = Math.max(WANTED_FREE_BYTES - disk.freeBytes, 0);
     return this.#disk = disk;
   }
+}
+
+/**
+ * Returns a lower bound on the size of the young generation, which V8 does not report. The new space is two thirds of
+ * it, and reaches its limit early when the store grows. A full new space tells nothing, because V8 lets it exceed the
+ * limit until the next collection.
+ */
+export function leastYoungBytes(newSpace: Pick<HeapSpaceInfo, "space_size" | "space_available_size">): number {
+  return newSpace.space_available_size < FULL_NEW_SPACE_BYTES ? 0 : 1.5 * newSpace.space_size;
 }
 
 /**
