@@ -143,9 +143,11 @@ export class ClusterLog {
   }
 
   #checkMembers(uptimeMs: number): void {
-    const { members } = this.node.state;
+    const { name: self, state: { members } } = this.node;
     const before = this.#members;
-    const changes = [...before.keys()].filter((name) => !members.find(name)).map((name) => `${name} was removed`);
+    // A new node lists itself until it learns the real members.
+    const former = [...before].filter(([name, { memory }]) => name !== self || memory !== null).map(([name]) => name);
+    const changes = former.filter((name) => !members.find(name)).map((name) => `${name} was removed`);
     this.#members = new Map(members.names.map((name) => {
       const { memory } = members.find(name)!;
       const known = before.get(name);

@@ -219,6 +219,17 @@ Deno.test("an idle node logs readiness, unreachable peers, and the loss and retu
   assertEquals(run(), ["members"]);
 });
 
+Deno.test("a new node that its own configuration lists does not log that it was removed", () => {
+  const cluster = new VirtualCluster();
+  cluster.run(5000);
+  cluster.start("D", { join: true, founders: new Map(["A", "B", "C", "D"].map((name) => [name, name])) });
+  const lines: string[] = [];
+  const log = new ClusterLog(cluster.node("D"), (change, text) => change === "members" && lines.push(text));
+  assert(cluster.runUntil(() => (log.check(), cluster.node("D").voter.hasVote), 30_000));
+  assertEquals(lines.slice(-1), ["the members are A, B, C, D: D joined"]);
+  assertEquals(lines.filter((line) => line.includes("was removed")), []);
+});
+
 Deno.test("a log line is written even if it is printed just as the previous write ends", async () => {
   for (let ticks = 0; ticks < 10; ticks++) {
     let written = "";
