@@ -7,6 +7,7 @@ import {
 } from "../../node/protocol/diagnostic.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import { NO_SEAT } from "../../node/state/members.ts";
 import { startSteadyTimer } from "../../system/platform/steady_timers.ts";
 
 /** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */
@@ -145,8 +146,11 @@ export class ClusterLog {
   #checkMembers(uptimeMs: number): void {
     const { name: self, state: { members } } = this.node;
     const before = this.#members;
-    // A new node lists itself until it learns the real members.
-    const former = [...before].filter(([name, { memory }]) => name !== self || memory !== null).map(([name]) => name);
+    // Until a new node learns the real members, it lists its configuration, which names itself and perhaps other future
+    // members.
+    const former = [...before]
+      .filter(([name, { memory }]) => memory !== null || (name !== self && members.seatOf(name) !== NO_SEAT))
+      .map(([name]) => name);
     const changes = former.filter((name) => !members.find(name)).map((name) => `${name} was removed`);
     this.#members = new Map(members.names.map((name) => {
       const { memory } = members.find(name)!;

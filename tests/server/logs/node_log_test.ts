@@ -219,15 +219,33 @@ Deno.test("an idle node logs readiness, unreachable peers, and the loss and retu
   assertEquals(run(), ["members"]);
 });
 
-Deno.test("a new node that its own configuration lists does not log that it was removed", () => {
+/** Starts a node whose configuration lists `listed`, and returns what it logs about members until it votes. */
+function membersLoggedBy(cluster: VirtualCluster, name: string, listed: string): string[] {
+  cluster.start(name, { join: true, founders: new Map([...listed].map((name) => [name, name])) });
+  const lines: string[] = [];
+  const log = new ClusterLog(cluster.node(name), (change, text) => change === "members" && lines.push(text));
+  assert(cluster.runUntil(() => (log.check(), cluster.node(name).voter.hasVote), 30_000));
+  return lines;
+}
+
+Deno.test("a new node logs no removal of itself or another future member that its configuration lists", () => {
+  for (const listed of ["ABCD", "ABCDE"]) {
+    const cluster = new VirtualCluster();
+    cluster.run(5000);
+    const lines = membersLoggedBy(cluster, "D", listed);
+    assertEquals(lines.slice(-1), ["the members are A, B, C, D: D joined"]);
+    assertEquals(lines.filter((line) => line.includes("was removed")), []);
+  }
+});
+
+Deno.test("a new node logs the removal of a former member that its configuration still lists", () => {
   const cluster = new VirtualCluster();
   cluster.run(5000);
-  cluster.start("D", { join: true, founders: new Map(["A", "B", "C", "D"].map((name) => [name, name])) });
-  const lines: string[] = [];
-  const log = new ClusterLog(cluster.node("D"), (change, text) => change === "members" && lines.push(text));
-  assert(cluster.runUntil(() => (log.check(), cluster.node("D").voter.hasVote), 30_000));
-  assertEquals(lines.slice(-1), ["the members are A, B, C, D: D joined"]);
-  assertEquals(lines.filter((line) => line.includes("was removed")), []);
+  const memory = cluster.node("C").voter.storageId;
+  cluster.request("A", { operation: "remove", requestId: "r", member: "C", memory, timeoutMs: 5000 });
+  cluster.run(5000);
+  const removals = membersLoggedBy(cluster, "D", "ABCDE").join("\n").match(/\w+ was removed/g);
+  assertEquals(removals, ["C was removed"]);
 });
 
 Deno.test("a log line is written even if it is printed just as the previous write ends", async () => {
