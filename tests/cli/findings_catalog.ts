@@ -528,7 +528,8 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   waiting: {
     meaning: "The node is starting, has no vote yet, or is receiving the store.",
     fails: NOT_READY,
-    next: "Start the other members, and wait.",
+    next:
+      "Start the other members, and wait. Bootstrap new clusters without [`join`](configuration.md#prevent-an-empty-cluster).",
   },
   waiting_actions: {
     meaning: "An [action](actions.md) has been due for over a minute, and no worker has taken it.",

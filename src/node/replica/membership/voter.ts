@@ -286,8 +286,9 @@ export class Voter {
     const text = `node ${name} has no vote yet and waits to ${what}${missing}`;
     const joining = peers.filter((peer) => this.#answeredBy.has(peer) && !this.#witnesses.has(peer));
     if (this.status === "bootstrapping" && !missing && joining.length > 0) {
-      const advice = `if the cluster is new, restart ${joining.join(", ")} without join, which prevents a bootstrap`;
-      return diagnostic("waiting", name, text, advice);
+      const names = joining.join(", ");
+      const advice = `if the cluster is new, restart ${names} without join`;
+      return diagnostic("waiting", name, `${text}, but join keeps ${names} out of a bootstrap`, advice);
     }
     if (!this.waitsForAll || this.node.options.join || !missing) return diagnostic("waiting", name, text);
     const advice =

@@ -92,7 +92,10 @@ Deno.test("a node that cannot bootstrap because the others have join names them"
   const cluster = new VirtualCluster({ founded: false });
   for (const name of "ABC") cluster.start(name, { join: name !== "A" });
   cluster.run(5000);
-  assertStringIncludes(cluster.node("A").voter.troubles[0]!.text, "restart B, C without join");
+  assertStringIncludes(
+    cluster.node("A").voter.troubles[0]!.text,
+    "but join keeps B, C out of a bootstrap: if the cluster is new, restart B, C without join",
+  );
 });
 
 Deno.test("an initial member that is started with join does not delay a bootstrap, even with waitForAll", () => {
