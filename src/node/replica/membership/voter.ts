@@ -35,6 +35,7 @@ import type { CopyDetector } from "./copy_detector.ts";
 import type { RollbackDetector } from "./rollback_detector.ts";
 import type { Admission } from "./admission.ts";
 import type { Retirement } from "./retirement.ts";
+import { whyWaiting } from "./waiting.ts";
 
 /** Whether a node votes, or why it does not. */
 export type VoterStatus =
@@ -266,7 +267,7 @@ export class Voter {
   }
 
   #whyNoVote(): Diagnostic {
-    const { name, state: { members }, peers } = this.node;
+    const { name, state: { members } } = this.node;
     if (this.isMember) {
       const text = `node ${name} has no vote yet and asks the others whether its state file is the newest`;
       return diagnostic("waiting", name, text);
@@ -280,20 +281,12 @@ export class Voter {
       const text = `node ${name} is not a member of this cluster`;
       return diagnostic("not_a_member", name, text, "start it with --join to make it one");
     }
-    const silent = peers.filter((peer) => !this.#answeredBy.has(peer));
-    const what = members.isFounding && !this.node.options.join ? "found the cluster" : "be admitted";
-    const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
-    const text = `node ${name} has no vote yet and waits to ${what}${missing}`;
-    const joining = peers.filter((peer) => this.#answeredBy.has(peer) && !this.#witnesses.has(peer));
-    if (this.status === "bootstrapping" && !missing && joining.length > 0) {
-      const names = joining.join(", ");
-      const advice = `if the cluster is new, restart ${names} without join`;
-      return diagnostic("waiting", name, `${text}, but join keeps ${names} out of a bootstrap`, advice);
-    }
-    if (!this.waitsForAll || this.node.options.join || !missing) return diagnostic("waiting", name, text);
-    const advice =
-      "start every initial member, because waitForAll is set and one may have the data of an earlier cluster";
-    return diagnostic("waits_for_all", name, text, advice);
+    return whyWaiting(this.node, {
+      answeredBy: this.#answeredBy,
+      witnesses: this.#witnesses,
+      isBootstrapping: this.status === "bootstrapping",
+      waitsForAll: this.waitsForAll,
+    });
   }
 
   get #seat(): string {
