@@ -272,7 +272,7 @@ function nextStep(
       if (code === "waits_for_all") return "start every initial member; a majority is not enough";
       return absent.length > 0
         ? "start the other members; a majority of them admits it"
-        : `fix any other problem first, then look again: ${commandLine("doctor", options)}`;
+        : next ?? `fix any other problem first, then look again: ${commandLine("doctor", options)}`;
     case "not_a_member":
       return silent.length > 0
         ? `start ${silent.join(" and ")}, and leave ${name} running until then: the members may need its data`

@@ -193,10 +193,10 @@ export function adviceOf(reports: readonly NodeReport[], configuration: ClusterC
   if (waiting.length === reports.length) {
     if (!join || members.some(({ memory }) => memory !== null)) return [];
     const fromBackup = backupSteps(answers[0]!.name, { config: fileOf(configuration) });
-    return [
-      `no node has any data: start them with their volumes; ${fromBackup}`,
-      `all nodes wait to be admitted; to bootstrap a new cluster, ${renew}`,
-    ];
+    const noData = `no node has any data: start them with their volumes; ${fromBackup}`;
+    // A node that gives its own advice knows more than this configuration, which need not be the one that it runs with.
+    const hasAdvice = answers.some(({ troubles }) => troubles.some(({ kind, next }) => kind === "waiting" && next));
+    return hasAdvice ? [noData] : [noData, `all nodes wait to be admitted; to bootstrap a new cluster, ${renew}`];
   }
   const differences = [
     ...members.filter(({ name }) => !nodes.has(name)).map(({ name, address }) => `${name} (${address}) is missing`),

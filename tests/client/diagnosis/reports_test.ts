@@ -247,6 +247,17 @@ Deno.test("configuration advice reports outdated members, and how to bootstrap a
   );
 });
 
+Deno.test("if only some new nodes have join, the one remedy is that of the node without it", () => {
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of NAMES) cluster.start(name, { join: name !== "A" });
+  cluster.run(5000);
+  const reports = ask(cluster);
+  assertEquals(findingsOf(reports, {})[0]!.next, 'if the cluster is new, restart B, C without "join"');
+  const nodes = Object.fromEntries(NAMES.map((host, i) => [host, { host, port: i + 1 }]));
+  const configuration = parseConfiguration(JSON.stringify({ cluster: "test", nodes, join: true }), "paxos.json");
+  assertEquals(adviceOf(reports, configuration).map((line) => line.split(":")[0]), ["no node has any data"]);
+});
+
 Deno.test("a pending upgrade is reported even if the first node is one that does not know of it", () => {
   const reports = ask(new VirtualCluster()).map(({ name, status }) => {
     const rules = name === "B" ? { version: 3, next: 4, lacking: ["A", "C"] } : { version: 3, next: null, lacking: [] };

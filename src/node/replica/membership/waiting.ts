@@ -21,10 +21,11 @@ export function whyWaiting(node: Context, request: SeatRequest): Diagnostic {
   const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
   const text = `node ${name} has no vote yet and waits to ${what}${missing}`;
   const joining = peers.filter((peer) => answeredBy.has(peer) && !witnesses.has(peer));
+  // A silent peer may have the data of an earlier cluster, so a bootstrap is not suggested until all have answered.
   if (isBootstrapping && !missing && joining.length > 0) {
     const names = joining.join(", ");
-    const advice = `if the cluster is new, restart ${names} without join`;
-    return diagnostic("waiting", name, `${text}, but join keeps ${names} out of a bootstrap`, advice);
+    const advice = `if the cluster is new, restart ${names} without "join"`;
+    return diagnostic("waiting", name, `${text}, but the option "join" keeps ${names} out of a bootstrap`, advice);
   }
   if (!waitsForAll || options.join || !missing) return diagnostic("waiting", name, text);
   const advice =

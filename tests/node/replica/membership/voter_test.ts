@@ -94,7 +94,7 @@ Deno.test("a node that cannot bootstrap because the others have join names them"
   cluster.run(5000);
   assertStringIncludes(
     cluster.node("A").voter.troubles[0]!.text,
-    "but join keeps B, C out of a bootstrap: if the cluster is new, restart B, C without join",
+    'but the option "join" keeps B, C out of a bootstrap: if the cluster is new, restart B, C without "join"',
   );
 });
 
