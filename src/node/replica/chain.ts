@@ -290,7 +290,7 @@ export class Chain extends Parts {
       super.restore(state);
       this.rollbackDetector.restore(state.peers ?? []);
       this.copies.restore(state);
-      this.identity.succession.predecessors = state.predecessors ?? [];
+      this.identity.restore(state);
       this.stateChecksums.restore(state);
     });
   }

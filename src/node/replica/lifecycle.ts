@@ -99,7 +99,7 @@ export function saveParts(
   if (peers.length > 0) saved.peers = peers;
   if (voter.hasLeftFounding) saved.hasLeftFounding = true;
   if (outvotedAt !== undefined) saved.outvotedAt = outvotedAt;
-  return Object.assign(saved, copies.save(), identity.succession.tell());
+  return Object.assign(saved, copies.save(), identity.save());
 }
 
 /** Restarts an unfinished bootstrap if the configured initial members have changed since `state` was saved. */

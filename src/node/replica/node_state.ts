@@ -17,6 +17,12 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   readonly wasMember: boolean;
   /** Whether the node abandoned the bootstrap of another cluster. */
   readonly hasLeftFounding?: boolean;
+  /**
+   * The IDs of the clusters that the node left after it may have voted in an open seat. Releases before 0.9 ignore it.
+   *
+   * @internal
+   */
+  readonly abandonedSeats?: readonly string[];
   /** The longest lease that may still be valid, in milliseconds; 0 if there is none. */
   readonly leaseWindowMs: number;
   /** The peers' recorded progress, for rollback detection. */

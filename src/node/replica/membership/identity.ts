@@ -13,6 +13,7 @@
 // - No promise or vote with another cluster's ID reaches Paxos.
 // - A storage ID that has been a member never turns to another cluster.
 // - A node that turns takes a new storage ID, unless the new cluster already lists its present one.
+// - A node that turns forgets its votes, so it never claims the open seat again in which it may have cast them.
 // - A node that turns proposes nothing that it was asked for before.
 // - `#foreign` serves only reports and readiness, and never decides whether a message counts.
 import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
@@ -21,8 +22,10 @@ import type { Hello, PeerMessage, SnapshotHeader, SyncMessage } from "../../prot
 import type { ClientAddress } from "../ports.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
 import { FOREIGN_REPLY_INSTANCE, helloOf } from "../../protocol/sync.ts";
+import { OPEN_SEAT } from "../../state/members.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Context } from "../context.ts";
+import type { NodeState } from "../node_state.ts";
 import { randomId, type StorageIdentity, timedClusterId } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Bootstrap } from "./bootstrap.ts";
@@ -56,6 +59,8 @@ export class Identity {
   readonly #search: ClusterSearch;
   readonly #seniority: Seniority;
   #intervalsAlone = 0;
+  /** The IDs of the clusters that this node has left after it may have voted in an open seat. */
+  #abandonedSeats: readonly string[] = [];
 
   constructor(
     readonly node: Context,
@@ -67,6 +72,32 @@ export class Identity {
   ) {
     this.#search = new ClusterSearch(node, own);
     this.#seniority = new Seniority(node, own, heartbeats, () => this.#hearsMajority);
+  }
+
+  /**
+   * Returns this part's fields of the state file.
+   *
+   * @internal
+   */
+  save(): Pick<NodeState, "abandonedSeats" | "predecessors"> {
+    const abandonedSeats = this.#abandonedSeats;
+    return { ...this.succession.tell(), ...(abandonedSeats.length > 0 && { abandonedSeats }) };
+  }
+
+  /** @internal */
+  restore({ abandonedSeats = [], predecessors = [] }: NodeState): void {
+    this.#abandonedSeats = abandonedSeats;
+    this.succession.predecessors = predecessors;
+  }
+
+  /**
+   * Whether this node may have forgotten votes in its present cluster, which only an admission makes up for.
+   *
+   * @internal
+   */
+  get hasAbandonedSeat(): boolean {
+    const { clusterId } = this.node.state;
+    return clusterId !== undefined && this.#abandonedSeats.includes(clusterId);
   }
 
   /**
@@ -142,6 +173,7 @@ export class Identity {
   }
 
   #turnTo({ snapshot: { members } }: SnapshotHeader): true {
+    this.#abandonOpenSeat();
     this.#intervalsAlone = 0;
     this.#foreign.clear();
     this.succession.predecessors = [];
@@ -150,6 +182,13 @@ export class Identity {
     if (!members.members.some(({ memory }) => memory === this.own.storageId)) this.node.actOn("other cluster");
     this.bootstrap.startOver();
     return true;
+  }
+
+  #abandonOpenSeat(): void {
+    const { name, state: { clusterId, members }, paxos: { acceptor } } = this.node;
+    const mayHaveVoted = members.seatOf(name) === OPEN_SEAT && acceptor.promisedId !== null;
+    if (!mayHaveVoted || clusterId === undefined || this.hasAbandonedSeat) return;
+    this.#abandonedSeats = [...this.#abandonedSeats, clusterId];
   }
 
   /**

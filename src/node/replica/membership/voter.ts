@@ -156,10 +156,11 @@ export class Voter {
   }
 
   /**
-   * Whether another cluster forbids a bootstrap. Two wiped members must not create one while they receive the store
-   * from the third.
+   * Whether this node must not vote in an open seat. Two wiped members must not create a cluster while they receive
+   * the store from the third.
    */
   get #isContested(): boolean {
+    if (this.identity.hasAbandonedSeat) return true;
     return this.bootstrap.rivals.length > 0 || (this.node.state.members.isFounding && this.transfer.knowsCluster);
   }
 

@@ -263,3 +263,41 @@ Deno.test("a node that follows a dead cluster also asks the members that joined 
   assert(cluster.runUntil(() => node.voter.isMember, 15_000), "C still follows the dead cluster");
   choose(cluster, "C", "x");
 });
+
+Deno.test("a node that returns to a cluster does not claim the open seat whose votes it has forgotten (M13)", () => {
+  const other = new VirtualCluster({ nodes: ["D", "E", "F"], logsChanges: false });
+  const { instanceNumber, snapshot } = other.node("D").save();
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of "BC") cluster.start(name);
+  cluster.run(20_000);
+  const { clusterId } = cluster.node("B").state;
+
+  // A starts late, and its vote in the open seat completes the quorum for "v". C hears nothing of it.
+  cluster.isLost = (from, to, { type }) =>
+    [from, to].includes("C") || (from === "A" && ["prepare", "accept"].includes(type));
+  const answers = cluster.propose("B", "v", {}, 60_000);
+  cluster.run(100);
+  cluster.start("A");
+  assert(cluster.runUntil(() => answers.length > 0));
+  assertEquals([Object(answers[0]).outcome, cluster.node("A").voter.isMember], ["chosen", false]);
+  cluster.crash("B");
+
+  // Another cluster invites A, but never admits it.
+  assert(cluster.runUntil(() => cluster.node("A").identity.isSearching));
+  const invitation = { type: "snapshot", instanceNumber, snapshot, lease: "none", clusterId: snapshot.clusterId };
+  cluster.send("D", "A", { ...invitation, answers: cluster.node("A").voter.storageId });
+  assert(cluster.runUntil(() => cluster.node("A").state.clusterId === snapshot.clusterId, 1000));
+  cluster.crash("A");
+  cluster.start("A");
+
+  // A and C are a majority, and neither knows of "v".
+  cluster.heal();
+  cluster.propose("C", "w", {}, 60_000);
+  assert(cluster.runUntil(() => cluster.node("A").state.clusterId === clusterId));
+  cluster.run(30_000);
+  assertEquals(cluster.node("A").voter.status, "joining");
+
+  cluster.start("B");
+  assert(cluster.runUntil(() => cluster.node("A").voter.isMember));
+  choose(cluster, "A", "x");
+});
