@@ -9,6 +9,15 @@ import type { Checker, Running, Witness } from "./checker.ts";
 import type { History } from "./history.ts";
 import { textOf, type TrueChain } from "./true_chain.ts";
 
+type Notification = (checker: Checker, cluster: string) => unknown;
+
+/** A node's stay in a bootstrapped cluster, under one storage ID. */
+interface Stay {
+  readonly cluster: string;
+  readonly storageId: string;
+  readonly wasAdmitted: boolean;
+}
+
 /**
  * Checks several clusters on one network, each with its own checkers. Nodes configured with different initial members
  * may bootstrap separately during a partition. No vote or state may cross between their clusters.
@@ -16,15 +25,17 @@ import { textOf, type TrueChain } from "./true_chain.ts";
 export class ApartChecker implements Checker {
   /** The cluster to which each node belongs, named by its initial members. */
   #clusters = new Map<string, string>();
-  /** The first bootstrapped cluster that each node has saved. It must never enter another. */
-  #entered = new Map<string, string>();
+  /** The bootstrapped cluster that each node has saved. Once admitted there, it must never enter another. */
+  #entered = new Map<string, Stay>();
   /** Maps each serialized member list to the cluster that sent it. */
   #origins = new Map<string, string>();
+  /** Maps each cluster ID to its cluster. */
+  #identified = new Map<string | undefined, string>();
   /** Each node's member list after the previous event. */
   #lists = new Map<string, MemberList>();
   #checkers = new Map<string, readonly Checker[]>();
   /** Client proposals and heartbeats, which are replayed to the checkers of clusters that appear later. */
-  #common: ((checker: Checker) => unknown)[] = [];
+  #common: Notification[] = [];
   #chains = new Map<string, TrueChain>();
   /** The nodes that have not entered a cluster yet. */
   #outside: Set<string>;
@@ -78,13 +89,16 @@ export class ApartChecker implements Checker {
     return this.#check(response.node, (checker) => checker.answered?.(response));
   }
 
-  /** Passes a message to the checkers of its sender's cluster. */
+  /** Passes a message to the checkers of the cluster in which it was written. Its sender may have turned since. */
   sent(name: string, message: PeerMessage): Violation | null {
+    const cluster = this.#identified.get(message.clusterId) ?? this.#clusters.get(name)!;
     if (message.type === "snapshot" && message.instanceNumber > 0) {
-      this.#origins.set(textOf(message.snapshot.members), this.#clusters.get(name)!);
+      this.#origins.set(textOf(message.snapshot.members), cluster);
     }
-    if (!isSync(message, "heartbeat")) return this.#check(name, (checker) => checker.sent?.(name, message));
-    this.#notifyAll((checker) => checker.sent?.(name, message));
+    if (!isSync(message, "heartbeat")) return this.#check(name, (checker) => checker.sent?.(name, message), cluster);
+    // Every cluster hears the versions in a heartbeat, but its instance number belongs to one chain.
+    const unnumbered = { ...message, instanceNumber: 0 };
+    this.#notifyAll((checker, other) => checker.sent?.(name, other === cluster ? message : unnumbered));
     return null;
   }
 
@@ -95,7 +109,7 @@ export class ApartChecker implements Checker {
       // Identify the cluster by the snapshot's member list if possible, because the sender may have lost its disk since
       // it sent it.
       const other = this.#origins.get(textOf(witness.snapshot.members)) ?? this.#clusters.get(effect.from)!;
-      const own = this.#entered.get(name);
+      const own = this.#entered.get(name)?.cluster;
       if (own !== undefined && own !== other) {
         const message = `node ${name} of the cluster of ${own} takes the state of the one of ${other}`;
         return { kind: "chain", message };
@@ -122,13 +136,22 @@ export class ApartChecker implements Checker {
    * Records the node's cluster from a saved state, because it may crash after saving a decision or snapshot and before
    * announcing it.
    */
-  #assignCluster(name: string, { instanceNumber, snapshot }: NodeState): void {
+  #assignCluster(name: string, { instanceNumber, snapshot, memory: storageId }: NodeState): void {
     if (instanceNumber === 0) return;
     const cluster = this.#origins.get(textOf(snapshot.members)) ?? this.#clusters.get(name)!;
     this.#clusters.set(name, cluster);
     this.founded.add(cluster);
+    if (snapshot.clusterId !== undefined) this.#identified.set(snapshot.clusterId, cluster);
     this.#outside.delete(name);
-    if (!this.#entered.has(name)) this.#entered.set(name, cluster);
+    const isListed = snapshot.members.members.some(({ memory }) => memory === storageId);
+    const stay = this.#entered.get(name);
+    const isSameId = stay?.storageId === storageId;
+    if (stay !== undefined && stay.cluster !== cluster) {
+      // A storage ID belongs to one cluster (M13). The announcement of any other change is reported.
+      if (stay.wasAdmitted || (isSameId && !isListed)) return;
+      this.lost(name);
+    }
+    this.#entered.set(name, { cluster, storageId, wasAdmitted: isListed || (isSameId && stay.wasAdmitted) });
   }
 
   /** Checks each cluster's hosts separately, since each cluster may have a master. */
@@ -162,19 +185,22 @@ export class ApartChecker implements Checker {
     this.#notifyAll((checker) => checker.proposed?.(value));
   }
 
-  #notifyAll(notify: (checker: Checker) => unknown): void {
+  #notifyAll(notify: Notification): void {
     this.#common.push(notify);
-    for (const checkers of this.#checkers.values()) checkers.forEach(notify);
+    for (const [cluster, checkers] of this.#checkers) for (const checker of checkers) notify(checker, cluster);
   }
 
-  #check(name: string, check: (checker: Checker) => Violation | null | void): Violation | null {
-    const cluster = this.#clusters.get(name)!;
+  #check(
+    name: string,
+    check: (checker: Checker) => Violation | null | void,
+    cluster: string = this.#clusters.get(name)!,
+  ): Violation | null {
     let checkers = this.#checkers.get(cluster);
     if (checkers === undefined) {
       const created = this.createCheckers(cluster.split(","));
       this.#chains.set(cluster, created.chain);
       this.#checkers.set(cluster, checkers = created.checkers);
-      for (const notify of this.#common) checkers.forEach(notify);
+      for (const notify of this.#common) for (const checker of checkers) notify(checker, cluster);
     }
     for (const checker of checkers) {
       const violation = check(checker);
