@@ -106,11 +106,14 @@ export class LivenessPhase implements Scheduler {
     }
     if (isExcused()) return;
     if (this.#connected === null) return this.#runDrills();
-    if (this.#healthyHosts().some(({ node }) => isCrowded(node!.state))) return;
+    const hasSmallSessionTable = () => this.#healthyHosts().some(({ node }) => isCrowded(node!.state));
+    if (hasSmallSessionTable()) return;
     // Dueling proposers can still get an occasional value chosen, so require sustained progress.
     const limitMs = PARTITION_LIMIT_MS + quorumLossAllowanceMs(this.#healthyHosts());
     const slow = this.#runUntil(this.#beginWrites(PARTITION_WRITES), limitMs);
     if (slow === null) return this.#checkStatus();
+    // The table shrinks with a protocol upgrade, which one of these writes may have carried.
+    if (hasSmallSessionTable()) return;
     const message =
       `${slow} were not enough for ${PARTITION_WRITES} writes of each client, although a majority is connected`;
     world.blame({ kind: "liveness", message });

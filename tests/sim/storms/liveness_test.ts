@@ -5,6 +5,7 @@ import { linksExcept } from "../../../src/sim/faults/connections.ts";
 import { isConnected } from "../../../src/sim/faults/losses.ts";
 import { Replay, replay } from "../../../src/sim/shrink/replay.ts";
 import { runStorm, Storm } from "../../../src/sim/storms/storm.ts";
+import { isCrowded } from "../../../src/sim/world/small_limits.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { scheduleOf, type Step, write } from "../shrink/schedule_builder.ts";
@@ -105,6 +106,13 @@ longTest(
 
 longTest("large values from before a protocol upgrade do not fill a storm's small store", () => {
   assertStormsPass({ faults: ["store", "links", "versions"] }, 6, 2);
+});
+
+longTest("clients are not expected to get sessions after a late upgrade has shrunk a storm's session table", () => {
+  const genes = { seed: 5008507, forks: [{ atEvent: 1806, seed: 5008514 }] };
+  const storm = new Storm(genes, { faults: ["store", "links", "versions"] });
+  assertEquals(storm.run().violation, null);
+  assert(isCrowded(storm.world.hosts.get("A")!.node!.state) && storm.world.clients.at(-1)!.busy);
 });
 
 longTest("release 0.1 is not expected to finish a bootstrap after a vote with the wrong initial members", () => {
