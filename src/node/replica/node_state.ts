@@ -18,11 +18,11 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   /** Whether the node abandoned the bootstrap of another cluster. */
   readonly hasLeftFounding?: boolean;
   /**
-   * The IDs of the clusters that the node left after it may have voted in an open seat. Releases before 0.9 ignore it.
+   * The IDs of the clusters that the node left after it may have voted there. Releases before 0.9 ignore it.
    *
    * @internal
    */
-  readonly abandonedSeats?: readonly string[];
+  readonly abandonedClusterIds?: readonly string[];
   /** The longest lease that may still be valid, in milliseconds; 0 if there is none. */
   readonly leaseWindowMs: number;
   /** The peers' recorded progress, for rollback detection. */

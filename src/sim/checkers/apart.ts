@@ -30,7 +30,7 @@ export class ApartChecker implements Checker {
   /** Maps each serialized member list to the cluster that sent it. */
   #origins = new Map<string, string>();
   /** Maps each cluster ID to its cluster. */
-  #identified = new Map<string | undefined, string>();
+  #clustersById = new Map<string | undefined, string>();
   /** Each node's member list after the previous event. */
   #lists = new Map<string, MemberList>();
   #checkers = new Map<string, readonly Checker[]>();
@@ -91,7 +91,7 @@ export class ApartChecker implements Checker {
 
   /** Passes a message to the checkers of the cluster in which it was written. Its sender may have turned since. */
   sent(name: string, message: PeerMessage): Violation | null {
-    const cluster = this.#identified.get(message.clusterId) ?? this.#clusters.get(name)!;
+    const cluster = this.#clustersById.get(message.clusterId) ?? this.#clusters.get(name)!;
     if (message.type === "snapshot" && message.instanceNumber > 0) {
       this.#origins.set(textOf(message.snapshot.members), cluster);
     }
@@ -141,13 +141,13 @@ export class ApartChecker implements Checker {
     const cluster = this.#origins.get(textOf(snapshot.members)) ?? this.#clusters.get(name)!;
     this.#clusters.set(name, cluster);
     this.founded.add(cluster);
-    if (snapshot.clusterId !== undefined) this.#identified.set(snapshot.clusterId, cluster);
+    if (snapshot.clusterId !== undefined) this.#clustersById.set(snapshot.clusterId, cluster);
     this.#outside.delete(name);
     const isListed = snapshot.members.members.some(({ memory }) => memory === storageId);
     const stay = this.#entered.get(name);
     const isSameId = stay?.storageId === storageId;
     if (stay !== undefined && stay.cluster !== cluster) {
-      // A storage ID belongs to one cluster (M13). The announcement of any other change is reported.
+      // A storage ID belongs to one cluster (M13). `announced` reports any other change.
       if (stay.wasAdmitted || (isSameId && !isListed)) return;
       this.lost(name);
     }

@@ -13,7 +13,7 @@
 // - No promise or vote with another cluster's ID reaches Paxos.
 // - A storage ID that has been a member never turns to another cluster.
 // - A node that turns takes a new storage ID, unless the new cluster already lists its present one.
-// - A node that turns forgets its votes, so it never claims the open seat again in which it may have cast them.
+// - A node that turns forgets its votes, so it never again claims an open seat in a cluster where it may have voted.
 // - A node that turns proposes nothing that it was asked for before.
 // - `#foreign` serves only reports and readiness, and never decides whether a message counts.
 import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
@@ -22,7 +22,6 @@ import type { Hello, PeerMessage, SnapshotHeader, SyncMessage } from "../../prot
 import type { ClientAddress } from "../ports.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
 import { FOREIGN_REPLY_INSTANCE, helloOf } from "../../protocol/sync.ts";
-import { OPEN_SEAT } from "../../state/members.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Context } from "../context.ts";
 import type { NodeState } from "../node_state.ts";
@@ -59,8 +58,8 @@ export class Identity {
   readonly #search: ClusterSearch;
   readonly #seniority: Seniority;
   #intervalsAlone = 0;
-  /** The IDs of the clusters that this node has left after it may have voted in an open seat. */
-  #abandonedSeats: readonly string[] = [];
+  /** The IDs of the clusters that this node has left after it may have voted there. */
+  #abandonedClusterIds: readonly string[] = [];
 
   constructor(
     readonly node: Context,
@@ -79,25 +78,26 @@ export class Identity {
    *
    * @internal
    */
-  save(): Pick<NodeState, "abandonedSeats" | "predecessors"> {
-    const abandonedSeats = this.#abandonedSeats;
-    return { ...this.succession.tell(), ...(abandonedSeats.length > 0 && { abandonedSeats }) };
+  save(): Pick<NodeState, "abandonedClusterIds" | "predecessors"> {
+    const abandonedClusterIds = this.#abandonedClusterIds;
+    return { ...this.succession.tell(), ...(abandonedClusterIds.length > 0 && { abandonedClusterIds }) };
   }
 
   /** @internal */
-  restore({ abandonedSeats = [], predecessors = [] }: NodeState): void {
-    this.#abandonedSeats = abandonedSeats;
+  restore({ abandonedClusterIds = [], predecessors = [] }: NodeState): void {
+    this.#abandonedClusterIds = abandonedClusterIds;
     this.succession.predecessors = predecessors;
   }
 
   /**
-   * Whether this node may have forgotten votes in its present cluster, which only an admission makes up for.
+   * Whether this node may have forgotten votes in its present cluster. If so, it must wait for admission.
    *
    * @internal
    */
-  get hasAbandonedSeat(): boolean {
+  get mayHaveForgottenVotes(): boolean {
     const { clusterId } = this.node.state;
-    return clusterId !== undefined && this.#abandonedSeats.includes(clusterId);
+    // A state without an ID may be an earlier one of any of those clusters.
+    return this.#abandonedClusterIds.some((id) => clusterId === undefined || id === clusterId);
   }
 
   /**
@@ -173,7 +173,7 @@ export class Identity {
   }
 
   #turnTo({ snapshot: { members } }: SnapshotHeader): true {
-    this.#abandonOpenSeat();
+    this.#recordAbandonedCluster();
     this.#intervalsAlone = 0;
     this.#foreign.clear();
     this.succession.predecessors = [];
@@ -184,11 +184,11 @@ export class Identity {
     return true;
   }
 
-  #abandonOpenSeat(): void {
-    const { name, state: { clusterId, members }, paxos: { acceptor } } = this.node;
-    const mayHaveVoted = members.seatOf(name) === OPEN_SEAT && acceptor.promisedId !== null;
-    if (!mayHaveVoted || clusterId === undefined || this.hasAbandonedSeat) return;
-    this.#abandonedSeats = [...this.#abandonedSeats, clusterId];
+  /** The seat need not be open any more: a peer that lags behind may still list it as open. */
+  #recordAbandonedCluster(): void {
+    const { state: { clusterId }, paxos: { acceptor } } = this.node;
+    if (acceptor.promisedId === null || clusterId === undefined || this.mayHaveForgottenVotes) return;
+    this.#abandonedClusterIds = [...this.#abandonedClusterIds, clusterId];
   }
 
   /**

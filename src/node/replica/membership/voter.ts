@@ -149,18 +149,18 @@ export class Voter {
     const { node } = this;
     if (this.rollbackDetector.isAsking || this.copies.isWaiting || node.isOutvoted) return "recovering";
     if (this.isMember) return "voting";
-    if (this.#seat === OPEN_SEAT && this.isCleared && !this.#isContested) return "voting";
+    if (this.#seat === OPEN_SEAT && this.isCleared && !this.#isBarred) return "voting";
     if (this.wasMember) return "retired";
     const isFounding = node.state.members.isFounding && !this.transfer.knowsCluster;
     return isFounding && !node.options.join ? "bootstrapping" : "joining";
   }
 
   /**
-   * Whether this node must not vote in an open seat. Two wiped members must not create a cluster while they receive
-   * the store from the third.
+   * Whether this node must not vote in an open seat: it has turned away from this cluster before, or another cluster
+   * forbids a bootstrap. Two wiped members must not create one while they receive the store from the third.
    */
-  get #isContested(): boolean {
-    if (this.identity.hasAbandonedSeat) return true;
+  get #isBarred(): boolean {
+    if (this.identity.mayHaveForgottenVotes) return true;
     return this.bootstrap.rivals.length > 0 || (this.node.state.members.isFounding && this.transfer.knowsCluster);
   }
 
@@ -328,7 +328,7 @@ export class Voter {
   }
 
   /**
-   * Whether the bootstrap needs every initial member. One that has kept its disk then prevents a second cluster,
+   * Whether the bootstrap needs every initial member. One that has saved its outcome then prevents a second cluster,
    * however late it starts.
    */
   protected get waitsForAll(): boolean {
@@ -338,7 +338,7 @@ export class Voter {
   /** Waits for all initial members to reply, or for a majority once `foundingMs` has passed. */
   #claimOpenSeat(): void {
     const { node, node: { state: { members }, peers, settings, env } } = this;
-    if (this.isCleared || node.options.join || this.#seat !== OPEN_SEAT || this.#isContested) return;
+    if (this.isCleared || node.options.join || this.#seat !== OPEN_SEAT || this.#isBarred) return;
     const answers = peers.filter((peer) => this.#answeredBy.has(peer)).length;
     const isLate = env.now() - this.#beganAtMs >= settings.foundingMs && !this.waitsForAll;
     const witnesses = peers.filter((peer) => this.#witnesses.has(peer)).length;
