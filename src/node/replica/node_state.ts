@@ -18,7 +18,7 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   /** Whether the node abandoned the bootstrap of another cluster. */
   readonly hasLeftFounding?: boolean;
   /**
-   * The IDs of the clusters that the node left after it may have voted there. Releases before 0.9 ignore it.
+   * The IDs of the clusters that the node left after it may have voted there. Releases before 0.9 drop it.
    *
    * @internal
    */
