@@ -15,7 +15,7 @@ function violationAfter(...stays: (readonly [storageId: string, seat: string | n
   const checker = new ApartChecker(files, (names) => ({ chain: new TrueChain(emptyState(names)), checkers: [] }));
   return stays.map(([memory, seat], index) => {
     const from = "BC"[index]!;
-    const members = [["A", seat], [from, from]].map(([name, memory]) => ({ name, address: name, memory, since: 0 }));
+    const members = ["A", from].map((name) => ({ name, address: name, memory: name === "A" ? seat : name, since: 0 }));
     const snapshot = { ...emptyState([]).save(), members: { members, removed: [] } };
     const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
     checker.sent(from, { type: "snapshot", instanceNumber: 1, snapshot, lease: "none", answers: null });

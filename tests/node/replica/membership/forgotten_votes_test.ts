@@ -1,5 +1,6 @@
 // A votes in its open seat, turns to another cluster before it is admitted, and returns. `VirtualCluster` throws if an
 // instance chooses two values.
+import type { PeerMessage } from "../../../../src/node/protocol/messages.ts";
 import { assert, assertEquals } from "../../../assert.ts";
 import { VirtualCluster } from "../../../support/virtual_cluster.ts";
 
@@ -10,7 +11,7 @@ function withoutA(options = {}): VirtualCluster {
   return cluster;
 }
 
-const isProposal = ({ type }) => type === "prepare" || type === "accept";
+const isProposal = ({ type }: PeerMessage) => type === "prepare" || type === "accept";
 
 /** A starts late, and its vote completes the quorum for B's request. C hears nothing of it, and B then crashes. */
 function chooseWithA(cluster: VirtualCluster, request: () => unknown): void {
@@ -29,7 +30,7 @@ function turnAway(cluster: VirtualCluster): void {
   const { identity, voter, state } = cluster.node("A");
   assert(cluster.runUntil(() => identity.isSearching));
   const answers = voter.storageId;
-  cluster.send("D", "A", { type: "snapshot", instanceNumber, snapshot, lease: "none", clusterId, answers });
+  cluster.send("D", "A", { type: "snapshot", instanceNumber, snapshot, lease: "none", clusterId: clusterId!, answers });
   assert(cluster.runUntil(() => state.clusterId === clusterId, 1000));
   cluster.crash("A");
   cluster.start("A");
@@ -55,7 +56,14 @@ Deno.test("a node that returns to a cluster waits for admission instead of claim
 
 Deno.test("a node that has voted for its own removal does not claim the seat that a peer still lists (M13)", () => {
   const cluster = withoutA();
-  const removal = { operation: "remove", requestId: "r", member: "A", memory: null, force: true, timeoutMs: 60_000 };
+  const removal = {
+    operation: "remove",
+    requestId: "r",
+    member: "A",
+    memory: null,
+    force: true,
+    timeoutMs: 60_000,
+  } as const;
   chooseWithA(cluster, () => cluster.request("B", removal));
   assertEquals(cluster.node("A").state.members.names, ["B", "C"]);
   turnAway(cluster);
@@ -91,7 +99,8 @@ Deno.test("a node that has voted for the cluster ID does not claim its seat in a
   // A's search needs the answers of both, and B then crashes.
   cluster.heal();
   cluster.cut("B", "C");
-  cluster.isLost = (from, _to, message) => from === "B" && !message.answers?.endsWith("-probe");
+  cluster.isLost = (from, _to, message) =>
+    from === "B" && !(message.type === "snapshot" && message.answers?.endsWith("-probe"));
   assert(cluster.runUntil(() => cluster.node("A").state.clusterId === undefined));
   cluster.crash("B");
   assertWaitsWithC(cluster);
