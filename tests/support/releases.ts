@@ -11,6 +11,7 @@ export const RELEASES: Readonly<Record<string, string>> = {
   "0.6": "1e6e2dd6",
   "0.7": "11fbe914",
   "0.8": "cce799d8",
+  "0.9": "6a850886",
 };
 
 /** The version of the newest release. */

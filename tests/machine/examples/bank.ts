@@ -1,7 +1,7 @@
-import { collection, defineMachine } from "@paxos/paxos/machine";
+import { collection, machine } from "@paxos/paxos/machine";
 
 /** Accounts that are never overdrawn. */
-export default defineMachine({
+export default machine({
   name: "bank",
   collections: { accounts: collection<string, number>() },
   commands: {

@@ -1,6 +1,6 @@
 // A machine for storms: it uses real randomness, the host's clock and timers, and notices a timer that runs twice,
 // early or never.
-import { collection, defineMachine } from "@paxos/paxos/machine";
+import { collection, machine } from "@paxos/paxos/machine";
 import { randomInt } from "node:crypto";
 
 interface Draw {
@@ -10,12 +10,11 @@ interface Draw {
   enteredAt: number;
 }
 
-export default defineMachine({
+export default machine({
   name: "lottery",
-  timeLimitMs: 1000,
   collections: { draws: collection<string, Draw>(), totals: collection<"staked" | "paid" | "faults", number>() },
   commands: {
-    enter({ draws, totals }, inMs: number, { now }, timers) {
+    enter({ draws, totals }, inMs: number, { now, timers }) {
       const id = crypto.randomUUID();
       const stake = randomInt(1, 100);
       const at = now + inMs;
@@ -23,14 +22,14 @@ export default defineMachine({
       totals.set("staked", (totals.get("staked") ?? 0) + stake);
       return id;
     },
-    withdraw({ draws, totals }, id: string, _, timers) {
+    withdraw({ draws, totals }, id: string, { timers }) {
       const draw = draws.get(id);
       if (draw === undefined) throw new Error("it has been drawn");
       if (!timers.cancel(draw.timer)) totals.set("faults", 1);
       draws.delete(id);
       totals.set("staked", totals.get("staked")! - draw.stake);
     },
-    draw({ draws, totals }, id: string, { now }, timers) {
+    draw({ draws, totals }, id: string, { now, timers }) {
       const draw = draws.get(id);
       if (draw === undefined || now < draw.at) return totals.set("faults", 1);
       const at = now + Math.floor(100 * Math.random());

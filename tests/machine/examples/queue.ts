@@ -1,5 +1,5 @@
-// The guide's queue without Zod, and with `defineMachine`, so that tests can derive older kinds from its definition.
-import { collection, defineMachine } from "@paxos/paxos/machine";
+// The guide's queue, without Zod.
+import { collection, machine } from "@paxos/paxos/machine";
 
 /** A job's key. It changes with each delivery, so it also serves as the worker's receipt. */
 type Receipt = [visibleAt: number, id: number];
@@ -7,11 +7,8 @@ type Receipt = [visibleAt: number, id: number];
 const MAX_ATTEMPTS = 5;
 const NONE = { added: 0, finished: 0, failed: 0 };
 
-export default defineMachine({
+export default machine({
   name: "queue",
-  migrations: {},
-  timeLimitMs: 1000,
-  idempotencyTtlMs: 3_600_000,
   collections: {
     jobs: collection<Receipt, { task: string; attempts: number }>(),
     failed: collection<number, string>(),
