@@ -77,26 +77,23 @@
  * export class WithMaster extends LeadershipTransfer(MasterLease(PlainNode)) {}
  * ```
  *
- * By default nodes replicate a small key-value store. You can use another state machine, such as this extension. Here
- * node A may become master, and node B only follows:
+ * By default nodes replicate a key-value store. With `createMachine`, they also run a state machine. Here node A may
+ * become master, and node B only follows:
  *
  * ```ts
- * import { type Command, DEFAULT_SETTINGS, FollowingNode, MasterNode, Values } from "@paxos/paxos";
+ * import { DEFAULT_SETTINGS, FollowingNode, MasterNode } from "@paxos/paxos";
+ * import { collection, machine } from "@paxos/paxos/machine";
  *
- * class Filled extends Values {
- *   protected override refusal(command: Command): string | null {
- *     return command.value === "" ? "the value is empty" : super.refusal(command);
- *   }
- * }
- *
+ * const Notes = machine({
+ *   name: "notes",
+ *   collections: { notes: collection<string, string>() },
+ *   commands: { add: ({ notes }, text: string, { id }) => notes.set(id, text) },
+ * });
  * const founders = new Map([["A", "here"], ["B", "there"]]);
- * const env = { now: () => performance.now(), random: Math.random };
- * const createMachine = () => new Filled();
- * const options = { founders, env, settings: DEFAULT_SETTINGS, createMachine };
+ * const env = { now: () => performance.now(), wallNow: Date.now, random: Math.random };
+ * const options = { founders, env, settings: DEFAULT_SETTINGS, createMachine: () => new Notes() };
  * const nodes = [new MasterNode({ ...options, name: "A" }), new FollowingNode({ ...options, name: "B" })];
- * for (const { state } of nodes) {
- *   console.log(state.machine.apply({ value: "" }, 0)); // { applied: false, result: "the value is empty" }
- * }
+ * console.log(nodes.map(({ name }) => name)); // [ "A", "B" ]
  * ```
  *
  * @module
@@ -153,216 +150,17 @@ export { DistinguishedLearner } from "./node/strategies/distinguished_learner.ts
 export { EffectLoop } from "./node/replica/effect_loop.ts";
 export { describeEntry } from "./node/state/entry.ts";
 export { DEFAULT_SETTINGS } from "./node/replica/ports.ts";
-export { Values } from "./node/state/values.ts";
 
-// The types that the classes above use. Every name here is permanent: see tests/promises/public_api.json.
-// The deprecated names are internal functions and constants, of which releases exported only the type.
-export type * from "./paxos/core.ts";
-export type { BaseChain, ReplicatedState } from "./paxos/chain/chain.ts";
-export type { BaseEffectLoop } from "./paxos/chain/effect_loop.ts";
-export type { BaseHooks } from "./paxos/chain/hooks.ts";
-export type { BaseMessage, BasePosition, BaseSnapshotMessage, InstanceMessage, Typed } from "./paxos/chain/messages.ts";
-export type { BaseOutbox } from "./paxos/chain/outbox.ts";
-export type {
-  BaseEffect,
-  BaseEnv,
-  BaseInput,
-  BaseOptions,
-  BaseOutside,
-  BaseSettings,
-  BaseStore,
-  DurableState,
-} from "./paxos/chain/ports.ts";
-export type { Questions } from "./paxos/chain/questions.ts";
-export type {
-  Bootstrap,
-  ClusterTime,
-  Components,
-  Heartbeats,
-  MachineVersions,
-  Polls,
-  QuorumCheck,
-  RollbackDetector,
-  StateChecksums,
-  Upgrade,
-  Voter,
-} from "./node/replica/compat/released_types.ts";
+// The types that a strategy or a host needs.
 export type { Chain };
 export type { ChainState, Snapshot } from "./node/apply/chain_state.ts";
-export type { IdleSessions } from "./node/replica/idle_sessions.ts";
-export type { DecidingNode, Decisions, /** @deprecated */ MAX_DECISIONS } from "./node/replica/decisions.ts";
-export type { Decision, PromiseRecord } from "./node/protocol/decision.ts";
-export type { Steppable } from "./node/replica/effect_loop.ts";
-export type { Entry, Holder, SessionTag, Update } from "./node/state/entry.ts";
-export type { LeaseGuard } from "./node/replica/lease_guard.ts";
-export type {
-  Member,
-  MemberChange,
-  MemberList,
-  Members,
-  /** @deprecated */ NO_SEAT,
-  /** @deprecated */ OPEN_SEAT,
-} from "./node/state/members.ts";
-export type {
-  Applicant,
-  ChainMessage,
-  Hello,
-  JoinMessage,
-  LeaseView,
-  PeerMessage,
-  PeerProgress,
-  Place,
-  Position,
-  PositionMessage,
-  PositionRequestMessage,
-  Progress,
-  SnapshotMessage,
-  StateChecksum,
-  SyncMessage,
-} from "./node/protocol/messages.ts";
-export type {
-  /** @deprecated */ decodeState,
-  /** @deprecated */ encodeState,
-  NodeState,
-  Owner,
-  /** @deprecated */ sameState,
-  /** @deprecated */ STATE_FORMAT,
-  StateDamage,
-} from "./node/replica/node_state.ts";
-export type { NodeView } from "./node/replica/node_view.ts";
-export type { Parts } from "./node/replica/parts.ts";
-export type { Outbox } from "./node/replica/outbox.ts";
-export type { Poll } from "./node/replica/peers/polls.ts";
-export type {
-  Announcement,
-  ClientAddress,
-  Effect,
-  Env,
-  Input,
-  LeaseEvent,
-  NodeOptions,
-  Outside,
-  Settings,
-  Store,
-} from "./node/replica/ports.ts";
-export type {
-  Asker,
-  /** @deprecated */ MAX_PROPOSALS,
-  /** @deprecated */ MAX_WAITING_BYTES,
-  PendingUpdates,
-  Proposal,
-  /** @deprecated */ SHORT_QUEUE,
-} from "./node/replica/pending_updates.ts";
-export type { RoundTrips } from "./node/replica/peers/round_trips.ts";
-
-export type { /** @deprecated */ isBehind } from "./node/replica/membership/rollback_detector.ts";
-export type {
-  AdvanceRequest,
-  CapacityReport,
-  ChangesRequest,
-  ChangesResult,
-  ClientRequest,
-  ClientResponse,
-  ClientResult,
-  ExplainedResult,
-  ExplainRequest,
-  GapResult,
-  GetRequest,
-  LeasesRequest,
-  LeasesResult,
-  ListedResult,
-  ListRequest,
-  /** @deprecated */ OPEN_ID,
-  OpenedResult,
-  OpenRequest,
-  PeerReport,
-  ProposedResult,
-  ProposeRequest,
-  RedirectedResult,
-  RefusedResult,
-  RemoveRequest,
-  Request,
-  Result,
-  SecretsReport,
-  StaleKeyClient,
-  StatusRequest,
-  StatusResult,
-  StoreUsage,
-  TransferReport,
-  UpdatesResult,
-  ValueResult,
-  VersionReport,
-  WatchRequest,
-} from "./node/protocol/requests.ts";
-export type {
-  CheckStep,
-  DeleteStep,
-  GrantStep,
-  KeyAttributes,
-  KeyConditions,
-  KeyLease,
-  KeyLeaseDetails,
-  KeyLeaseOptions,
-  RenewStep,
-  RevokeStep,
-  Row,
-  SetStep,
-  Step,
-  StepFailure,
-  Tombstone,
-} from "./node/state/store/steps.ts";
-export type { /** @deprecated */ NEWEST_VERSION, Rules, /** @deprecated */ rulesOf } from "./node/state/rules.ts";
-export type { VoterStatus } from "./node/replica/membership/voter.ts";
-export type { /** @deprecated */ NO_SERVICE, Service } from "./node/replica/service.ts";
-export type {
-  /** @deprecated */ MAX_SESSIONS,
-  /** @deprecated */ NO_ROOM,
-  Sessions,
-  SessionsState,
-  SessionState,
-  UpdateResult,
-} from "./node/state/sessions.ts";
-export type {
-  Applied,
-  Command,
-  CommandPlace,
-  /** @deprecated */ isOther,
-  MachineIdentity,
-  /** @deprecated */ NAMELESS_MACHINE,
-  PLACE,
-  PlacedMachine,
-  RunningMachine,
-  StateMachine,
-  /** @deprecated */ USUAL_MACHINE,
-  VersionedMachine,
-  VERSIONS,
-} from "./node/state/state_machine.ts";
-export type { Diagnostic, DiagnosticKind } from "./node/protocol/diagnostic.ts";
-export type { /** @deprecated */ CHECKSUM_INSTANCES } from "./node/replica/peers/state_checksums.ts";
-export type { /** @deprecated */ ALL_VALUES } from "./node/state/limits.ts";
-export type { NamedValue } from "./node/state/values.ts";
-export type { ChainView } from "./node/service/chain_view.ts";
-export type { Clients, ServingNode } from "./node/service/clients.ts";
-export type { Health, /** @deprecated */ REACH_MS } from "./node/service/health.ts";
-export type { /** @deprecated */ MAX_POLLS, /** @deprecated */ MAX_READS, Reads } from "./node/service/reads.ts";
-export type {
-  /** @deprecated */ MAX_RECENT,
-  /** @deprecated */ MAX_RECENT_UNITS,
-  /** @deprecated */ MAX_WATCHERS,
-  Watchers,
-} from "./node/service/watchers.ts";
-export type { Writes } from "./node/service/writes.ts";
-export type { Constructor } from "./paxos/strategies/constructor.ts";
+export type { Replicable } from "./node/machine/replicated/program.ts";
+export type { PeerMessage } from "./node/protocol/messages.ts";
+export type { ClientRequest, ClientResponse } from "./node/protocol/requests.ts";
+export type { NodeState } from "./node/replica/node_state.ts";
+export type { Announcement, Effect, Env, Input, NodeOptions, Outside, Settings, Store } from "./node/replica/ports.ts";
+export type { Entry, Update } from "./node/state/entry.ts";
 export type { Followed } from "./node/strategies/lease/following.ts";
-export type { Lease, /** @deprecated */ LEASE_MARGIN, LeaseState } from "./node/strategies/lease/lease.ts";
 export type { Leasing } from "./node/strategies/lease/master_lease.ts";
+export type { Constructor } from "./paxos/strategies/constructor.ts";
 export type { Resolving } from "./paxos/strategies/resolution.ts";
-export type * from "./deprecated.ts";
-
-// Internal types that the ones above mention. Only their names are public, for programs that emit declarations.
-export type { QueryPosition, SeenAnswer } from "./node/protocol/requests.ts";
-export type { FormerName } from "./node/replica/compat/released_types.ts";
-export type { Context } from "./node/replica/context.ts";
-export type { WithNode } from "./node/replica/parts.ts";
-export type { SessionOwner } from "./node/state/deprecated.ts";
-export type { ReadSet } from "./node/machine/replicated/read_set.ts";

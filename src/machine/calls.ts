@@ -9,23 +9,13 @@ export type Call = readonly [name: string, argument?: unknown];
 /** Maximum characters of the input quoted in an error. */
 const MAX_QUOTED = 60;
 
-/** Maximum nesting of an argument. A stack overflow would occur at different depths on different nodes. */
+/** Maximum nesting of an argument. A deeper one could overflow the stack. */
 const MAX_DEPTH = 64;
-
-/**
- * Properties of `Object.prototype`, rejected if the state `isObject`, to prevent prototype pollution through code such
- * as `(state[user] ??= {})[key] = value`. The list is hard-coded because it must be identical on every node.
- */
-const INHERITED: ReadonlySet<unknown> = new Set([
-  ...["constructor", "hasOwnProperty", "isPrototypeOf", "propertyIsEnumerable", "toLocaleString", "toString"],
-  ...["valueOf", "__proto__", "__defineGetter__", "__defineSetter__", "__lookupGetter__", "__lookupSetter__"],
-]);
 
 /** Returns the commands that a value contains. Throws if one of them does not exist. */
 export function parseCommands(
   { value, key, expect, expectInstance }: Command,
   names: readonly string[],
-  isObject = true,
 ): { readonly calls: readonly Call[]; readonly isList: boolean } {
   if (value === null) throw invalidArgument(`this machine deletes nothing: ${usageHint("command", names)}`);
   if (key || expect !== undefined || expectInstance !== undefined) {
@@ -35,22 +25,21 @@ export function parseCommands(
   }
   const json = names.includes(value) ? [value] : tryParse(value);
   const isList = Array.isArray(json) && json.length > 0 && json.every(Array.isArray);
-  const calls = (isList ? json : [json]).map((call) => validateCall("command", call, value, names, isObject));
+  const calls = (isList ? json : [json]).map((call) => validateCall("command", call, value, names));
   return { calls, isList };
 }
 
 /** Returns the query that a key contains. Throws if it does not exist. */
-export function parseQuery(key: string, names: readonly string[], isObject = true): Call {
-  return validateCall("query", names.includes(key) ? [key] : tryParse(key), key, names, isObject);
+export function parseQuery(key: string, names: readonly string[]): Call {
+  return validateCall("query", names.includes(key) ? [key] : tryParse(key), key, names);
 }
 
-function validateCall(kind: string, call: unknown, text: string, names: readonly string[], isObject: boolean): Call {
+function validateCall(kind: string, call: unknown, text: string, names: readonly string[]): Call {
   if (Array.isArray(call) && call.length <= 2 && names.includes(call[0])) {
-    checkArgument(call[1], 0, isObject);
+    checkArgument(call[1], 0);
     return call as unknown as Call;
   }
   const hasExtraArguments = Array.isArray(call) && call.length > 2;
-  // The refusal of a command may be replicated, so its text must not change.
   const shown = kind === "query" ? withoutArgument(text) + (hasExtraArguments ? " with several arguments" : "") : text;
   const quoted = shown.length > MAX_QUOTED ? `${shown.slice(0, MAX_QUOTED)}...` : shown;
   throw new RefusalError({
@@ -59,14 +48,10 @@ function validateCall(kind: string, call: unknown, text: string, names: readonly
   });
 }
 
-function checkArgument(part: unknown, depth: number, isObject: boolean): void {
-  if (isObject && INHERITED.has(part)) {
-    throw invalidArgument(`every object of JavaScript has a "${part}": use another name`);
-  }
+function checkArgument(part: unknown, depth: number): void {
   if (typeof part !== "object" || part === null) return;
   if (depth >= MAX_DEPTH) throw invalidArgument(`the argument is nested more than ${MAX_DEPTH} levels deep`);
-  const parts = Array.isArray(part) ? part : isObject ? Object.entries(part).flat() : Object.values(part);
-  for (const inner of parts) checkArgument(inner, depth + 1, isObject);
+  for (const inner of Object.values(part)) checkArgument(inner, depth + 1);
 }
 
 function usageHint(kind: string, names: readonly string[]): string {

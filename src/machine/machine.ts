@@ -98,19 +98,18 @@
  *
  * @module
  */
-import { defineMachine } from "./define_machine.ts";
+import { KeyedMachine } from "./keyed/keyed_machine.ts";
 import { Declaration } from "./keyed/declaration.ts";
 import type * as keyed from "./keyed/definition.ts";
-import type * as strict from "./strict/definition.ts";
-import { strictDefinition } from "./strict/options.ts";
+import type * as types from "./option_types.ts";
+import { definitionOf } from "./options.ts";
 
 export type * from "./definition.ts";
 export type * from "./keyed/definition.ts";
 export type * from "./actions/definition.ts";
-export type * from "./strict/definition.ts";
+export type * from "./option_types.ts";
 export { action } from "./actions/declaration.ts";
 export { claimActions } from "./actions/testing.ts";
-export { type ClassDefinition, defineMachine } from "./define_machine.ts";
 export { collectionsOf } from "./keyed/standalone.ts";
 export { enforceLimits } from "./node_limits.ts";
 export { migrate, type OldData } from "./migrations/migrate.ts";
@@ -118,7 +117,8 @@ export { each, eachTimer, walk } from "./migrations/steps.ts";
 export { Refusal } from "./refusal.ts";
 export { type StandardSchema, withSchema } from "./schema.ts";
 export { setTime } from "./timers/set_time.ts";
-export type { Applied, Command, StateMachine } from "../node/state/state_machine.ts";
+export type { Applied, Command } from "../node/state/state_machine.ts";
+export type { Replicable } from "../node/machine/replicated/program.ts";
 
 /**
  * Declares a {@link Collection}. Give it schemas, as in `collection({ key: z.string(), value: Order })`, so that a node
@@ -154,18 +154,25 @@ export function collection(options?: unknown): unknown {
  */
 export function machine<
   S extends keyed.Schema,
-  Calls extends strict.CommandsOf<S, Actions>,
-  Asks extends strict.QueriesOf<S>,
+  Calls extends types.CommandsOf<S, Actions>,
+  Asks extends types.QueriesOf<S>,
   Actions = unknown,
   CommandName extends PropertyKey = never,
   QueryName extends PropertyKey = never,
 >(
-  definition: strict.MachineDefinition<S, Calls, Asks, Actions, CommandName, QueryName>,
+  definition: types.MachineDefinition<S, Calls, Asks, Actions, CommandName, QueryName>,
 ): keyed.KeyedMachineClass<
   S,
-  strict.CallSignatures<strict.InferredCalls<Calls, CommandName>>,
-  strict.CallSignatures<strict.InferredCalls<Asks, QueryName>>,
+  types.CallSignatures<types.InferredCalls<Calls, CommandName>>,
+  types.CallSignatures<types.InferredCalls<Asks, QueryName>>,
   Actions
 > {
-  return defineMachine(strictDefinition(definition as never) as never) as never;
+  const checked = definitionOf(definition as never);
+  return class extends KeyedMachine {
+    static readonly definition = checked;
+
+    constructor() {
+      super(checked);
+    }
+  } as never;
 }

@@ -31,19 +31,17 @@ export function isAction(value: unknown): boolean {
   return POLICY in Object(value);
 }
 
-/** Validates the `actions` of a definition. One for 0.7 may have a property of that name for its own purposes. */
+/** Validates the `actions` of a definition. */
 export function policiesOf(definition: KeyedDefinition<Schema, object, object>): ReadonlyMap<string, RetryPolicy> {
-  const declared = Object.entries(Object(definition.actions)).filter(([, value]) => isAction(value));
-  return new Map(declared.map(([name, declaration]) => {
-    if (definition.migrations === undefined) {
-      throw new Error(`the action ${name} needs collections and migrations: add migrations: {} to ${definition.name}`);
-    }
-    if (!isActionName(name) || Object.hasOwn(definition.commands, name)) {
-      throw new Error(
-        `an action cannot be called ${JSON.stringify(name)}: ` +
-          "use a letter followed by up to 99 letters, digits, - or _, but not the name of a command",
-      );
-    }
-    return [name, Object(declaration)[POLICY]];
-  }));
+  return new Map(
+    Object.entries(Object(definition.actions)).map(([name, declaration]) => {
+      if (!isActionName(name) || Object.hasOwn(definition.commands, name)) {
+        throw new Error(
+          `an action cannot be called ${JSON.stringify(name)}: ` +
+            "use a letter followed by up to 99 letters, digits, - or _, but not the name of a command",
+        );
+      }
+      return [name, Object(declaration)[POLICY]];
+    }),
+  );
 }

@@ -7,10 +7,8 @@ import type { Commands, Names, Queries } from "../definition.ts";
 import type { KeyedInstance, Schema } from "../keyed/definition.ts";
 import type { ActionArgument, ClaimedAction } from "./definition.ts";
 import { PLACE } from "../../node/state/state_machine.ts";
-import type { Versions } from "../versions.ts";
-import { applyOrThrow } from "../migrations/migrate.ts";
+import { standaloneOf } from "../keyed/standalone.ts";
 import { endAfterError } from "./attempt_end.ts";
-import { programOf } from "../../node/machine/replicated/program.ts";
 import { resultKey, timerUpdate } from "../../node/machine/timers/replicated/timer_rows.ts";
 
 /**
@@ -38,23 +36,23 @@ import { resultKey, timerUpdate } from "../../node/machine/timers/replicated/tim
  */
 export function claimActions<
   S extends Schema,
-  Calls extends Commands<never, [timers: never]>,
-  Asks extends Queries<never>,
+  Calls extends Commands,
+  Asks extends Queries,
   Actions,
   Name extends Names<Actions>,
 >(machine: KeyedInstance<S, Calls, Asks, Actions>, name: Name): ClaimedAction<ActionArgument<Actions[Name]>, Calls>[] {
-  if (programOf(machine)?.actions === undefined) throw new Error("pass an instance of a machine with actions");
-  const versions = machine as unknown as Versions & { do<Answer>(name: string, argument: object): Answer };
+  const standalone = standaloneOf(machine);
+  const call = <Answer>(...call: [name: string, argument: object]): Answer => standalone.do(...call) as Answer;
   const claims: Claim[] = [];
   do claims.push(
-    ...versions.do<{ actions: Claim[] }>(".actions.claim", { name, limit: MAX_ACTION_BATCH }).actions,
+    ...call<{ actions: Claim[] }>(".actions.claim", { name, limit: MAX_ACTION_BATCH }).actions,
   ); while (machine.read(JSON.stringify([".actions.due", { name }])) !== "null");
   return claims.map(({ claim, id, argument, attempt, attempts }) => {
     function end(how: AttemptEnd): boolean {
-      const { lost } = versions.do<{ lost: string[] }>(".actions.finish", { name, results: [{ claim, ...how }] });
-      const key = resultKey(versions[PLACE].now, id);
+      const { lost } = call<{ lost: string[] }>(".actions.finish", { name, results: [{ claim, ...how }] });
+      const key = resultKey(standalone[PLACE].now, id);
       const result = machine.read(key);
-      if (result !== null) applyOrThrow(versions, timerUpdate(key, result));
+      if (result !== null) standalone.applyOrThrow(timerUpdate(key, result));
       return lost.length === 0;
     }
     return {

@@ -1,9 +1,8 @@
 // An entry of an index is "/", the index key, the item's ID, "!" and, if the item's key is a list, its length. The
-// length tells apart two items whose entries differ only in where the index key ends. The folder `stored` relies on
-// this format.
+// length tells apart two items whose entries differ only in where the index key ends.
 import { fromJson } from "../../node/state/json.ts";
 import type { Key } from "../keyed/definition.ts";
-import { decodeKey, encodeIndexPart, encodeKey, type PartEncoder } from "../keyed/key_encoding.ts";
+import { decodeKey, encodeIndexPart, encodeKey } from "../keyed/key_encoding.ts";
 import { machineFailure } from "../../node/state/refusals.ts";
 import { synchronous } from "../handlers.ts";
 import { findNonJson } from "../keyed/plain_json.ts";
@@ -33,12 +32,7 @@ function describeInvalid(parts: unknown): string {
 }
 
 /** Returns `null` for an item that the index leaves out. */
-export function entryOf(
-  { fullName, keyOf }: DeclaredIndex,
-  id: string,
-  text: string,
-  encodePart: PartEncoder = encodeIndexPart,
-): string | null {
+export function entryOf({ fullName, keyOf }: DeclaredIndex, id: string, text: string): string | null {
   const key = decodeKey(id);
   const length = Array.isArray(key) ? key.length : "";
   const parts = synchronous(`the index ${fullName}`, keyOf(fromJson(text), key), "write") ?? null;
@@ -50,7 +44,7 @@ export function entryOf(
     );
   }
   // `+` would build a rope, which takes more memory.
-  const entry = [ENTRY_START, encodeKey(parts, true, encodePart), id, "!", length].join("");
+  const entry = [ENTRY_START, encodeKey(parts, true, encodeIndexPart), id, "!", length].join("");
   if (entry.length <= MAX_ENTRY_LENGTH) return entry;
   throw machineFailure(
     `in the index ${fullName}, the key has ${entry.length} UTF-16 code units together with the item's, ` +

@@ -23,20 +23,20 @@ interface IndexSource {
 }
 
 /** Returns an index as the machine's code sees it. Its functions need no `this`. */
-export function indexView(source: IndexSource, index: DeclaredIndex, isStrict: boolean): object {
+export function indexView(source: IndexSource, index: DeclaredIndex): object {
   return {
-    scan: (range?: Range<Key>): [Key, unknown][] => scanItems(select(source, index, isStrict, range)),
-    count: (range?: Range<Key>): number => countItems(select(source, index, isStrict, range)),
+    scan: (range?: Range<Key>): [Key, unknown][] => scanItems(select(source, index, range)),
+    count: (range?: Range<Key>): number => countItems(select(source, index, range)),
   };
 }
 
 /** A range of an index. `prefixEnd` is where the range's prefix ends in an entry. */
 type Selection = Readonly<{ items: Items; fullName: string; reader: IndexReader; bounds: Bounds; prefixEnd: number }>;
 
-function select(source: IndexSource, index: DeclaredIndex, isStrict: boolean, range?: Range<Key>): Selection {
+function select(source: IndexSource, index: DeclaredIndex, range?: Range<Key>): Selection {
   const { items } = source;
   const { fullName } = index;
-  if (isStrict) refuseMissingPrefix(range);
+  refuseMissingPrefix(range);
   for (const bound of [range?.prefix, range?.from, range?.after, range?.before, range?.cursor]) {
     if (Array.isArray(bound ?? [])) continue;
     throw machineFailure(
@@ -56,7 +56,7 @@ function select(source: IndexSource, index: DeclaredIndex, isStrict: boolean, ra
         "give the index key and then the item's key, as in [email, lastId]",
     );
   };
-  const bounds = boundsOf(items.keys, ENTRY_START, range, encodeIndexPart, encodeCursor);
+  const bounds = boundsOf(ENTRY_START, range, encodeIndexPart, encodeCursor);
   return { items, fullName, reader, bounds, prefixEnd: ENTRY_START.length + prefix.length };
 }
 
@@ -79,7 +79,7 @@ function scanItems(selection: Selection): [Key, unknown][] {
     }
     const item = hit.derived as ParsedItem;
     checkPrefix(selection, item.idStart);
-    items.keys.noteRead!(hit.key, hit.length);
+    items.keys.noteRead(hit.key, hit.length);
     return item.copy();
   });
 }

@@ -55,24 +55,24 @@ export class Declaration {
 }
 
 /** Validates the names and options of the collections, and returns each under its stored name. */
-export function declaredCollections(collections: Schema, isStrict: boolean): ReadonlyMap<string, DeclaredCollection> {
+export function declaredCollections(collections: Schema): ReadonlyMap<string, DeclaredCollection> {
   const declared = new Map<string, DeclaredCollection>();
   for (const [name, declaration] of Object.entries<Partial<Declaration> | undefined>(collections as never)) {
     checkName(name);
-    if (isStrict && declaration?.[INDEXES] === undefined) {
+    if (declaration?.[INDEXES] === undefined) {
       throw new Error(`${name} is not a collection: declare it as collection({ key, value }), or as collection()`);
     }
-    const { key, value, storedAs: storedName = name } = optionsOf(name, declaration?.[OPTIONS], isStrict);
+    const { key, value, storedAs: storedName = name } = optionsOf(name, declaration[OPTIONS]);
     checkName(storedName);
     // Migrations may use either name, so no name may stand for two collections.
     if (storedName !== name && (declared.has(storedName) || Object.hasOwn(collections, storedName))) {
       throw new Error(`${name} is stored as ${storedName}, and another collection has that name: rename the other one`);
     }
-    const indexes = (declaration?.[INDEXES] ?? []).map(([index, keyOf, options]) => ({
+    const indexes = declaration[INDEXES].map(([index, keyOf, options]) => ({
       name: index,
       fullName: `${storedName}.${index}`,
       keyOf,
-      isUnique: isUnique(`${name}.${index}`, options, isStrict),
+      isUnique: isUnique(`${name}.${index}`, options),
       hash: fnv1a(String(keyOf)),
     }));
     declared.set(storedName, { name, storedName, indexes, schemas: key || value ? { key, value } : null });
@@ -80,13 +80,8 @@ export function declaredCollections(collections: Schema, isStrict: boolean): Rea
   return declared;
 }
 
-/** Up to 0.8, any argument in the place of the options was ignored. `defineMachine` still ignores one that has none. */
-function isIgnored(given: unknown, options: readonly string[], isStrict: boolean): boolean {
-  return given === undefined || (!isStrict && !options.some((option) => Object.hasOwn(Object(given), option)));
-}
-
-function optionsOf(collection: string, given: unknown, isStrict: boolean): Options {
-  if (isIgnored(given, COLLECTION_OPTIONS, isStrict)) return {};
+function optionsOf(collection: string, given: unknown): Options {
+  if (given === undefined) return {};
   if (isSchema(given) || typeof given !== "object" || given === null) {
     throw new Error(`the collection ${collection} needs an object with options: use collection({ value: SCHEMA })`);
   }
@@ -102,8 +97,8 @@ function optionsOf(collection: string, given: unknown, isStrict: boolean): Optio
   return given;
 }
 
-function isUnique(index: string, given: unknown, isStrict: boolean): boolean {
-  if (isIgnored(given, ["unique"], isStrict)) return false;
+function isUnique(index: string, given: unknown): boolean {
+  if (given === undefined) return false;
   const { unique = false, ...others } = Object(given);
   if (typeof given === "object" && typeof unique === "boolean" && Object.keys(others).length === 0) return unique;
   throw new Error(`the options of the index ${index} are invalid: use { unique: true }, or none`);

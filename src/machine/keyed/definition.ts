@@ -1,5 +1,6 @@
-import type { Arguments, Commands, Edition, Machine, Moment, Names, Queries, RunPolicy } from "../definition.ts";
+import type { Arguments, Commands, Machine, Moment, Names, Queries } from "../definition.ts";
 import type { ActionArgument } from "../actions/definition.ts";
+import type { MachineDefinition, MachineVersion } from "../option_types.ts";
 import type { StandardSchema } from "../schema.ts";
 
 /** Text, a whole number, or a list of them. Numbers sort by value, text by code point, and lists part by part. */
@@ -17,7 +18,7 @@ export type KeyStart<K extends Key | IndexKey> = K extends readonly unknown[] ? 
 export interface Range<K extends Key | IndexKey> {
   /**
    * Only keys that start with this text, or with these parts. To select all, leave it out. `undefined` and `null`
-   * throw, because they usually come from a missing argument; only `defineMachine` lets them select all.
+   * throw, because they usually come from a missing argument.
    */
   readonly prefix?: KeyStart<K> | undefined;
   /** Only this key and later ones. */
@@ -82,8 +83,6 @@ export interface Collection<K extends Key, Value> {
   set(key: K, value: Stored<Value>): void;
   /** Deletes an item, and returns whether it existed. */
   delete(key: K): boolean;
-  /** See {@link Countable}. It is left open here, because programs implement this type, and cast to it. */
-  readonly count?: unknown;
 }
 
 /** What the collections and indexes of a machine have besides their other methods. */
@@ -252,89 +251,44 @@ export interface CallConversion {
   readonly answer?: (answer: never) => unknown;
 }
 
-/** The options of `defineMachine` with collections. `machine` builds such a definition from its own options. */
-export interface KeyedDefinition<
-  S extends Schema,
-  Calls,
-  Asks,
-  Recurring = Record<string, () => void>,
-  Migrated extends PropertyKey = never,
-  Actions = unknown,
-> extends Omit<Edition, "upgrade">, RunPolicy {
-  /** The collections, each declared with `collection`. They start empty. */
-  readonly collections: S;
-  /**
-   * For each version, the step or steps that convert the data of the version before it. With this property, even if it
-   * is empty, the machine needs no `previous`, and a new `version` only when its items or calls change their shape.
-   */
-  readonly migrations?: Readonly<
-    Record<number, MigrationStep<Migrated> | readonly MigrationStep<Migrated>[]>
-  >;
-  /**
-   * For each version, the commands and queries whose name, argument or answer it has changed, by their previous names.
-   * The conversions serve old processes, old web pages and waiting timers. A removed call has `null`.
-   */
-  readonly calls?: Readonly<Record<number, Readonly<Record<string, CallConversion | null>>>>;
-  /**
-   * Identifies this build, as a commit does. Only a build that a majority has migrates the data. The default is a hash
-   * of the files that `paxos serve` has loaded. An embedded node has no default.
-   */
-  readonly buildId?: string | undefined;
-  /**
-   * Lets commands have an idempotency key. For at least this many milliseconds, a repeat with that key gets the first
-   * answer, and does not run. It cannot be combined with `everyNode`.
-   */
-  readonly idempotencyTtlMs?: number;
-  /**
-   * Whether to replicate only the start of a command with over 4,000 characters, beside its writes. That speeds up bulk
-   * loads, but logs and events then lack the rest. It cannot be combined with `everyNode`.
-   */
-  readonly cutsLongArguments?: boolean;
-  /** The side effects that commands can schedule, each declared with `action`. They need `migrations`. */
-  readonly actions?: Actions;
-  /** The functions that change the collections. One that throws changes nothing. */
+/** The options of `machine` with their defaults, and with `versions` taken apart. */
+export interface KeyedDefinition<S extends Schema, Calls, Asks, Actions = unknown>
+  extends Omit<MachineDefinition<S, Calls, Asks, Actions>, "versions" | "commands" | "queries" | "recurring"> {
+  /** The last of the `versions`, or 1. */
+  readonly version: number;
+  /** The `data` of each version. */
+  readonly migrations: Readonly<Record<number, MigrationStep<never> | readonly MigrationStep<never>[]>>;
+  /** The `calls` of each version. */
+  readonly calls: Readonly<Record<number, MachineVersion["calls"]>>;
+  /** The functions that change the collections. */
   readonly commands: Calls;
   /** The functions that read the collections. */
   readonly queries?: Asks;
-  /**
-   * The commands that the cluster runs periodically, without an argument. Each is due whenever `now` reaches a multiple
-   * of `everyMs`, so `{ report: { everyMs: 86_400_000 } }` runs `report` at midnight UTC.
-   */
-  readonly recurring?: {
-    readonly [Name in keyof Recurring as [] extends Arguments<Recurring[Name]> ? Name : never]?: {
-      readonly everyMs: number;
-    } | undefined;
-  };
-  /**
-   * Runs once, like a command, when this version takes effect. `old` is the state of a previous version with `initial`.
-   */
-  upgrade?(collections: Collections<NoInfer<S>>, old: never, moment: Moment, timers: Timers): void;
-  /** Throws or returns `false` if the state violates an invariant. `paxos sim` calls it after each command. */
-  check?(collections: ReadonlyCollections<NoInfer<S>>): void;
-  /** Generates a random command for `paxos sim`, such as `["add", 5]`. */
-  sample?(
-    random: () => number,
-    collections: ReadonlyCollections<NoInfer<S>>,
-  ): readonly [name: string, argument?: unknown];
+  /** The commands that the cluster runs periodically. */
+  readonly recurring?: Readonly<Record<string, { readonly everyMs: number } | undefined>>;
+  /** How long a call may run, in milliseconds. */
+  readonly timeLimitMs: number;
+  /** How long a repeat with the same idempotency key gets the first answer, in milliseconds. */
+  readonly idempotencyTtlMs: number;
 }
 
-/** A machine with collections, without a cluster. Functions such as `claimActions` take their types from it. */
+/** A machine without a cluster. Functions such as `claimActions` take their types from it. */
 export interface KeyedInstance<
   _S extends Schema,
-  Calls extends Commands<never, [timers: never]>,
-  Asks extends Queries<never>,
+  Calls extends Commands,
+  Asks extends Queries,
   _Actions = unknown,
-> extends Machine<never, Calls, Asks> {}
+> extends Machine<Calls, Asks> {}
 
-/** The class that `machine` returns, as does `defineMachine` for collections. */
+/** The class that `machine` returns. */
 export interface KeyedMachineClass<
   S extends Schema,
-  Calls extends Commands<never, [timers: never]>,
-  Asks extends Queries<never>,
+  Calls extends Commands,
+  Asks extends Queries,
   Actions = unknown,
 > {
   /** Creates a machine with an empty store of its own. */
   new (): KeyedInstance<S, Calls, Asks, Actions>;
   /** The definition, from which clients take the version and the types of the calls. */
-  readonly definition: KeyedDefinition<S, Calls, Asks, Record<string, () => void>, never, Actions>;
+  readonly definition: KeyedDefinition<S, Calls, Asks, Actions>;
 }

@@ -1,17 +1,15 @@
-// Reaches the data of a keyed machine without a cluster.
-import { programOf } from "../../node/machine/replicated/program.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+// Reaches the data of a machine without a cluster.
+import { programOf, type Replicable } from "../../node/machine/replicated/program.ts";
 import type { Commands, Queries } from "../definition.ts";
-import type { Versions } from "../versions.ts";
 import type { KeyedInstance, ReadonlyCollections, Schema } from "./definition.ts";
 import type { KeyedMachine } from "./keyed_machine.ts";
 
 /** `instanceof` would not do, because each entry point of the npm package has its own copy of the classes. */
-export function standaloneOf(machine: StateMachine): KeyedMachine {
+export function standaloneOf(machine: Replicable): KeyedMachine {
   const program = programOf(machine);
-  if (program === null) throw new Error("pass an instance of a machine with collections, as in new Shop()");
+  if (program === null) throw new Error("pass an instance of a state machine, as in new Shop()");
   if (program.readAtNode) throw new Error("a node runs this machine and has its data: use a client, or a new instance");
-  return (machine as Versions).own as KeyedMachine;
+  return machine as KeyedMachine;
 }
 
 /**
@@ -33,8 +31,8 @@ export function standaloneOf(machine: StateMachine): KeyedMachine {
  */
 export function collectionsOf<
   S extends Schema,
-  Calls extends Commands<never, [timers: never]>,
-  Asks extends Queries<never>,
+  Calls extends Commands,
+  Asks extends Queries,
   Actions,
 >(machine: KeyedInstance<S, Calls, Asks, Actions>): ReadonlyCollections<S> {
   const collections: Record<string, object> = {};

@@ -1,4 +1,4 @@
-// Validates the `migrations` of a definition.
+// Validates the steps in the `versions` of a definition.
 import { type Build, type PlannedStep, TIMERS } from "../../node/machine/replicated/program.ts";
 import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
 import { type DeclaredCollection, storedNameOf } from "../keyed/declaration.ts";
@@ -13,38 +13,15 @@ export interface DeclaredBuild extends Build {
   readonly steps: readonly DeclaredStep[];
 }
 
-/** Returns `undefined` for a definition without `migrations`. `commands` includes the former names. */
+/** `commands` includes the former names. */
 export function buildOf(
   definition: Definition,
   collections: Collections,
   commands: readonly string[],
-): DeclaredBuild | undefined {
-  const { name, version = 1, migrations } = definition;
+): DeclaredBuild {
+  const { version, migrations } = definition;
   const indexes = [...collections.values()].flatMap(({ indexes }) => indexes);
-  if (migrations === undefined) {
-    const withOptions = [...collections.values()].find(({ name, storedName, schemas }) =>
-      schemas || name !== storedName
-    );
-    if (indexes.length === 0 && withOptions === undefined) return undefined;
-    const subject = withOptions
-      ? `a collection with options, as ${withOptions.name},`
-      : `the index ${indexes[0]!.fullName}`;
-    throw new Error(`${subject} needs migrations: add migrations: {} to ${name}`);
-  }
-  for (const other of ["previous", "upgrade", "everyNode"] as const) {
-    if (definition[other]) throw new Error(`${name} cannot have both migrations and ${other}: remove ${other}`);
-  }
-  if (typeof migrations !== "object" || migrations === null || Array.isArray(migrations)) {
-    throw new Error(`the migrations of ${name} must be an object with versions as keys, such as { 2: each(...) }`);
-  }
   const versions = Object.keys(migrations);
-  for (const key of versions) {
-    if (/^\d+$/.test(key) && Number(key) >= 2 && Number(key) <= version) continue;
-    throw new Error(
-      `${name} has version ${version}, so it cannot have migration ${key}: ` +
-        "number migrations from 2, and set version to the last one",
-    );
-  }
   const oldest = version - versions.length;
   const steps = versions.flatMap((_, count) => stepsOf(definition, oldest + 1 + count, collections, commands));
   return { version, oldest, steps, indexes: Object.fromEntries(indexes.map(({ fullName, hash }) => [fullName, hash])) };
@@ -58,9 +35,7 @@ function stepsOf(
 ): DeclaredStep[] {
   const { name, migrations } = definition;
   const subject = `migration ${version} of ${name}`;
-  const given = migrations![version];
-  if (given === undefined) throw new Error(`${subject} is missing: add it; it can be [] if no item changes`);
-  return [given].flat().map((step, position, { length }) => {
+  return [migrations[version]!].flat().map((step, position, { length }) => {
     const named = typeof step === "function" ? { kind: "run", target: "", run: step } : Object(step);
     const { kind, run } = named;
     // With stored names, a step keeps its ID when its collection is renamed.
@@ -77,7 +52,7 @@ function stepsOf(
       const renamed = kind === "eachTimer" ? "" : `; if you have renamed it, give it the option storedAs: ${name}`;
       throw new Error(`${subject} needs the ${what} ${name}: correct the name, or declare it again${renamed}`);
     }
-    const changes = definition.calls?.[version] ?? {};
+    const changes = definition.calls[version]!;
     // With both names in use during the step, a timer could be converted twice or not at all.
     if (kind === "eachTimer" && (changeIn(changes, "commands", target)?.as || isNewName(changes, "commands", target))) {
       throw new Error(`${subject} has eachTimer for ${target}, which its calls rename: use "argument" there instead`);

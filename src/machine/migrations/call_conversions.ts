@@ -2,7 +2,6 @@ import { type Call, parseCommands, parseQuery } from "../calls.ts";
 import type { CallConversion, KeyedDefinition, Schema } from "../keyed/definition.ts";
 import { type CallChanges, changeIn, isNewName, parseCallName } from "./call_changes.ts";
 import type { CallHistory, CallTable } from "../../node/machine/replicated/program.ts";
-import { MAX_KEYED_RESULT_BYTES } from "../../node/state/limits.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { synchronous, withinResultLimit } from "../handlers.ts";
@@ -46,23 +45,12 @@ export class CallConversions {
   readonly changed: readonly number[];
 
   constructor(private readonly definition: Definition) {
-    const { version = 1, calls = {}, commands, queries = {}, migrations } = definition;
+    const { version, calls, commands, queries = {} } = definition;
     this.version = version;
     this.changes = calls;
     this.actions = policiesOf(definition);
     this.names = { commands: Object.keys(commands), queries: Object.keys(queries) };
     for (const [number, list] of Object.entries(calls)) {
-      if (migrations === undefined) throw new Error(`calls needs migrations: add them to ${definition.name}`);
-      if (
-        !/^[1-9]\d*$/.test(number) || Number(number) < 2 || Number(number) > version || typeof list !== "object" ||
-        !list ||
-        Array.isArray(list)
-      ) {
-        throw new Error(
-          `${definition.name} has version ${version}, and its calls for ${number} are invalid: ` +
-            "raise version, or use the versions from 2 up to it, as in calls: { 2: { NAME: { argument } } }",
-        );
-      }
       for (const [key, change] of Object.entries(list)) this.#declare(Number(number), key, change);
     }
     this.changed = Object.keys(calls).map(Number).filter((version) => Object.keys(calls[version]!).length > 0);
@@ -149,8 +137,8 @@ export class CallConversions {
     let listed = from;
     while (this.changes[listed + 1] !== undefined) listed++;
     const { calls, isList } = table === "commands"
-      ? parseCommands({ value: text }, this.names.commands, false)
-      : { calls: [parseQuery(text, this.names.queries, false)], isList: false };
+      ? parseCommands({ value: text }, this.names.commands)
+      : { calls: [parseQuery(text, this.names.queries)], isList: false };
     const paths = calls.map(([name]) => this.pathOf(table, name, from, listed));
     const stuck = paths.find(({ version }) => version < this.version);
     if (stuck !== undefined) throw new RefusalError(REFUSALS.outdatedCall(from, stuck.version + 1));
@@ -161,7 +149,7 @@ export class CallConversions {
     const answers = (isList ? parsed as unknown[] : [parsed])
       .map((answer, position) => convertPart(paths[position]!.conversions.toReversed(), "answer", answer));
     const json: string | undefined = JSON.stringify(isList ? answers : answers[0]);
-    return table === "commands" ? withinResultLimit(json, MAX_KEYED_RESULT_BYTES) : json;
+    return table === "commands" ? withinResultLimit(json) : json;
   };
 }
 

@@ -1,6 +1,5 @@
 // A timer is converted when it runs, so `calls` adds no step to a migration. From the first switch on, a timer's row
-// states the version of its call: `[NAME, ARGUMENT, { version }]`. Before protocol version 8, only a switch that
-// changes a call starts that. A version without a list leaves timers as they are, because a file of 0.7 has none.
+// states the version of its call: `[NAME, ARGUMENT, { version }]`. A version without a list leaves timers as they are.
 import type { Call } from "../calls.ts";
 import { callAfter, type CallConversions, type ConversionPath, isConvertible } from "./call_conversions.ts";
 import type { DeployRecord, PlannedStep } from "../../node/machine/replicated/program.ts";

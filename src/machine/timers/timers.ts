@@ -1,4 +1,4 @@
-import { atomically, type DeployRecord, type Keys } from "../../node/machine/replicated/program.ts";
+import type { DeployRecord, Keys } from "../../node/machine/replicated/program.ts";
 import { TIME_DIGITS, withVersion } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { TIMER_PREFIX } from "../../node/state/machine_keys.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../node/state/limits.ts";
@@ -6,7 +6,7 @@ import type { CommandPlace } from "../../node/state/state_machine.ts";
 import { revisionAt } from "../../node/state/store/steps.ts";
 import { toJson } from "../keyed/plain_json.ts";
 import type { Timers } from "../keyed/definition.ts";
-import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
+import { machineFailure } from "../../node/state/refusals.ts";
 import { parseCommands } from "../calls.ts";
 import { ACTION_PREFIX, addAction } from "../../node/machine/actions/replicated/rows.ts";
 import { cancelAction, endRecording } from "../../node/machine/actions/replicated/lifecycle.ts";
@@ -34,7 +34,6 @@ export function timersOf(
   let count = 0;
   return {
     schedule(at, name, argument) {
-      if (keys.lacksTimers) throw new RefusalError(REFUSALS.noTimers());
       // Reject a delay that was passed as a time, which looks like a date in the 1970s, unless the clock is that early
       // too, as in a unit test.
       if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
@@ -43,11 +42,10 @@ export function timersOf(
       const { version, deploy } = versionOf();
       const policy = catalog.calls.actions.get(name);
       if (policy !== undefined) {
-        if (!keys.hasActions) keys.defer("actions need protocol version 7: upgrade all nodes, and see paxos status");
         const call = timerCall(name, argument, [name], version);
         let id: string;
         do id = actionId(place, count++, call); while (keys.get(ACTION_PREFIX + id) !== null);
-        atomically(keys, () => addAction(keys, newAction(id, Math.max(Math.ceil(at), Math.floor(now)), call, policy)));
+        keys.atomically(() => addAction(keys, newAction(id, Math.max(Math.ceil(at), Math.floor(now)), call, policy)));
         return id;
       }
       const value = timerCall(name, argument, commands, deploy?.timerVersion && version);
@@ -56,16 +54,15 @@ export function timersOf(
         const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}`;
         // A restored timer may come from a cluster that has used this instance number too.
         if (keys.get(TIMER_PREFIX + id) !== null) continue;
-        atomically(keys, () => keys.set(TIMER_PREFIX + id, value));
+        keys.atomically(() => keys.set(TIMER_PREFIX + id, value));
         return id;
       }
     },
     cancel(id) {
-      if (keys.lacksTimers) throw new RefusalError(REFUSALS.noTimers());
       if (typeof id !== "string") return false;
       let existed = false;
-      atomically(keys, () => {
-        existed = keys.hasActions === true && cancelAction(keys, id);
+      keys.atomically(() => {
+        existed = cancelAction(keys, id);
         if (existed || keys.get(TIMER_PREFIX + id) === null) return;
         keys.set(TIMER_PREFIX + id, null);
         endRecording(keys, id);
@@ -80,7 +77,7 @@ export function timersOf(
 export function timerCall(name: string, argument: unknown, commands: readonly string[], version?: number): string {
   const value = toJson(argument === undefined ? [name] : [name, argument]);
   try {
-    parseCommands({ value }, commands, false);
+    parseCommands({ value }, commands);
   } catch (error) {
     // The machine's code has built this call, so the error is the machine's, and not the client's.
     const failure = machineFailure((error as Error).message);

@@ -3,33 +3,26 @@ import type { KeyChange } from "../state/store/changes.ts";
 import { Contents } from "../state/store/contents.ts";
 import { INTERRUPTED_STEP, STEP, type StepStatus } from "../state/step_status.ts";
 import type { Draft } from "../state/draft.ts";
-import type { Entry, Output, Update } from "../state/entry.ts";
+import type { Entry } from "../state/entry.ts";
 import { CommandWriter } from "../machine/replicated/command_writer.ts";
 import type { DataVersion } from "../machine/deploys/replicated/data_version.ts";
 import { Call, isCommand, isQuery } from "../state/calls.ts";
 import { LeaseClock } from "../state/store/lease_clock.ts";
-import type { Listing, Selection } from "../state/store/listing.ts";
+import { DEFAULT_QUOTA_BYTES } from "../state/limits.ts";
 import { MachineRunner } from "../machine/replicated/machine_runner.ts";
 import type { Members } from "../state/members.ts";
-import { type Rules, rulesOf } from "../state/rules.ts";
 import { type Head, MISSING, type Snapshot } from "../state/snapshot.ts";
-import { Sessions, type SessionsState, type UpdateResult } from "../state/sessions.ts";
-import { OLDER_KINDS, type StateMachine, USUAL_MACHINE } from "../state/state_machine.ts";
+import { Sessions, type UpdateResult } from "../state/sessions.ts";
 import { POSITIONS, revisionAt, type Row } from "../state/store/steps.ts";
-import type { Store } from "../state/store/store.ts";
-import type { StoreRunner } from "../state/store/writer.ts";
-import { isCustomized, isPlain, storeOf, Values } from "../state/values.ts";
+import { Store } from "../state/store/store.ts";
 import type { DerivedIndexes } from "../machine/indexes/derived/derived_indexes.ts";
-import { OlderKinds } from "../machine/older/replicated/older_kinds.ts";
 import { DirectWriter } from "../state/store/direct_writer.ts";
-import { headerOf } from "../machine/replicated/program.ts";
-import type { Refusal } from "../state/refusals.ts";
+import { checkedProgramOf, headerOf, type Replicable } from "../machine/replicated/program.ts";
 import type { ReadSet } from "../machine/replicated/read_set.ts";
+import { PROTOCOL_VERSION } from "../protocol/version.ts";
 
 export type { Snapshot };
 
-/** @internal */
-export const DEFERS_UPGRADE: unique symbol = Symbol("defers upgrade");
 /** @internal */
 export const DEFERS_COMMANDS: unique symbol = Symbol("defers commands");
 /** @internal */
@@ -39,9 +32,7 @@ export const INDEXES: unique symbol = Symbol("indexes");
 /** @internal */
 export const CHANGED_IN: unique symbol = Symbol("changed in");
 
-/**
- * The replicated state: members, sessions, state machine and protocol version. Nodes at the same instance agree on it.
- */
+/** The replicated state: members, sessions and the store. Nodes at the same instance agree on it. */
 export class ChainState {
   /**
    * How far the host's latest step has come.
@@ -49,20 +40,20 @@ export class ChainState {
    * @internal
    */
   [STEP]: StepStatus = undefined;
-  /** The state machine, or the `Values` that holds the collections of a keyed one. */
-  readonly machine: StateMachine;
+  /**
+   * The keys and leases.
+   *
+   * @internal
+   */
+  readonly store: Store = new Store();
   /** Removes duplicate updates. */
   readonly sessions: Sessions;
   /**
-   * Knows the name and the versions of the state machine.
+   * Holds the state machine, if there is one.
    *
    * @internal
    */
   readonly runner: MachineRunner;
-  /** @internal */
-  readonly [OLDER_KINDS]: OlderKinds;
-  /** The rules of the current protocol version. */
-  rules: Rules = rulesOf(1);
   /** The cluster time, in Unix milliseconds. */
   now = 0;
   /**
@@ -77,36 +68,21 @@ export class ChainState {
    * @internal
    */
   [CHANGED_IN]: number = -1;
-  /** The outputs of the entry that is being applied. */
-  #outputs: Entry["outputs"];
-  #storeRunner: StoreRunner | null = null;
-  #hasCustomValues: boolean;
-  #announced: readonly KeyChange[] | null = null;
+  #writer: DirectWriter;
+  #announced: readonly KeyChange[] = [];
   #saved: Snapshot | null = null;
   #head: Snapshot | null = null;
-  #version = 1;
-  #quota: number | undefined;
+  #version = PROTOCOL_VERSION;
+  #quota = DEFAULT_QUOTA_BYTES;
   #clusterId: string | undefined;
   #leaseWindowMs: number | undefined;
 
-  /**
-   * `machine` applies the commands. `maxSessions` must be the same on all nodes, and is only changed in simulations.
-   */
-  constructor(readonly members: Members, machine: StateMachine | Sessions = new Values(), maxSessions?: number) {
-    // Programs for 0.1 to 0.3 pass the machine inside the sessions.
-    this.machine = machine instanceof Sessions ? machine.machine : machine;
-    this.sessions = machine instanceof Sessions ? machine.attachTo(this) : new Sessions(this, maxSessions);
-    this.runner = new MachineRunner(this.machine);
-    this[OLDER_KINDS] = new OlderKinds(this);
-    this.#adoptVersion();
-    this.#hasCustomValues = this.#isCustomized;
-  }
-
-  /** Call this when the machine's active version may have changed. */
-  #adoptVersion(): void {
-    const { machine, program } = this.runner;
-    this.#storeRunner = this.#selectWriter();
-    (this as Draft<ChainState>).machine = machine;
+  /** `maxSessions` must be the same on all nodes, and is only changed in simulations. */
+  constructor(readonly members: Members, machine?: Replicable, maxSessions?: number) {
+    const program = machine === undefined ? null : checkedProgramOf(machine);
+    this.sessions = new Sessions(this, maxSessions);
+    this.runner = new MachineRunner(program);
+    this.#writer = this.#createWriter();
     if (program === null) return;
     program.readAtNode = (key) => {
       if (this[STEP] === "interrupted") throw new Error(INTERRUPTED_STEP);
@@ -114,34 +90,14 @@ export class ChainState {
     };
   }
 
-  /**
-   * Returns the store's writer for the active machine; `null` if it has no store. Call this before each entry, because
-   * a program may replace a method of a running machine.
-   */
-  #selectWriter(): StoreRunner | null {
-    const { runner, runner: { machine, program } } = this;
-    const current = this.#storeRunner;
-    if (program === null && !isPlain(machine)) return this[OLDER_KINDS].writerFor(current);
-    if (program === null) return current ?? new DirectWriter(storeOf(machine)!, this);
-    const header = headerOf({ name: runner.identity.name, version: runner.version });
-    if (current instanceof CommandWriter && current.program === program && current.header === header) return current;
-    const refusalFor = (error: unknown): Refusal => runner.refusalFor(error, this.rules);
-    return new CommandWriter(storeOf(machine)!, this, program, header, refusalFor);
+  #createWriter(): DirectWriter {
+    const { store, runner: { program, running } } = this;
+    if (program === null) return new DirectWriter(store, this);
+    return new CommandWriter(store, this, program, headerOf(running!));
   }
 
   get #commands(): CommandWriter | null {
-    return this.#storeRunner instanceof CommandWriter ? this.#storeRunner : null;
-  }
-
-  /**
-   * Whether the machine's next version is keyed, and the upgrade to it must wait for a protocol version with the store,
-   * or for the end of a restore. Once `migrations` are in use, the upgrade waits for ever.
-   *
-   * @internal
-   */
-  get [DEFERS_UPGRADE](): boolean {
-    return this.runner.isKeyed(this.runner.version + 1) &&
-      (!this.rules.hasTransactions || !!this.#commands?.defersUpgrade);
+    return this.#writer instanceof CommandWriter ? this.#writer : null;
   }
 
   /**
@@ -154,7 +110,7 @@ export class ChainState {
   }
 
   /**
-   * How this node's file relates to the data; `null` without a keyed machine.
+   * How this node's file relates to the data; `null` without a machine.
    *
    * @internal
    */
@@ -163,7 +119,7 @@ export class ChainState {
   }
 
   /**
-   * This node's indexes, which are no part of the replicated state; `null` without a keyed machine.
+   * This node's indexes, which are no part of the replicated state; `null` without a machine.
    *
    * @internal
    */
@@ -171,139 +127,62 @@ export class ChainState {
     return this.#commands?.keyed.indexes ?? null;
   }
 
-  /** The protocol version under which the next entry is applied. */
-  get version(): number {
-    return this.#version;
-  }
-
   /** The cluster ID, once the chain has chosen one. */
   get clusterId(): string | undefined {
     return this.#clusterId;
   }
 
-  /**
-   * The limit on the size of the built-in store, in bytes, once the chain has chosen one. Until then,
-   * `rules.maxStateBytes` applies.
-   */
-  get quota(): number | undefined {
+  /** The limit on the size of the store, in bytes. */
+  get quota(): number {
     return this.#quota;
   }
 
   /**
-   * The keys and leases, if they can be saved and sent apart from the `head`.
+   * The keys and leases, which are saved and sent apart from the `head`.
    *
    * @internal
    */
-  get contents(): Contents | null {
-    return this.#quota === undefined || this.runner.hasOwnState ? null : this.store?.contents ?? null;
+  get contents(): Contents {
+    return this.store.contents;
   }
 
   /**
-   * The built-in store; `null` for a custom state machine, and before protocol version 3.
+   * The last entry's plain writes that have changed no row.
    *
    * @internal
    */
-  get store(): Store | null {
-    return this.rules.hasTransactions && !this.hasCustomValues ? this.#storeRunner?.store ?? null : null;
-  }
-
-  /**
-   * The last entry's plain writes that have changed no row; `null` if it was applied without `store`.
-   *
-   * @internal
-   */
-  get announced(): readonly KeyChange[] | null {
+  get announced(): readonly KeyChange[] {
     return this.#announced;
-  }
-
-  /**
-   * Whether a subclass of `Values` keeps the cluster from having a store under protocol version 3. Before that version,
-   * the flag describes this node's own class. Under version 3, it describes the class that all members had at the
-   * upgrade.
-   *
-   * @internal
-   */
-  get hasCustomValues(): boolean {
-    return this.#hasCustomValues && !this.rules.routesEveryWrite;
-  }
-
-  get #isCustomized(): boolean {
-    return this.runner.identity === USUAL_MACHINE && isCustomized(this.machine);
-  }
-
-  /** The size of the state machine's state that counts towards its limit. */
-  get stateBytes(): number {
-    return this.store?.bytes ?? this[OLDER_KINDS].checkpoints.bytes;
   }
 
   /** Applies the entry that the instance chose. */
   apply(entry: Entry, instanceNumber: number): UpdateResult[] {
-    const { members = [], updates = [], version = 1, now = 0, machineVersion, idleUpTo, clusterId, lease } = entry;
-    if (idleUpTo !== undefined) {
-      this.sessions.forget(idleUpTo);
-      this.#saved = null;
-    }
-    if (entry.initial !== undefined && this.runner.hasOwnState) this[OLDER_KINDS].checkpoints.load(entry.initial);
-    const before = this.#saved ?? undefined;
+    const { members = [], updates = [], now = 0, idleUpTo, clusterId, lease } = entry;
+    const { store } = this;
     this.#saved = this.#head = null;
+    if (idleUpTo !== undefined) this.sessions.forget(idleUpTo);
     for (const change of members) this.members.apply(change, instanceNumber);
     // Proposers estimate the time independently, and cluster time must not go backwards.
     this.now = Math.max(now, this.now);
-    const upgrades = machineVersion === this.runner.version + 1 && !this[DEFERS_UPGRADE];
-    // The changes of an instance must fit in a message, so updates and expiries stay pending during a migration.
-    const migrates = upgrades && this.runner.isKeyed(machineVersion);
     if (this.#commands !== null) this.#commands.shortage = entry.shortage;
-    this.#outputs = entry.outputs;
-    const results = this.applyUpdates(migrates ? [] : updates, instanceNumber, before);
-    this.#outputs = undefined;
-    if (migrates) this.#migrate(instanceNumber, entry.migration);
+    this.#announced = store.beginEntry();
+    const revisionOf = (position: number): number => this.revisionAt(instanceNumber, position);
+    const results = new Batch(this, updates, instanceNumber, revisionOf, entry.outputs).apply(this.#writer);
     // Leases expire after the updates, so that a renewal in the same entry prevents the expiry.
-    const { store } = this;
-    if (store !== null && entry.expired !== undefined && !migrates) {
-      this.#storeRunner!.expire(entry.expired, instanceNumber, this.now);
-    }
-    if (store !== null && entry.leaseClockMs !== undefined && this.rules.hasLeaseClock) {
+    if (entry.expired !== undefined) this.#writer.expire(entry.expired, instanceNumber);
+    if (entry.leaseClockMs !== undefined) {
       this.leaseClock.advance(entry.leaseClockMs, revisionAt(instanceNumber, POSITIONS - 1), store.leases);
     }
-    if (store?.leases.size === 0) this.leaseClock.dropMarks();
-    store?.endEntry(instanceNumber);
-    this.runner.warnings = this.#storeRunner?.takeWarnings?.() ?? [];
-    this.#setVersion(Math.max(version, this.#version));
-    this.#setQuota(results.findLast(isNewQuota)?.update.quota ?? this.#quota ?? entry.quota);
+    if (store.leases.size === 0) this.leaseClock.dropMarks();
+    store.endEntry(instanceNumber);
+    this.#version = PROTOCOL_VERSION;
+    this.#quota = results.findLast(isNewQuota)?.update.quota ?? this.#quota;
     this.#clusterId ??= clusterId;
     this.#leaseWindowMs = lease?.windowMs ?? this.#leaseWindowMs;
-    if (upgrades && !migrates) this[OLDER_KINDS].upgrade(undefined, entry.migration);
-    if (this.rules.carriesOutputs && this.runner.wantsTime) {
-      const isCalled = ({ update }: UpdateResult) => store === null || isCommand(update) || update.restores;
-      if (upgrades || results.some(isCalled)) this[CHANGED_IN] = instanceNumber;
+    if (this.#commands !== null && results.some(({ update }) => isCommand(update) || update.restores)) {
+      this[CHANGED_IN] = instanceNumber;
     }
     return results;
-  }
-
-  #migrate(instanceNumber: number, output?: Output): void {
-    this[OLDER_KINDS].upgrade((old) => {
-      this.#adoptVersion();
-      this.#commands!.upgrade(old, { instanceNumber, now: this.now }, output);
-    });
-    this.#adoptVersion();
-  }
-
-  /**
-   * Applies the updates of an entry, unless they were applied before. `before` is the state before them, if it is at
-   * hand.
-   *
-   * @internal
-   */
-  applyUpdates(updates: readonly Update[], instanceNumber: number, before?: SessionsState): UpdateResult[] {
-    const { store } = this;
-    this.#storeRunner &&= this.#selectWriter();
-    this.#announced = store?.beginEntry() ?? null;
-    // The updates for a keyed machine stay pending until a new cluster has a protocol version with the store.
-    if (updates.length === 0 || (store === null && this.runner.program !== null)) return [];
-    const revisionAt = (position: number) => this.revisionAt(instanceNumber, position);
-    const batch = new Batch(this, updates, instanceNumber, revisionAt, this.#outputs);
-    const writer = store && this.#storeRunner;
-    return writer instanceof DirectWriter ? batch.apply(writer) : this[OLDER_KINDS].apply(batch, writer, before);
   }
 
   /** Returns the revision of the update at this position of an instance. */
@@ -312,66 +191,49 @@ export class ChainState {
   }
 
   /**
-   * Returns the value for a key before this instance. Throws if the state machine cannot read it. `now` is the time of
-   * a query, and `reads` records the rows that a keyed machine's query reads. A node passes the query as `parsed` too.
+   * Returns the value for a key before this instance, or the answer to a query. Throws if it cannot be read. `now` is
+   * the time of a query, and `reads` records the rows that it reads. A node passes the query as `parsed` too.
    */
-  read(key: string, instanceNumber = 0, now: number = this.now, reads?: ReadSet, parsed?: object): string | null {
-    const place = { instanceNumber, position: 0, now };
-    if (this.#commands !== null && isQuery(key)) {
-      // A subclass that overrides `read` may pass on another key than the one from which `query` was parsed.
-      const call = parsed instanceof Call && parsed.text === key ? parsed : new Call("query", key);
-      return this.#commands.keyed.query(call, place, reads);
-    }
-    return isPlain(this.machine) ? this.machine.read(key) : this[OLDER_KINDS].read(key, place);
+  read(key: string, instanceNumber = 0, now: number = this.now, reads?: ReadSet, parsed?: Call): string | null {
+    if (this.#commands === null || !isQuery(key)) return this.store.read(key);
+    return this.#commands.keyed.query(parsed ?? new Call("query", key), { instanceNumber, position: 0, now }, reads);
   }
 
-  /**
-   * Returns a page of a key or prefix in `store`. Throws like `read`.
-   *
-   * @internal
-   */
-  list(selection: Selection, maxBytes: number, instanceNumber: number): Listing {
-    return this.#storeRunner!.list(selection, maxBytes, { instanceNumber, position: 0, now: this.now });
-  }
-
-  /**
-   * Returns a snapshot with all keys, which is cached until the next `apply`. Nodes save and send it only without a
-   * quota: under protocol versions 1 to 3, or with a state machine that saves its own state. So does a host with its
-   * own `Store`.
-   */
+  /** Returns a snapshot with all keys, which is cached until the next `apply`. A host with its own `Store` saves it. */
   save(): Snapshot {
-    return this.#saved ??= this.#snapshotOf(this.saveContent());
+    return this.#saved ??= this.#snapshotOf(this.store.rows.list);
   }
 
   /**
-   * Returns a snapshot in which a digest stands for `contents`, or the full snapshot if `contents` is `null`. It is
-   * cached like that of `save`.
+   * Returns a snapshot in which a digest stands for `contents`. It is cached like that of `save`.
    *
    * @internal
    */
   head(): Snapshot {
-    const { contents } = this;
-    if (contents === null) return this.save();
-    return this.#head ??= this.#snapshotOf(this.#contentOf(NO_ROWS, true), contents.digest);
+    return this.#head ??= this.#snapshotOf(NO_ROWS, this.contents.digest);
   }
 
-  #snapshotOf(content: SessionsState, digest?: Snapshot["digest"]): Snapshot {
-    const { sessions, watermark, machine, closedUpTo, store, refusalCodes, refusalData } = content;
-    const runs = this.runner.running(this.rules);
-    const saved: Draft<Snapshot> = { members: this.members.save(), sessions, watermark, machine };
-    // Omit default values, so that protocol version 1 nodes can read the snapshot until the cluster upgrades.
+  #snapshotOf(machine: readonly Row[], digest?: Snapshot["digest"]): Snapshot {
+    const { sessions, watermark, closedUpTo, refusalCodes, refusalData } = this.sessions.saveTable();
+    const store = this.store.save(digest !== undefined);
+    const runs = this.runner.running;
+    const saved: Draft<Snapshot> = {
+      members: this.members.save(),
+      sessions,
+      watermark,
+      machine,
+      version: this.#version,
+      quota: this.#quota,
+    };
     if (closedUpTo !== undefined) saved.closedUpTo = closedUpTo;
-    if (this.#version > 1) saved.version = this.#version;
     if (store !== undefined) saved.store = store;
     if (this.now > 0) saved.now = this.now;
     if (runs !== undefined) saved.runs = runs;
     if (this[CHANGED_IN] >= 0) saved.changedIn = this[CHANGED_IN];
-    if (this.rules.hasTransactions && this.hasCustomValues) saved.customValues = true;
     if (this.#clusterId !== undefined) saved.clusterId = this.#clusterId;
     if (this.#leaseWindowMs !== undefined) saved.leaseWindowMs = this.#leaseWindowMs;
     const leaseClock = this.leaseClock.save();
     if (leaseClock !== undefined) saved.leaseClock = leaseClock;
-    if (this.#quota !== undefined) saved.quota = this.#quota;
     if (digest !== undefined) saved.digest = digest;
     // These two fields are last because they come and go often, and a save rewrites the whole snapshot if a new field
     // appears anywhere but at its end.
@@ -380,24 +242,26 @@ export class ChainState {
     return saved;
   }
 
-  /** Restores what `save` returned. */
+  /** Restores what `save` returned, or a head that has what its digest stands for. */
   restore(snapshot: Snapshot): void {
-    if (this.runner.isKeyed()) {
-      this.runner.select(snapshot.runs?.version ?? this.runner.identity.oldest);
-      this.#adoptVersion();
+    const { runner, store } = this;
+    const { version = 1 } = snapshot.runs ?? {};
+    if (runner.version !== version) {
+      runner.version = version;
+      this.#writer = this.#createWriter();
     }
-    const store = this.#storeRunner?.store;
-    if (snapshot.digest !== undefined) this.#restoreHead(snapshot, store!);
+    if (snapshot.digest !== undefined) this.#restoreContents(snapshot);
     else {
-      if (store !== undefined) store.contents = new Contents(snapshot.quota !== undefined);
-      this.restoreContent(snapshot, snapshot.runs?.version);
+      store.contents = new Contents();
+      store.rows.load(snapshot.machine);
     }
+    store.restore(snapshot.store, snapshot.digest !== undefined);
+    this.sessions.restoreTable(snapshot);
     this.members.restore(snapshot.members);
     this.now = snapshot.now ?? 0;
     this[CHANGED_IN] = snapshot.changedIn ?? -1;
     this.#quota = snapshot.quota;
-    this.#setVersion(snapshot.version ?? 1);
-    this.#hasCustomValues = this.rules.hasTransactions ? snapshot.customValues ?? false : this.#isCustomized;
+    this.#version = snapshot.version;
     this.leaseClock.restore(snapshot.leaseClock);
     this.#clusterId = snapshot.clusterId;
     this.#leaseWindowMs = snapshot.leaseWindowMs;
@@ -405,8 +269,8 @@ export class ChainState {
     this.#head = null;
   }
 
-  #restoreHead(head: Head, store: Store): void {
-    const missing = head[MISSING];
+  #restoreContents({ [MISSING]: missing }: Head): void {
+    const { store } = this;
     if (missing === undefined) throw new Error("the snapshot has only a digest of its keys, and cannot be restored");
     // A `Contents` is recognized by its shape, because `instanceof` would fail across copies of the library.
     if ("rows" in missing) store.contents = missing;
@@ -416,57 +280,6 @@ export class ChainState {
         store.contents.record(record);
       }
     }
-    this.sessions.restoreTable(head);
-    store.restore(head.store, true);
-    if (this.runner.hasOwnState) this[OLDER_KINDS].checkpoints.restore(store.rows.list);
-  }
-
-  /**
-   * Returns what updates change: the sessions and the state machine's state.
-   *
-   * @internal
-   */
-  saveContent(): SessionsState {
-    const { runner, rules } = this;
-    return this.#contentOf(
-      runner.hasOwnState ? this[OLDER_KINDS].checkpoints.save(rules) : runner.machine.save(),
-      false,
-    );
-  }
-
-  #contentOf(machine: unknown, isHead: boolean): SessionsState {
-    const { sessions, watermark, closedUpTo, refusalCodes, refusalData } = this.sessions.saveTable();
-    const content: Draft<SessionsState> = { sessions, watermark, machine };
-    const store = this.#storeRunner?.store.save(isHead);
-    if (closedUpTo !== undefined) content.closedUpTo = closedUpTo;
-    if (store !== undefined) content.store = store;
-    if (refusalCodes !== undefined) content.refusalCodes = refusalCodes;
-    if (refusalData !== undefined) content.refusalData = refusalData;
-    return content;
-  }
-
-  /**
-   * Restores what `saveContent` returned, for this version of the state machine.
-   *
-   * @internal
-   */
-  restoreContent(content: SessionsState, machineVersion?: number): void {
-    this.sessions.restoreTable(content);
-    this.runner.select(machineVersion ?? this.runner.version);
-    if (this.runner.program === null) this[OLDER_KINDS].checkpoints.restore(content.machine);
-    else this.runner.machine.restore(content.machine);
-    this.#storeRunner?.store.restore(content.store);
-  }
-
-  #setVersion(version: number): void {
-    this.rules = rulesOf(version);
-    this.#version = version;
-  }
-
-  #setQuota(quota: number | undefined): void {
-    if (quota === this.#quota || this.store === null || this.rules.defaultQuota === 0) return;
-    if (this.#quota === undefined) this.store.sort();
-    this.#quota = quota;
   }
 }
 

@@ -4,7 +4,8 @@
 //
 // Each peer is in one of two states:
 //
-// - Without a link: it gets every message as it is. Peers start here, and those before release 0.5 stay here.
+// - Without a link: it gets every message as it is. Peers start here, and those on a host without flow control stay
+//   here.
 // - With a link: a message is first abridged, which replaces its large updates with IDs. If it still exceeds a packet,
 //   `#needsStream` decides whether it becomes a stream. Repetitions of a stream are dropped while it is on its way.
 //
@@ -126,7 +127,7 @@ export class FlowControl implements Links {
     if (this.#outputsAtMs !== null) return false;
     if (bytes <= SMALL_BYTES) return true;
     // The leader runs the command itself, so no peer needs its argument.
-    if (this.node.promisedEarlier && this.node[PARTS]?.runtime.cuts?.(update)) return true;
+    if (this.node.promisedEarlier && this.node[PARTS].runtime.cuts?.(update)) return true;
     // The window may have grown while the update was queued.
     if ((this.#large.of(update)?.phase ?? "queued") === "queued" && !this.#isLarge(bytes)) {
       this.#large.release(update);
@@ -222,18 +223,13 @@ export class FlowControl implements Links {
     this.#links.get(from)?.heard();
     const hello = helloOf(message);
     if (!reportsFlowControl(message)) {
-      // The peer runs another release now. If it was downgraded, it ignores chunks, and its first heartbeat would not
-      // show that.
-      const known = this.#links.get(from)?.peerProgram;
-      if (hello !== undefined && known !== undefined && hello.program !== known) this.#links.delete(from);
       return message;
     }
     const nowMs = this.node.env.now();
     this.#reassembly.expire(nowMs);
-    if (message.has === undefined || this.#isProtocolV1) this.#links.delete(from);
+    if (message.has === undefined) this.#links.delete(from);
     else {
-      const link = this.#links.get(from) ?? this.#connect(from)!;
-      if (hello !== undefined) link.peerProgram = hello.program;
+      const link = this.#links.get(from) ?? this.#connect(from);
       if (isFetch(message)) link.peerHas = message.has;
       // Add a millisecond, because the timestamps are rounded.
       else if (hello?.echoMs !== undefined) link.heardHeartbeat(nowMs - hello.echoMs + 1);
@@ -241,16 +237,7 @@ export class FlowControl implements Links {
     return message;
   }
 
-  /**
-   * Under protocol version 1, a peer may be downgraded to a release without heartbeats at any time, so flow control is
-   * off.
-   */
-  get #isProtocolV1(): boolean {
-    return this.node.state.version === 1 && this.node.instanceNumber > 0;
-  }
-
-  #connect(peer: string): Link | null {
-    if (this.#isProtocolV1) return null;
+  #connect(peer: string): Link {
     const { env } = this.node;
     const link = this.createLink({
       links: this.#links,
@@ -283,7 +270,7 @@ export class FlowControl implements Links {
     const { id, kind, length, offset, sentAtMs, tcp } = chunk;
     const { upTo, text } = this.#large.withId(id) ? { upTo: length } : this.#reassembly.add(chunk, this.node.env.now());
     this.host.send(from, this.#wrap({ ack: { id, offset, upTo, sentAtMs, tcp } }));
-    if (kind === "proposal" && length > MAX_DATAGRAM_BYTES && this.node.state.runner.wantsTime) {
+    if (kind === "proposal" && length > MAX_DATAGRAM_BYTES && this.node.state.runner.program !== null) {
       this.#outputsAtMs = upTo < length ? this.node.env.now() : null;
     }
     if (text === undefined) return undefined;

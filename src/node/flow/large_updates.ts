@@ -169,7 +169,7 @@ export class LargeUpdates {
   #isReadyToPropose(large: LargeUpdate): boolean {
     const { id, holders, sinceMs } = large;
     const { env, heartbeats, name: self, peers, state: { members } } = this.node;
-    // A peer of an earlier release gets the update in the accept.
+    // A peer without flow control gets the update in the accept.
     const has = (name: string) => this.links.has(name) ? holders.has(name) : heartbeats.of(name) !== null;
     if (!members.hasQuorum((name) => name === self || has(name))) return false;
     const ageMs = env.now() - sinceMs;

@@ -96,8 +96,6 @@ export class Link {
   streams: Stream[] = [];
   /** The large updates that the peer has named in its last request for a slice. */
   peerHas: readonly string[] = [];
-  /** The version of the program that has announced flow control. */
-  peerProgram: string | undefined;
   /** When an update was last proposed after waiting in vain for this peer. */
   missedAtMs = -Infinity;
   #flights: Flight[] = [];

@@ -1,4 +1,3 @@
-import { REFUSALS } from "../state/refusals.ts";
 import type { Runtime } from "./runtime.ts";
 
 /** The runtime of the built-in store, which has no code to run. */
@@ -20,13 +19,10 @@ export const PLAIN_RUNTIME: Runtime = {
     findings: () => [],
     usage: () => ({}),
     activity: () => null,
-    quotaObstacle: () => null,
     takeCauseOf: () => null,
   },
   queries: { ask: () => false, afterInputs() {}, canWatch: () => false },
   isCommand: () => false,
-  rejectionOf: ({ idempotencyKey }) =>
-    idempotencyKey === undefined ? null : { cause: "refused", ...REFUSALS.noIdempotency() },
   addTo: (entry) => entry,
   complete: (entry) => entry,
   applied() {},

@@ -3,7 +3,6 @@ import type { Context } from "../replica/context.ts";
 import type { DATA_VERSION, INDEXES } from "../apply/chain_state.ts";
 import type { DataVersion } from "./deploys/replicated/data_version.ts";
 import type { Heartbeats } from "../replica/peers/heartbeats.ts";
-import type { MachineVersions } from "./deploys/machine_versions.ts";
 import type { Program } from "./replicated/program.ts";
 import type { DerivedIndexes } from "./indexes/derived/derived_indexes.ts";
 
@@ -14,13 +13,11 @@ import type { DerivedIndexes } from "./indexes/derived/derived_indexes.ts";
  */
 export interface RuntimeNode extends Context {
   readonly heartbeats: Heartbeats;
-  readonly machines: MachineVersions;
   readonly time: ClusterTime;
 }
 
 /**
- * The same node while a keyed version is active. `KeyedRuntime` is used only then, so its parts need not check that
- * these fields are set.
+ * A node with a machine. `KeyedRuntime` is used only there, so its parts need not check that these fields are set.
  *
  * @internal
  */

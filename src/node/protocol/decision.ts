@@ -17,8 +17,7 @@ export interface Decision {
   /** The entry as `describeEntry` formats it. A long text is truncated. */
   readonly text: string;
   /**
-   * The entry for people, with its conditions and the updates that had no effect. Absent if it equals `text`, and from
-   * nodes before 0.4.
+   * The entry for people, with its conditions and the updates that had no effect. Absent if it equals `text`.
    */
   readonly description?: string;
   /**

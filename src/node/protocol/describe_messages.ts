@@ -155,7 +155,7 @@ export function describeLiteralWrite({ key, value }: Command): string {
   return key ? `${describeKey(key)} = ${text}` : text;
 }
 
-/** Whether the value encodes a command for a state machine from `defineMachine`. */
+/** Whether the value encodes a command for a state machine. */
 export function isCustomCommand(value: string): boolean {
   return value.startsWith("[") && formatCommand(value) !== value;
 }

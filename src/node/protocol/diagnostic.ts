@@ -22,12 +22,10 @@ export interface Diagnostic {
   /** Its kind. */
   readonly kind: DiagnosticKind;
   /**
-   * Identifies the problem, as listed in the manual's table of findings. Nodes before 0.5 omit it, and 0.5 and 0.6 set
-   * it only for some problems. Later releases may add codes.
+   * Identifies the problem, as listed in the manual's table of findings. Later releases may add codes.
    */
   readonly code?:
     | Exclude<DiagnosticKind, "other">
-    | "cannot_hold_quota"
     | "checking_items"
     | "diverged"
     | "duplicate_node"
@@ -44,8 +42,7 @@ export interface Diagnostic {
     | "newer_copy"
     | "older_majority"
     | "other_machine"
-    | "other_machine_code"
-    | "outdated_release"
+    | "other_protocol"
     | "outvoted"
     | "proposals_exhausted"
     | "replaced_cluster"
@@ -56,13 +53,12 @@ export interface Diagnostic {
     | "switch_failed"
     | "unfit_file"
     | "unusable_secret"
-    | "upgrade_failed"
     | "waits_for_all";
   /** The node to repair; `null` if it is unknown. */
   readonly about: string | null;
-  /** A description, without a full stop. It may end with the advice, because clients up to 0.6 look for it there. */
+  /** A description, without a full stop. It may end with the advice. */
   readonly text: string;
-  /** What to do, if the node can tell. Nodes up to 0.6 omit it. */
+  /** What to do, if the node can tell. */
   readonly next?: string;
 }
 

@@ -1,11 +1,8 @@
 import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
-import type { MachineIdentity } from "../state/state_machine.ts";
 import type { Predecessor } from "./successor.ts";
 
-/** A heartbeat: the sender's versions and configuration. Receivers ignore unknown keys. */
+/** A heartbeat: the sender's configuration and progress. Receivers ignore unknown keys. */
 export interface Hello {
-  /** The highest protocol version that the sender supports. */
-  readonly version: number;
   /** The node's storage ID. */
   readonly memory: string;
   /** Whether the sender requests a heartbeat in reply. */
@@ -16,19 +13,14 @@ export interface Hello {
   readonly founders?: readonly string[];
   /** `master` if the sender may become master, otherwise `plain`. */
   readonly mode?: string;
-  /** The protocol version of the sender's chain. Present only if the sender respects leases. */
-  readonly follows?: number;
-  /** The length of its leases, in milliseconds. This must be the same on all nodes that have a master. */
-  readonly leaseWindowMs?: number;
-  /** The sender's state machine. Absent for the default, `Values`. */
-  readonly machine?: MachineIdentity;
-  /** Hashes of the code of its keyed versions, from the active one on. */
-  readonly code?: readonly (readonly [version: number, names: number, source: number, upgrade: number])[];
-  /** The runtime that has printed that code. Absent for Deno. */
+  /** Set if the sender respects leases. */
+  readonly follows?: boolean;
+  /** The name of the sender's state machine, if it has one. */
+  readonly machine?: string;
+  /** The runtime that has printed the source text of that machine. Absent for Deno. */
   readonly runtime?: string;
   /**
-   * Set if its machine has `migrations`. `indexes` is a hash of their names. `indexState` is `ready`, `building`,
-   * `failed` or `stored`, and absent if the node or its file's library can only store indexes. `id` is its build ID,
+   * Set if it has a machine. `indexState` is `ready`, `building` or `failed`. `id` is its build ID,
    * and `lastConversion` the highest version that has a step or changes a call. `collectionsHash` covers the stored
    * names of the collections, and `collections` has a hash of each if the receiver has other ones.
    * `misfits` counts the items that fail each schema or unique index, by a hash of its name, and is
@@ -37,7 +29,6 @@ export interface Hello {
   readonly build?: Readonly<
     {
       version: number;
-      indexes: number;
       hasMistake?: boolean;
       wantsLease?: boolean;
       indexState?: string;
@@ -51,7 +42,7 @@ export interface Hello {
     }
   >;
   /**
-   * Hashes of a keyed machine's file. `shape` covers all that decides which calls it can run, `source` the text of
+   * Hashes of a machine's file. `shape` covers all that decides which calls it can run, `source` the text of
    * its calls, and `indexSource` that of its indexes. `calls` has the names of the calls, unless the receiver is known
    * to have the same shape.
    */
@@ -62,13 +53,9 @@ export interface Hello {
   readonly recurring?: number;
   /** The `idempotencyTtlMs` of its file. */
   readonly idempotencyTtlMs?: number;
-  /** Set if that is a subclass of `Values` without transactions. */
-  readonly customValues?: boolean;
-  /** Set if the sender keeps a change log of a state machine that allows it, so that the store can have a quota. */
-  readonly holdsQuota?: boolean;
   /**
    * The weight of the sender's store, the most that its host can hold, and the largest entry it can save. Sent only
-   * with `echoMs`. Since 0.5.
+   * with `echoMs`.
    */
   readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
   /** @internal */
@@ -104,7 +91,7 @@ export interface Hello {
   readonly check?: number;
   /** The `check` in the receiver's latest heartbeat. */
   readonly answersCheck?: number;
-  /** The sender's configured address. This and the following fields exist from protocol version 3. */
+  /** The sender's configured address. */
   readonly address?: string;
   /** The sender's current instance, if the member list does not have its storage ID at its address. */
   readonly awayIn?: number;

@@ -19,7 +19,7 @@ const FAST_RATE = 5;
 
 /**
  * Returns the wall clock as an instance number. No cluster overtakes it, as long as each starts at or below it and
- * chooses instances more slowly than it counts. It is far above the one instance per millisecond of release 0.3.
+ * chooses instances more slowly than it counts.
  */
 export function clockInstance(wallMs: number): number {
   const elapsedMs = Math.floor(wallMs) - EPOCH_MS;

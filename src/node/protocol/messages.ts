@@ -33,27 +33,27 @@ export type ChainMessage = PaxosMessage<Entry> & Place;
  * up. Most of those fields make it another kind of message, such as a heartbeat. `sync.ts` lists the kinds.
  */
 export interface SyncMessage extends Typed<"sync">, Place {
-  /** Makes the message a heartbeat. Protocol version 1 nodes drop such messages. */
+  /** Makes the message a heartbeat. */
   readonly hello?: Hello;
-  /** Updates that the sender asks the receiver to propose. Since protocol version 3. */
+  /** Updates that the sender asks the receiver to propose. */
   readonly updates?: readonly Update[];
   /**
    * With `updates`: a removal of a member that the sender asks the receiver to check and propose. Since protocol
    * version 4.
    */
   readonly removal?: { readonly name: string; readonly instead: string; readonly force: boolean };
-  /** With `updates`: a skip that the sender asks the receiver to propose. Since protocol version 4. */
+  /** With `updates`: a skip that the sender asks the receiver to propose. */
   readonly skipTo?: number;
-  /** With `updates`: asks a follower to pass the message on to its leader. Releases before 0.7 ignore this field. */
+  /** With `updates`: asks a follower to pass the message on to its leader. */
   readonly relay?: boolean;
   /**
-   * Commands that took the sender long to run. Since protocol version 5.
+   * Commands that took the sender long to run.
    *
    * @internal
    */
   readonly run?: CommandRun;
   /**
-   * A call that the sender has stopped at the time limit. Since protocol version 5.
+   * A call that the sender has stopped at the time limit.
    *
    * @internal
    */
@@ -66,7 +66,7 @@ export interface SyncMessage extends Typed<"sync">, Place {
   readonly successor?: Successor;
   /**
    * To a cluster that was bootstrapped later: the sender's has a majority. `admittedAt` is the address at which that
-   * has admitted a member with the receiver's name. Releases before 0.9 ignore this field.
+   * has admitted a member with the receiver's name.
    *
    * @internal
    */
@@ -96,12 +96,6 @@ export interface SyncMessage extends Typed<"sync">, Place {
    * @internal
    */
   readonly flow?: Flow;
-  /**
-   * With this, release 0.4 tests whether its batches may grow. It is ignored.
-   *
-   * @internal
-   */
-  readonly probe?: { readonly padding?: string; readonly asks: boolean };
 }
 
 /**
@@ -143,8 +137,7 @@ export interface SnapshotMessage extends Typed<"snapshot"> {
   /** What the sender knows of the lease. */
   readonly lease: LeaseView;
   /**
-   * With a lease that has expired: the sender votes, so no master has extended the lease without its knowledge. Since
-   * release 0.5.
+   * With a lease that has expired: the sender votes, so no master has extended the lease without its knowledge.
    */
   readonly hasVote?: boolean;
   /** The storage ID whose `join` this answers; `null` if this is not an answer. */
@@ -204,8 +197,6 @@ export interface SnapshotHeader extends Omit<SnapshotMessage, "snapshot"> {
 export interface Applicant {
   /** The node's name. */
   readonly name: string;
-  /** A protocol version that the applicant supports. */
-  readonly version: number;
 }
 
 /** Asks for the newest snapshot and for a seat. Sent by a node whose storage ID is not in the list. */
@@ -216,9 +207,9 @@ export interface JoinMessage extends Typed<"join"> {
   readonly address: string;
   /** The current state of the seat it wants; `null` if it only wants a snapshot. */
   readonly instead: string | null;
-  /** The applicant, if the request is forwarded. Protocol version 1 nodes drop such messages. */
+  /** The applicant, if the request is forwarded. */
   readonly for?: Applicant;
-  /** The sender's current instance, if its store has a quota. The answer then has only later changes. */
+  /** The sender's current instance, once it has a cluster ID. The answer then has only later changes. */
   readonly instanceNumber?: number;
 }
 

@@ -8,7 +8,7 @@ export interface PositionRequestMessage extends Typed<"position_request"> {
   /** Whether the sender is a master that is shutting down and needs a successor. */
   readonly wantsTicket?: boolean;
   /**
-   * From an idle master: asks a receiver at this instance to count the lease from now. Releases before 0.5 ignore it.
+   * From an idle master: asks a receiver at this instance to count the lease from now.
    */
   readonly extension?: { readonly instanceNumber: number; readonly number: number };
 }
@@ -21,7 +21,7 @@ export interface Position {
   readonly voter: string | null;
   /** Whether it has accepted a proposal there. */
   readonly hasAccepted: boolean;
-  /** Whether the node reaches a majority. Not exchanged with protocol version 1 nodes. */
+  /** Whether the node reaches a majority. */
   readonly hasQuorum?: boolean;
 }
 
@@ -35,7 +35,7 @@ export interface PositionMessage extends Position, Typed<"position"> {
   readonly extended?: number;
 }
 
-// Poll numbers. Every release echoes the number in its answer, so the number also says what a poll is for.
+// Poll numbers. A node echoes the number in its answer, so the number also says what a poll is for.
 
 /**
  * The number of a request whose answers `Polls` does not collect. By itself, it tests whether a peer is reachable. With
@@ -49,26 +49,11 @@ export const POLL_START_RANGE: number = 2 ** 40;
 /** Added to the number of a poll for a status request or a `LIVE_CHECK`, so that the text logs can leave it out. */
 export const STATUS_POLLS: number = 2 ** 44;
 
-/** A poll that releases up to 0.4 answer like any other, and later ones with a heartbeat. */
-export const RELEASE_PROBE: PositionRequestMessage = { type: "position_request", poll: 2 ** 48 };
-
-/**
- * A poll with an extra key, which release 0.1 drops. A peer that answers only `RELEASE_PROBE` is therefore of that
- * release.
- */
-export const CONTROL_PROBE: PositionRequestMessage = {
-  ...RELEASE_PROBE,
-  poll: RELEASE_PROBE.poll + 1,
-  wantsTicket: false,
-};
-
 /** What the number of a poll says about its purpose. */
-export type PollKind = "untracked" | "ordinary" | "status" | "release probe" | "control probe";
+export type PollKind = "untracked" | "ordinary" | "status";
 
 /** Returns the kind of poll that a request or an answer belongs to. */
 export function classifyPoll({ poll }: PositionRequestMessage | PositionMessage): PollKind {
   if (poll === UNTRACKED_POLL) return "untracked";
-  if (poll < STATUS_POLLS) return "ordinary";
-  if (poll < RELEASE_PROBE.poll) return "status";
-  return poll === RELEASE_PROBE.poll ? "release probe" : "control probe";
+  return poll < STATUS_POLLS ? "ordinary" : "status";
 }

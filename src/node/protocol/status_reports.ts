@@ -4,7 +4,7 @@ export interface StoreUsage {
   readonly bytes: number;
   /** The size beyond which writes that add data are refused. Keys with a lease may exceed it a little. */
   readonly maxBytes: number;
-  /** The quota, which is then `maxBytes`. Absent while the store has none. */
+  /** The quota, which equals `maxBytes`. */
   readonly quota?: number;
   /** The number of keys; 0 for a custom state machine. */
   readonly keys: number;
@@ -46,7 +46,7 @@ export interface CapacityReport {
   readonly neededBytes: number;
   /** What it needs when the store is full. */
   readonly neededAtQuotaBytes: number;
-  /** For `disk`, the free space. Since 0.5. */
+  /** For `disk`, the free space. */
   readonly freeBytes?: number;
 }
 

@@ -1,4 +1,4 @@
-// What a recovered cluster says about the clusters that it replaces. Since 0.6.
+// What a recovered cluster says about the clusters that it replaces.
 
 /** A replaced cluster, and its first instance that the recovery lacked. */
 export type Predecessor = readonly [clusterId: string, instanceNumber: number];

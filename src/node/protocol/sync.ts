@@ -1,8 +1,7 @@
 // The messages that share the type `sync`.
 //
-// Nodes drop a message of an unknown type, but since release 0.2 they ignore an unknown field. Several later messages
-// are therefore a `sync` with one more field. This module tells them apart and builds them. Do not add a kind: give a
-// new message its own type (see "Disguises" in docs/internals/protocol.md).
+// Several messages are a `sync` with one more field. This module tells them apart and builds them. Do not add a kind:
+// give a new message its own type (see "Disguises" in docs/internals/protocol.md).
 import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Update } from "../state/entry.ts";
 import type { Digest } from "../state/store/changes.ts";
@@ -13,7 +12,7 @@ import type { Successor } from "./successor.ts";
 /**
  * The field that marks each kind. A message in which none has a value is a `position`.
  *
- * No release sends two marks in one message. If that happens, the first one counts.
+ * No node sends two marks in one message. If that happens, the first one counts.
  */
 const MARKS = {
   flow: "flow",
@@ -36,8 +35,6 @@ type OtherField =
   | "has"
   // `Seniority` adds it to a `position` or a `successor`.
   | "senior"
-  // Only release 0.4 sends it. The decoder removes it, which leaves a `position`.
-  | "probe"
   // `Place` declares these for the messages of Paxos.
   | ("ticket" | "mayLag" | "learners");
 
@@ -107,7 +104,7 @@ export function decisionSync(instanceNumber: number, decidedId: ProposalId): Syn
   return { type: "sync", instanceNumber, decidedId };
 }
 
-/** Shows that the sender is alive, and reports its versions and configuration. */
+/** Shows that the sender is alive, and reports its configuration. */
 export function heartbeatSync(instanceNumber: number, hello: Hello): Sync<"heartbeat"> {
   return { type: "sync", instanceNumber, hello };
 }

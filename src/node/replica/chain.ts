@@ -3,7 +3,7 @@ import type { AcceptMessage } from "../../paxos/instance/messages.ts";
 import type { Entry } from "../state/entry.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS, wholeUpdateBytes } from "./whole_updates.ts";
-import { admit, afterMessage, reasonToDrop, route } from "./inbound.ts";
+import { admit, reasonToDrop, route } from "./inbound.ts";
 import { instanceAfter } from "../protocol/instance_numbers.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
 import { isSync } from "../protocol/sync.ts";
@@ -14,8 +14,6 @@ import type { Typed } from "../../paxos/chain/messages.ts";
 import { Parts } from "./parts.ts";
 import { CHOSEN, RECHECK } from "./pending_updates.ts";
 import { PARTS } from "./context.ts";
-import { blameNameClash, refuseNameClashes } from "./compat/name_clashes.ts";
-import { connectReplacements, wiredPartsOf } from "./compat/replaced_parts.ts";
 import * as lifecycle from "./lifecycle.ts";
 
 /**
@@ -23,8 +21,6 @@ import * as lifecycle from "./lifecycle.ts";
  * its base, it is passive.
  */
 export class Chain extends Parts {
-  /** The parts as they were built, until `adoptReplacedParts` has run. */
-  #built: readonly unknown[] | null = wiredPartsOf(this);
   /**
    * The roles of the current instance. The first is created here, because an override of `createInstance` may use the
    * parts.
@@ -65,11 +61,6 @@ export class Chain extends Parts {
     // A skip displaces all of the above. What follows may travel with it.
     entry = this.instanceSkip.replace(entry);
     entry = this.idleSessions.addTo(entry);
-    // After `members`, because the nodes that the entry admits must support the new versions too.
-    entry = this.upgrade.addTo(entry);
-    entry = this.machines.addTo(entry);
-    // After the versions: they decide whether the entry needs a quota, a cluster ID and, for a migration, the time.
-    entry = this.firstQuota.addTo(entry);
     entry = this.identity.addTo(entry);
     return this.time.addTo(entry);
   }
@@ -126,30 +117,18 @@ export class Chain extends Parts {
 
   /** Processes one input without waiting. Call `takeEffects` afterwards. */
   override step(input: Input): void {
-    // Like `#enter`, but without a closure for each input.
-    try {
-      this.adoptReplacedParts();
-      switch (input.kind) {
-        case "message": {
-          const message = admit(this, input.from, input.message);
-          if (message !== null) {
-            this.receive(input.from, message);
-            afterMessage(this, input.from, message);
-          }
-          return this.deliverToSelf();
-        }
-        case "request":
-          if (this.identity.serves(input.from, input.request)) this.clients.receive(input.from, input.request);
-          return super.step(input);
-        case "start":
-          super.step(input);
-          return refuseNameClashes(this);
-        default:
-          return super.step(input);
+    if (input.kind === "message") {
+      const message = admit(this, input.from, input.message);
+      if (message !== null) {
+        this.receive(input.from, message);
+        this.quorumCheck.heard(input.from, message);
       }
-    } catch (error) {
-      throw blameNameClash(this, error);
+      return this.deliverToSelf();
     }
+    if (input.kind === "request" && this.identity.serves(input.from, input.request)) {
+      this.clients.receive(input.from, input.request);
+    }
+    super.step(input);
   }
 
   /** Runs the waiting queries and proposes the pending updates, then returns all effects since the last call. */
@@ -160,7 +139,7 @@ export class Chain extends Parts {
 
   /** Called once at startup, after `restore`. */
   override start(): void {
-    this.#enter(() => lifecycle.startParts(this));
+    lifecycle.startParts(this);
     super.start();
   }
 
@@ -170,7 +149,7 @@ export class Chain extends Parts {
     super.timerFired(name);
   }
 
-  /** Handles a message from a peer or from this node, unless it is for another version or cluster. */
+  /** Handles a message from a peer or from this node, unless it is for another state machine or cluster. */
   override receive(from: string, message: PeerMessage): void {
     const reason = reasonToDrop(this, from, message);
     if (reason !== null) return this.out.drop(`${message.type}: ${reason.text}`, reason.isRoutine);
@@ -203,8 +182,7 @@ export class Chain extends Parts {
     const { proposer } = this.paxos;
     if (message !== null && proposer.free) {
       // The value may still change, because nobody has seen the accept yet, not even this node's acceptor.
-      // A program's own queue need not extend `PendingUpdates`.
-      const checked = this.proposals[RECHECK]?.(message.value) ?? message.value;
+      const checked = this.proposals[RECHECK](message.value);
       const value = this[PARTS].runtime.complete(checked, this[PARTS].entrySize.maxBytes);
       if (value !== message.value) message = proposer.accept = { ...message, value };
     }
@@ -230,7 +208,7 @@ export class Chain extends Parts {
   /** Applies the decision of the current instance, moves on, and answers the clients. */
   override learn(entry: Entry): void {
     const { instanceNumber } = this;
-    this.proposals[CHOSEN]?.(entry, this.sizes.entry);
+    this.proposals[CHOSEN](entry, this.sizes.entry);
     super.learn(entry);
     if (this.instanceNumber === instanceNumber + 1) this.clients.applied(this.#results);
     else this.clients.skipped();
@@ -241,13 +219,13 @@ export class Chain extends Parts {
   protected override applyChosenEntry(entry: Entry): { results: unknown; next: number } {
     const { instanceNumber } = this;
     this.#results = this.state.apply(entry, instanceNumber);
-    const history = this.state.store?.history;
-    if (history?.latest === instanceNumber) history.assertInOrder(instanceNumber);
+    const { history } = this.state.store;
+    if (history.latest === instanceNumber) history.assertInOrder(instanceNumber);
     this.decisions.applied(entry, this.#results);
     const next = instanceAfter(entry, instanceNumber);
     // A record without changes marks the skip in the history (see `isSkip`).
-    if (next > instanceNumber + 1) this.state.store?.contents.record([next - 1, []]);
-    history?.trim(this.sizes.history);
+    if (next > instanceNumber + 1) this.state.contents.record([next - 1, []]);
+    history.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);
     this[PARTS].runtime.applied(entry, this.#results);
     return { results: this.#results, next };
@@ -265,57 +243,23 @@ export class Chain extends Parts {
     lifecycle.resumeWaitingWork(this);
   }
 
-  /** Begins another instance. */
-  override advance(instanceNumber: number): void {
-    this.rollbackDetector.resumeIfSuspended();
-    super.advance(instanceNumber);
-  }
-
   // Saving and restoring.
 
   /** Returns everything that must survive a crash. */
   override save(): NodeState {
-    return this.#enter(() => {
-      const { instanceNumber, options, paxos, state } = this;
-      const snapshot = options.logsChanges ? state.head() : state.save();
-      return lifecycle.saveParts(this, { instanceNumber, snapshot, acceptor: paxos.acceptor.save() });
-    });
+    const { instanceNumber, options, paxos, state } = this;
+    const snapshot = options.logsChanges ? state.head() : state.save();
+    return lifecycle.saveParts(this, { instanceNumber, snapshot, acceptor: paxos.acceptor.save() });
   }
 
   /** Restores what `save` returned. Call it before the node starts. */
   override restore(saved: NodeState): void {
-    this.#enter(() => {
-      const state = lifecycle.reconcileBootstrap(this, saved);
-      this.voter.restore(state);
-      super.restore(state);
-      this.rollbackDetector.restore(state.peers ?? []);
-      this.copies.restore(state);
-      this.identity.restore(state);
-      this.stateChecksums.restore(state);
-    });
-  }
-
-  // Subclasses that were written for earlier releases.
-
-  /** Runs a call from the host, which is the first code of this class to run after the constructor of a subclass. */
-  #enter<T>(run: () => T): T {
-    try {
-      this.adoptReplacedParts();
-      return run();
-    } catch (error) {
-      throw blameNameClash(this, error);
-    }
-  }
-
-  /**
-   * Connects the parts that a subclass has put in place of the built ones. Only the first call has an effect.
-   *
-   * @internal
-   */
-  protected adoptReplacedParts(): void {
-    const built = this.#built;
-    if (built === null) return;
-    this.#built = null;
-    connectReplacements(this, built);
+    const state = lifecycle.reconcileBootstrap(this, saved);
+    this.voter.restore(state);
+    super.restore(state);
+    this.rollbackDetector.restore(state.peers ?? []);
+    this.copies.restore(state);
+    this.identity.restore(state);
+    this.stateChecksums.restore(state);
   }
 }

@@ -28,11 +28,10 @@ export class ClusterTime {
 
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
-  /** Timestamps an entry that has updates or a migration of collections. */
+  /** Timestamps an entry that has updates, if there is a state machine. */
   addTo(entry: Entry | null): Entry | null {
-    const { runner, rules, now: last } = this.node.state;
-    const runsCode = entry?.updates !== undefined || runner.isKeyed(entry?.machineVersion ?? 0);
-    if (!runsCode || !runner.wantsTime || !rules.tellsTime) return entry;
+    const { runner, now: last } = this.node.state;
+    if (entry?.updates === undefined || runner.program === null) return entry;
     const now = this.#estimate();
     if (now !== null) return now <= last ? entry : { ...entry, now };
     const { name: self, env, peers, instanceNumber, state: { members } } = this.node;
@@ -44,10 +43,10 @@ export class ClusterTime {
     return { ...entry, updates: [] };
   }
 
-  /** The time that a query sees. For a keyed machine, it advances even without writes. */
+  /** The time that a query sees. It advances even without writes. */
   get forQuery(): number {
     const { now, runner } = this.node.state;
-    return runner.isKeyed(runner.version) ? Math.max(now, this.#estimate() ?? now) : now;
+    return runner.program !== null ? Math.max(now, this.#estimate() ?? now) : now;
   }
 
   /** Call this whenever the state has changed, and periodically. */

@@ -5,8 +5,6 @@ import type { Outbox, TimerName } from "./outbox.ts";
 import type { PendingUpdates } from "./pending_updates.ts";
 import type { Sizes } from "./sizes.ts";
 import type { Links } from "./links.ts";
-import type { V1Peers } from "./compat/protocol_v1.ts";
-import type { OutdatedPeers } from "./compat/outdated_peers.ts";
 import type { Runtime } from "../machine/runtime.ts";
 
 /**
@@ -26,11 +24,7 @@ export const PARTS: unique symbol = Symbol("parts");
 export interface SharedParts {
   /** The flow control that the host has attached, if any. */
   links: Links | null;
-  /** The peers that are too old to send heartbeats. */
-  readonly v1Peers: V1Peers;
-  /** The peers that an upgrade has left behind. */
-  readonly outdatedPeers: OutdatedPeers;
-  /** Runs the user's code. Do not keep it, because it changes with the kind of the machine's active version. */
+  /** Runs the user's code. */
   readonly runtime: Runtime;
 }
 

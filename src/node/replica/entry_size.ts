@@ -10,8 +10,7 @@ const MAX_LAG = 8;
 /**
  * Limits a batch of updates to what flow control lets through in one round trip.
  *
- * One instance is open at a time, so on a distant link the limit may exceed the usual one. That happens only under a
- * quota: all members then run protocol version 4, and must cope with a single update that is larger still.
+ * One instance is open at a time, so on a distant link the limit may exceed the usual one.
  */
 export class EntrySize {
   /** The peers that were behind at their last heartbeat. Large entries could outrun their transfers. */
@@ -24,10 +23,10 @@ export class EntrySize {
 
   /** The maximum JSON size of the next batch. */
   get maxBytes(): number {
-    const { peers, proposals, sizes, state } = this.node;
+    const { peers, proposals, sizes } = this.node;
     if (proposals.bytes <= Math.min(SMALL_BYTES, sizes.entry)) return sizes.entry;
     const { heartbeats } = this;
-    const mayGrow = heartbeats.roundTrips.quorumMs >= SLOW_LINK_MS && state.quota !== undefined &&
+    const mayGrow = heartbeats.roundTrips.quorumMs >= SLOW_LINK_MS &&
       !peers.some((name) => this.#lagging.has(name) && heartbeats.of(name) !== null);
     return Math.min(this.node[PARTS].links?.entryBytes ?? sizes.entry, mayGrow ? MAX_GROWN_ENTRY_BYTES : sizes.entry);
   }

@@ -20,20 +20,10 @@ interface PollHooks {
  * the message for `Chain.receive`; `null` if it was dropped or fully handled.
  */
 export function admit(node: Parts, from: string, received: PeerMessage): PeerMessage | null {
-  const { outdatedPeers, v1Peers } = node[PARTS];
-  outdatedPeers.heard(from, received);
   const message = screen(node, from, received);
   if (message === null || !node.identity.admits(from, message)) return null;
   node.clients.heard(from);
-  if (!v1Peers.consumes(from, message)) return message;
-  afterMessage(node, from, message);
-  return null;
-}
-
-/** Tells the checks that wait for a peer that its message has been handled. */
-export function afterMessage(node: Parts, from: string, message: PeerMessage): void {
-  node.rollbackDetector.heard(from);
-  node.quorumCheck.heard(from, message);
+  return message;
 }
 
 /** Handles the messages of a transfer. Returns the message for the other parts, if there is one. */
@@ -56,9 +46,8 @@ interface DropReason {
   readonly isRoutine?: boolean;
 }
 
-/** Returns why the message must be dropped, or `null` if its versions and its sender's cluster match this node's. */
+/** Returns why the message must be dropped, or `null` if its sender's state machine and cluster match this node's. */
 export function reasonToDrop(node: Parts, from: string, message: PeerMessage): DropReason | null {
-  if (!node.upgrade.understands(from, message)) return { text: "of a later version" };
   if (!node.machines.understands(from, message)) return { text: "of another state machine" };
   const isVote = "proposalId" in message || (message.type === "position" && node.state.members.find(from));
   if ((isVote || "decidedId" in message) && !node.bootstrap.admits(from, message)) {

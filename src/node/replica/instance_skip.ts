@@ -3,7 +3,6 @@ import type { Entry } from "../state/entry.ts";
 import { setBounded } from "./bounded_map.ts";
 import type { NodeView } from "./node_view.ts";
 import { LEAVE_CLUSTER } from "./service.ts";
-import { rulesOf } from "../state/rules.ts";
 
 /** Maximum number of targets that wait. The one that was requested longest ago is dropped first. */
 const MAX_TARGETS = 64;
@@ -50,7 +49,7 @@ export class InstanceSkip {
    * history.
    */
   replace(entry: Entry | null): Entry | null {
-    const { target, node: { instanceNumber, state: { version } } } = this;
-    return target > instanceNumber && rulesOf(version).skipsInstances ? { skipTo: target } : entry;
+    const { target, node: { instanceNumber, state: { clusterId } } } = this;
+    return target > instanceNumber && clusterId !== undefined ? { skipTo: target } : entry;
   }
 }

@@ -1,6 +1,5 @@
-import { OutdatedPeers } from "./compat/outdated_peers.ts";
 import type { SharedParts } from "./context.ts";
-import { type RuntimeNode, runtimeSelector } from "../machine/runtimes.ts";
+import { createRuntime, type RuntimeNode } from "../machine/runtimes.ts";
 import { EntrySize } from "./entry_size.ts";
 import type { PartClasses } from "./part_classes.ts";
 import type { Room } from "./room/room.ts";
@@ -21,15 +20,5 @@ export interface InternalParts extends SharedParts {
 export function buildInternalParts(node: RuntimeNode, classes: Required<PartClasses>): InternalParts {
   const { heartbeats } = node;
   const room = new classes.Room(node, heartbeats);
-  const selectRuntime = runtimeSelector(node, classes, room);
-  return {
-    links: null,
-    v1Peers: new classes.V1Peers(node, heartbeats),
-    outdatedPeers: new OutdatedPeers(node),
-    entrySize: new EntrySize(node, heartbeats),
-    room,
-    get runtime() {
-      return selectRuntime();
-    },
-  };
+  return { links: null, entrySize: new EntrySize(node, heartbeats), room, runtime: createRuntime(node, classes, room) };
 }

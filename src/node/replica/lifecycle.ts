@@ -29,7 +29,7 @@ export function startParts(node: Parts): void {
   node.syncSchedule.start();
 }
 
-/** Heartbeats and upgrades are driven from here, so that they work with any set of strategies. */
+/** Heartbeats are driven from here, so that they work with any set of strategies. */
 export function dispatchTimer(node: Parts, name: TimerName): void {
   if (name === "join") resumeWaitingWork(node);
   if (name === "lease") node.offerSoon();
@@ -51,18 +51,10 @@ export function dispatchTimer(node: Parts, name: TimerName): void {
   node.heartbeats.greet();
   node.identity.timePasses();
   node.stateChecksums.timePasses();
-  node.upgrade.timePasses();
-  node.machines.timePasses();
 }
 
 /** Retries everything that a change of the replicated state may have unblocked. */
 export function resumeWaitingWork(node: Parts): void {
-  // An admission that was queued during the bootstrap was screened for the versions of that time.
-  node.proposals.dropChanges((change) =>
-    change.kind === "admit" && change.name !== node.name &&
-    !(node.upgrade.knows(change.name, change.memory, node.state.version) &&
-      node.machines.knows(change.name, change.memory))
-  );
   node[PARTS].room.review();
   node.transfer.endIfObsolete();
   node.idleSessions.review();
@@ -75,7 +67,7 @@ export function resumeWaitingWork(node: Parts): void {
 /** Called when a snapshot has brought a cluster ID. The peers have ignored all earlier heartbeats. */
 export function enterCluster(node: Parts): void {
   node.heartbeats.renew();
-  if (node.state.quota !== undefined) node.voter.resetBackoff();
+  node.voter.resetBackoff();
 }
 
 /** Checksums the state machine and logs its errors after it has applied an instance. */
@@ -85,7 +77,6 @@ export function auditStateMachine(node: Parts, instanceNumber: number): void {
     const text = `the state machine has made a mistake in instance ${instanceNumber}: ${mistake}`;
     node.out.put({ kind: "trouble", text });
   }
-  for (const text of node.state.runner.warnings) node.out.put({ kind: "trouble", text });
 }
 
 /** Adds the durable state of the parts to that of the chain. */

@@ -4,7 +4,7 @@ import type { Entry } from "../state/entry.ts";
 import type { LogState } from "./log/segment.ts";
 import type { PeerProgress } from "../protocol/messages.ts";
 import type { Predecessor } from "../protocol/successor.ts";
-import { NEWEST_VERSION } from "../state/rules.ts";
+import { PROTOCOL_VERSION } from "../protocol/version.ts";
 import { sameDurableState } from "../../paxos/chain/effect_loop.ts";
 import type { DurableState } from "../../paxos/chain/ports.ts";
 import { fromJson } from "../state/json.ts";
@@ -18,7 +18,7 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   /** Whether the node abandoned the bootstrap of another cluster. */
   readonly hasLeftFounding?: boolean;
   /**
-   * The IDs of the clusters that the node left after it may have voted there. Releases before 0.9 drop it.
+   * The IDs of the clusters that the node left after it may have voted there.
    *
    * @internal
    */
@@ -36,7 +36,7 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   /** The instance after which a majority had another state. A node with this field neither votes nor serves clients. */
   readonly outvotedAt?: number;
   /**
-   * The clusters that a recovery has replaced with this one. Releases before 0.6 ignore it.
+   * The clusters that a recovery has replaced with this one.
    *
    * @internal
    */
@@ -49,14 +49,8 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   readonly log?: LogState;
 }
 
-/** The file format under protocol version 1. Keeping it allows a downgrade to 0.1. */
-export const STATE_FORMAT = 2;
-/** The file format under protocol version 2, which release 0.1 refuses. */
-const LATER_FORMAT = 3;
-/** The file format under protocol version 3, as in release 0.3: a checkpoint and a log of patches. */
-export const LOG_FORMAT = 4;
-/** The file format from protocol version 4: the same layout. Under a quota, the keys are in a change log. */
-const NEWEST_FORMAT = 5;
+/** The format of the state file: a checkpoint and a log of patches. The keys are in a change log. */
+export const STATE_FORMAT = 5;
 
 /** The state cannot be used. The node must not start without it, because it would forget its promises. */
 export class StateDamage extends Error {
@@ -90,17 +84,7 @@ export function sameState(a: NodeState, b: NodeState): boolean {
  */
 export function encodeState(state: NodeState, { name, cluster }: Owner): string {
   checkInvariants(state);
-  return JSON.stringify({ format: formatOf(state), cluster, node: name, ...state });
-}
-
-/**
- * Returns the format in which to save a state. It follows the protocol version, so a node can be downgraded until that
- * rises.
- */
-export function formatOf(state: NodeState): number {
-  const { version = 1 } = state.snapshot;
-  if (version >= 3) return version === 3 ? LOG_FORMAT : NEWEST_FORMAT;
-  return versionOf(state) > 1 ? LATER_FORMAT : STATE_FORMAT;
+  return JSON.stringify({ format: STATE_FORMAT, cluster, node: name, ...state });
 }
 
 export function ownerOf(text: string): Owner {
@@ -111,9 +95,9 @@ export function ownerOf(text: string): Owner {
 /** Reads the text of a state file whose checksum is correct. Throws `StateDamage` if it cannot be used. */
 export function decodeState(text: string, owner: Owner): NodeState {
   const { format, cluster, node, ...state } = parse(text);
-  if (![STATE_FORMAT, LATER_FORMAT, LOG_FORMAT, NEWEST_FORMAT].includes(format as number)) {
+  if (format !== STATE_FORMAT) {
     const found = JSON.stringify(format);
-    const message = `it has format ${found}, and this program reads ${STATE_FORMAT} to ${NEWEST_FORMAT}`;
+    const message = `it has format ${found}, and this program reads ${STATE_FORMAT}`;
     throw new StateDamage("newer", `${message}: use the program that wrote it`);
   }
   if (node !== owner.name || cluster !== owner.cluster) {
@@ -121,17 +105,12 @@ export function decodeState(text: string, owner: Owner): NodeState {
     throw new StateDamage("foreign", `it belongs to ${whose}, and a state is never used by another one`);
   }
   checkInvariants(state);
-  const version = versionOf(state);
-  if (version > NEWEST_VERSION) {
-    const message = `it has protocol version ${version}, and this program knows ${NEWEST_VERSION}`;
+  const { version } = state.snapshot;
+  if (version > PROTOCOL_VERSION) {
+    const message = `it has protocol ${version}, and this program has ${PROTOCOL_VERSION}`;
     throw new StateDamage("newer", `${message}: use the program that wrote it`);
   }
   return state;
-}
-
-/** Returns the highest protocol version that the state needs. */
-function versionOf({ snapshot, acceptor: { acceptedValue } }: NodeState): number {
-  return Math.max(snapshot.version ?? 1, acceptedValue?.version ?? 1);
 }
 
 function parse(text: string): NodeState & { format?: unknown; cluster?: unknown; node?: unknown } {

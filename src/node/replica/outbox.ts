@@ -1,6 +1,6 @@
 import type { PeerMessage } from "../protocol/messages.ts";
 import type { ClientAddress, Effect } from "./ports.ts";
-import { type ClientResponse, OPEN_ID } from "../protocol/requests.ts";
+import type { ClientResponse } from "../protocol/requests.ts";
 import { BaseOutbox, type BaseTimer } from "../../paxos/chain/outbox.ts";
 
 type PartTimer = "join" | "recall" | "move" | "fetch" | "poll" | "reach" | "outvoted";
@@ -35,7 +35,6 @@ export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
   constructor(
     name: string,
     readonly maySend: (to: string, message: PeerMessage) => boolean = () => true,
-    // A subclass replaces `state` after this object is created.
     private readonly node: { readonly state: { readonly clusterId?: string | undefined } } = { state: {} },
   ) {
     super(name);
@@ -67,7 +66,7 @@ export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
   /** Answers a client. */
   override respond(to: ClientAddress, response: ClientResponse): void {
     const { clusterId } = this.node.state;
-    if (clusterId !== undefined && response.requestId.startsWith(OPEN_ID)) response = { ...response, clusterId };
+    if (clusterId !== undefined) response = { ...response, clusterId };
     super.respond(to, response);
   }
 

@@ -13,10 +13,8 @@ import { QuorumCheck } from "./peers/quorum_check.ts";
 import { StateChecksums } from "./peers/state_checksums.ts";
 import { Donor } from "./transfer/donor.ts";
 import { Transfer } from "./transfer/transfer.ts";
-import { MachineVersions } from "../machine/deploys/machine_versions.ts";
-import { Upgrade } from "./versions/upgrade.ts";
+import { MachineCheck } from "../machine/deploys/machine_check.ts";
 import { Room } from "./room/room.ts";
-import { V1Peers } from "./compat/protocol_v1.ts";
 import { RUNTIME_CLASSES } from "../machine/runtimes.ts";
 
 export const DEFAULT_CLASSES = {
@@ -25,11 +23,9 @@ export const DEFAULT_CLASSES = {
   Polls,
   StateChecksums,
   ClusterTime,
-  V1Peers,
   Room,
   ...RUNTIME_CLASSES,
-  Upgrade,
-  MachineVersions,
+  MachineCheck,
   Bootstrap,
   Identity,
   Succession,

@@ -31,31 +31,11 @@ import { DEFAULT_SIZES, type Sizes } from "./sizes.ts";
 import { randomId, type StorageIdentity } from "./storage_id.ts";
 import type { Donor } from "./transfer/donor.ts";
 import type { Transfer } from "./transfer/transfer.ts";
-import { FirstQuota } from "./versions/first_quota.ts";
-import type { MachineVersions } from "../machine/deploys/machine_versions.ts";
-import type { Upgrade } from "./versions/upgrade.ts";
+import type { MachineCheck } from "../machine/deploys/machine_check.ts";
 import { PaxosInstance } from "../../paxos/instance/instance.ts";
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";
 import { DEFAULT_CLASSES, type PartClasses } from "./part_classes.ts";
 import { buildInternalParts, type InternalParts } from "./internal_parts.ts";
-import { RELEASED_CLASSES } from "./compat/replaced_parts.ts";
-
-/**
- * The type of a part as it was released, which leads back to the whole node.
- *
- * @internal
- */
-export type WithNode<Part> = Part & {
-  /** @deprecated Use the node directly. */
-  readonly node: Parts;
-};
-
-/** The classes of the parts, typed for a caller that passes the whole node as their `Context`. */
-type Builders<Classes = Required<PartClasses>> = {
-  [Name in keyof Classes]: Classes[Name] extends new (...given: infer Given) => infer Part
-    ? new (...given: Given) => WithNode<Part>
-    : never;
-};
 
 /** Gives inherited methods the types of a server's messages and effects. */
 export interface Parts {
@@ -90,9 +70,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     this,
   );
   /** Updates and membership changes waiting to be chosen. */
-  readonly proposals: PendingUpdates = new PendingUpdates(
-    this.#node.options.createMachine === undefined || this.#node.state.runner.isKeyed(),
-  );
+  readonly proposals: PendingUpdates = new PendingUpdates();
   /** Answers clients. */
   readonly clients: Service = NO_SERVICE;
   /**
@@ -102,7 +80,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   readonly sizes: Sizes = this.#node.options.sizes ?? DEFAULT_SIZES;
   readonly #leaseGuard = new LeaseGuard();
-  readonly #classes = { ...DEFAULT_CLASSES, ...this.partClasses() } as Builders;
+  readonly #classes = { ...DEFAULT_CLASSES, ...this.partClasses() };
   readonly #own: StorageIdentity = {
     storageId: randomId(this.#node.env),
     wasMember: false,
@@ -123,15 +101,14 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
 
   // Peers.
 
-  /** Tracks each peer's version and configuration, and carries the fields of later parts. */
-  readonly heartbeats: WithNode<Heartbeats> = new this.#classes.Heartbeats(this.#node, this.#own, {
+  /** Tracks each peer's configuration, and carries the fields of later parts. */
+  readonly heartbeats: Heartbeats = new this.#classes.Heartbeats(this.#node, this.#own, {
     tell: (to, known) => ({
       ...this.stateChecksums.tell(),
       ...(this.rollbackDetector.asks(to) && { asks: true }),
       ...this.rollbackDetector.tell(to, known?.memory),
       ...this.copies.tell(to),
       ...this[PARTS].room.tell(to),
-      ...this.machines.code.tell(),
       ...this[PARTS].runtime.tell(known),
       ...this.identity.tell(),
     }),
@@ -144,13 +121,13 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     },
   });
   /** Tracks whether a majority is reachable. */
-  readonly quorumCheck: WithNode<QuorumCheck> = new this.#classes.QuorumCheck(this.#node, this.heartbeats);
+  readonly quorumCheck: QuorumCheck = new this.#classes.QuorumCheck(this.#node, this.heartbeats);
   /** Asks peers for their position. */
-  readonly polls: WithNode<Polls> = new this.#classes.Polls(this.#node, this.#own, this.heartbeats, this.quorumCheck);
+  readonly polls: Polls = new this.#classes.Polls(this.#node, this.#own, this.heartbeats, this.quorumCheck);
   /** Detects diverged replicas. */
-  readonly stateChecksums: WithNode<StateChecksums> = new this.#classes.StateChecksums(this.#node, this.heartbeats);
+  readonly stateChecksums: StateChecksums = new this.#classes.StateChecksums(this.#node, this.heartbeats);
   /** Adds the cluster timestamp to proposed entries. */
-  readonly time: WithNode<ClusterTime> = new this.#classes.ClusterTime(this.#node, this.heartbeats);
+  readonly time: ClusterTime = new this.#classes.ClusterTime(this.#node, this.heartbeats);
   /**
    * Picks the peer for each periodic sync request.
    *
@@ -158,24 +135,13 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   readonly syncSchedule: SyncSchedule = new SyncSchedule(this.#node, this.heartbeats);
 
-  // Versions.
-
-  /** Upgrades the protocol version. */
-  readonly upgrade: WithNode<Upgrade> = new this.#classes.Upgrade(this.#node, this.heartbeats);
-  /** Upgrades the state machine version. */
-  readonly machines: WithNode<MachineVersions> = new this.#classes.MachineVersions(this.#node, this.heartbeats);
-
-  /**
-   * Gives the store its first quota.
-   *
-   * @internal
-   */
-  readonly firstQuota: FirstQuota = new FirstQuota(this.#node, this.heartbeats);
+  /** Keeps nodes with different state machines apart. */
+  readonly machines: MachineCheck = new this.#classes.MachineCheck(this.#node, this.heartbeats);
 
   // Membership and catching up.
 
   /** Rejects peers from a separately bootstrapped cluster. */
-  readonly bootstrap: WithNode<Bootstrap> = new this.#classes.Bootstrap(this.#node, this.#own, this.heartbeats);
+  readonly bootstrap: Bootstrap = new this.#classes.Bootstrap(this.#node, this.#own, this.heartbeats);
   /**
    * Chooses and checks the cluster ID.
    *
@@ -201,7 +167,6 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   readonly transfer: Transfer = new this.#classes.Transfer(
     this.#node,
-    this.upgrade,
     this.machines,
     this.bootstrap,
     this.identity,
@@ -213,7 +178,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   readonly copies: CopyDetector = new this.#classes.CopyDetector(this.#node, this.#own, this.heartbeats);
   /** Detects a restart from an outdated state file. */
-  readonly rollbackDetector: WithNode<RollbackDetector> = new this.#classes.RollbackDetector(
+  readonly rollbackDetector: RollbackDetector = new this.#classes.RollbackDetector(
     this.#node,
     this.#own,
     this.heartbeats,
@@ -226,7 +191,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   readonly memberChanges: MemberChanges = new this.#classes.MemberChanges(this.#node, this.heartbeats, this.polls);
   /** Decides whether this node has a vote. */
-  readonly voter: WithNode<Voter> = new this.#classes.Voter(
+  readonly voter: Voter = new this.#classes.Voter(
     this.#node,
     this.#own,
     this.heartbeats,
@@ -235,7 +200,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     this.transfer,
     this.copies,
     this.rollbackDetector,
-    new Admission(this.#node, this.heartbeats, this.upgrade, this.machines, this.bootstrap, this.memberChanges),
+    new Admission(this.#node, this.heartbeats, this.machines, this.bootstrap, this.memberChanges),
     new Retirement(this.#node, this.#own, this.polls),
   );
 
@@ -245,19 +210,6 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    * @internal
    */
   readonly [PARTS]: InternalParts = buildInternalParts(this, this.#classes);
-
-  // Former names.
-
-  /** @deprecated Use `voter`. */
-  readonly seat: WithNode<Voter> = this.voter;
-  /** @deprecated Use `heartbeats`. */
-  readonly introductions: WithNode<Heartbeats> = this.heartbeats;
-  /** @deprecated Use `rollbackDetector`. */
-  readonly recollections: WithNode<RollbackDetector> = this.rollbackDetector;
-  /** @deprecated Use `bootstrap`. */
-  readonly foundings: WithNode<Bootstrap> = this.bootstrap;
-  /** @deprecated Use `quorumCheck`. */
-  readonly reach: WithNode<QuorumCheck> = this.quorumCheck;
 
   /** Creates a node with these options. It does nothing until `restore` and the input `start`. */
   constructor(options: NodeOptions) {
@@ -271,7 +223,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    * @internal
    */
   partClasses(): PartClasses {
-    return RELEASED_CLASSES;
+    return {};
   }
 
   // The rest of `Context`.
@@ -307,13 +259,12 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
 
   /**
    * Returns to instance 0, so that the snapshot of another cluster is installed. Waiting requests end here, because
-   * they were sent to the abandoned cluster, and checked against its members and protocol version.
+   * they were sent to the abandoned cluster, and checked against its members.
    *
    * @internal
    */
   forgetPosition(): void {
-    // A subclass may have replaced a part with an object that lacks the method.
-    for (const part of [this.clients, this.memberChanges, this.instanceSkip]) part[LEAVE_CLUSTER]?.();
+    for (const part of [this.clients, this.memberChanges, this.instanceSkip]) part[LEAVE_CLUSTER]();
     this.instanceNumber = 0;
   }
 
@@ -328,13 +279,14 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   }
 
   /**
-   * Sends a snapshot. Under a quota, it has no more keys than the slice does.
+   * Sends a snapshot. It has no more keys than the slice does.
    *
    * @internal
    */
   sendHead(to: string, answers: string | null, slice: Slice | undefined): void {
     const { instanceNumber, state, voter: { storageId, hasLeftFounding, wasMember, hasVote } } = this;
-    const snapshot = state.head();
+    // A transfer needs the cluster ID. Until the first entry has chosen that, the store is empty.
+    const snapshot = state.clusterId === undefined ? state.save() : state.head();
     const lease = this.leaseView();
     const hasExpired = lease === "none" && snapshot.leaseWindowMs !== undefined;
     const applicant = hasLeftFounding && !wasMember && { memory: storageId };

@@ -142,13 +142,7 @@ export class PendingUpdates {
    *
    * @internal
    */
-  [FORECAST]: (() => Forecast | null) | null = null;
-
-  /**
-   * `hasIndependentKeys` is true if an update affects only the keys that it names, which a custom state machine need
-   * not ensure.
-   */
-  constructor(private readonly hasIndependentKeys: boolean = false) {}
+  [FORECAST]: () => Forecast | null = () => null;
 
   /** The number of pending updates that peers have forwarded. */
   get forwarded(): number {
@@ -313,8 +307,8 @@ export class PendingUpdates {
    */
   #fillEntry(maxBytes: number, maxUpdateBytes: number): Update[] {
     const updates: Update[] = [];
-    const forecast = this.size > 1 ? this.#startForecast() : null;
-    const closed = new ClosedKeys(this.hasIndependentKeys, forecast);
+    const forecast = this.size > 1 ? this[FORECAST]() : null;
+    const closed = new ClosedKeys(forecast);
     let entryBytes = 0;
     let weight = 0;
     for (const { update, bytes } of this.#updates.values()) {
@@ -332,10 +326,6 @@ export class PendingUpdates {
     return updates;
   }
 
-  #startForecast(): Forecast | null {
-    return this.hasIndependentKeys ? this[FORECAST]?.() ?? null : null;
-  }
-
   /**
    * Leaves out the updates that could share a fencing token. A strategy may have reordered the entry, added to it, or
    * kept it from an earlier instance, so that a write that was sure to fail may now succeed.
@@ -345,9 +335,9 @@ export class PendingUpdates {
   [RECHECK](entry: Entry): Entry {
     const { updates = [] } = entry;
     if (updates.length < 2 || !updates.some((update) => footprintOf(update).isConditional)) return entry;
-    const forecast = this.#startForecast();
+    const forecast = this[FORECAST]();
     if (forecast === null) return entry;
-    const closed = new ClosedKeys(this.hasIndependentKeys, forecast);
+    const closed = new ClosedKeys(forecast);
     const admitted = updates.filter((update) => closed.admit(update));
     return admitted.length === updates.length ? entry : { ...entry, updates: admitted };
   }

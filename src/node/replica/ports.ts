@@ -6,7 +6,7 @@ import type { NodeState } from "./node_state.ts";
 import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 import type { Sizes } from "./sizes.ts";
 import type { UpdateResult } from "../state/sessions.ts";
-import type { StateMachine } from "../state/state_machine.ts";
+import type { Replicable } from "../machine/replicated/program.ts";
 import type { BaseEnv, BaseOutside, BaseSettings, BaseStore } from "../../paxos/chain/ports.ts";
 
 /** The clock and the random numbers. They are injected, so that a seed and the inputs determine a run. */
@@ -26,7 +26,7 @@ export interface Settings extends BaseSettings {
   readonly joinIntervalMs: number;
   /** How long bootstrap waits for all initial members before it proceeds with a majority. */
   readonly foundingMs: number;
-  /** How long a lease that this node proposes lasts. Before protocol version 3, it must be the same on all nodes. */
+  /** How long a lease that this node proposes lasts. */
   readonly leaseWindowMs: number;
   /** A cluster is under load if it chooses four entries within this time. The default is 400. */
   readonly loadWindowMs?: number;
@@ -90,15 +90,12 @@ export interface NodeOptions {
    * current.
    */
   readonly recalls?: boolean;
-  /** Creates the replicated state machine. The default is `Values`. */
-  readonly createMachine?: () => StateMachine;
-  /** The highest protocol version that it knows. It is only changed in simulations. */
-  readonly newestVersion?: number;
+  /** Creates the replicated state machine. Without one, the node replicates only the key-value store. */
+  readonly createMachine?: () => Replicable;
   /** How many sessions to keep. It must be the same on all nodes, and is only changed in simulations. */
   readonly maxSessions?: number;
   /**
-   * Whether the host saves through a `ChangeLog`. Only then does `save` leave the keys out, and the node ask for a
-   * quota.
+   * Whether the host saves through a `ChangeLog`. Only then does `save` leave the keys out.
    *
    * @internal
    */
@@ -163,12 +160,6 @@ export interface NodeOptions {
    * @internal
    */
   readonly callGuard?: CallGuard;
-  /**
-   * Has no effect. It is declared because the types of 0.6 have it.
-   *
-   * @internal
-   */
-  readonly markTimer?: (key: string | null) => number;
 }
 
 /** The address of a client. The node does not interpret it. */

@@ -32,7 +32,7 @@ export interface Service {
    *
    * @internal
    */
-  [LEAVE_CLUSTER]?(): void;
+  [LEAVE_CLUSTER](): void;
   /** Called when the named timer expires. */
   timerFired(name: string): void;
 }
@@ -45,5 +45,6 @@ export const NO_SERVICE: Service = {
   applied() {},
   skipped() {},
   redirectAll() {},
+  [LEAVE_CLUSTER]() {},
   timerFired() {},
 };

@@ -14,7 +14,7 @@ export function timedClusterId(env: Pick<Env, "random" | "wallNow">): string {
   return randomId(env) + (wallMs > 0 ? `_${Math.floor(wallMs).toString(36)}` : "");
 }
 
-/** Compares the times in two cluster IDs. Those of a recovery, and of 0.8 or earlier, have none, and come first. */
+/** Compares the times in two cluster IDs. One without a time, as that of a recovery, comes first. */
 export function isEarlierCluster(id: string | undefined, other: string | undefined): boolean {
   const timeOf = (id: string): number => parseInt(id.split("_")[1] ?? "0", 36);
   return id !== undefined && other !== undefined && timeOf(id) < timeOf(other);

@@ -1,4 +1,4 @@
-// Without flow control, as on a custom host or beside an earlier release, a large update travels in the accept.
+// Without flow control, as on a custom host, a large update travels in the accept.
 // Timeouts allow for that.
 import { MAX_ENTRY_BYTES } from "../state/limits.ts";
 import { type Context, PARTS } from "./context.ts";
@@ -26,7 +26,7 @@ export function wholeUpdateBytes(node: Context): number {
 
 function bytesOf(entry: Entry): number {
   // Only the last command of an entry can have a large output.
-  const output = entry.migration ?? entry.outputs?.at(-1);
+  const output = entry.outputs?.at(-1);
   const update = entry.updates?.at(-1);
   if (!output && entry.updates?.length !== 1) return 0;
   const valueLength = update?.value?.length ?? 0;

@@ -3,7 +3,6 @@ import { type MemberChange, OPEN_SEAT } from "../state/members.ts";
 import type { Poll } from "../replica/peers/polls.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { AdvanceRequest, ClientResult, RemoveRequest } from "../protocol/requests.ts";
-import { rulesOf } from "../state/rules.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, respond } from "./replies.ts";
 
@@ -16,8 +15,6 @@ const POLL_RESENDS = 4;
 interface Task {
   readonly asker: Asker;
   readonly request: RemoveRequest | AdvanceRequest;
-  /** Whether the client sends it to other nodes too; see `HedgingClients`. */
-  readonly isHedged: boolean;
   readonly deadlineMs: number;
   readonly refuseAtMs: number;
   poll: Poll | null;
@@ -34,7 +31,7 @@ export class Administration {
 
   constructor(readonly node: ChainView) {}
 
-  receive(asker: Asker, request: RemoveRequest | AdvanceRequest, isHedged = false): void {
+  receive(asker: Asker, request: RemoveRequest | AdvanceRequest): void {
     const { node, node: { env, heartbeats: { roundTrips } } } = this;
     const known = this.#tasks.get(asker.requestId);
     if (known !== undefined && env.now() < known.deadlineMs) {
@@ -44,7 +41,7 @@ export class Administration {
     if (evicted !== undefined) this.#forget(evicted);
     const pollMs = Math.min(Math.max(MIN_POLL_MS, POLL_RESENDS * roundTrips.resendMs), request.timeoutMs / 2);
     const times = { deadlineMs: env.now() + request.timeoutMs, refuseAtMs: env.now() + pollMs };
-    const task: Task = { asker, request, isHedged, ...times, poll: null, isProposed: false, answer: null };
+    const task: Task = { asker, request, ...times, poll: null, isProposed: false, answer: null };
     this.#tasks.set(asker.requestId, task);
     invariant(this.#tasks.size <= MAX_REQUESTS, "the operator's requests are bounded");
     this.#isIdle = false;
@@ -78,13 +75,8 @@ export class Administration {
   }
 
   #advance({ deadlineMs }: Task, { instanceNumber: target }: AdvanceRequest): ClientResult | null {
-    const { node, node: { instanceNumber, state: { version }, instanceSkip } } = this;
+    const { node, node: { instanceNumber, instanceSkip } } = this;
     if (instanceNumber >= target) return chosen(instanceNumber);
-    // If no member lacks the next version, the upgrade is about to be chosen.
-    const { next, lacking } = node.upgrade.report;
-    if (!rulesOf(version).skipsInstances && (next === null || lacking.length > 0)) {
-      return refused(`the cluster has protocol version ${version}, and skipping instances needs 3: upgrade all nodes`);
-    }
     const redirect = redirection(node, node.delegate);
     if (redirect !== null) return redirect;
     // Offering reviews the requests again on a node that is not master, so only a new target may trigger it.
@@ -105,8 +97,7 @@ export class Administration {
       return cannot(members.names.length === 1 ? "it is the only member" : "it has another storage ID by now");
     }
     const redirect = isListed ? redirection(node, node.delegate) : null;
-    // Only this node may know that the client hedges, so it checks the quorum before it redirects.
-    if (redirect !== null && !task.isHedged) return redirect;
+    if (redirect !== null) return redirect;
     if (!isListed || !force) {
       const { answers } = task.poll ??= node.polls.begin(() => this.review());
       const votes = (name: string) => members.isVoter(name, answers.get(name)?.voter ?? null);
@@ -115,9 +106,7 @@ export class Administration {
       if (!isListed && members.hasQuorum(agrees)) return chosen(members.changedAt(member));
       if (!isListed || !memberChanges.keepsQuorum(change, votes)) {
         if (node.env.now() < task.refuseAtMs) return null;
-        const refusal = cannot(this.#whyNoQuorum(member, votes));
-        if (!task.isHedged) return refusal;
-        return { result: "proposed", outcome: "unknown", instanceNumber: null, text: refusal.reason };
+        return cannot(this.#whyNoQuorum(member, votes));
       }
     }
     if (redirect !== null) return redirect;

@@ -19,7 +19,7 @@ export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }
 }
 
 export function whyUnavailable(node: ChainView): string | null {
-  return node.stateChecksums.verdict ?? node.machines.code.verdict ?? whyEmpty(node);
+  return node.stateChecksums.verdict ?? whyEmpty(node);
 }
 
 /**

@@ -10,7 +10,7 @@ const MEMBER_BYTES = 560;
  */
 export function briefStatus(status: StatusResult, listsMembers: boolean, clockMs?: number): StatusResult {
   const { result, nodeInstanceNumber, pid, uptimeMs, votes, rules } = status;
-  const { mode, master, leaseRemainingMs, leaseWaitMs, usage, machine, transfer, noQuota, takesBatches } = status;
+  const { mode, master, leaseRemainingMs, leaseWaitMs, usage, machine, transfer, takesBatches } = status;
   const brief = {
     ...{ result, nodeInstanceNumber, pid, uptimeMs, votes },
     ...{ mode, master, leaseRemainingMs, leaseWaitMs },
@@ -23,7 +23,6 @@ export function briefStatus(status: StatusResult, listsMembers: boolean, clockMs
     ...(usage && { usage: { ...usage, commandBytes: [] } }),
     ...(machine && { machine: { name: machine.name, version: machine.version, next: machine.next, lacking: [] } }),
     ...(transfer && { transfer }),
-    ...(noQuota && { noQuota }),
     ...(takesBatches && { takesBatches }),
     ...(clockMs !== undefined && Number.isFinite(clockMs) && { clockMs }),
   };

@@ -71,8 +71,7 @@ export function capacityOf(
   transfer: TransferReport | undefined,
   host: HostLimits,
 ): CapacityReport[] {
-  const { quota = transfer?.totalBytes } = usage;
-  if (quota === undefined) return [];
+  const { maxBytes: quota } = usage;
   const bytes = Math.max(usage.bytes, transfer?.totalBytes ?? 0);
   const keys = Math.max(usage.keys, transfer?.totalKeys ?? 0);
   const keyBytes = keys < SAMPLE_KEYS ? USUAL_KEY_BYTES : bytes / keys;
@@ -246,7 +245,7 @@ export function describeNoRoom(lacks: readonly Lack[], isStoreMinor: boolean): {
   return { text: `the store has little or no room to grow, because ${text}; writes that do not fit are refused`, next };
 }
 
-/** Explains the refusal of a write. Clients of 0.2 recognize the cause by the words up to "bytes". */
+/** Explains the refusal of a write. */
 export function refusalForRoom(
   storeBytes: number,
   lacks: readonly Lack[],
@@ -259,15 +258,12 @@ export function refusalForRoom(
   return { text: `all values together would take ${storeBytes} bytes${rounded} plus this write, and ${text}`, next };
 }
 
-/** Describes a store that is nearly full; `null` if it is not. A small store has less time left, and warns earlier. */
-export function describeNearlyFull({ bytes, maxBytes, quota }: StoreUsage): { text: string; next: string } | null {
-  if (bytes < (quota === undefined ? 0.8 : 0.9) * maxBytes) return null;
+/** Describes a store that is nearly full; `null` if it is not. */
+export function describeNearlyFull({ bytes, maxBytes }: StoreUsage): { text: string; next: string } | null {
+  if (bytes < 0.9 * maxBytes) return null;
   const when = bytes < maxBytes ? "; when it is full," : ", so";
   const text = `the store holds ${fullness(bytes, maxBytes)}${when} new values and jobs are refused`;
-  const next = quota === undefined
-    ? "delete what you no longer need; to see all keys: paxos kv list"
-    : "delete what you no longer need, or raise the quota: paxos quota SIZE";
-  return { text, next };
+  return { text, next: "delete what you no longer need, or raise the quota: paxos quota SIZE" };
 }
 
 /** Example: `10 of 1000 bytes (1 %)`, or `12.3 MB of 256 MB (4 %)`. */

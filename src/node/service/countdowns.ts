@@ -25,7 +25,7 @@ export class Countdowns {
   readonly #byDue = new Heap<string>();
   readonly #byLifetime = new Heap<string>();
   /** One record for all outages so far, which a countdown consults when it seems due. */
-  #grace = { outages: 0, fromMs: 0, untilMs: 0, isLimited: true };
+  #grace = { outages: 0, fromMs: 0, untilMs: 0 };
 
   get size(): number {
     return this.#byId.size;
@@ -84,11 +84,11 @@ export class Countdowns {
 
   /**
    * Gives holders as long to renew as an outage has lasted, because they have backed off, but at most a lifetime.
-   * `isLimited` keeps recurring outages and restarts from adding up to more.
+   * Recurring outages and restarts do not add up to more.
    */
-  grantGrace(nowMs: number, outageMs: number, isLimited: boolean): void {
+  grantGrace(nowMs: number, outageMs: number): void {
     const untilMs = Math.max(this.#grace.untilMs, nowMs + Math.min(outageMs, MAX_GRACE_MS));
-    this.#grace = { outages: this.#grace.outages + 1, fromMs: nowMs, untilMs, isLimited };
+    this.#grace = { outages: this.#grace.outages + 1, fromMs: nowMs, untilMs };
   }
 
   /**
@@ -129,7 +129,7 @@ export class Countdowns {
     if (outages < grace.outages) {
       const limitMs = Math.min(lifetimeMs, MAX_GRACE_MS);
       untilMs = Math.max(untilMs, Math.min(grace.untilMs, grace.fromMs + limitMs));
-      maxGraceMs = grace.isLimited ? limitMs : Infinity;
+      maxGraceMs = limitMs;
     }
     return Math.max(endMs, Math.min(untilMs, endMs + maxGraceMs));
   }

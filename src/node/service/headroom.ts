@@ -74,7 +74,6 @@ export function keptOnDisk(disk: DiskSpace, bytes: number): number {
 
 /**
  * Returns how many bytes the store may still gain. A small disk sets aside only the working space that its values need.
- * Release 0.4 asked for a disk of 7 times the quota, which leaves 5.6 times the quota beside the reserve file.
  */
 export function spareOnDisk(disk: DiskSpace, bytes: number, keys: number, longestValue: number): number {
   const limit = disk.freeBytes + disk.ownBytes;

@@ -1,15 +1,14 @@
 import { AHEAD_MS, CLOCK_MS } from "../replica/cluster_time.ts";
 import type { TimerName } from "../replica/outbox.ts";
-import { excerptOf, MAX_DATAGRAM_BYTES, maxLeaseBytesOf } from "../state/limits.ts";
+import { excerptOf, MAX_DATAGRAM_BYTES, MAX_LEASE_BYTES } from "../state/limits.ts";
 import { STATUS_POLLS } from "../protocol/positions.ts";
 import type { Poll } from "../replica/peers/polls.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import { BRIEF_ID, type PeerReport, type StatusResult, type StoreUsage } from "../protocol/requests.ts";
+import { PROTOCOL_VERSION } from "../protocol/version.ts";
 import { type Diagnostic, diagnostic } from "../protocol/diagnostic.ts";
-import { storeOf } from "../state/values.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
-import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
 import { partsOf, runtimeOf } from "./service_parts.ts";
 import { takesBatches } from "./batch_replies.ts";
@@ -67,7 +66,7 @@ export class Health {
    * @internal
    */
   get [MAY_DECIDE](): boolean {
-    return this.#votesAndHearsQuorum && this.node.machines.code.verdict === null;
+    return this.#votesAndHearsQuorum;
   }
 
   get #votesAndHearsQuorum(): boolean {
@@ -90,7 +89,7 @@ export class Health {
   #answer(asker: Asker, poll: Poll | null, reach: boolean): void {
     const status = this.status(poll);
     const isBrief = asker.requestId.startsWith(BRIEF_ID);
-    respond(this.node, asker, isBrief ? briefStatus(status, reach, this.node.time?.[CLOCK_MS]) : status);
+    respond(this.node, asker, isBrief ? briefStatus(status, reach, this.node.time[CLOCK_MS]) : status);
   }
 
   #beginPoll(asker: Asker): void {
@@ -123,8 +122,7 @@ export class Health {
     // Clients ask for a plain status often, so that one stays small.
     const programs = poll === null ? [] : this.#programs();
     const { machine, timers, troubles } = runtimeOf(node).reports.status(this.#awaitedPeers);
-    const noQuota = whyNoQuota(node);
-    const timeAheadMs = node.time?.[AHEAD_MS];
+    const timeAheadMs = node.time[AHEAD_MS];
     partsOf(this.node).progress.review(poll);
     return {
       result: "status",
@@ -143,13 +141,12 @@ export class Health {
       peers: node.peers.map((name) => this.#peerReport(name, poll)),
       voters: this.#voters(poll),
       troubles: this.#diagnostics(troubles),
-      rules: node.upgrade.report,
+      rules: { version: PROTOCOL_VERSION, next: null, lacking: [] },
       ...(takesBatches(node) && { takesBatches: true }),
       ...(programs.length > 0 && { programs }),
-      ...(machine === undefined ? node.machines.report : { machine }),
+      ...(machine !== undefined && { machine }),
       ...this.size,
       ...(timers !== undefined && { timers }),
-      ...(noQuota !== null && { noQuota }),
       ...(timeAheadMs !== undefined && { timeAheadMs }),
     };
   }
@@ -180,25 +177,21 @@ export class Health {
   #programs(): NonNullable<StatusResult["programs"]> {
     const { name: self, options, peers, heartbeats } = this.node;
     return [self, ...peers].flatMap((name) => {
-      const hello = heartbeats.of(name);
-      // Releases 0.2 and 0.3 call themselves 0.1.0, but their protocol versions tell them apart.
-      const announced = hello?.program === "0.1.0" ? `0.${hello.version}.0` : hello?.program;
-      const version = name === self ? options.program : announced;
+      const version = name === self ? options.program : heartbeats.of(name)?.program;
       return version === undefined ? [] : [{ name, version }];
     });
   }
 
   #usage(): StoreUsage {
-    const { machine, stateBytes, rules, quota } = this.node.state;
-    const store = storeOf(machine);
+    const { store, quota } = this.node.state;
     return {
-      bytes: stateBytes,
-      maxBytes: quota ?? rules.maxStateBytes,
-      ...(quota !== undefined && { quota }),
-      keys: store?.rows.size ?? 0,
-      leases: store?.contents.liveLeases ?? 0,
-      leaseBytes: store?.leases.bytes ?? 0,
-      maxLeaseBytes: maxLeaseBytesOf(quota),
+      bytes: store.bytes,
+      maxBytes: quota,
+      quota,
+      keys: store.rows.size,
+      leases: store.contents.liveLeases,
+      leaseBytes: store.leases.bytes,
+      maxLeaseBytes: MAX_LEASE_BYTES,
       ...runtimeOf(this.node).reports.usage(),
     };
   }
@@ -220,7 +213,7 @@ export class Health {
   }
 
   #diagnostics(runtimeTroubles: readonly Diagnostic[]): Diagnostic[] {
-    const { name, voter, upgrade, machines, paxos: { proposer: { exhausted, highestNumber } } } = this.node;
+    const { name, voter, machines, paxos: { proposer: { exhausted, highestNumber } } } = this.node;
     const text =
       `node ${name} can propose nothing: it has seen proposal number ${highestNumber}, the highest there is, ` +
       "which no correct node reaches";
@@ -230,10 +223,8 @@ export class Health {
       // A transfer explains the wait.
       ...(receiving === null ? partsOf(this.node).progress.troubles : [diagnostic("waiting", name, receiving)]),
       ...voter.troubles,
-      ...upgrade.troubles,
       ...machines.troubles,
       ...runtimeTroubles,
-      ...quotaTroubles(this.node),
       ...this.node.stateChecksums.troubles,
       ...(exhausted ? [diagnostic("proposals_exhausted", null, text, "find out which peer sent it")] : []),
     ];

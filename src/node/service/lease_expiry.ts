@@ -15,7 +15,7 @@
 // - Timing: `review` follows the history, and restarts the countdown of each lease that has changed.
 // - Scanning (`#scan`), besides timing: the history has a gap, or the lease clock has run ahead of this node. All
 //   leases are visited, `MAX_PER_STEP` at a time.
-// - Outage, only under a protocol version with the lease clock: nothing was decided for `maxGapMs`. Service time stands
+// - Outage: nothing was decided for `maxGapMs`. Service time stands
 //   still, and no expiry is proposed. The next decision grants the grace, and timing goes on.
 //
 // Invariants (C6 and C7 in safety.md):
@@ -74,7 +74,7 @@ export class LeaseExpiry {
 
   /** The longest time between decisions that is no outage. */
   protected get maxGapMs(): number {
-    return this.node.state.rules.hasLeaseClock ? OUTAGE_INTERVALS * this.#intervalMs : Infinity;
+    return OUTAGE_INTERVALS * this.#intervalMs;
   }
 
   get #gapMs(): number {
@@ -98,7 +98,7 @@ export class LeaseExpiry {
     this.#decided = { atMs: env.now(), serviceMs: nowMs };
     const wasOutage = gapMs > this.maxGapMs;
     if (wasOutage) this.#grantGrace(gapMs);
-    this.#isExpiryStarved = store !== null && isInstanceFull(store) && countdowns.nextDueMs <= nowMs &&
+    this.#isExpiryStarved = isInstanceFull(store) && countdowns.nextDueMs <= nowMs &&
       !changed?.includes(countdowns.next!);
     const advanceMs = leaseClock.nowMs - this.#clock.readingMs;
     if (!hasChanged && advanceMs === 0 && !wasOutage) return;
@@ -117,10 +117,10 @@ export class LeaseExpiry {
     const { instanceNumber, state: { store } } = this.node;
     const earlier = this.#history;
     const since = this.#unseen;
-    const history = store?.history;
+    const history = store.history;
     [this.#history, this.#unseen] = [history, instanceNumber];
-    if (!store?.leases.size && this.#countdowns.size === 0) return [];
-    if (history === undefined || history !== earlier || since < history.from(instanceNumber)) return null;
+    if (store.leases.size === 0 && this.#countdowns.size === 0) return [];
+    if (history !== earlier || since < history.from(instanceNumber)) return null;
     const ids: string[] = [];
     for (const [[, changes]] of history.since(since)) {
       for (const change of changes) if (!isKeyChange(change)) ids.push(typeof change === "string" ? change : change.id);
@@ -129,11 +129,11 @@ export class LeaseExpiry {
   }
 
   *#allIds(): Iterator<string> {
-    const leases = () => this.node.state.store?.leases;
+    const leases = () => this.node.state.store.leases;
     // The table may change between steps, so it is read in pages.
     for (let from: string | undefined = ""; from !== undefined;) {
       const page: string[] = [];
-      for (const { id } of leases()?.from(from) ?? []) if (page.push(id) > MAX_PER_STEP) break;
+      for (const { id } of leases().from(from)) if (page.push(id) > MAX_PER_STEP) break;
       from = page[MAX_PER_STEP];
       yield* page.slice(0, MAX_PER_STEP);
     }
@@ -151,7 +151,7 @@ export class LeaseExpiry {
   }
 
   #updateCountdown(id: string, nowMs: number): void {
-    const lease = this.node.state.store?.leases.get(id);
+    const lease = this.node.state.store.leases.get(id);
     const lifetimeMs = lease === undefined ? Infinity : this.lifetimeOf(lease);
     if (lease === undefined || lifetimeMs === Infinity) this.#countdowns.stop(id);
     else this.#countdowns.start(id, lease.revision, lifetimeMs, this.recordedAgeOf(lease.revision), nowMs);
@@ -193,8 +193,7 @@ export class LeaseExpiry {
   }
 
   #grantGrace(outageMs: number): void {
-    // Without the lease clock, the outage itself has counted, so the grace must not depend on the end of the lease.
-    this.#countdowns.grantGrace(this.#serviceMs, outageMs, this.node.state.rules.hasLeaseClock);
+    this.#countdowns.grantGrace(this.#serviceMs, outageMs);
   }
 
   /** Proposes what is due, and sets the `expiry` timer, which calls this again. */
@@ -221,9 +220,9 @@ export class LeaseExpiry {
    * avoid a duel.
    */
   #advanceAtMs(hasEntry: boolean): number {
-    const { name, state: { rules, members: { names } } } = this.node;
+    const { name, state: { members: { names } } } = this.node;
     const intervals = hasEntry ? EARLY_SHARE : 1 + TURNS_SHARE * Math.max(names.indexOf(name), 0) / names.length;
-    return rules.hasLeaseClock ? this.#clock.sinceMs + intervals * this.#intervalMs : Infinity;
+    return this.#clock.sinceMs + intervals * this.#intervalMs;
   }
 
   /** Adds the overdue leases and the new reading of the lease clock to an entry. */

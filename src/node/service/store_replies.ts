@@ -1,44 +1,20 @@
-// Answers that need the built-in store and protocol version 3.
-import { holdsQuota } from "../replica/peers/heartbeats.ts";
+// Answers reads of keys and leases.
 import type { Asker } from "../replica/pending_updates.ts";
 import type { LeasesRequest, LeasesResult, ListedResult, ListRequest } from "../protocol/requests.ts";
-import { type Listing, MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../state/store/listing.ts";
+import { MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../state/store/listing.ts";
 import type { KeyLease, KeyLeaseDetails } from "../state/store/steps.ts";
 import type { Store, StoredLease } from "../state/store/store.ts";
-import { storeOf } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
 import type { LeaseExpiry } from "./lease_expiry.ts";
-import { refuse, refuseOverBudget, refuseUnreadable, respond } from "./replies.ts";
+import { refuse, refuseOverBudget, respond } from "./replies.ts";
 import { partsOf } from "./service_parts.ts";
 
-/** A composition without `leaseExpiry` cannot tell the remaining time of leases. */
 type TimingNode = ChainView & { readonly leaseExpiry?: LeaseExpiry };
 
-/** Refuses a request that needs `state.store`, and says why there is none. */
-export function refuseWithoutStore(node: ChainView, asker: Asker): void {
-  if (refuseUntilReceived(node, asker)) return;
-  const subject = "transactions, leases and lists of keys need";
-  if (storeOf(node.state.machine) === null) {
-    const reason = `${subject} the built-in store, and this cluster runs a custom state machine`;
-    return refuse(node, asker, "unsupported", reason);
-  }
-  const { version, next } = node.upgrade.report;
-  // With a subclass of `Values`, only the version after that has a store.
-  const needed = Math.max(node.state.hasCustomValues ? 4 : 3, next ?? 0);
-  const lacking = next === null ? [node.name] : node.upgrade.lacking(needed);
-  const reason = `${subject} protocol version ${needed}, and the cluster is at version ${version}`;
-  if (lacking.length === 0) return refuse(node, asker, "busy", `${reason}: it is about to upgrade, so try again`);
-  refuse(node, asker, "unsupported", `${reason}: start or upgrade ${lacking.join(", ")}, and see paxos status`);
-}
-
-/**
- * Sends the client to another node if this one still has the rules and limits of an empty disk. Returns whether it did.
- */
+/** Sends the client to another node if this one has only an empty store. Returns whether it did. */
 export function refuseUntilReceived(node: ChainView, asker: Asker): boolean {
   const { name, transfer, state } = node;
-  // Until a peer has answered, an empty node cannot know that a transfer is coming.
-  const isEmpty = transfer.stage !== null || (state.members.isFounding && holdsQuota(node));
-  if (!isEmpty || state.quota !== undefined) return false;
+  if (!state.members.isFounding) return false;
   const what = transfer.stage === null ? "has not joined its cluster yet" : "is receiving the store";
   refuse(node, asker, "busy", `node ${name} ${what}: try again later, or ask another node`);
   return true;
@@ -52,7 +28,7 @@ export function respondList(
   read: ListedResult["read"],
 ): void {
   const { store } = node.state;
-  if (store === null) return refuseWithoutStore(node, asker);
+  if (refuseUntilReceived(node, asker)) return;
   const budget = partsOf(node).budget.current();
   const isPaged = request.limit !== undefined;
   // Reading stops at this size, so a refusal costs no more than an answer.
@@ -63,27 +39,20 @@ export function respondList(
     const isCutByBudget = more && readBytes < maxBytes && items.length !== request.limit;
     if (isCutByBudget || !budget.spend(bytes)) return refuseOverBudget(node, asker);
     if (more && !isPaged) return refuse(node, asker, "too_large", TOO_LARGE);
-    respond(node, asker, isPaged || node.state.quota !== undefined ? { ...result, more } : result);
+    respond(node, asker, { ...result, more });
   };
   if (request.operation === "leases") {
     const page = take(selectLeases(node, store, request), request.limit ?? Infinity, readBytes);
-    const leases = isPaged || !store.contents.isSorted
-      ? page.items
-      : page.items.sort((a, b) => a.createRevision - b.createRevision);
+    const leases = isPaged ? page.items : page.items.sort((a, b) => a.createRevision - b.createRevision);
     return answer(page, { result: "leases", leases, revision: store.leasesRevision });
   }
-  let page: Listing;
-  try {
-    page = node.state.list(request, readBytes, node.instanceNumber);
-  } catch (error) {
-    return refuseUnreadable(node, asker, request.key, error);
-  }
+  const page = store.list(request, readBytes);
   const { items: rows, revision } = page;
   answer(page, { result: "listed", rows, revision, nodeInstanceNumber: node.instanceNumber, read });
 }
 
 const TOO_LARGE = `the list takes more than ${MAX_LIST_BYTES} bytes, which is the limit of one answer: ` +
-  "use a longer prefix, or upgrade this client to a release that reads in pages";
+  "use a longer prefix, or give a limit to read in pages";
 
 function* selectLeases(node: TimingNode, store: Store, request: LeasesRequest): Generator<KeyLease, void> {
   const { leases } = store;

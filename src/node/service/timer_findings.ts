@@ -13,7 +13,6 @@ const WAITS: Readonly<Record<string, readonly [reason: string, next: string]>> =
     "wait for the migration, or for their second try",
   ],
   suspended: ["that command is suspended", "fix the command; the log says what it has done"],
-  protocol: ["recurring commands need protocol version 6", "upgrade all nodes"],
 };
 
 interface TimerFinding {

@@ -1,8 +1,6 @@
 import { batchCommand, isBatchCommand } from "../state/calls.ts";
 import type { Update } from "../state/entry.ts";
-import { footprintOf } from "../state/footprint.ts";
-import { keyError, MAX_SHORT_KEY_UNITS, MAX_TRANSACTION_BYTES, stepsTooLarge, tooLarge } from "../state/limits.ts";
-import type { ChainView } from "./chain_view.ts";
+import { MAX_ENTRY_BYTES, stepsTooLarge, tooLarge } from "../state/limits.ts";
 
 export const BAD_BATCH = `a batch has the value ${batchCommand("SERIES")}, a session, and no other field`;
 
@@ -11,11 +9,11 @@ export function isPlainBatch({ value, session: _session, batch: _batch, ...other
 }
 
 /** Explains why the cluster cannot take an update of this size; `null` if it can. */
-export function sizeError({ state: { quota, rules } }: ChainView, update: Update, bytes: number): string | null {
-  const isTransaction = update.steps !== undefined;
-  if (quota !== undefined) return isTransaction ? stepsTooLarge(update.steps, bytes) : tooLarge(bytes);
-  const { keys, prefixes } = footprintOf(update);
-  const longKey = [...keys, ...prefixes].find((key) => key.length > MAX_SHORT_KEY_UNITS);
-  if (longKey !== undefined) return keyError(longKey, MAX_SHORT_KEY_UNITS);
-  return tooLarge(bytes, isTransaction ? MAX_TRANSACTION_BYTES : rules.maxCommandBytes, isTransaction);
+export function sizeError({ steps }: Update, bytes: number): string | null {
+  return steps === undefined ? tooLarge(bytes) : stepsTooLarge(steps, bytes);
+}
+
+/** Returns whether the update is a short, plain write. Only such a one waits at a node that has yet to join. */
+export function mayAwaitBootstrap({ steps, quota, batch }: Update, bytes: number): boolean {
+  return (steps ?? quota ?? batch) === undefined && bytes <= MAX_ENTRY_BYTES;
 }

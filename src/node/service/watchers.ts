@@ -13,25 +13,19 @@ import type {
 import { type InstanceChanges, isSkip } from "../state/store/changes.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { revisionAt } from "../state/store/steps.ts";
-import { overrides } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
 import { refuse, respond, respondWithRun } from "./replies.ts";
 import { redirectToServingPeer } from "./availability.ts";
 import { noteLack } from "./recent_refusals.ts";
-import { refuseWithoutStore } from "./store_replies.ts";
+import { refuseUntilReceived } from "./store_replies.ts";
 import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
 import { RecentWrites, updatesOf } from "./watch/recent_writes.ts";
 import { REPORTED_AGE, Subscriptions, type Target } from "./watch/subscriptions.ts";
 import { runtimeOf } from "./service_parts.ts";
 import { Call } from "../state/calls.ts";
 
-/**
- * The number of instances that nodes before 0.4 remember. A watcher that is half as far behind gets its new position.
- */
-export const MAX_RECENT = 1024;
-
-/** The total length of the values that nodes before 0.4 remember, in UTF-16 units. It remains only as an export. */
-export const MAX_RECENT_UNITS = 100_000;
+/** A watcher that is this many instances behind gets its new position. */
+const FAR_BEHIND = 512;
 
 /** Maximum number of pending watch requests per node. Further ones are refused. */
 export const MAX_WATCHERS = 20_000;
@@ -39,7 +33,6 @@ export const MAX_WATCHERS = 20_000;
 /** Minimum interval between scans for expired watch requests. */
 const SWEEP_MS = 1000;
 
-// These are symbols, so that they cannot collide with the members of a subclass.
 export const ADD_QUERY: unique symbol = Symbol("add query");
 export const REVIEW_QUERIES: unique symbol = Symbol("review queries");
 
@@ -111,11 +104,7 @@ export class Watchers {
     const { node } = this;
     const target = { key, prefix };
     this.#end(requestId);
-    if (node.state.store === null) return refuseWithoutStore(node, asker);
-    if (!this.hasChanges) {
-      const reason = "the subclass of Values overrides read(), so the stored changes are not what readers see";
-      return refuse(node, asker, "unsupported", reason);
-    }
+    if (refuseUntilReceived(node, asker)) return;
     const from = instanceAbove(after);
     if (timeoutMs > 0 && !this.#isFarBehind(from)) {
       return this.#park(asker, timeoutMs, (wake) => this.subscribeToChanges(target, after, wake));
@@ -161,17 +150,7 @@ export class Watchers {
   }
 
   /**
-   * Whether the store's history holds what readers see.
-   *
-   * @internal
-   */
-  get hasChanges(): boolean {
-    const { store, machine } = this.node.state;
-    return store !== null && !overrides(machine, "read");
-  }
-
-  /**
-   * Returns the first changes above a revision. Needs `hasChanges`.
+   * Returns the first changes above a revision.
    *
    * @internal
    */
@@ -183,7 +162,7 @@ export class Watchers {
    * A watcher that is far behind gets its new position at once, so that it can resume on another node without a gap.
    */
   #isFarBehind(from: number): boolean {
-    return this.node.instanceNumber - from >= MAX_RECENT / 2 || this.#ageOf(from) >= REPORTED_AGE;
+    return this.node.instanceNumber - from >= FAR_BEHIND || this.#ageOf(from) >= REPORTED_AGE;
   }
 
   readonly #ageOf = (from: number): number =>
@@ -231,7 +210,7 @@ export class Watchers {
   }
 
   /**
-   * Like `subscribe`, for the changes above a revision. Needs `hasChanges`.
+   * Like `subscribe`, for the changes above a revision.
    *
    * @internal
    */
@@ -239,8 +218,6 @@ export class Watchers {
     const from = instanceAbove(after);
     const read = (start: number, record?: InstanceChanges) => {
       const { instanceNumber, state: { store } } = this.node;
-      // A node that joins another cluster can lose its store.
-      if (store === null) return { result: "gap", oldest: this.reader.revision } as const;
       const isAging = this.#ageOf(from) >= REPORTED_AGE;
       if (start >= instanceNumber && !isAging) return null;
       const found = this.reader.read(target, after, start, record);
@@ -276,7 +253,7 @@ export class Watchers {
 
   /** Call this when an instance was applied with these results. */
   applied(results: readonly UpdateResult[]): void {
-    this.#writes.applied(results);
+    this.#writes.applied();
     this.#notify();
   }
 
@@ -299,8 +276,8 @@ export class Watchers {
       this.#forUpdates.reportProgress(this.#ageOf);
     }
     if (this.#forChanges.isEmpty) return;
-    const history = store?.history;
-    const isKnown = !hasGoneBack && history !== undefined && history.from(instanceNumber) <= unseen;
+    const history = store.history;
+    const isKnown = !hasGoneBack && history.from(instanceNumber) <= unseen;
     notify(this.#forChanges, unseen, isKnown ? history.since(unseen).map(([record]) => record) : null);
     this.#forChanges.reportProgress(this.#ageOf);
   }

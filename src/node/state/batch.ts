@@ -8,11 +8,11 @@ import { isInstanceFull } from "./store/transactions.ts";
 import type { Outcome } from "./refusals.ts";
 import type { Store } from "./store/store.ts";
 
-/** What applies a batch's updates: the store's writer, or a machine that replaces the store. */
+/** What applies a batch's updates. */
 export interface BatchWriter {
-  readonly store: Store | null;
-  /** Whether the writer keeps a long result in the store, so that the session records only `LONG_RESULT`. */
-  readonly keepsLongResults?: boolean;
+  readonly store: Store;
+  /** Whether there is a machine. Its writer keeps a long result in the store, and the session only `LONG_RESULT`. */
+  readonly takesCommands: boolean;
   apply(update: Update, place: CommandPlace, revision: number, output?: Output): Outcome;
 }
 
@@ -47,11 +47,11 @@ export class Batch {
       const output = this.outputs?.[results.length];
       position += positionsOf(update, output);
       // An update after the last position would have no revision of its own.
-      if (store !== null && (position >= POSITIONS - 1 || isInstanceFull(store))) break;
+      if (position >= POSITIONS - 1 || isInstanceFull(store)) break;
       const screened = update.timer === undefined ? sessions.screen(update, instanceNumber) : null;
-      // A `null` output means that the proposer took the command for a duplicate and did not run it. If it is new after
-      // all, it stays pending, because no replica may run it.
-      if (screened === null && output === null && (store === null || isCommand(update))) break;
+      // A command has no output if the proposer took it for a duplicate, or could not run it yet. It then stays
+      // pending, because no replica may run it.
+      if (screened === null && !output && writer.takesCommands && isCommand(update)) break;
       const result = screened ?? this.#applyOne(writer, update, position, output ?? undefined);
       results.push(result);
       // A refusal has writes if it is kept for an idempotency key. They were committed if the result still has the
@@ -60,7 +60,7 @@ export class Batch {
         (result.applied || (output?.code !== undefined && result.code === output.code));
       // The proposer ran the later commands on top of these changes. If the changes were not committed, those commands
       // must stay pending.
-      if ((output?.writes ?? output?.patch)?.length && !isCommitted) break;
+      if (output?.writes?.length && !isCommitted) break;
     }
     return results;
   }
@@ -69,10 +69,9 @@ export class Batch {
     const { state: { sessions, now }, instanceNumber } = this;
     const revision = this.revisionAt(position);
     const outcome = writer.apply(update, { instanceNumber, position, now }, revision, output);
-    if (writer.store === null) return sessions.record(update, instanceNumber, outcome);
     if (update.timer !== undefined) return { ...outcome, update, instanceNumber, expired: false, isNew: true };
     const { applied, result } = outcome;
-    if (!applied || !isLong(result) || !writer.keepsLongResults) {
+    if (!applied || !isLong(result) || !writer.takesCommands) {
       return sessions.record(update, instanceNumber, outcome, revision);
     }
     return { ...sessions.record(update, instanceNumber, { applied, result: LONG_RESULT }, revision), result };

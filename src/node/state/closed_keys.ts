@@ -19,7 +19,7 @@ export class ClosedKeys {
   readonly #toChecks = new Set<string>();
 
   /** Without a `forecast`, every update may succeed. */
-  constructor(private readonly hasIndependentKeys: boolean, private readonly forecast: Forecast | null) {}
+  constructor(private readonly forecast: Forecast | null) {}
 
   /** Adds the entry's next update. Returns `false` if it must wait for a later entry. */
   admit(update: Update): boolean {
@@ -33,7 +33,7 @@ export class ClosedKeys {
       if (prefixes.some((prefix) => [...this.#toWrites].some((key) => key.startsWith(prefix)))) return false;
     }
     if (!isConditional) return true;
-    this.areAllClosed = !this.hasIndependentKeys || prefixes.length > 0;
+    this.areAllClosed = prefixes.length > 0;
     for (const key of keys) this.#toWrites.add(key);
     for (const key of written) this.#toChecks.add(key);
     return true;

@@ -1,7 +1,6 @@
 import type { MemberChange } from "./members.ts";
 import type { Command } from "./state_machine.ts";
 import type { Step } from "./store/steps.ts";
-import type { TextPatch } from "./text_patch.ts";
 
 /** Identifies an update, so that it is applied only once. The sequence number grows within a session. */
 export type SessionTag = readonly [openedAt: number, id: string, sequence: number];
@@ -15,42 +14,36 @@ export interface Update extends Command {
    * absent.
    */
   readonly steps?: readonly Step[];
-  /** With no steps: the store's quota from the next instance on, in bytes. Since protocol version 4. */
+  /** With no steps: the store's quota from the next instance on, in bytes. */
   readonly quota?: number;
   /**
-   * Lets the steps write the keys of a keyed machine.
+   * Lets the steps write the keys of a machine.
    *
    * @internal
    */
   readonly restores?: boolean;
   /**
    * Marks a command without a client: the key of its timer, or the reserved one of a `MaintenanceUpdate`. The session
-   * is then a placeholder. Since protocol version 5.
+   * is then a placeholder.
    *
    * @internal
    */
   readonly timer?: string;
   /**
-   * The name of the HTTP token to which a call's time is charged. Since protocol version 6.
+   * The name of the HTTP token to which a call's time is charged.
    *
    * @internal
    */
   readonly token?: string;
   /**
-   * A later command with the same key and `token` gets this one's answer. Since protocol version 6.
+   * A later command with the same key and `token` gets this one's answer.
    *
    * @internal
    */
   readonly idempotencyKey?: string;
   /**
-   * Lets the command run although the machine keeps no answers. 0.6 ignored the HTTP header.
-   *
-   * @internal
-   */
-  readonly mayIgnoreKey?: boolean;
-  /**
    * Commands that a client has sent together. `value` is from `batchCommand`, and the result is a list of
-   * `BatchResult`. Since protocol version 8.
+   * `BatchResult`.
    *
    * @internal
    */
@@ -75,19 +68,17 @@ export type BatchResult = string | null | readonly [code: string, reason: string
 export type Write = readonly [key: string, value: string | null];
 
 /**
- * What a command or a migration did when the proposer ran it.
+ * What a command did when the proposer ran it.
  *
  * @internal
  */
 export interface Output {
-  /** The changes to the items of a keyed machine. */
+  /** The changes to the machine's items. */
   readonly writes?: readonly Write[];
-  /** The changes to the JSON of a machine with `initial`. */
-  readonly patch?: TextPatch;
   readonly result?: string;
   /** Why it has failed. Any `writes` then only keep this answer for an idempotency key. */
   readonly refusal?: string;
-  /** The `RefusalCode` of that. Proposers of 0.6 omit it. */
+  /** The `RefusalCode` of that. */
   readonly code?: string;
   /** The data of a `Refusal`, as JSON. */
   readonly data?: string;
@@ -97,7 +88,7 @@ export interface Output {
   readonly isCut?: boolean;
   /**
    * The commands of the timers that the update has added, and whose writes are included. Each has used a position, and
-   * the update takes the last of them. Since protocol version 8.
+   * the update takes the last of them.
    */
   readonly folded?: readonly string[];
 }
@@ -108,7 +99,7 @@ export interface Holder {
   readonly node: string;
   /** The node's storage ID. */
   readonly memory: string;
-  /** The duration of the lease in milliseconds, from protocol version 3. */
+  /** The duration of the lease in milliseconds. */
   readonly windowMs?: number;
 }
 
@@ -121,30 +112,22 @@ export interface Entry {
   /** Sessions that were not used after this instance may be dropped. */
   readonly idleUpTo?: number;
   /**
-   * Says that no quorum has room. A keyed machine's command then fails with `result` if it adds keys, or grows them
+   * Says that no quorum has room. A machine's command then fails with `result` if it adds keys, or grows them
    * beyond `maxBytes`. Its long result must fit in `maxLeaseBytes`, or in what it frees.
    *
    * @internal
    */
   readonly shortage?: { readonly result: string; readonly maxBytes: number; readonly maxLeaseBytes: number };
-  /**
-   * The proposer's `initial` state as JSON, in the entry that moves to protocol version 5, unless a command has changed
-   * it.
-   *
-   * @internal
-   */
-  readonly initial?: string;
   /** The updates of clients. */
   readonly updates?: readonly Update[];
   /**
-   * By position, the outputs of the updates that are new commands. Without them, each node runs the commands. Since
-   * protocol version 5.
+   * By position, the outputs of the updates that are new commands. A command without one stays pending.
    *
    * @internal
    */
   readonly outputs?: readonly (Output | null)[];
   /**
-   * The node that will run the next command, for which the others wait. It changes no state. Since protocol version 5.
+   * The node that will run the next command, for which the others wait. It changes no state.
    *
    * @internal
    */
@@ -153,21 +136,9 @@ export interface Entry {
    * Key leases whose time is up. Each ends only if it still has this revision, so a renewal that was chosen first wins.
    */
   readonly expired?: readonly (readonly [lease: string, revision: number])[];
-  /** The new reading of the clock that measures the age of key leases, in milliseconds. Since protocol version 4. */
+  /** The new reading of the clock that measures the age of key leases, in milliseconds. */
   readonly leaseClockMs?: number;
-  /** The protocol version from the next instance on. */
-  readonly version?: number;
-  /** The store's first quota, in bytes. Since protocol version 4. */
-  readonly quota?: number;
-  /** The version of the state machine that runs the next commands. */
-  readonly machineVersion?: number;
-  /**
-   * The output of the migration to that version. Without it, each node runs the migration. Since protocol version 5.
-   *
-   * @internal
-   */
-  readonly migration?: Output;
-  /** The cluster timestamp in Unix milliseconds, if the state machine uses time. */
+  /** The cluster timestamp in Unix milliseconds, if there is a state machine. */
   readonly now?: number;
   /** A random ID for the cluster. The first one that is chosen stays forever. */
   readonly clusterId?: string;
@@ -180,7 +151,7 @@ export interface Entry {
  * it.
  */
 export function describeEntry(
-  { members = [], lease, updates = [], expired = [], leaseClockMs, version, machineVersion, skipTo }: Entry,
+  { members = [], lease, updates = [], expired = [], leaseClockMs, skipTo }: Entry,
 ): string {
   const parts: string[] = [];
   for (const { kind, name } of members) parts.push(`${kind} ${name}`);
@@ -190,8 +161,6 @@ export function describeEntry(
     else parts.push(steps ? describeSteps(steps) : `${key ? `${key} = ` : ""}${value ?? "(deleted)"}`);
   }
   for (const [id] of expired) parts.push(`expiry of lease ${id}`);
-  if (version) parts.push(`version ${version}`);
-  if (machineVersion) parts.push(`version ${machineVersion} of the state machine`);
   if (skipTo) parts.push(`skip to instance ${skipTo}`);
   if (leaseClockMs && parts.length === 0) parts.push(`lease clock ${leaseClockMs} ms`);
   return parts.length === 1 ? parts[0]! : parts.join(", ");

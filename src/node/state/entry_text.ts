@@ -50,8 +50,7 @@ export function whyNoEffect(results: readonly UpdateResult[], position: number):
   if (outcome === undefined) return "the instance was full";
   if (outcome.expired) return "a late retry, or its session has expired";
   if (!outcome.isNew && outcome.code !== "sessions_full") return `a duplicate from instance ${outcome.instanceNumber}`;
-  // Under protocol version 1, a state machine's result need not be a string.
-  return cut(String(outcome.result ?? "the state machine changed nothing"), MAX_REASON_LENGTH);
+  return cut(outcome.result ?? "the state machine changed nothing", MAX_REASON_LENGTH);
 }
 
 /**
@@ -73,7 +72,7 @@ function cut(text: string, maxLength: number, needsQuotes?: (shown: string) => b
 
 /** Joins the descriptions of an entry's updates with those of its other parts. */
 export function describeParts(entry: Entry, updates: readonly string[]): string {
-  const { members = [], lease, expired = [], version, machineVersion, skipTo } = entry;
+  const { members = [], lease, expired = [], skipTo } = entry;
   const parts = members.map(({ kind, name }) => `${kind} ${name}`);
   if (lease) parts.push(`lease for ${lease.node}`);
   for (const update of updates) parts.push(update);
@@ -82,18 +81,15 @@ export function describeParts(entry: Entry, updates: readonly string[]): string 
     parts.push(`expiry of lease ${id} or its lock delay if it has revision ${revision}`);
   }
   if (expired.length > MAX_STEPS) parts.push(`and ${expired.length - MAX_STEPS} more expiries`);
-  if (version) parts.push(`version ${version}`);
-  if (machineVersion) parts.push(`version ${machineVersion} of the state machine`);
   if (skipTo) parts.push(`skip to instance ${skipTo}`);
   if (parts.length === 0) return describeBookkeeping(entry);
   return parts.length === 1 ? parts[0]! : parts.join(", ");
 }
 
 /** These parts usually accompany others, and are worth naming only if they are the reason for the entry. */
-function describeBookkeeping({ leaseClockMs, quota, clusterId, idleUpTo, reservedBy }: Entry): string {
+function describeBookkeeping({ leaseClockMs, clusterId, idleUpTo, reservedBy }: Entry): string {
   if (reservedBy !== undefined) return `next command reserved for ${reservedBy}`;
   if (leaseClockMs) return `lease clock ${leaseClockMs} ms`;
-  if (quota !== undefined) return `quota of ${quota} bytes`;
   if (clusterId !== undefined) return `cluster ID ${clusterId}`;
   return idleUpTo === undefined ? "" : "eviction of idle sessions";
 }

@@ -6,11 +6,9 @@ import { commandRefusal, lockFailure, unmetCondition } from "./store/conditions.
 import { attributesOf, pickContent, rowBytes, storedBytes } from "./store/row.ts";
 import { revisionOf, type Step } from "./store/steps.ts";
 import type { Store } from "./store/store.ts";
-import { isPlain } from "./values.ts";
-import type { StateMachine } from "./state_machine.ts";
 
 /** The part of `ChainState` that a forecast needs. */
-type ForecastState = Readonly<{ store: Store | null; machine: StateMachine; runner: { program: object | null } }>;
+type ForecastState = Readonly<{ store: Store; runner: { program: object | null } }>;
 
 /**
  * Tells a proposer which conditional updates of its entry are sure to fail (C5 in safety.md). The replicas still check
@@ -30,9 +28,8 @@ export class Forecast {
 
   constructor(private readonly store: Store, private readonly hasCommands: boolean) {}
 
-  /** Returns `null` if a state machine has a say in the conditions. */
-  static of({ store, machine, runner }: ForecastState): Forecast | null {
-    return store !== null && isPlain(machine) ? new this(store, runner.program !== null) : null;
+  static of({ store, runner }: ForecastState): Forecast {
+    return new this(store, runner.program !== null);
   }
 
   /** Call this for each update of the entry that may succeed. */

@@ -1,7 +1,6 @@
 // Converts exceptions from a state machine into refusal reasons and log messages.
 import { attempt, explain } from "./error_text.ts";
 import { isMarked, markOf, type Refusal, REFUSALS } from "./refusals.ts";
-import { NEWEST_VERSION, type Rules, rulesOf } from "./rules.ts";
 
 /** Built-in error types. Their messages vary between engines, so they must stay out of the replicated state. */
 const BUILT_IN = [AggregateError, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError];
@@ -10,7 +9,6 @@ const BUILT_IN_PROTOTYPES: readonly unknown[] = BUILT_IN.map(({ prototype }) => 
 /** A stack frame in a module of Deno or Node.js. */
 const RUNTIME_FRAME = /[ (](ext|node):\S+$/;
 
-// These four lists decide the results of commands, so they change only with a protocol version.
 /** The codes of system calls, zlib and Brotli. Applications use such codes too, but without a negative `errno`. */
 const SYSTEM_CODE = /^(E[A-Z0-9]+|Z_\w+|ERR__\w+)$/;
 /** Codes that only Node.js uses. A general one, such as `ERR_INVALID_STATE`, may be an application's. */
@@ -26,10 +24,10 @@ const MAX_REASON = 300;
 /** The longest message in the description of a bug. */
 const MAX_DESCRIPTION = 2000;
 
-/** Returns why a call was refused. Pass the cluster's rules if that enters the chain, so that all nodes agree. */
-export function refusalOf(error: unknown, rules: Rules = rulesOf(NEWEST_VERSION)): Refusal {
+/** Returns why a call was refused. */
+export function refusalOf(error: unknown): Refusal {
   if (isBuiltIn(error)) return REFUSALS.machineFailed(error.name);
-  if (rules.detectsRuntimeErrors && isFromRuntime(error, rules)) {
+  if (isFromRuntime(error)) {
     // Deno and Node.js have different names for their own types.
     return REFUSALS.machineFailed(BUILT_IN.some(({ name }) => name === error.name) ? error.name : "runtime error");
   }
@@ -38,7 +36,7 @@ export function refusalOf(error: unknown, rules: Rules = rulesOf(NEWEST_VERSION)
 }
 
 function reasonOf(error: unknown): string {
-  // Under Jest, node:assert throws from another realm. Other such errors keep the reason that every release gives them.
+  // Under Jest, node:assert throws from another realm.
   const isForeignAssertion = !(error instanceof Object) && Object(error).code === "ERR_ASSERTION";
   const reason = error instanceof Error || isForeignAssertion ? (error as Error).message : error;
   if (typeof reason !== "string" || reason === "") return REFUSALS.noReason().text;
@@ -63,7 +61,7 @@ export function describeBuiltInError(
   error: unknown,
   textOf = (error: Error): string => explain(error, MAX_DESCRIPTION),
 ): string | null {
-  if (!isBuiltIn(error) && !isFromRuntime(error, rulesOf(NEWEST_VERSION))) return null;
+  if (!isBuiltIn(error) && !isFromRuntime(error)) return null;
   const place = framesOf(error).find((frame) => !RUNTIME_FRAME.test(frame))?.trim();
   return `${error.name}: ${textOf(error)}${place === undefined ? "" : ` ${place}`}`;
 }
@@ -82,7 +80,7 @@ function isBuiltIn(error: unknown): error is Error {
 }
 
 /** An error of the runtime that has only a message looks like an application's, and counts as one. */
-function isFromRuntime(error: unknown, { ignoresStacks }: Rules): error is Error {
+function isFromRuntime(error: unknown): error is Error {
   // `instanceof` would miss the errors of another realm, as under Jest.
   if (Object.prototype.toString.call(error) !== "[object Error]" || isMarked(error)) return false;
   const { code, constructor, errno, name } = Object(error);
@@ -91,7 +89,6 @@ function isFromRuntime(error: unknown, { ignoresStacks }: Rules): error is Error
   const hasNativeType = typeof constructor === "function" && constructor.name !== "Error" &&
     Function.prototype.toString.call(constructor).endsWith("{ [native code] }");
   if (hasNativeType) return true;
-  if (!ignoresStacks) return RUNTIME_FRAME.test(framesOf(error as Error)[0] ?? "");
   if (typeof code !== "string") return DENO_ERROR.test(name);
   return (errno < 0 && SYSTEM_CODE.test(code)) || MODULE_CODE.test(code) || FILE_CODE.test(code) ||
     DENO_ERROR.test(`${name} ${code}`);

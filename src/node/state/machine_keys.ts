@@ -1,8 +1,8 @@
-// The keys of a keyed machine that the store itself must recognize. `node/machine` defines their values.
+// The keys of a machine that the store itself must recognize. `node/machine` defines their values.
 
-/** The prefix of a keyed machine's items. The key itself is the header, which names the machine that they belong to. */
+/** The prefix of a machine's items. The key itself is the header, which names the machine that they belong to. */
 export const MACHINE_PREFIX = "_machine/";
-/** This row is absent until a machine with `migrations` has started empty or changed its version. */
+/** This row is absent until a machine has started empty or changed its version. */
 export const LAYOUT_KEY = `${MACHINE_PREFIX}.layout`;
 /** The timers' prefixes cannot collide with a collection, because the name of a collection starts with a letter. */
 export const TIMER_PREFIX = `${MACHINE_PREFIX}.timers/`;

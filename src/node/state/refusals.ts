@@ -1,6 +1,6 @@
 // Why an update was not applied. A refusal has its code from where it arises, and only the code decides what happens
-// next, because a state machine can throw any text. Sessions keep codes and texts, and older releases parse the
-// texts, so neither may change.
+// next, because a state machine can throw any text. Sessions keep codes and texts, and the size of a text counts
+// towards their limit, so a change of either changes the protocol.
 import type { Output } from "./entry.ts";
 import type { Applied } from "./state_machine.ts";
 import type { StepFailure } from "./store/steps.ts";
@@ -72,7 +72,7 @@ export interface Refusal {
   readonly data?: string;
 }
 
-/** What an update has done. A refusal lacks its code only if a proposer of 0.6 has run the command. */
+/** What an update has done. Every refusal has a code. */
 export interface Outcome extends Applied {
   readonly code?: string;
   readonly data?: string;
@@ -214,10 +214,6 @@ export const REFUSALS = {
     code: "fatal",
     text: "a node has crashed twice while it ran: check it for unbounded use of memory",
   }),
-  noTimers: () => ({
-    code: "awaits_upgrade",
-    text: "timers need protocol version 5: upgrade all nodes, and see paxos status",
-  }),
   machineKey: (key: string) => ({
     code: "machine_key",
     text: `the key ${quote(key)} belongs to the state machine: change it with a command`,
@@ -232,7 +228,7 @@ export const REFUSALS = {
   }),
   outdatedRestore: () => ({
     code: "machine",
-    text: "migrations have changed the state machine's version: restore it with paxos 0.7 or later",
+    text: "migrations have changed the state machine's version: restore it with the paxos of the nodes",
   }),
   unavailable: (text: string) => ({ code: "unavailable", text }),
   untimelyRepair: ({ text, next }: Readonly<{ text: string; next: string }>) => ({
@@ -244,34 +240,7 @@ export const REFUSALS = {
   noReason: () => ({ code: "machine", text: "the state machine has refused it" }),
   noResult: () => ({ code: "machine_failed", text: "the state machine has returned no result" }),
   machineFailed: (error: string) => ({ code: "machine_failed", text: `the state machine has failed with a ${error}` }),
-  unsavable: (reason: string) => ({ code: "machine_failed", text: `the state cannot be saved: ${reason}` }),
-  attributesNotSaved: () => ({
-    code: "machine_failed",
-    text: "save() of the subclass of Values drops a key's lease, flags or binary mark: keep each row whole",
-  }),
-  attributesNotStored: (key: string) => ({
-    code: "machine_failed",
-    text: `the subclass of Values does not store the key ${quote(key)} as given, ` +
-      "so it cannot have a lease, flags or a binary value",
-  }),
-  noRevision: (key: string) => ({
-    code: "machine_failed",
-    text: `the key ${quote(key)} has no revision: the subclass of Values must override decidedBy`,
-  }),
 } satisfies Record<string, (...details: never[]) => Refusal>;
-
-/** Matches the texts of the code `mismatch`. */
-export const MISMATCH: RegExp =
-  /^(the value is .+, not (".*|none)|(there is no value|instance \d+ decided the value), not instance \d+)$/s;
-
-/**
- * Returns the code of a refusal that a class has returned. The `StateMachine` interface has only text, and a class that
- * extends or wraps `Values` passes failed conditions on through it. They must get the same code as on a plain `Values`,
- * because both can be replicas in one cluster.
- */
-export function codeOfReturned(result: unknown): RefusalCode {
-  return typeof result === "string" && MISMATCH.test(result) ? "mismatch" : "machine";
-}
 
 /** The details of `REFUSALS.step`. */
 export const STEP_FAILURES = {

@@ -1,6 +1,7 @@
 // The session table and the results of updates, as plain data.
 import type { Update } from "./entry.ts";
 import type { Applied } from "./state_machine.ts";
+import type { Row } from "./store/steps.ts";
 import type { StoreState } from "./store/store.ts";
 
 /**
@@ -15,7 +16,7 @@ export type SessionState = readonly [
   result?: string | number,
 ];
 
-/** The sessions and the state machine, as plain data. */
+/** The sessions and the store, as plain data. */
 export interface SessionsState {
   /** The sessions, in the order in which they were first used. */
   readonly sessions: readonly SessionState[];
@@ -24,8 +25,7 @@ export interface SessionsState {
   /** New sessions opened at or before this instance are refused. Absent if the table has never been full. */
   readonly closedUpTo?: number;
   /**
-   * The codes of the results that are refusals, from protocol version 6 on. Absent if there are none. They are not part
-   * of `sessions`, because an older node must still parse a snapshot to learn that its version is too old.
+   * The codes of the results that are refusals. Absent if there are none.
    *
    * @internal
    */
@@ -36,8 +36,8 @@ export interface SessionsState {
    * @internal
    */
   readonly refusalData?: readonly (readonly [id: string, data: string])[];
-  /** The state of the state machine. */
-  readonly machine: unknown;
+  /** The rows of the store. */
+  readonly machine: readonly Row[];
   /**
    * The leases and recent deletions of the built-in store. Absent until there are any.
    *
@@ -63,10 +63,10 @@ export interface UpdateResult extends Applied {
   readonly expired: boolean;
   /** False for a duplicate of an update that was already processed. */
   readonly isNew: boolean;
-  /** The revision of a write to the built-in store, from protocol version 3 on. */
+  /** The revision of a write to the store. */
   readonly revision?: number;
   /**
-   * The `RefusalCode` of an update that was not applied. It may be absent if that happened before protocol version 6.
+   * The `RefusalCode` of an update that was not applied. A stored session may lack it.
    *
    * @internal
    */

@@ -1,22 +1,47 @@
 import { invariant } from "../../paxos/chain/invariant.ts";
-import { DeprecatedSessionMembers, type SessionOwner } from "./deprecated.ts";
+import type { Store } from "./store/store.ts";
 import type { Draft } from "./draft.ts";
 import type { Update } from "./entry.ts";
 import { keptResult, LONG_RESULT } from "./long_results.ts";
-import { MAX_CACHED_REFUSAL_BYTES, RENEWAL_RESERVE } from "./limits.ts";
+import {
+  MAX_ACTIVE_SESSION_BYTES,
+  MAX_ACTIVE_SESSIONS,
+  MAX_CACHED_REFUSAL_BYTES,
+  MAX_SESSION_BYTES,
+  MAX_SESSIONS,
+  RENEWAL_RESERVE,
+} from "./limits.ts";
 import { truncatedResult } from "./results.ts";
 import type { SessionState, SessionTable, UpdateResult } from "./session_records.ts";
 import { valueBytes } from "./sizes.ts";
-import type { StateMachine } from "./state_machine.ts";
 import { isRenewal, POSITIONS, revisionAt } from "./store/steps.ts";
-import { NO_ROOM, type Outcome, REFUSALS, refused } from "./refusals.ts";
+import { type Outcome, REFUSALS, refused } from "./refusals.ts";
 
-export { MAX_SESSIONS } from "./limits.ts";
 export type * from "./session_records.ts";
-export { NO_ROOM };
+/** The limits of the session table. Only simulations change them. */
+export interface SessionLimits {
+  /** Up to this many sessions are kept even when idle. */
+  readonly maxSessions: number;
+  /** The same in bytes. */
+  readonly maxSessionBytes: number;
+  /** Maximum number of active sessions. */
+  readonly maxActiveSessions: number;
+  /** The same in bytes. */
+  readonly maxActiveBytes: number;
+}
+
+/** What `Sessions` needs from the `ChainState` that owns it. */
+export type SessionOwner = Readonly<{ store: Store; runner: Readonly<{ program: object | null }> }>;
 
 /** Remembers the last update of each client, so that an update is applied once even if several instances contain it. */
-export class Sessions extends DeprecatedSessionMembers {
+export class Sessions {
+  /** @internal */
+  limits: SessionLimits = {
+    maxSessions: MAX_SESSIONS,
+    maxSessionBytes: MAX_SESSION_BYTES,
+    maxActiveSessions: MAX_ACTIVE_SESSIONS,
+    maxActiveBytes: MAX_ACTIVE_SESSION_BYTES,
+  };
   /** The sessions by their IDs, with their sizes as JSON in bytes and their positions in `#list`. */
   #sessions = new Map<string, { state: SessionState; bytes: number; index: number }>();
   /**
@@ -36,30 +61,29 @@ export class Sessions extends DeprecatedSessionMembers {
   /** Cached last use of the least recently used session; `null` when invalidated. */
   #oldestUse: number | null = null;
 
-  /** `state` provides the rules. `maxSessions` must be the same on all nodes, and is only changed in simulations. */
-  constructor(state: SessionOwner | StateMachine, maxSessions?: number) {
-    super(state);
+  /** `maxSessions` must be the same on all nodes, and is only changed in simulations. */
+  constructor(private readonly state: SessionOwner, maxSessions?: number) {
     this.#maxSessions = maxSessions;
   }
 
   /** The base size of the table: up to this many sessions are kept even when idle. */
   get maxSessions(): number {
-    return this.#maxSessions ?? this.state.rules.maxSessions;
+    return this.#maxSessions ?? this.limits.maxSessions;
   }
 
   /** Whether active sessions may exceed `maxSessions`. False if the constructor fixed the size. */
   get grows(): boolean {
-    return this.#maxSessions === undefined && this.state.rules.maxSessionsAtWork > this.state.rules.maxSessions;
+    return this.#maxSessions === undefined;
   }
 
   /** Table utilization. At 1 or above, new sessions are refused. */
   get fullness(): number {
-    const { maxSessionsAtWork, maxBytesAtWork } = this.state.rules;
-    return this.grows ? Math.max(this.#sessions.size / maxSessionsAtWork, this.#sessionBytes / maxBytesAtWork) : 0;
+    const { maxActiveSessions, maxActiveBytes } = this.limits;
+    return this.grows ? Math.max(this.#sessions.size / maxActiveSessions, this.#sessionBytes / maxActiveBytes) : 0;
   }
 
   get #exceedsBaseSize(): boolean {
-    return this.#sessions.size > this.maxSessions || this.#sessionBytes >= this.state.rules.maxSessionBytes;
+    return this.#sessions.size > this.maxSessions || this.#sessionBytes >= this.limits.maxSessionBytes;
   }
 
   /** Returns the instance in which the session of an update was last used or opened. */
@@ -97,7 +121,7 @@ export class Sessions extends DeprecatedSessionMembers {
     const cached = { update, instanceNumber: appliedAt, applied, expired: false, isNew: false };
     if (typeof result === "number") return { ...cached, revision: revisionAt(appliedAt, result) };
     if (applied && result === LONG_RESULT && this.state.runner.program !== null) {
-      const kept = keptResult(this.state.store!, id);
+      const kept = keptResult(this.state.store, id);
       return kept === undefined ? expired(update, instanceNumber) : { ...cached, result: kept };
     }
     const code = this.#refusalCodes.get(id)?.[1];
@@ -125,7 +149,7 @@ export class Sessions extends DeprecatedSessionMembers {
       this.#closedUpTo = openedAt;
       return this.refusalOf(update, instanceNumber);
     }
-    const isFull = this.grows && this.#sessionBytes >= capacity * this.state.rules.maxBytesAtWork;
+    const isFull = this.grows && this.#sessionBytes >= capacity * this.limits.maxActiveBytes;
     return isFull ? this.record(update, instanceNumber, refused(REFUSALS.sessionsFull())) : null;
   }
 
@@ -145,10 +169,10 @@ export class Sessions extends DeprecatedSessionMembers {
       this.#remember([openedAt, id, sequence, instanceNumber, applied]);
       return { applied, update, instanceNumber, expired: false, isNew: true };
     }
-    this.#remember([openedAt, id, sequence, instanceNumber, applied, truncatedResult(result, this.state.rules)], given);
+    this.#remember([openedAt, id, sequence, instanceNumber, applied, truncatedResult(result)], given);
     const outcome = { applied, result, update, instanceNumber, expired: false, isNew: true };
     if (!applied && code !== undefined) return { ...outcome, code, ...(data && { data }) };
-    // The session has room for a subclass's result or for the position, so a retry gets no revision.
+    // The session has room for a result or for the position, so a retry gets no revision.
     return applied && revision !== undefined ? { ...outcome, revision } : outcome;
   }
 
@@ -172,10 +196,9 @@ export class Sessions extends DeprecatedSessionMembers {
   /** Stores a session. A fixed-size table then evicts the least recently used ones. */
   #remember(session: SessionState, outcome?: Outcome): void {
     const id = session[1];
-    const kept = this.state.rules.keepsRefusalCodes ? outcome : undefined;
-    if (kept?.code !== undefined) this.#refusalCodes.set(id, [id, kept.code]);
+    if (outcome?.code !== undefined) this.#refusalCodes.set(id, [id, outcome.code]);
     else this.#refusalCodes.delete(id);
-    if (kept?.data !== undefined) this.#addData([id, kept.data]);
+    if (outcome?.data !== undefined) this.#addData([id, outcome.data]);
     else this.#dropData(id);
     this.#put(session);
     while (!this.grows && this.#exceedsBaseSize) this.#evict(this.#leastRecentlyUsed());

@@ -9,21 +9,19 @@ import type { RunningMachine } from "./state_machine.ts";
 export interface Snapshot extends SessionsState {
   /** The members that decide the instance. */
   readonly members: MemberList;
-  /** The protocol version. Defaults to 1. */
-  readonly version?: number;
+  /** The protocol under which the last entry was applied. */
+  readonly version: number;
   /** The cluster time in Unix milliseconds. Absent until an entry carries a timestamp. */
   readonly now?: number;
-  /** The state machine's name and version. Absent for the built-in `Values`. */
+  /** The state machine's name and version. Absent for the plain store. */
   readonly runs?: RunningMachine;
   /**
-   * The last instance that may have changed the state of a machine from `defineMachine`. Since protocol version 5.
+   * The last instance that may have changed the state of the machine.
    *
    * @internal
    */
   readonly changedIn?: number;
-  /** Set under protocol version 3 if the cluster has no store, because it came there with a subclass of `Values`. */
-  readonly customValues?: boolean;
-  /** The random ID that distinguishes this cluster from others of the same name. Absent before protocol version 3. */
+  /** The random ID that distinguishes this cluster from others of the same name. The first entry chooses it. */
   readonly clusterId?: string;
   /** The duration of the last master lease, which a node must wait out if it has missed the grant. */
   readonly leaseWindowMs?: number;
@@ -33,8 +31,8 @@ export interface Snapshot extends SessionsState {
    * @internal
    */
   readonly leaseClock?: LeaseClockState;
-  /** The limit on the size of the built-in store, in bytes. Absent until the chain has chosen one. */
-  readonly quota?: number;
+  /** The limit on the size of the store, in bytes. */
+  readonly quota: number;
   /**
    * Makes the snapshot a head: it has no keys and leases, which are saved and sent in pieces.
    *

@@ -23,7 +23,7 @@ export class RelayRequests {
   prepares(mayHaveLeader: boolean): void {
     const { node, node: { instanceNumber, peers } } = this;
     if (this.#lastInstance === instanceNumber) return;
-    if (peers.length === 0 || !node.state.rules.forwardsUpdates || !node.mayVoteFor(node.name)) return;
+    if (peers.length === 0 || node.state.clusterId === undefined || !node.mayVoteFor(node.name)) return;
     this.#lastInstance = instanceNumber;
     if (++this.#attempts <= LOST_INSTANCES[mayHaveLeader ? "withLeader" : "withoutLeader"]) return;
     node.proposals.dropForwarded();
@@ -41,9 +41,8 @@ export class RelayRequests {
   }
 }
 
-/** Returns the removal or skip in an entry, if the protocol version can forward it. */
-export function changeIn({ state, memberChanges }: Chain, entry: Entry | null): ForwardedChange | null {
-  if (!state.rules.forwardsChanges) return null;
+/** Returns the removal or skip in an entry. */
+export function changeIn({ memberChanges }: Chain, entry: Entry | null): ForwardedChange | null {
   if (entry?.skipTo !== undefined) return { skipTo: entry.skipTo };
   const change = entry?.members?.find(({ kind }) => kind === "remove");
   if (change === undefined) return null;

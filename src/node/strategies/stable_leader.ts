@@ -125,8 +125,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     isUnderLoad(): boolean {
       const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
         LOAD_ENTRIES * (ROUND_TRIPS_PER_ENTRY * this.heartbeats.roundTrips.quorumMs + this.#largeEntryMs);
-      // A leader that skips phase 1 would starve nodes that cannot forward.
-      return this.state.rules.forwardsUpdates && this.env.now() - this.#chosenAtMs[0]! < windowMs;
+      return this.env.now() - this.#chosenAtMs[0]! < windowMs;
     }
 
     /**
@@ -139,7 +138,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     }
 
     get #mayHaveLeader(): boolean {
-      const stays = this.settings.keepsLeader === true && this.state.rules.forwardsUpdates;
+      const stays = this.settings.keepsLeader === true && this.state.clusterId !== undefined;
       return (stays || this.isUnderLoad()) && this.mayVoteFor(this.name);
     }
 

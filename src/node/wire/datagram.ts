@@ -4,8 +4,8 @@ import type { PeerMessage } from "../protocol/messages.ts";
 import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 import { clientRequest, clientResponse } from "./client_shapes.ts";
 import { peerMessage } from "./peer_shapes.ts";
-import { withoutLaterKeys } from "./protocol_v1.ts";
-import { listOf, openRecord, record, type Shape, text, whole } from "./shapes.ts";
+import { PROTOCOL_VERSION } from "../protocol/version.ts";
+import { anything, listOf, openRecord, record, type Shape, text, whole } from "./shapes.ts";
 
 /** The first fields of every datagram from a node. */
 export interface Sender {
@@ -13,13 +13,20 @@ export interface Sender {
   readonly cluster: string;
   /** The node's name. */
   readonly from: string;
-  /** The sender's lease duration; 0 without leases. Nodes with different durations ignore each other. */
+  /** The sender's lease duration; 0 without leases. */
   readonly leaseWindowMs: number;
 }
 
 /** The content of a datagram. */
 export type Decoded =
   | ({ readonly kind: "peer"; readonly message: PeerMessage } & Sender)
+  /** From a node that this one cannot work with. `protocol` is `null` if the datagram names none. */
+  | {
+    readonly kind: "other_protocol";
+    readonly cluster: string;
+    readonly from: string;
+    readonly protocol: number | null;
+  }
   | { readonly kind: "requests"; readonly cluster: string; readonly requests: readonly ClientRequest[] }
   | { readonly kind: "responses"; readonly cluster: string; readonly responses: readonly ClientResponse[] }
   /** A malformed datagram. `requestId` is set if a refusal can be addressed to the request. */
@@ -38,8 +45,12 @@ const TYPICAL_RESPONSE_UNITS = 125;
 /** Minimum responses per datagram at which chunking by count, without measuring, wastes little space. */
 const MIN_CHUNK_COUNT = 100;
 
+/**
+ * A node that knows nothing of `protocol` would ignore that field, and vote. It drops these datagrams because they lack
+ * a field named `leaseWindowMs`, so that name must not return.
+ */
 export function encodePeerMessage(message: PeerMessage, { cluster, from, leaseWindowMs }: Sender): string {
-  return JSON.stringify({ cluster, from, leaseWindowMs, message });
+  return JSON.stringify({ cluster, from, protocol: PROTOCOL_VERSION, leaseMs: leaseWindowMs, message });
 }
 
 /** Packs requests to one node into as few datagrams as possible, in their order. */
@@ -57,14 +68,16 @@ export function encodeResponses(
   cluster: string,
   maxUnits = MAX_PACKED_UNITS,
 ): string[] {
-  return pack("responses", responses.map(withoutLaterKeys), cluster, maxUnits);
+  return pack("responses", responses, cluster, maxUnits);
 }
 
 const clusterName = text(100);
+const peerHeader = openRecord({ cluster: clusterName, from: text(64, 1), message: anything }, { protocol: whole(1) });
 const peerDatagram = openRecord({
   cluster: clusterName,
   from: text(64, 1),
-  leaseWindowMs: whole(),
+  protocol: whole(1),
+  leaseMs: whole(),
   message: peerMessage,
 });
 const requestsDatagram = record({ cluster: clusterName, requests: listOf(clientRequest) });
@@ -74,7 +87,11 @@ const responsesDatagram = openRecord({ cluster: clusterName, responses: listOf(c
 export function decodeDatagram(text: string): Decoded {
   const json = parse(text);
   if (json === undefined) return { kind: "bad", reason: "it is not JSON" };
-  const { cluster, requests } = json as { cluster?: unknown; requests?: unknown };
+  const { cluster, requests, protocol } = json as { cluster?: unknown; requests?: unknown; protocol?: number };
+  if ("message" in json && protocol !== PROTOCOL_VERSION && peerHeader(json) === null) {
+    const { cluster, from } = json as object as Sender;
+    return { kind: "other_protocol", cluster, from, protocol: protocol ?? null };
+  }
   const [kind, shape]: readonly [Exclude<Decoded["kind"], "bad">, Shape] = "message" in json
     ? ["peer", peerDatagram]
     : "responses" in json
@@ -82,6 +99,10 @@ export function decodeDatagram(text: string): Decoded {
     : ["requests", requestsDatagram];
   const problem = shape(json);
   // Every field has been checked.
+  if (problem === null && kind === "peer") {
+    const { cluster, from, leaseMs, message } = json as Sender & { leaseMs: number; message: PeerMessage };
+    return { kind, cluster, from, leaseWindowMs: leaseMs, message };
+  }
   if (problem === null) {
     (json as { kind: string }).kind = kind;
     return json as Decoded;

@@ -1,25 +1,24 @@
 // Substitutes for responses that exceed the datagram size limit.
 import { type ClientResponse, TCP_ID_SUFFIX } from "../protocol/requests.ts";
-import { truncatedV1Status } from "./protocol_v1.ts";
 
-/** Asks the client to retry over TCP. Clients of 0.2 match this exact text. */
+/** Asks the client to retry over TCP. */
 export const ASK_OVER_TCP = "the answer is too large for a datagram: ask over TCP";
 
 /** Returns a substitute that fits in a datagram. */
 export function shortAnswer(response: ClientResponse): ClientResponse {
   const { requestId, node, clusterId } = response;
   if (response.result === "proposed") {
-    // A refusal would say that the update was not chosen. Clients up to 0.4 would give up at "unknown", so the ID is
-    // one that they ignore in a datagram. Their retries then move to TCP.
+    // A refusal would say that the update was not chosen. A client might give up at "unknown", so the ID is
+    // one that clients ignore in a datagram. Their retries then move to TCP.
     const text = `node ${node} reports "${response.outcome}", but its result is missing`;
     const unknown = { result: "proposed", outcome: "unknown", instanceNumber: null, text, cause: "use_tcp" } as const;
     return { ...unknown, requestId: requestId + TCP_ID_SUFFIX, node, ...(clusterId && { clusterId }) };
   }
-  return truncatedV1Status(response) ?? { result: "refused", reason: ASK_OVER_TCP, cause: "use_tcp", requestId, node };
+  return { result: "refused", reason: ASK_OVER_TCP, cause: "use_tcp", requestId, node };
 }
 
 /**
- * Returns a status without the `next` of its diagnostics, as 0.6 sends it; `null` if that removes nothing. The advice
+ * Returns a status without the `next` of its diagnostics; `null` if that removes nothing. The advice
  * mostly repeats the text, and must not cost a client without TCP the whole status.
  */
 export function withoutAdvice(response: ClientResponse): ClientResponse | null {

@@ -1,12 +1,9 @@
 // Builds a server's parts from its configuration.
-import { OUTPUTS_REFUSAL } from "../../node/machine/deploys/machine_versions.ts";
-import { blameNameClash } from "../../node/replica/compat/name_clashes.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { Owner } from "../../node/replica/node_state.ts";
 import type { NodeOptions } from "../../node/replica/ports.ts";
-import { rulesOf } from "../../node/state/rules.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { Replicable } from "../../node/machine/replicated/program.ts";
 import { AddressBook } from "../../system/net/address_book.ts";
 import { isLoopbackHost, type Lookup, writeAddress } from "../../system/net/addresses.ts";
 import type { Machine } from "../../system/storage/atomic_file.ts";
@@ -47,8 +44,8 @@ import process from "node:process";
 /** The node class and the state machine that a server runs. */
 export interface Composition {
   readonly nodeClass: new (options: NodeOptions) => ReplicatedValue;
-  /** Creates the state machine. The default is `Values`. */
-  readonly createMachine?: () => StateMachine;
+  /** Creates the state machine. Without one, the node replicates only the key-value store. */
+  readonly createMachine?: () => Replicable;
 }
 
 export interface ServerOptions {
@@ -160,7 +157,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     ...(timeLimit && { createMachine, runWithin: timeLimit.runWithin }),
   });
   const { program } = node.state.runner;
-  if (program?.build !== undefined && options.sourcePath !== undefined) {
+  if (program !== null && options.sourcePath !== undefined) {
     program.buildId ??= sourceBuildId(sourceHash(options.sourcePath));
   }
   const upgradeWarning = upgradeFormat1(options.stateDir, path, owner, node.save(), options.machine);
@@ -176,15 +173,9 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     await sleep(0);
   }
   const state = saver.load(options.join === true);
-  try {
-    const refusal = state && node.machines.refusalOf(state.snapshot);
-    if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
-  } catch (error) {
-    throw blameNameClash(node, error);
-  }
+  const refusal = state && node.machines.refusalOf(state.snapshot);
+  if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
   if (state !== null) node.restore(state);
-  const unusable = state && node.machines[OUTPUTS_REFUSAL]?.(state.acceptor.acceptedValue);
-  if (unusable) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${unusable.text}.`);
   // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
   saver.watchReserve(warn);
   await saver.saveAtStartup();
@@ -196,10 +187,8 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   capacity.volatileFileSystem = options.isTemporary ? undefined : volatileFileSystemOf(path);
   for (const { text } of keptStateTroubles(name, store)) warn(text);
   if (callGuard !== undefined) {
-    const { runner } = node.state;
-    const hasLimit = [runner.version, runner.identity.newest].some((at) => runner.policyOf(at)?.everyNode === false);
     // An embedded node must not kill its application, whose own code may be what blocks the event loop.
-    const watchdog = hasLimit && !options.isEmbedded ? new (await import("./watchdog.ts")).Watchdog() : null;
+    const watchdog = options.isEmbedded ? null : new (await import("./watchdog.ts")).Watchdog();
     resources.adopt(callGuard, () => callGuard.close()).open(sourcePath, watchdog);
   }
   const timers = new Timers();
@@ -208,7 +197,6 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     node.state.members.find(peer)?.address,
     founders.get(peer),
     node.transfer.addressOf(peer),
-    node.identity.searchedAddressOf(peer),
   ];
   const book = new AddressBook(
     (peer) => listed(peer).filter((text) => text !== undefined),
@@ -227,8 +215,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
         isSync(message, "flow"))) ||
     // Heartbeats always pass: they are how two nodes learn whether their modes are compatible. So does the news of a
     // recovery, or of an earlier cluster.
-    helloOf(message)?.follows !== undefined || isSync(message, "successor") || "senior" in message;
-  const allEncrypt = () => rulesOf(node.state.version).sealsMessages;
+    helloOf(message)?.follows === true || isSync(message, "successor") || "senior" in message;
   const disconnected = (client: string) => node.watchers.release(client);
   const messenger = new Messenger({
     socket,
@@ -241,7 +228,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     allowsMixedMode,
     clusterId: () => node.state.clusterId,
     foreignReply: (peer, clusterId) => node.identity.replyTo(peer, clusterId),
-    allEncrypt,
+    isMember: (peer) => node.state.members.find(peer) !== undefined,
     disconnected,
   });
   messenger.transport.onFull = () => noteLack(node, "tcp_connections");

@@ -1,10 +1,10 @@
-import { outdatedRelease } from "../../node/replica/compat/outdated_peers.ts";
 import {
   type Diagnostic,
   diagnostic,
   type DiagnosticCode,
   type DiagnosticKind,
 } from "../../node/protocol/diagnostic.ts";
+import { PROTOCOL_VERSION } from "../../node/protocol/version.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../../system/platform/clock.ts";
 import type { Refused } from "../../system/security/message_security.ts";
 import { isClientName } from "../../system/security/secret.ts";
@@ -50,7 +50,6 @@ export class HealthMonitor {
   readonly #seen = new Map<string, Occurrence>();
   /** The latest reason for dropping each sender's messages, keyed by name or address. */
   readonly #dropped = new Map<string, Occurrence>();
-  readonly #outdated = new Map<string, true>();
   #checkedAtMs: number;
   #offsetMs: number;
   /** Time spent saving since the last clock check, which does not count as a process pause. */
@@ -123,17 +122,18 @@ export class HealthMonitor {
     this.#recordDrop(peer, "other_configuration", peer, text, mayBeTransient);
   }
 
-  /**
-   * Logs once that a peer runs release 0.1. It records no diagnostic, because `status` recognizes such a node by
-   * itself.
-   */
-  onOutdated(peer: string): void {
-    if (!this.#outdated.has(peer)) this.warn(outdatedRelease(peer).text);
-    setBounded(this.#outdated, peer, true, MAX_RECORDS);
+  /** Call this only for a member. `protocol` is `null` if its datagrams name none. */
+  onOtherProtocol(peer: string, protocol: number | null): void {
+    const theirs = protocol === null ? "an earlier protocol" : `protocol ${protocol}`;
+    const text = `node ${peer} has ${theirs}, and cannot work with node ${this.name}, which has ${PROTOCOL_VERSION}`;
+    const older = (protocol ?? 0) < PROTOCOL_VERSION ? peer : this.name;
+    const next = `upgrade node ${older}: the nodes of one release serve whenever they are a majority`;
+    this.#record("other_protocol", peer, `${text}: ${next}`, next);
   }
 
   onMatch(peer: string): void {
     this.#dropped.delete(peer);
+    this.#seen.delete(`other_protocol ${peer}`);
   }
 
   onLookupFailure(peer: string, why: string): void {

@@ -25,7 +25,9 @@ import type { Origin, Transport, TransportOptions } from "./transport.ts";
 export interface InboundOptions extends TransportOptions {
   /** This node's identity, which heads every message it sends. */
   readonly sender: Sender;
-  readonly monitor: Pick<HealthMonitor, "onAuthFailure" | "onMismatch" | "onMatch" | "onOutdated">;
+  readonly monitor: Pick<HealthMonitor, "onAuthFailure" | "onMismatch" | "onMatch" | "onOtherProtocol">;
+  /** Returns whether a name is that of a member. */
+  readonly isMember?: (peer: string) => boolean;
   /** Returns whether to accept a peer's message although its `--master` or `leaseWindowMs` differs. */
   readonly allowsMixedMode?: (peer: string, message: PeerMessage) => boolean;
   readonly clusterId?: () => string | undefined;
@@ -64,7 +66,7 @@ export class InboundFilter {
 
   /** Returns the node's inputs from one datagram or line; none if it is dropped. */
   accept(bytes: Uint8Array, from: Deno.NetAddr, connection: Connection | null): readonly Input[] {
-    const { security, monitor, drops, allEncrypt } = this.options;
+    const { security, monitor, drops } = this.options;
     const origin = { from, connection, protection: PLAIN };
     if (security === null) return this.#validate(decodeDatagram(decoder.decode(bytes)), null, origin);
     const opened = security.open(bytes);
@@ -75,16 +77,12 @@ export class InboundFilter {
       return [];
     }
     const { sender, payload, protection } = opened;
-    // Prevents a downgrade to unencrypted messages by an attacker who drops or replays traffic.
-    if (sender !== null && !isClientName(sender) && isSigned(protection) && allEncrypt?.()) {
+    // Only clients may sign, because nodes always encrypt.
+    if (sender !== null && !isClientName(sender) && isSigned(protection)) {
       drops.count("only a signature");
-      // Only release 0.1 cannot encrypt. Report it only for a join request: other messages may have been sent before
-      // its upgrade.
-      const decoded = decodeDatagram(decoder.decode(payload));
-      if (decoded.kind === "peer" && decoded.message.type === "join") monitor.onOutdated(sender);
       return [];
     }
-    // An encryption probe without a message.
+    // A client may send a wrapper without a message ahead of a large request.
     if (payload.length === 0) return [];
     return this.#validate(decodeDatagram(decoder.decode(payload)), sender, { from, connection, protection });
   }
@@ -159,12 +157,14 @@ export class InboundFilter {
         const client = this.transport.clientAt(verifiedName, origin);
         return decoded.requests.map((request) => ({ kind: "request", from: client, request }));
       }
-      case "responses": {
-        const [response] = decoded.responses;
-        if (verifiedName === null || isClientName(verifiedName) || response?.result !== "refused") break;
-        this.transport.onProbeRefused(verifiedName, response.requestId);
+      case "other_protocol":
+        if (verifiedName !== null && verifiedName !== decoded.from) break;
+        if (this.options.isMember?.(decoded.from)) this.options.monitor.onOtherProtocol(decoded.from, decoded.protocol);
+        drops.count("a node with another protocol", true);
+        connection?.close();
         return [];
-      }
+      case "responses":
+        break;
       case "bad":
         this.#refuse(decoded.requestId, { reason: decoded.reason }, sender.cluster, verifiedName, origin);
         drops.count("a malformed datagram");

@@ -1,6 +1,6 @@
 // A file beside the state that lists the builds of the state machine that have served on this node, so that a rollback
 // is not taken for a new release that does not fit the data.
-import { needsTrial, type Program } from "../../node/machine/replicated/program.ts";
+import type { Program } from "../../node/machine/replicated/program.ts";
 import { fnv1a } from "../../node/state/hash.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { type Machine, writeAtomically } from "../../system/storage/atomic_file.ts";
@@ -24,10 +24,10 @@ export class ServedBuilds {
    * files misses packages and settings, so what the program says about itself counts too. The state must be locked.
    */
   open(program: Program | null, sourcePath: string): void {
-    if (program === null || !needsTrial(program)) return;
-    const { build, code, collections, describeSchemas, indexes = [] } = program;
+    if (program === null) return;
+    const { build, code, collections, describeSchemas, indexes } = program;
     const unique = indexes.filter(({ splitUnique }) => splitUnique).map(({ name }) => name);
-    const declared = JSON.stringify([build!.version, code, collections, unique, describeSchemas?.()]);
+    const declared = JSON.stringify([build.version, code, collections, unique, describeSchemas()]);
     this.#own = `${sourceHash(sourcePath).toString(36)}-${fnv1a(declared).toString(36)}`;
     const text = ignoreErrors(() => new TextDecoder().decode(this.host.files.readFileSync(this.#path)));
     this.#builds = text?.split("\n").filter(Boolean) ?? [];

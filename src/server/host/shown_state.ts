@@ -1,19 +1,20 @@
-// The state that readers of events see. Under a quota, the state that a node saves (the head) lacks the keys and
+// The state that readers of events see. The state that a node saves (the head) lacks the keys and
 // leases.
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { ChainState } from "../../node/apply/chain_state.ts";
-import { MAX_READ_BYTES } from "../../node/state/limits.ts";
 import type { NodeEvent } from "./log.ts";
+
+const MAX_SHOWN_BYTES = 600_000;
 
 /** Adds the keys and leases of a small store. Call it before the node's next step. */
 export function shownState(chain: ChainState, state: NodeState): NodeState {
-  const isLarge = () => chain.stateBytes + chain.store!.leases.bytes > MAX_READ_BYTES;
-  return state.snapshot.digest === undefined || isLarge() ? state : { ...state, snapshot: chain.save() };
+  const { bytes, leases } = chain.store;
+  return bytes + leases.bytes > MAX_SHOWN_BYTES ? state : { ...state, snapshot: chain.save() };
 }
 
 /** Returns the event for a save. Its keys are collected on demand, which must be before the node's next step. */
 export function savedEvent(chain: ChainState, state: NodeState, saveMs: number): NodeEvent {
-  return state.snapshot.digest === undefined ? { kind: "saved", state, saveMs } : new SavedHead(chain, state, saveMs);
+  return new SavedHead(chain, state, saveMs);
 }
 
 /**

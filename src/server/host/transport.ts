@@ -8,7 +8,6 @@ import { Connections, IDLE_TIMEOUT_MS } from "../../system/net/connections.ts";
 import { type DatagramSocket, isTooLarge, maxDatagramBytes, receiveAll } from "../../system/net/datagram_socket.ts";
 import type { Drops } from "./drops.ts";
 import { isNamed, osCode } from "../../system/platform/errors.ts";
-import { CipherNegotiation } from "../../system/security/version_1_negotiation.ts";
 import type { MessageSecurity, Protection } from "../../system/security/message_security.ts";
 import { formatClient, parseClient } from "./client_address.ts";
 import { TcpCheck } from "./tcp_check.ts";
@@ -20,8 +19,6 @@ export interface TransportOptions {
   readonly drops: Drops;
   /** `null` if the cluster has no secret. */
   readonly security: MessageSecurity | null;
-  /** Returns whether the cluster's protocol version guarantees that all members encrypt. */
-  readonly allEncrypt?: () => boolean;
   readonly disconnected?: (client: ClientAddress) => void;
 }
 
@@ -58,7 +55,6 @@ export class Transport {
   readonly #clientsOf = new Map<Connection, ClientAddress[]>();
   readonly tcpFallback: TcpFallback = new TcpFallback();
   readonly tcpCheck: TcpCheck = new TcpCheck((peer) => this.options.book.allAddressesOf(peer));
-  readonly #negotiation: CipherNegotiation | null;
   #socket: DatagramSocket;
   #listener: ConnectionListener | null = null;
   /** Whether another program had the TCP port at the last attempt. */
@@ -72,7 +68,6 @@ export class Transport {
   /** Receives nothing until `run` is called. Adds to `counts`. */
   constructor(readonly options: TransportOptions, readonly counts: Counts) {
     this.#socket = options.socket;
-    this.#negotiation = options.security && new CipherNegotiation(options.security, Infinity, options.allEncrypt);
     options.book.from = this.address.hostname;
   }
 
@@ -147,10 +142,9 @@ export class Transport {
     this.#connections.closeSilent();
   }
 
-  /** Records the route and the protection of a valid message from a peer. */
-  onPeerMessage(peer: string, { from, connection, protection }: Origin): void {
+  /** Records the route of a valid message from a peer. */
+  onPeerMessage(peer: string, { from, connection }: Origin): void {
     const { book } = this.options;
-    this.#negotiation?.heard(peer, protection);
     if (connection !== null) {
       connection.isVerified = true;
       connection.isPeer = true;
@@ -171,8 +165,7 @@ export class Transport {
    */
   toPeer(peer: string, payload: Uint8Array, tcpOnly = false): void {
     const { book, drops } = this.options;
-    const { bytes, question } = this.#negotiation?.write(peer, payload) ?? { bytes: payload, question: null };
-    const datagram = question ?? bytes;
+    const bytes = this.#encrypted(peer, payload);
     const addresses = book.addressesOf(peer);
     const large: Deno.NetAddr[] = [];
     const all = () => book.allAddressesOf(peer);
@@ -197,11 +190,8 @@ export class Transport {
     // one of them.
     const avoidsUdp = tcpOnly && addresses.length === 1;
     for (const address of addresses) {
-      if (!avoidsUdp && datagram.length <= maxDatagramBytes(address)) this.#send(address, datagram, tooLarge);
-      else {
-        large.push(address);
-        if (question !== null) this.#send(address, this.#negotiation!.ask(peer));
-      }
+      if (!avoidsUdp && bytes.length <= maxDatagramBytes(address)) this.#send(address, bytes, tooLarge);
+      else large.push(address);
     }
     const [first] = addresses;
     if (large.length === 0 && first !== undefined && !requestsTcp && this.#isReachableByUdp(peer, first)) return;
@@ -213,11 +203,6 @@ export class Transport {
       if (first === undefined) book.onLookupFailure(peer, OTHER_FAMILY);
       for (const address of tcpOnly ? [] : large) this.#send(address, bytes, tooLarge);
     });
-  }
-
-  /** Handles a peer's refusal of an encryption probe, which identifies it as protocol version 1. */
-  onProbeRefused(peer: string, requestId: string): void {
-    this.#negotiation?.refused(peer, requestId);
   }
 
   /** Returns the reply address for `toClient` and registers the client's connection, if any. */
@@ -247,7 +232,12 @@ export class Transport {
 
   /** Sends a datagram to an explicit address, bypassing the address book. */
   toAddress(address: Deno.NetAddr, receiver: string, payload: Uint8Array): void {
-    this.#send(address, this.#negotiation?.write(receiver, payload).bytes ?? payload);
+    this.#send(address, this.#encrypted(receiver, payload));
+  }
+
+  #encrypted(peer: string, payload: Uint8Array): Uint8Array {
+    const { security } = this.options;
+    return security === null ? payload : security.seal(peer, payload)!;
   }
 
   close(): void {

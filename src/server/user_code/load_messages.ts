@@ -1,6 +1,7 @@
 // Translates Deno's messages about a module that cannot be loaded. The executable's differ from those of `deno run`.
 import { normalize, parse } from "node:path";
 import { stripVTControlCharacters } from "node:util";
+import { PORTING_ADVICE } from "../../node/machine/replicated/program.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { relativeImports } from "../host/source_hash.ts";
 import { linesOf, type Place, placeAt } from "./user_sources.ts";
@@ -21,6 +22,9 @@ const HOW_TO_INSTALL = "A package needs an import statement, not import(), and m
 
 /** A string in the format of Rust's `Debug`, which the executable uses for syntax errors. */
 const RUST_STRING = String.raw`"((?:[^"\\]|\\.)*)"`;
+
+/** V8's message for an import of one of the names from which other kinds of machine were made. */
+const REMOVED_EXPORT = /does not provide an export named '(defineMachine|Values)'/;
 
 const NOT_DOWNLOADED = [/^Module not found: (?:jsr|npm):\/?(@?[^@\s]+)/, /^Could not find constraint '(@?[^@']+)/];
 const MISSING_PACKAGE = [...NOT_DOWNLOADED, /^(?:Error: )?Import "([^"]+)" not a dependency/];
@@ -55,6 +59,13 @@ export function readLoadMessage(message: string, isExecutable: boolean = Deno.bu
 
 function explain(text: string, isExecutable: boolean): Omit<LoadMessage, "place"> {
   if (text.startsWith("SyntaxError: ")) return { reason: syntaxError(text.split("\n")[0]!.slice(13)) };
+  const [, removed] = REMOVED_EXPORT.exec(text) ?? [];
+  if (removed !== undefined) {
+    return {
+      reason: `${removed} is not part of the library: ${PORTING_ADVICE}.`,
+      isCulprit: (line) => line.includes(removed),
+    };
+  }
   const name = missingPackage(text);
   if (name !== undefined) {
     const advice = isExecutable && needsDownload(text) ? HOW_TO_BUNDLE : HOW_TO_INSTALL;

@@ -1,7 +1,7 @@
 // Handles `--node FILE.ts` and `--master`.
-import { defineMachine, machine } from "../../machine/machine.ts";
+import { machine } from "../../machine/machine.ts";
 import { FollowingNode, MasterNode } from "../../mod.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import { checkedProgramOf, type Replicable } from "../../node/machine/replicated/program.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import type { Composition } from "../host/server.ts";
 
@@ -15,12 +15,12 @@ export async function loadComposition(path: string | undefined, master: boolean)
   if (hasMethods(exported, ["step", "takeEffects", "save", "restore"])) {
     return { nodeClass: exported as Composition["nodeClass"] };
   }
-  try {
-    const Machine = (isDefinition(exported) ? machineFrom(exported) : exported) as new () => StateMachine;
-    const missing = ["apply", "read", "save", "restore"].filter((name) => !(name in new Machine()));
-    if (missing.length === 0) return { nodeClass, createMachine: () => new Machine() };
-  } catch (error) {
-    if (isDefinition(exported) || hasMethods(exported, ["apply"])) {
+  if (isDefinition(exported) || isMachineClass(exported)) {
+    try {
+      const Machine = (isDefinition(exported) ? machine(exported) : exported) as new () => Replicable;
+      checkedProgramOf(new Machine());
+      return { nodeClass, createMachine: () => new Machine() };
+    } catch (error) {
       throw userFileError(new Error("cannot create the state machine", { cause: error }), path);
     }
   }
@@ -30,7 +30,7 @@ export async function loadComposition(path: string | undefined, master: boolean)
     );
   }
   throw new ConfigurationError(
-    `The default export of ${path} is neither a state machine (a class with apply, read, save and restore) ` +
+    `The default export of ${path} is neither a state machine ` +
       "nor a node class (as in: export default class MyNode extends Resolution(...) {}). " +
       "A minimal state machine: export default machine({ name, collections, commands }).",
   );
@@ -49,23 +49,12 @@ function hasMethods(value: unknown, names: readonly string[]): boolean {
   return typeof prototype === "object" && prototype !== null && names.every((name) => name in prototype);
 }
 
-/** `defineMachine` would ignore the `versions` of `machine`, and leave old items to new code. */
-function machineFrom(definition: Parameters<typeof defineMachine>[0]): unknown {
-  const hasVersions = Object.values(Object(Object(definition).versions)).some((entry) =>
-    "calls" in Object(entry) || [Object(entry).data].flat().some(isStep)
-  );
-  return hasVersions ? machine(definition as never) : defineMachine(definition);
+/** A class with `apply` counts whatever has made it, so that `checkedProgramOf` says how to port it. */
+function isMachineClass(value: unknown): boolean {
+  return hasMethods(value, ["apply"]);
 }
 
-function isStep(value: unknown): boolean {
-  return typeof value === "function" || typeof Object(value).run === "function";
-}
-
-/**
- * Recognizes a plain object for `defineMachine`. A file that exports one needs no imports, so it works without the
- * library.
- */
-function isDefinition(value: unknown): value is Parameters<typeof defineMachine>[0] {
-  return typeof value === "object" && value !== null && "name" in value && "commands" in value &&
-    ("initial" in value || "collections" in value);
+/** Recognizes the options of `machine`. A file that exports them needs no imports, so it works without the library. */
+function isDefinition(value: unknown): value is Parameters<typeof machine>[0] {
+  return typeof value === "object" && value !== null && "name" in value && "commands" in value;
 }

@@ -1,7 +1,6 @@
 // How a node reports an authentication failure over TCP, and how a client interprets it. The report is itself
 // unauthenticated, so it is only a diagnostic: it never decides an outcome or changes how a client protects its
 // messages.
-import { codeOfResponse } from "../../node/protocol/legacy_wording.ts";
 import type { ClientResponse, ReplyCode } from "../../node/protocol/requests.ts";
 import { decodeDatagram } from "../../node/wire/datagram.ts";
 import type { Refusal, Refused } from "./message_security.ts";
@@ -18,7 +17,7 @@ export interface AuthFailure {
 
 const CODES: Partial<Record<Refusal, ReplyCode>> = { "an old secret": "old_secret", "another secret": "other_secret" };
 
-/** Clients before 0.7 parse the reason. It omits the node's own fingerprint, which would allow offline guessing. */
+/** The reason omits the node's own fingerprint, which would allow offline guessing. */
 export function authRefusal(node: string, { refused, fingerprint }: Refused): { reason: string; code: ReplyCode } {
   const theirs = fingerprint === null ? refused : `${refused}, ${fingerprint}`;
   const next = refused === "only a signature" ? "encrypt it" : "copy the secret file of the node";
@@ -45,7 +44,7 @@ export function parseAuthFailure(response: RefusedResponse, asked: string, own: 
   const { node } = response;
   if (node !== asked) return { kind: "other_configuration", text: `node ${node} is at the address of node ${asked}` };
   const wrong = (text: string): AuthFailure => ({ kind: "wrong_secret", text: `node ${node} ${text}` });
-  const code = codeOfResponse(response);
+  const { code } = response;
   if (code !== "old_secret" && code !== "other_secret" && code !== "unauthenticated") {
     return own === null ? null : wrong("runs without a secret, and this configuration has one");
   }

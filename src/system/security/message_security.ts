@@ -12,7 +12,7 @@ import {
   MAX_KEYS,
 } from "./encrypted.ts";
 import { decodeSigned, encodeSigned, type SignedMessage, TAG_DIGITS } from "./signed.ts";
-import { decodeProbe, encodeProbe } from "./version_1_probe.ts";
+import { unwrap } from "./wrapped.ts";
 
 /**
  * A message's format and secret fingerprint, such as `chacha-3f2a9c01`. A response uses the protection of its request,
@@ -151,11 +151,6 @@ export class MessageSecurity {
     return this.#protection;
   }
 
-  /** The protection for nodes of protocol version 1, which cannot decrypt. */
-  get signedProtection(): Protection {
-    return this.#protection === PLAIN ? PLAIN : `${SIGNED}-${this.#fingerprints[0]}`;
-  }
-
   allows(protection: Protection): boolean {
     return this.#fingerprints.includes(fingerprintIn(protection)) && (this.#allowsSigned || !isSigned(protection));
   }
@@ -171,11 +166,6 @@ export class MessageSecurity {
     const key = new EncryptionKey(this.#libraries.crypto, form as Cipher, this.name, this.#secrets.get(fingerprint)!);
     this.#encryptionKeys.set(protection, key);
     return key.encrypt(receiver, payload);
-  }
-
-  /** Wraps an encrypted message in a signed probe, which only nodes of protocol version 1 refuse. */
-  probe(receiver: string, encrypted: Uint8Array, requestId: string): Uint8Array {
-    return this.#sign(receiver, encodeProbe(this.#toBase64(encrypted), requestId), this.#fingerprints[0]!);
   }
 
   /** Encodes a message without newlines, for TCP. */
@@ -231,8 +221,8 @@ export class MessageSecurity {
   #verifySigned({ sender, tag, payload }: SignedMessage): Opened {
     const refuse = (refused: Refusal): Refused => ({ refused, sender, fingerprint: null });
     if (sender === this.name) return refuse("this node's own name");
-    // A probe's outer signature is only for version 1 nodes. The message inside is authenticated separately.
-    const wrapped = decodeProbe(payload);
+    // The message inside is authenticated by itself, so the outer signature does not matter.
+    const wrapped = unwrap(payload);
     if (wrapped !== null) return this.#decrypt(this.#fromBase64(wrapped)) ?? refuse("a malformed question");
     for (const [fingerprint, secret] of this.#secrets) {
       this.#encoder.encodeInto(this.#tagOf(secret, sender, this.name, payload), this.#expected);

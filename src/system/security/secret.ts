@@ -111,7 +111,7 @@ export function readSecrets(path: string, files: SecretFiles = platform, os: str
   return { ring, allowsSigned: secrets.length === lines.length };
 }
 
-/** Serializes a secret file. Prefers the single-secret format, which release 0.1 can read. */
+/** Serializes a secret file. Prefers the single-secret format, which scripts can read. */
 export function encodeSecrets({ ring, allowsSigned }: Secrets): Uint8Array {
   const lines = ring.map((secret) => {
     if (secret === null) return NONE;

@@ -1,4 +1,4 @@
-// The signed, unencrypted format used by protocol version 1 and by minimal clients: `sealed SENDER TAG PAYLOAD`.
+// The signed, unencrypted format for minimal clients: `sealed SENDER TAG PAYLOAD`.
 import { concat } from "../platform/bytes.ts";
 
 export interface SignedMessage {

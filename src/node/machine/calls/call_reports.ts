@@ -1,5 +1,5 @@
 import type { NodeView } from "../../replica/node_view.ts";
-import type { CallParts } from "./base_runtime.ts";
+import type { CallParts } from "./call_parts.ts";
 import { OVERLONG_ADVICE } from "../../state/refusals.ts";
 import { PLAIN_RUNTIME } from "../plain_runtime.ts";
 import type { Reports } from "../runtime.ts";
@@ -7,11 +7,11 @@ import type { Reports } from "../runtime.ts";
 /** Maximum number of suspended calls in a status, which must fit in a datagram. */
 const MAX_SUSPENDED = 8;
 
-/** Returns the reports that all users' machines have. `ownFindings` adds the findings of one kind of machine. */
+/** Returns the reports on commands and queries. `ownFindings` adds those on deploys. */
 export function callReports(
   { name: self, options }: NodeView,
   { scheduler: { counts, usage }, timeLimit }: CallParts,
-  ownFindings: Reports["findings"] = () => [],
+  ownFindings: Reports["findings"],
 ): Reports {
   return {
     ...PLAIN_RUNTIME.reports,

@@ -2,7 +2,7 @@ import type { Update } from "../../state/entry.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import type { Context } from "../../replica/context.ts";
 import { SORT } from "../../replica/pending_updates.ts";
-import { callOf } from "../../state/calls.ts";
+import { callOf, isCommand } from "../../state/calls.ts";
 import type { Scheduler } from "./scheduler.ts";
 
 /**
@@ -24,7 +24,6 @@ export class EntryOrder {
   constructor(
     private readonly node: Context,
     private readonly scheduler: Scheduler,
-    private readonly isCommand: (update: Update) => boolean,
   ) {}
 
   /** The sort is stable, so plain writes keep the order that their conditions need (C5 in safety.md). */
@@ -37,9 +36,9 @@ export class EntryOrder {
 
   /** Call this after each entry, whoever has proposed it. */
   applied(results: readonly UpdateResult[]): void {
-    const { proposals, sizes, state } = this.node;
-    if (!state.runner.wantsTime || results.length === 0) return;
-    const calls = results.filter(({ update }) => this.isCommand(update));
+    const { proposals, sizes } = this.node;
+    if (results.length === 0) return;
+    const calls = results.filter(({ update }) => isCommand(update));
     this.#writesGoFirst = calls.length > 0;
     for (const { update } of calls) this.scheduler.endTurn(callOf(update));
     const last = calls.at(-1)?.update;
@@ -53,7 +52,7 @@ export class EntryOrder {
   }
 
   #rankOf(update: Update): number {
-    if (this.isCommand(update)) return this.scheduler.rankOf(callOf(update));
+    if (isCommand(update)) return this.scheduler.rankOf(callOf(update));
     return this.#writesGoFirst ? Number.MIN_SAFE_INTEGER : 0;
   }
 }

@@ -10,7 +10,7 @@ import type { Reservation } from "./reservation.ts";
 import type { Room } from "../../replica/room/room.ts";
 import { BatchOutput } from "./batch_output.ts";
 import { positionsOf } from "../../state/batch.ts";
-import { Call, callOf, commandsOf } from "../../state/calls.ts";
+import { Call, callOf, commandsOf, isCommand } from "../../state/calls.ts";
 import { type Scheduler, SLICE_MS } from "./scheduler.ts";
 import { SLOW_MS, type TimeLimit } from "./time_limit.ts";
 import { outputBytes, updateBytes } from "../../state/sizes.ts";
@@ -25,7 +25,6 @@ export interface RunParts {
   readonly reservation: Reservation;
   /** The values of the latest batches that this node has cut short. */
   readonly cutSeries: Map<string, true>;
-  readonly isCommand: (update: Update) => boolean;
 }
 
 const MAX_CUT_SERIES = 1000;
@@ -57,20 +56,18 @@ export class EntryRun {
   constructor(private readonly parts: RunParts, private readonly job: Job) {}
 
   run(): Outcome {
-    const { isCommand, timeLimit } = this.parts;
+    const { timeLimit } = this.parts;
     const { entry, source } = this.job;
     const limitMs = this.#limitMs;
     this.#announce(entry.updates!.filter(isCommand).flatMap(commandsOf));
     const tookMs = timeLimit.run(limitMs, (elapsedMs) => {
       // `TimeLimit.run` calls this function again if the host was paused, so discard the first attempt.
-      if (this.#running !== undefined || this.#done.length > 0) source.revert?.();
       [this.#done, this.#toFold, this.#started, this.#running] = [[], [], [], undefined];
       this.#batch = undefined;
       this.#bytes = this.#usedMs = this.#position = 0;
       const speculation = source.speculate(entry, limitMs);
       for (const update of entry.updates!) if (this.#take(update, speculation, elapsedMs) === "end") break;
     });
-    source.revert?.();
     return this.#finish(tookMs, limitMs);
   }
 
@@ -79,7 +76,7 @@ export class EntryRun {
    * command its full time limit.
    */
   get #limitMs(): number {
-    return this.parts.node.state.runner.policyOf()!.timeLimitMs + SLICE_MS;
+    return this.parts.node.state.runner.timeLimitMs + SLICE_MS;
   }
 
   #announce(commands: readonly Update[]): void {
@@ -87,15 +84,13 @@ export class EntryRun {
   }
 
   #take(update: Update, speculation: Speculation, elapsedMs: () => number): Next {
-    const { isCommand, node: { instanceNumber, state: { sessions } } } = this.parts;
+    const { instanceNumber, state: { sessions } } = this.parts.node;
     const isNew = update.timer !== undefined || sessions.resultOf(update, instanceNumber) === null;
-    if (update.batch !== undefined && isNew && speculation.screen) {
-      return this.#takeBatch(update, speculation, elapsedMs);
-    }
+    if (update.batch !== undefined && isNew) return this.#takeBatch(update, speculation, elapsedMs);
     this.#position += update.batch?.length ?? 0;
     // A repeated idempotency key gets the stored answer without running the user's code, so it is answered even if its
     // command is suspended, or a migration is running.
-    const kept = isNew ? speculation.screen?.(update) ?? null : null;
+    const kept = isNew ? speculation.screen(update) : null;
     const output = kept === null && isNew && isCommand(update)
       ? this.#postpone(update, speculation) ?? this.#refuse(update) ?? this.#call(update, speculation, elapsedMs)
       : kept;
@@ -121,7 +116,7 @@ export class EntryRun {
     // The client sends the rest of a cut batch again, and its later batches must not overtake that.
     for (const command of this.parts.cutSeries.has(update.value!) ? [] : commands) {
       const output = speculation.hasRoom
-        ? speculation.screen!(command) ?? this.#tryCall(command, speculation, elapsedMs)
+        ? speculation.screen(command) ?? this.#tryCall(command, speculation, elapsedMs)
         : null;
       if (output === null) break;
       next = this.#advance(command, output, speculation, elapsedMs);
@@ -166,7 +161,7 @@ export class EntryRun {
     this.#usedMs = elapsedMs();
     // A restore replaces the rows on which later commands of this entry would run, so their outputs would be discarded.
     const isLast = this.#usedMs >= SLICE_MS || update.restores;
-    return isLast || speculation.endsAfter?.(update, output, outputBytes(output)) ? "end" : "continue";
+    return isLast || speculation.endsAfter(update, output, outputBytes(output)) ? "end" : "continue";
   }
 
   /**
@@ -174,7 +169,7 @@ export class EntryRun {
    * stops at one that may be slow, because the command's client waits for them all. The rest run from the store later.
    */
   #runAddedTimers([update, output]: Ran, speculation: Speculation, elapsedMs: () => number): Next {
-    const timers = this.job.source.dueAfter?.(update, output) ?? [];
+    const timers = this.job.source.dueAfter(update, output);
     if (timers.length === 0 || !speculation.hasRoom) return "continue";
     this.#announce(timers);
     // The transaction must fit in a message, and the timers' share of it in the entry.
@@ -215,7 +210,7 @@ export class EntryRun {
   #postpone(update: Update, speculation: Speculation): Next | null {
     const { node, scheduler } = this.parts;
     if (node.options.callGuard?.isOnTrial) return "end";
-    if (speculation.postpones?.(update)) return "continue";
+    if (speculation.postpones(update)) return "continue";
     const wouldDelayOthers = this.#done.length > 0 || this.job.entry.lease !== undefined;
     return wouldDelayOthers && scheduler.yields(callOf(update)) ? "end" : null;
   }
@@ -265,7 +260,7 @@ export class EntryRun {
 
   /** Refuses the command that was interrupted, if any, and charges each call its time. */
   #finish(tookMs: number, limitMs: number): Outcome {
-    const { node, reservation, scheduler, timeLimit } = this.parts;
+    const { reservation, scheduler, timeLimit } = this.parts;
     this.#fold();
     const wasInBatch = this.#endBatch() !== undefined;
     const done = this.#done;
@@ -273,7 +268,7 @@ export class EntryRun {
     const last = running ?? done.at(-1)?.[0];
     if (tookMs >= SLOW_MS) timeLimit.noteSlow(last ? callOf(last) : new Call("command", ""), tookMs);
     if (running !== undefined) {
-      const timer = running.timer && node.state.rules.foldsTimers ? timelessKey(running.timer) : running.timer;
+      const timer = running.timer && timelessKey(running.timer);
       const refusal = timeLimit.refuse(callOf(running), timer);
       // A command of a batch gets this refusal when its client sends it again.
       if (!wasInBatch) done.push([running, refusedOutput(refusal)]);

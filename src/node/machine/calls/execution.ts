@@ -18,12 +18,13 @@
 import type { CommandRun } from "../../protocol/messages.ts";
 import { runSync } from "../../protocol/sync.ts";
 import { CHANGED_IN } from "../../apply/chain_state.ts";
-import type { Entry, Update } from "../../state/entry.ts";
+import type { Entry } from "../../state/entry.ts";
+import { isCommand } from "../../state/calls.ts";
 import { footprintOf } from "../../state/footprint.ts";
 import { hasEnded } from "../timers/replicated/timer_rows.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { outputBytes } from "../../state/sizes.ts";
-import { type Context, PARTS } from "../../replica/context.ts";
+import type { Context } from "../../replica/context.ts";
 import type { Room } from "../../replica/room/room.ts";
 import { USUAL_BYTES_PER_MS } from "../../replica/whole_updates.ts";
 import { EntryOrder } from "./entry_order.ts";
@@ -34,18 +35,16 @@ import type { CommandSource } from "./command_source.ts";
 import { EntryRun, type RunParts } from "./entry_run.ts";
 import { assertComplete, assertCurrent, assertNoEffect } from "./invariants.ts";
 import { cutLongArguments } from "./long_arguments.ts";
-import { UpgradeOutput } from "../older/upgrade_output.ts";
 
 /** How long a slow command keeps its priority, besides the time to run it again. Long enough for an election. */
 const PRIORITY_MS = 10_000;
 
 /**
- * Completes this node's entries with the outputs of their commands and migrations.
+ * Completes this node's entries with the outputs of their commands.
  *
  * @internal
  */
 export class Execution implements RunParts {
-  readonly isCommand = (update: Update): boolean => this.node[PARTS].runtime.isCommand(update);
   readonly reservation: Reservation;
   readonly cutSeries: Map<string, true> = new Map();
   readonly #order: EntryOrder;
@@ -54,7 +53,6 @@ export class Execution implements RunParts {
    * its instance.
    */
   #last: CommandRun & { readonly untilMs: number; readonly clusterId: string | undefined } | null = null;
-  readonly #upgrade = new UpgradeOutput(this, (instanceNumber) => this.isUnchangedSince(instanceNumber));
 
   constructor(
     readonly node: Context,
@@ -62,23 +60,21 @@ export class Execution implements RunParts {
     readonly timeLimit: TimeLimit,
     readonly scheduler: Scheduler,
   ) {
-    this.#order = new EntryOrder(node, scheduler, this.isCommand);
-    this.reservation = new Reservation(node, this.isCommand);
+    this.#order = new EntryOrder(node, scheduler);
+    this.reservation = new Reservation(node);
   }
 
-  /** Adds the outputs to this node's own entry, whose protocol version must support outputs. */
+  /** Adds the outputs to this node's own entry. */
   complete(entry: Entry, maxBytes: number, source: CommandSource): Entry {
-    const { state, state: { runner } } = this.node;
+    const { state } = this.node;
     const now = Math.max(entry.now ?? 0, state.now);
-    const upgrade = this.#upgrade.complete(entry, now);
-    if (upgrade !== null) return upgrade;
     if (entry.updates === undefined) return entry;
     // `LeaseExpiry` has removed the updates to make room for its expiries, so timers must not fill that room.
     const isForExpiries = entry.updates.length === 0 && entry.expired !== undefined;
     const updates = isForExpiries
       ? []
       : this.#order.arrange(entry.updates, source.due(now, maxBytes, entry.updates.length));
-    if (runner.policyOf()?.everyNode !== false || !updates.some(this.isCommand)) return { ...entry, updates };
+    if (!updates.some(isCommand)) return { ...entry, updates };
     const run = this.#runFor({ ...entry, updates }, now, maxBytes, source);
     assertCurrent(this.node, run.instanceNumber);
     const done = { ...entry, ...cutLongArguments(this.node, run), ...(run.now > now && { now: run.now }) };
@@ -97,9 +93,7 @@ export class Execution implements RunParts {
     if (last === null || last.clusterId !== clusterId) return null;
     if (env.now() >= last.untilMs) return last.instanceNumber === instanceNumber ? last : null;
     const update = last.updates.at(-1)!;
-    const isOpen = update.timer
-      ? store && !hasEnded(store.rows, update)
-      : sessions.resultOf(update, instanceNumber) === null;
+    const isOpen = update.timer ? !hasEnded(store.rows, update) : sessions.resultOf(update, instanceNumber) === null;
     return isOpen ? last : null;
   }
 
@@ -120,9 +114,7 @@ export class Execution implements RunParts {
     const { tookMs, reserves, ...done } = assertNoEffect(state, () => new EntryRun(this, job).run());
     const run = { instanceNumber, now, ...done };
     assertComplete(this.node, run);
-    // Earlier protocol versions do not record when the state last changed (`CHANGED_IN`), so a later instance could not
-    // tell whether this run is still valid.
-    if (!state.rules.carriesOutputs || run.updates.length === 0) return { ...run, reserves };
+    if (run.updates.length === 0) return { ...run, reserves };
     // Sending a large output to the peers takes time too, so the threshold for sharing a run grows with its size.
     const isSlow = tookMs >= SLOW_MS + Math.floor(outputBytes(run.outputs.at(-1)!) / USUAL_BYTES_PER_MS);
     const shared = isSlow ? this.#forLaterInstances(run) : null;
@@ -136,7 +128,7 @@ export class Execution implements RunParts {
    * Returns `null` if nothing remains.
    */
   #forLaterInstances(run: CommandRun): CommandRun | null {
-    const stays = run.updates.map((update) => this.isCommand(update) || !footprintOf(update).isConditional);
+    const stays = run.updates.map((update) => isCommand(update) || !footprintOf(update).isConditional);
     const select = <T>(items: readonly T[]): T[] => items.filter((_, index) => stays[index]);
     return stays.includes(true) ? { ...run, updates: select(run.updates), outputs: select(run.outputs) } : null;
   }
@@ -144,7 +136,7 @@ export class Execution implements RunParts {
   #rememberRun(run: CommandRun, isSlow: boolean): void {
     const { env, state: { clusterId, runner } } = this.node;
     // The node's clock is frozen during a step, so it does not include the time of the run.
-    const untilMs = isSlow ? env.now() + 2 * (runner.policyOf()?.timeLimitMs ?? 0) + PRIORITY_MS : -Infinity;
+    const untilMs = isSlow ? env.now() + 2 * runner.timeLimitMs + PRIORITY_MS : -Infinity;
     this.#last = { ...run, untilMs, clusterId };
   }
 
@@ -162,7 +154,6 @@ export class Execution implements RunParts {
     // keeps its row, and a session may stay unknown. The entry's results are therefore checked too.
     const isLast = ({ update }: UpdateResult) => update.timer === last!.timer && update.session[1] === last!.session[1];
     if (last === undefined || results.some(isLast)) this.#last = null;
-    this.#upgrade.applied(entry);
     this.reservation.applied(entry);
     this.#order.applied(results);
   }

@@ -1,10 +1,10 @@
 // Asserts C11 of safety.md at the proposer. Replicas cannot check outputs, and would all apply a wrong one.
 import { type ChainState, CHANGED_IN } from "../../apply/chain_state.ts";
 import type { CommandRun } from "../../protocol/messages.ts";
-import { type Context, PARTS } from "../../replica/context.ts";
+import type { Context } from "../../replica/context.ts";
 import type { Update } from "../../state/entry.ts";
+import { isCommand } from "../../state/calls.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
-import { OLDER_KINDS } from "../../state/state_machine.ts";
 
 /** `ranIn` is the instance in which the output was computed. */
 export function assertCurrent({ instanceNumber, state }: Context, ranIn: number): void {
@@ -17,18 +17,16 @@ export function assertCurrent({ instanceNumber, state }: Context, ranIn: number)
  * a chosen entry may change that state.
  */
 export function assertNoEffect<T>(state: ChainState, run: () => T): T {
-  const { checkpoints } = state[OLDER_KINDS];
-  const marks = (): unknown[] => [state.runner.version, checkpoints.checkpoint, state.store?.contents.digest.sum];
-  const before = marks();
+  const before = state.store.contents.digest.sum;
   const result = run();
-  const isUnchanged = !checkpoints.needsRevert && marks().every((mark, index) => mark === before[index]);
+  const isUnchanged = state.store.contents.digest.sum === before;
   invariant(isUnchanged, "a run leaves the replicated state as it was");
   return result;
 }
 
 export function assertComplete(node: Context, { instanceNumber, updates, outputs }: CommandRun): void {
   const needsOutput = (update: Update): boolean =>
-    node[PARTS].runtime.isCommand(update) &&
+    isCommand(update) &&
     (update.timer !== undefined || node.state.sessions.resultOf(update, instanceNumber) === null);
   const isComplete = updates.every((update, index) => outputs[index] !== null || !needsOutput(update));
   invariant(isComplete && outputs.length === updates.length, "a run has an output for each command without a result");

@@ -48,7 +48,6 @@ export class LiveQueries {
   /** The first instance whose changes have not been looked at. */
   #unseen = 0;
   /** The version of the machine in the last run. */
-  #version = 0;
 
   constructor(
     private readonly node: Context,
@@ -78,13 +77,11 @@ export class LiveQueries {
 
   /** Call this when an instance was applied. */
   applied(): void {
-    const { instanceNumber, state: { store, runner } } = this.node;
+    const { instanceNumber, state: { store } } = this.node;
     const unseen = this.#unseen;
     this.#unseen = instanceNumber;
     if (this.isEmpty) return;
-    // Only a keyed machine records what a query has read. With any other, every query may be affected.
-    if (store === null || runner.program === null) return this.invalidateAll();
-    if (runner.version !== this.#version || store.history.from(instanceNumber) > unseen) return this.invalidateAll();
+    if (store.history.from(instanceNumber) > unseen) return this.invalidateAll();
     for (const [[, changes]] of store.history.since(unseen)) {
       for (const change of changes) if (isKeyChange(change)) this.changed(change[0]);
     }
@@ -171,7 +168,6 @@ export class LiveQueries {
     if (query.watchers.size === 0) return;
     if (run === null) return this.#forget(query, "unsure");
     const answer = answerOf(run);
-    this.#version = this.node.state.runner.version;
     query.current = {
       ...run,
       hash: answer === undefined ? null : hashOfAnswer(answer),

@@ -12,8 +12,8 @@ export function withoutLongArgument(update: Update, output: Output): readonly [U
 }
 
 /** Returns whether the argument may be truncated. Timers and built-in commands stay whole: replicas read their text. */
-export function mayCut({ state: { rules, runner } }: NodeView, update: Update): boolean {
-  return rules.carriesOutputs === true && runner.policyOf()?.cutsLongArguments === true && isCommand(update) &&
+export function mayCut({ state: { runner } }: NodeView, update: Update): boolean {
+  return runner.program?.cutsLongArguments === true && isCommand(update) &&
     (update.value?.length ?? 0) > SMALL_BYTES && update.timer === undefined && !looksBuiltIn(callOf(update));
 }
 

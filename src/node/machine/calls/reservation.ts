@@ -1,12 +1,12 @@
 import type { Entry, Update } from "../../state/entry.ts";
-import { DEFAULT_TIME_LIMIT_MS } from "../../state/limits.ts";
+import { MAX_COMMAND_WAIT_MS } from "../../state/limits.ts";
 import { setBounded } from "../../replica/bounded_map.ts";
 import type { Context } from "../../replica/context.ts";
 import { HOLDS } from "../../replica/pending_updates.ts";
 import { nameHashOf } from "./call_names.ts";
 import { SLOW_MS, tellPeers } from "./time_limit.ts";
 import { positionSync, runSync } from "../../protocol/sync.ts";
-import { callOf } from "../../state/calls.ts";
+import { callOf, isCommand } from "../../state/calls.ts";
 
 /**
  * With a time limit up to this, no reservation is needed: a command can run twice, with an election between, before its
@@ -52,7 +52,7 @@ export class Reservation {
   /** How long this node's reserved call took. Its reservation may expire before that call is chosen. */
   #ownMs = 0;
 
-  constructor(private readonly node: Context, private readonly isCommand: (update: Update) => boolean) {}
+  constructor(private readonly node: Context) {}
 
   /** Whether this node has reserved the machine. */
   get isOwn(): boolean {
@@ -61,9 +61,9 @@ export class Reservation {
 
   /** Returns whether a command or timer may run only under a reservation. */
   isNeededFor(update: Update): boolean {
-    const { instanceNumber, peers, state: { rules, runner } } = this.node;
-    if (this.#isLeaving || peers.length === 0 || !rules.carriesOutputs) return false;
-    if (update.timer === undefined && runner.policyOf()!.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS) return false;
+    const { instanceNumber, peers, state: { runner } } = this.node;
+    if (this.#isLeaving || peers.length === 0) return false;
+    if (update.timer === undefined && runner.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS) return false;
     if (this.isQuick(update)) return false;
     // Every node has the timer's row, so without a reservation a peer would run the same timer too.
     if (update.timer !== undefined) return true;
@@ -91,7 +91,7 @@ export class Reservation {
   /** Under a low time limit, a name counts as quick until it has been slow. */
   #quickCallsOf(name: number): number {
     return this.#quickCalls.get(name) ??
-      (this.node.state.runner.policyOf()!.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS ? QUICK_CALLS : 0);
+      (this.node.state.runner.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS ? QUICK_CALLS : 0);
   }
 
   /** Call this after each entry. A reservation lasts until the next entry with a command. */
@@ -105,9 +105,9 @@ export class Reservation {
     this.#sinceMs = reservedBy === undefined ? Infinity : env.now();
     if (reservedBy === undefined) return this.#pauseAfter(updates!.at(-1)!, tookMs);
     if (this.#isOwn) return out.setTimer("reservation", START_TIMEOUT_MS + 4 * this.node.resendMs);
-    proposals[HOLDS] = this.isCommand;
+    proposals[HOLDS] = isCommand;
     // The peer may crash, so clients must not wait for much longer than they do by default.
-    out.setTimer("reservation", Math.min(runner.policyOf()?.timeLimitMs ?? 0, DEFAULT_TIME_LIMIT_MS) + GRACE_MS);
+    out.setTimer("reservation", Math.min(runner.timeLimitMs, MAX_COMMAND_WAIT_MS) + GRACE_MS);
     out.setTimer("reservation check", CHECK_INTERVAL_MS);
   }
 
@@ -119,8 +119,8 @@ export class Reservation {
     if (tookMs < SLOW_MS || tookMs < SLOW_MS + this.node.resendMs) return;
     const name = nameHashOf(callOf(last));
     this.node.proposals[HOLDS] = (next) =>
-      this.isCommand(next) && next.token === last.token && nameHashOf(callOf(next)) === name;
-    this.node.out.setTimer("reservation", PAUSE_SHARE * Math.min(tookMs, DEFAULT_TIME_LIMIT_MS));
+      isCommand(next) && next.token === last.token && nameHashOf(callOf(next)) === name;
+    this.node.out.setTimer("reservation", PAUSE_SHARE * Math.min(tookMs, MAX_COMMAND_WAIT_MS));
   }
 
   /**
@@ -129,7 +129,7 @@ export class Reservation {
    */
   check(): void {
     const { instanceNumber, out, peers, proposals } = this.node;
-    if (proposals[HOLDS] !== this.isCommand) return;
+    if (proposals[HOLDS] !== isCommand) return;
     if (proposals.size > 0) { for (const peer of peers) out.send(peer, positionSync(instanceNumber)); }
     out.setTimer("reservation check", CHECK_INTERVAL_MS);
   }

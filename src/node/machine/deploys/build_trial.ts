@@ -6,7 +6,6 @@ import type { Hello } from "../../protocol/heartbeat.ts";
 import { fnv1a } from "../../state/hash.ts";
 import type { DerivedIndex } from "../indexes/derived/derived_index.ts";
 import { type Misfits, misfitsIn } from "../indexes/derived/misfits.ts";
-import { needsTrial } from "../replicated/program.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import { awaitsCollections, seemingRename } from "./lost_collections.ts";
 import type { MemberFiles } from "./member_files.ts";
@@ -30,7 +29,7 @@ export class BuildTrial {
   /** Whether the build has yet to pass. Data that the file cannot use at all, as during a restore, proves nothing. */
   get isPending(): boolean {
     const { options, state } = this.node;
-    this.#hasPassed ||= !needsTrial(state.runner.program) || options.servedBuilds?.hasOwn === true;
+    this.#hasPassed ||= options.servedBuilds?.hasOwn === true;
     if (this.#hasPassed) return false;
     const { blocker, isRestoring } = state[DATA_VERSION];
     return !isRestoring && blocker?.kind !== "older" && blocker?.kind !== "mistake";
@@ -90,7 +89,6 @@ export class BuildTrial {
 
   /** Sends heartbeats if the counts have changed. Call this periodically, because they can change with every write. */
   announce(): void {
-    if (!needsTrial(this.node.state.runner.program)) return;
     const told = JSON.stringify(this.tell());
     if (told !== this.#announced) this.node.heartbeats.renew();
     this.#announced = told;
@@ -122,7 +120,7 @@ export class BuildTrial {
   }
 
   #renameBeside(peer: PeerBuild): string | undefined {
-    return this.node.state.runner.program.isStrict ? seemingRename(this.node, peer) : undefined;
+    return seemingRename(this.node, peer);
   }
 
   get #hearsQuorum(): boolean {

@@ -37,8 +37,8 @@ export class Builds {
 
 /** Returns the update with which another build takes over the pending steps, as when a fix is deployed. */
 export function handOverUpdate(node: KeyedNode): MaintenanceUpdate | null {
-  const { rules, [DATA_VERSION]: { version, isRestoring, layout: { deploy } } } = node.state;
-  if (deploy?.buildId === undefined || isRestoring || !rules.checksDeploys) return null;
+  const { version, isRestoring, layout: { deploy } } = node.state[DATA_VERSION];
+  if (deploy?.buildId === undefined || isRestoring) return null;
   const builds = new Builds(node, version);
   if (builds.hasMajority(deploy.buildId)) return null;
   const { majorityIds, arePerHost } = builds;

@@ -12,7 +12,6 @@ import type { Blocker } from "./replicated/layout.ts";
 import type { Program } from "../replicated/program.ts";
 import { type Refusal, REFUSALS } from "../../state/refusals.ts";
 import { DENO } from "../../protocol/heartbeat.ts";
-import { indexesHash } from "../indexes/stored_index_upgrade.ts";
 import { indexRank } from "../indexes/index_health.ts";
 import type { Rollout } from "./rollout.ts";
 import { fileFindings } from "./rollout_report.ts";
@@ -20,7 +19,6 @@ import type { BackgroundWork } from "../keyed/background_work.ts";
 import type { CallType } from "../../protocol/activity.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { Routing } from "../runtime.ts";
-import { codeDuringUpgrade } from "../older/unknown_names.ts";
 import { shortName } from "../calls/call_names.ts";
 import { UnboundCalls } from "./unbound_calls.ts";
 import { builtInOf } from "../replicated/built_ins.ts";
@@ -33,14 +31,13 @@ const MAX_UNANSWERED = 4;
 type File = NonNullable<Hello["file"]>;
 type Member = Pick<Hello, "build" | "file">;
 
-function describeFile({ code, build }: Program): File | undefined {
-  if (code === undefined) return undefined;
+function describeFile({ code, build }: Program): File {
   const calls = { commands: code.commands.map(fnv1a), queries: code.queries.map(fnv1a) };
-  const data = build && [build.version, build.oldest, indexesHash(build), build.steps.map(({ id }) => id)];
+  const data = [build.version, build.oldest, Object.keys(build.indexes).sort(), build.steps.map(({ id }) => id)];
   return {
     shape: fnv1a(JSON.stringify([calls, data])),
     source: fnv1a(code.source),
-    ...(build && code.indexSource !== undefined && { indexSource: fnv1a(code.indexSource) }),
+    indexSource: fnv1a(code.indexSource),
     calls,
   };
 }
@@ -48,9 +45,9 @@ function describeFile({ code, build }: Program): File | undefined {
 /** @internal */
 export class CallRouting implements Routing {
   readonly unbound: UnboundCalls;
+  readonly #file: File;
   readonly #unanswered = new Map<string, number>();
   #probedAtMs = -Infinity;
-  #described: readonly [Program | null, File | undefined] = [null, undefined];
 
   constructor(
     private readonly node: KeyedNode,
@@ -58,16 +55,10 @@ export class CallRouting implements Routing {
     private readonly background: BackgroundWork,
   ) {
     this.unbound = new UnboundCalls(node);
-  }
-
-  get #file(): File | undefined {
-    const { program } = this.node.state.runner;
-    if (program !== this.#described[0]) this.#described = [program, describeFile(program)];
-    return this.#described[1];
+    this.#file = describeFile(node.state.runner.program);
   }
 
   tell(known: Hello | null): Pick<Hello, "file"> {
-    if (this.#file === undefined) return {};
     const { calls: _, ...hashes } = this.#file;
     return { file: known?.file?.shape === hashes.shape ? hashes : this.#file };
   }
@@ -77,13 +68,13 @@ export class CallRouting implements Routing {
   }
 
   differsFrom(peer: string): boolean {
-    const { program } = this.node.state.runner;
     const hello = this.node.heartbeats.of(peer);
-    if (hello === null || (hello.build ?? program.build) === undefined) return false;
-    // A mistake can be in an index function or in the bundled library, and `shape` is a hash of neither.
+    if (hello === null) return false;
+    // A mistake can be in an index function, which `shape` does not cover.
     const hasMistake = hello.build?.hasMistake || this.rollout.blocker?.kind === "mistake";
-    return hello.file?.shape !== this.#file?.shape || hasMistake || hello.build?.wantsLease === true ||
-      this.#compareIndexes(peer) !== 0 || (hello.build?.id !== program.buildId && this.rollout.files.hasStepsAhead);
+    return hello.file?.shape !== this.#file.shape || hasMistake || hello.build?.wantsLease === true ||
+      this.#compareIndexes(peer) !== 0 ||
+      (hello.build?.id !== this.node.state.runner.program.buildId && this.rollout.files.hasStepsAhead);
   }
 
   get isMixed(): boolean {
@@ -94,12 +85,8 @@ export class CallRouting implements Routing {
   hasOtherSource(peer: string): boolean {
     const { options, state: { runner } } = this.node;
     const { build, file, runtime = DENO } = this.node.heartbeats.of(peer) ?? {};
-    const own = this.#file;
-    const hasOtherIndexes = file?.indexSource !== undefined &&
-      file.indexSource !== (own?.indexSource ?? file.indexSource);
-    return build !== undefined && build.version === runner.program.build?.version &&
-      (build.indexes === indexesHash(runner.program.build) || !this.node.state[DATA_VERSION].storesIndexes) &&
-      runtime === (options.runtime ?? DENO) && (file?.source !== own?.source || hasOtherIndexes);
+    return build?.version === runner.program.build.version && runtime === (options.runtime ?? DENO) &&
+      (file?.source !== this.#file.source || file.indexSource !== this.#file.indexSource);
   }
 
   /** Returns a positive number if the peer can read more of its indexes than this node, and a negative one if fewer. */
@@ -107,9 +94,9 @@ export class CallRouting implements Routing {
     return indexRank(this.node.heartbeats.of(peer)?.build) - indexRank(this.rollout.indexes);
   }
 
-  /** Returns `undefined` if the names are unknown, as are those of a node of 0.6. */
+  /** Returns `undefined` if the names are unknown. */
   #callsOf({ file }: Member): File["calls"] {
-    return file?.shape === this.#file?.shape ? this.#file?.calls : file?.calls;
+    return file?.shape === this.#file.shape ? this.#file.calls : file?.calls;
   }
 
   /** Returns the names in a call that a file is known to lack. */
@@ -132,7 +119,7 @@ export class CallRouting implements Routing {
   #runsHere(update: Update): boolean {
     // A migration that closes the machine does so on every node, so a peer could not run the call either.
     return (this.rollout.blockerFor(update)?.kind ?? "closed") === "closed" &&
-      this.#has(this.#file?.calls, callOf(update));
+      this.#has(this.#file.calls, callOf(update));
   }
 
   hasWorkBeyond(peer: string): boolean {
@@ -157,7 +144,7 @@ export class CallRouting implements Routing {
   peerForQuery(text: string): string | null {
     if (!this.isMixed) return null;
     const call = new Call("query", text);
-    const runsHere = (this.rollout.blocker?.kind ?? "closed") === "closed" && this.#has(this.#file?.calls, call);
+    const runsHere = (this.rollout.blocker?.kind ?? "closed") === "closed" && this.#has(this.#file.calls, call);
     return this.#pick(call, runsHere, () => true);
   }
 
@@ -202,7 +189,7 @@ export class CallRouting implements Routing {
     const fits = this.rollout.files.fitsData(own);
     if (!fits || !this.rollout.files.fitsData(hello)) return Number(this.rollout.files.fitsData(hello)) - Number(fits);
     if (this.#compareIndexes(peer) !== 0) return this.#compareIndexes(peer);
-    const ours = new Set(this.#file?.calls?.commands);
+    const ours = new Set(this.#file.calls?.commands);
     const theirs = new Set(this.#callsOf(hello)?.commands ?? ours);
     return Number(theirs.isSupersetOf(ours)) - Number(ours.isSupersetOf(theirs));
   }
@@ -228,7 +215,7 @@ export class CallRouting implements Routing {
     const { name: self, peers } = this.node;
     const { isUninformed } = this.rollout.files;
     if (!isUninformed && !this.isMixed) return null;
-    const missing = this.#missing(this.#file?.calls, call);
+    const missing = this.#missing(this.#file.calls, call);
     const isDeployed = (name: string): boolean =>
       peers.some((peer) =>
         this.differsFrom(peer) && !this.#missing(this.#callsOf(this.node.heartbeats.of(peer)!), call).includes(name)
@@ -238,8 +225,15 @@ export class CallRouting implements Routing {
     return REFUSALS.unavailable(`${text}: try again once all have the same file`);
   }
 
+  /**
+   * A name that a peer has refused as unknown is part of a deploy if this node's file has it. Only the response says
+   * so, because the replicated result must not depend on this node's file.
+   */
   codeForClient(code: string, kind: CallType, call: string): string {
-    return codeDuringUpgrade(this.node, code, kind, call);
+    if (code !== "unknown_name") return code;
+    const known = this.node.state.runner.program.names[kind];
+    const { names } = new Call(kind === "queries" ? "query" : "command", call);
+    return names.every((name) => known.includes(name)) ? "awaits_upgrade" : code;
   }
 
   /** Returns why this node must not run a query, apart from the reasons that the replica itself knows. */

@@ -26,9 +26,9 @@ export function editFindings({ name, state }: KeyedNode): Finding[] {
 export function buildFindings(node: KeyedNode, rollout: Rollout): Finding[] {
   const { members, runner: { program: { build } } } = node.state;
   if (!rollout.files.hasStepsAhead) return [];
-  const { ids, majorityIds, arePerHost } = new Builds(node, build!.version);
+  const { ids, majorityIds, arePerHost } = new Builds(node, build.version);
   if (majorityIds.length > 0 || !members.hasQuorum((name) => ids.has(name))) return [];
-  const text = `nodes ${[...ids.keys()].join(", ")} have different builds of version ${build!.version}`;
+  const text = `nodes ${[...ids.keys()].join(", ")} have different builds of version ${build.version}`;
   if (arePerHost) {
     const next = "give all nodes the same files, or set buildId";
     return [{ code: "different_builds", text: `${text}, and any of them may convert the data`, next }];

@@ -14,11 +14,11 @@ type PeerBuild = Hello["build"];
 function storedCollections({ state: { store } }: KeyedNode): string[] {
   const names: string[] = [];
   // The library's own rows start with a dot, which sorts before all letters.
-  let [row] = store?.rows.from(`${MACHINE_PREFIX}A`) ?? [];
+  let [row] = store.rows.from(`${MACHINE_PREFIX}A`) ?? [];
   while (row?.[0].startsWith(MACHINE_PREFIX)) {
     const [start, name] = /^[^/]*\/([^/]*)\//.exec(row[0]) ?? [];
     if (name !== undefined) names.push(name);
-    [row] = store!.rows.from(start === undefined ? `${row[0]}\0` : endOfPrefix(start));
+    [row] = store.rows.from(start === undefined ? `${row[0]}\0` : endOfPrefix(start));
   }
   return names;
 }
@@ -44,7 +44,7 @@ export function awaitsCollections(node: KeyedNode, peer: PeerBuild): boolean {
   return (peer?.collectionsHash ?? own) !== own && peer?.collections === undefined;
 }
 
-/** Returns `undefined` if the peer does not tell, as before 0.9. */
+/** Returns `undefined` if the peer has not told yet. */
 function declares(peer: PeerBuild, name: string, own: readonly string[]): boolean | undefined {
   return peer?.collectionsHash === hashOf(own) ? own.includes(name) : peer?.collections?.includes(fnv1a(name));
 }

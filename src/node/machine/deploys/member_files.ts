@@ -1,8 +1,7 @@
 import type { Hello } from "../../protocol/messages.ts";
 import { DATA_VERSION } from "../../apply/chain_state.ts";
 import type { KeyedNode } from "../runtime_node.ts";
-import { indexesHash, type StoredIndexUpgrade } from "../indexes/stored_index_upgrade.ts";
-import { hasUserSteps, mayConvert } from "./replicated/deploy_record.ts";
+import { mayConvert } from "./replicated/deploy_record.ts";
 import { NO_BUILD_ID } from "./replicated/build_id.ts";
 import { indexRank } from "../indexes/index_health.ts";
 
@@ -17,14 +16,14 @@ export const SET_BUILD_ID = "set the machine's option buildId to text that chang
  * @internal
  */
 export class MemberFiles {
-  /** When this node began to run a file with `migrations`. */
+  /** When this node began to run its file. */
   #startedAtMs: number | undefined;
   /** Whether the data has had this file's version, with no steps left, since the node has started. */
   #hasBeenDeployed = false;
 
-  constructor(private readonly node: KeyedNode, private readonly storedIndexes: StoredIndexUpgrade) {}
+  constructor(private readonly node: KeyedNode) {}
 
-  /** Call this whenever the state has changed, if the file has `migrations`. */
+  /** Call this whenever the state has changed. */
   review(): void {
     const { blocker, isRestoring } = this.node.state[DATA_VERSION];
     this.#startedAtMs ??= this.node.env.now();
@@ -33,10 +32,8 @@ export class MemberFiles {
 
   /** Returns whether a member's file can run calls on the data. */
   fitsData({ build }: Pick<Hello, "build">): boolean {
-    const { runner, [DATA_VERSION]: data } = this.node.state;
-    if (build === undefined) return data.version === runner.version && data.layout.steps.length === 0;
-    return build.version === data.version && !build.hasMistake && mayConvert(data.layout, build.id) &&
-      this.storedIndexes.hashOf(build) === indexesHash(data.layout);
+    const data = this.node.state[DATA_VERSION];
+    return build?.version === data.version && !build.hasMistake && mayConvert(data.layout, build.id);
   }
 
   /** Whether a peer can run calls, with all its indexes. */
@@ -47,7 +44,7 @@ export class MemberFiles {
     });
   }
 
-  /** Whether this node has `migrations`, has just started, and still expects the first heartbeat of a peer. */
+  /** Whether this node has just started, and still expects the first heartbeat of a peer. */
   get isUninformed(): boolean {
     const { env, heartbeats, peers, settings } = this.node;
     return env.now() - (this.#startedAtMs ?? -Infinity) < FIRST_HEARTBEAT_INTERVALS * settings.syncIntervalMs &&
@@ -57,7 +54,7 @@ export class MemberFiles {
   /** The latest version in this node's file that converts items or calls, or 0. */
   get lastConversion(): number {
     const { build, calls } = this.node.state.runner.program;
-    return Math.max(build?.steps.at(-1)?.version ?? 0, calls?.lastChange ?? 0);
+    return Math.max(build.steps.at(-1)?.version ?? 0, calls.lastChange);
   }
 
   /**
@@ -69,13 +66,13 @@ export class MemberFiles {
     if (!options.isEmbedded || buildId !== undefined || peers.length === 0 || this.#hasBeenDeployed) return false;
     // Once a build without an ID has begun the steps, stopping the nodes would only cause an outage.
     const { version, layout } = state[DATA_VERSION];
-    return this.hasStepsAhead && !(version === build!.version && layout.deploy?.buildId === NO_BUILD_ID);
+    return this.hasStepsAhead && !(version === build.version && layout.deploy?.buildId === NO_BUILD_ID);
   }
 
   /** Whether this node's file has conversions, of items or calls, that have yet to take effect on the data. */
   get hasStepsAhead(): boolean {
     const { layout, version, isEmpty } = this.node.state[DATA_VERSION];
-    return this.node.state.runner.program.build !== undefined && !isEmpty &&
-      (this.lastConversion > version || hasUserSteps(layout.steps));
+    return !isEmpty &&
+      (this.lastConversion > version || layout.steps.length > 0);
   }
 }

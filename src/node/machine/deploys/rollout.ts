@@ -11,9 +11,7 @@ import { dueWork } from "./replicated/data_version.ts";
 import type { Blocker } from "./replicated/layout.ts";
 import type { Build } from "../replicated/program.ts";
 import type { KeyedNode } from "../runtime_node.ts";
-import { indexesHash, StoredIndexUpgrade } from "../indexes/stored_index_upgrade.ts";
 import { Builds } from "./builds.ts";
-import { hasUserSteps } from "./replicated/deploy_record.ts";
 import { isSameBuild } from "./replicated/build_id.ts";
 import { callOf } from "../../state/calls.ts";
 import { builtInOf } from "../replicated/built_ins.ts";
@@ -23,16 +21,13 @@ import { tellCollections } from "./lost_collections.ts";
 import { MemberFiles, SET_BUILD_ID } from "./member_files.ts";
 import { MigrationFailures } from "./migration_failures.ts";
 
-/** The highest version that a heartbeat can name. */
-const ANY_VERSION = 2 ** 52;
-
 const MIGRATING: Blocker = {
   kind: "closed",
   text: "a migration is running, and may convert the item at any time",
   next: "wait until that has finished or failed, and see paxos status",
 };
 
-/** It counts as a mistake, so that peers of any release route calls around the node, and do not count it as ready. */
+/** It counts as a mistake, so that peers route calls around the node, and do not count it as ready. */
 export const ON_TRIAL: Blocker = {
   kind: "mistake",
   text: "the node's new file is not known to fit the data",
@@ -46,16 +41,15 @@ const NO_BUILD_ID: Blocker = {
 };
 
 /** The part of a heartbeat's `build` that changes while the node runs. Peers route calls and the lease by it. */
-type BuildStatus = Readonly<{ hasMistake: boolean; wantsLease: boolean; indexState?: IndexState }>;
+type BuildStatus = Readonly<{ hasMistake: boolean; wantsLease: boolean; indexState: IndexState }>;
 
 /**
- * Decides when a machine with `migrations` switches its version and runs its pages, and which calls this node can run.
+ * Decides when a machine switches its version and runs its pages, and which calls this node can run.
  *
  * @internal
  */
 export class Rollout {
   readonly indexes: IndexHealth;
-  readonly storedIndexes: StoredIndexUpgrade;
   readonly files: MemberFiles;
   readonly failures: MigrationFailures;
   readonly trial: BuildTrial;
@@ -63,25 +57,24 @@ export class Rollout {
 
   constructor(protected readonly node: KeyedNode) {
     this.indexes = new IndexHealth(node);
-    this.storedIndexes = new StoredIndexUpgrade(node, this.indexes);
-    this.files = new MemberFiles(node, this.storedIndexes);
+    this.files = new MemberFiles(node);
     this.failures = new MigrationFailures(node);
     this.trial = new BuildTrial(node, this.files);
   }
 
-  get #build(): Build | undefined {
+  get #build(): Build {
     return this.node.state.runner.program.build;
   }
 
   /** Why this node's file cannot run the machine's calls now; `null` if it can. */
   get blocker(): Blocker | null {
-    return this.safeguard ?? this.node.state[DATA_VERSION].blocker ?? this.storedIndexes.mistake;
+    return this.safeguard ?? this.node.state[DATA_VERSION].blocker;
   }
 
   /** Why this node holds back a file that could use the data, now or after a switch; `null` if it does not. */
   get safeguard(): Blocker | null {
     const { state } = this.node;
-    if (state.runner.program.isStrict && this.files.lacksBuildId) {
+    if (this.files.lacksBuildId) {
       const { blocker, isRestoring } = state[DATA_VERSION];
       if (!isRestoring && blocker?.kind !== "older" && blocker?.kind !== "mistake") return NO_BUILD_ID;
     }
@@ -95,16 +88,11 @@ export class Rollout {
       (indexState === "failed" && (this.files.hasServingPeer || this.files.isUninformed));
   }
 
-  tell(known: Hello | null = null): Pick<Hello, "build" | "machine"> {
-    const build = this.#build;
-    if (build === undefined) return {};
+  tell(known: Hello | null = null): Pick<Hello, "build"> {
     const { buildId: id } = this.node.state.runner.program;
     return {
-      // A node with `migrations` can replicate whichever version the chain has chosen.
-      machine: { ...this.node.state.runner.identity, newest: ANY_VERSION },
       build: {
-        version: build.version,
-        indexes: indexesHash(build),
+        version: this.#build.version,
         ...(id && { id }),
         lastConversion: this.files.lastConversion,
         ...tellCollections(this.node, known),
@@ -117,12 +105,11 @@ export class Rollout {
   get #status(): BuildStatus {
     const { blocker, indexes: { indexState } } = this;
     const wantsLease = this.work === "switch" && this.node.env.now() >= (this.failures.current?.leaseAtMs ?? -Infinity);
-    return { hasMistake: blocker?.kind === "mistake", ...(indexState && { indexState }), wantsLease };
+    return { hasMistake: blocker?.kind === "mistake", indexState, wantsLease };
   }
 
   /** Sends heartbeats at once if the peers must route differently. Returns whether `hasMistake` has changed. */
   announce(): boolean {
-    if (this.#build === undefined) return false;
     this.files.review();
     this.indexes.review();
     this.trial.review();
@@ -136,21 +123,19 @@ export class Rollout {
 
   /** The peers that are not known to be ready for this node's version. */
   get unreadyPeers(): readonly string[] {
-    const { storedIndexes, node: { name: self, state: { members } } } = this;
-    const own = this.#build;
-    const ownHash = own && storedIndexes.hashOf({ indexState: this.indexes.indexState, indexes: indexesHash(own) });
+    const { name: self, state: { members } } = this.node;
     return members.names.filter((name) => {
       if (name === self) return false;
       const theirs = this.node.heartbeats.of(name)?.build;
       if (
-        theirs?.version !== own?.version || theirs?.hasMistake || this.isOtherBuild(theirs?.id, theirs?.lastConversion)
+        theirs?.version !== this.#build.version || theirs.hasMistake ||
+        this.isOtherBuild(theirs.id, theirs.lastConversion)
       ) {
         return true;
       }
       // A peer's unreadable index delays the switch only while some peer can still run calls. Once no member serves the
       // old version, waiting for that index would make all calls unavailable.
-      return (theirs && storedIndexes.hashOf(theirs)) !== ownHash ||
-        (indexRank(theirs) < 0 && this.files.hasServingPeer);
+      return indexRank(theirs) < 0 && this.files.hasServingPeer;
     });
   }
 
@@ -160,7 +145,7 @@ export class Rollout {
     const { version, isEmpty } = node.state[DATA_VERSION];
     const migrates = this.files.hasStepsAhead || (!isEmpty && lastConversion > version);
     return !isSameBuild(id, program.buildId) && migrates &&
-      !new Builds(node, this.#build!.version).arePerHost;
+      !new Builds(node, this.#build.version).arePerHost;
   }
 
   /**
@@ -168,12 +153,12 @@ export class Rollout {
    * every quorum has a node that can run calls.
    */
   get work(): "switch" | "page" | null {
-    const { state, state: { members, rules } } = this.node;
-    if (this.#build === undefined || !rules.hasBuiltIns || this.storedIndexes.holdsMigration) return null;
+    const { state, state: { clusterId, members } } = this.node;
+    if (clusterId === undefined) return null;
     const work = dueWork(state[DATA_VERSION]);
     if (work === null || this.safeguard !== null) return null;
     if (work === "page") return work;
-    if (this.awaitsIndexes || this.storedIndexes.holdsSwitch) return null;
+    if (this.awaitsIndexes) return null;
     const { unreadyPeers } = this;
     return members.hasQuorum((name) => !unreadyPeers.includes(name)) ? work : null;
   }
@@ -181,7 +166,7 @@ export class Rollout {
   /** Returns the update that does `work`; `null` if there is none, or during the pause after a failure. */
   next(): MaintenanceUpdate | null {
     if (this.work === null || this.node.env.now() < (this.failures.current?.retryAtMs ?? -Infinity)) return null;
-    return migrationUpdate(this.#build!.version);
+    return migrationUpdate(this.#build.version);
   }
 
   /** Returns why this node must not run a command or timer now. */
@@ -193,7 +178,7 @@ export class Rollout {
     const { inMigration } = builtInOf(callOf(update)) ?? {};
     if (inMigration !== "if halted") return inMigration === "runs" ? null : blocker;
     if (this.failures.current !== null) return null;
-    const isConverting = hasUserSteps(this.node.state[DATA_VERSION].layout.steps);
+    const isConverting = this.node.state[DATA_VERSION].layout.steps.length > 0;
     return blocker ?? (isConverting ? MIGRATING : null);
   }
 }

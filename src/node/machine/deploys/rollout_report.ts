@@ -5,8 +5,8 @@ import type { StatusResult } from "../../protocol/requests.ts";
 import { indexRank } from "../indexes/index_health.ts";
 import type { MigrationFailure } from "./migration_failures.ts";
 import { ON_TRIAL, type Rollout } from "./rollout.ts";
-import { DATA_VERSION, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../../apply/chain_state.ts";
-import { type Blocker, closesMachine, type PendingStep, plainBuild } from "./replicated/layout.ts";
+import { DATA_VERSION } from "../../apply/chain_state.ts";
+import { closesMachine, type PendingStep } from "./replicated/layout.ts";
 import { MACHINE_PREFIX } from "../../state/machine_keys.ts";
 import { ALL_TIMERS } from "../timers/replicated/timer_rows.ts";
 import { causeOfCode } from "../../state/refusals.ts";
@@ -21,33 +21,20 @@ type MigrationReport = NonNullable<NonNullable<StatusResult["machine"]>["migrati
 /** A status should fit in a datagram. The log has the whole text. */
 const MAX_ERROR_LENGTH = 400;
 
-const HAS_PREVIOUS: Blocker = {
-  kind: "mistake",
-  text: "its upgrade can never run, because the data uses migrations",
-  next: "replace previous and upgrade with migrations",
-};
-
-/** Reports the data's version, which migrations move beyond the one that the chain has chosen. */
-export function machineReport(node: KeyedNode, rollout: Rollout): Pick<StatusResult, "machine"> {
-  const { state, machines: { report } } = node;
+export function machineReport({ state }: KeyedNode, rollout: Rollout): Pick<StatusResult, "machine"> {
+  const { name, build } = state.runner.program;
   const data = state[DATA_VERSION];
-  if (report.machine === undefined) return report;
   const { version, isRestoring, layout: { steps } } = data;
-  const chosen = report.machine.version;
-  const build = state.runner.program.build ?? (version === chosen ? undefined : plainBuild(chosen));
-  const blocker = blockerOf(node, rollout);
-  const derives = rollout.indexes.indexState !== undefined && !data.storesIndexes;
-  const isWaiting = blocker?.kind === "newer" && build !== undefined && build.version > version;
+  const isWaiting = rollout.blocker?.kind === "newer" && build.version > version;
   return {
     machine: {
-      ...report.machine,
+      name,
       version,
-      ...((build ?? blocker) && { next: null, lacking: [] }),
-      ...(isWaiting && { next: build.version, lacking: rollout.unreadyPeers }),
-      ...(build && state.rules.hasBuiltIns &&
-        { file: { ...build, steps: build.steps.map(({ id }) => ({ id })), ...(derives && { derived: true }) } }),
-      ...(build && !servesCallers(build.version, data) && { serving: false }),
-      ...(steps.length > 0 && !isRestoring && { migration: progressOf(steps, state.store!) }),
+      next: isWaiting ? build.version : null,
+      lacking: isWaiting ? rollout.unreadyPeers : [],
+      file: { ...build, steps: build.steps.map(({ id }) => ({ id })), derived: true },
+      ...(!servesCallers(build.version, data) && { serving: false }),
+      ...(steps.length > 0 && !isRestoring && { migration: progressOf(steps, state.store) }),
     },
   };
 }
@@ -75,21 +62,13 @@ function progressOf(steps: readonly PendingStep[], { rows }: Store): MigrationRe
   return { ...progress, total: done + Math.max(rows.rank(end) - rows.rank(`${collection}/${after}`), 0) };
 }
 
-function blockerOf(node: KeyedNode, rollout: Rollout): Blocker | null {
-  const { state, state: { runner, rules } } = node;
-  const isDeferredForGood = runner.program.build === undefined && rules.hasBuiltIns && state[DEFERS_UPGRADE] &&
-    !state[DEFERS_COMMANDS] && runner.version < runner.identity.newest;
-  return isDeferredForGood ? HAS_PREVIOUS : rollout.blocker;
-}
-
 /**
  * Returns whether a majority may be ready for this node's version. The `awaited` peers count as ready, so that a
  * restarted node does not pass its readiness check just because it has yet to hear from them.
  */
 function mayHaveMajority(node: KeyedNode, rollout: Rollout, awaited: readonly string[]): boolean {
   const { unreadyPeers } = rollout;
-  return node.state.runner.program.build !== undefined &&
-    node.state.members.hasQuorum((name) => !unreadyPeers.includes(name) || awaited.includes(name));
+  return node.state.members.hasQuorum((name) => !unreadyPeers.includes(name) || awaited.includes(name));
 }
 
 /**
@@ -100,7 +79,7 @@ function hasOlderMajority({ name: self, heartbeats, state }: KeyedNode): boolean
   return state.members.hasQuorum((name) => {
     if (name === self) return true;
     const hello = heartbeats.of(name);
-    return hello !== null && (hello.build?.version ?? state.runner.version) < state[DATA_VERSION].version;
+    return hello !== null && (hello.build?.version ?? Infinity) < state[DATA_VERSION].version;
   });
 }
 
@@ -108,7 +87,7 @@ function hasOlderMajority({ name: self, heartbeats, state }: KeyedNode): boolean
 export function rolloutTroubles(node: KeyedNode, rollout: Rollout, awaited: readonly string[]): Diagnostic[] {
   const { name, state } = node;
   const { failures: { recent: failure }, work } = rollout;
-  const blocker = blockerOf(node, rollout);
+  const { blocker } = rollout;
   // `trialTroubles` says why.
   if (blocker === ON_TRIAL) return [];
   if (blocker?.kind === "mistake") {
@@ -119,8 +98,7 @@ export function rolloutTroubles(node: KeyedNode, rollout: Rollout, awaited: read
     const text = `a majority, including node ${name}, has files that are older than the data`;
     return [diagnostic("older_majority", name, text, "deploy the newer file, or restore a backup of the old version")];
   }
-  const version = state.runner.program.build?.version;
-  if (version === undefined || !state.rules.hasBuiltIns) return [];
+  const { version } = state.runner.program.build;
   // A failed switch is reported only while a majority is still ready for it, which `work` shows. `switch_failed` stops
   // a rollout, so it would otherwise hold up the rollback too.
   if (failure !== null && work !== null) return [failureOf(failure, version, work)];
@@ -172,34 +150,33 @@ export function fileFindings(
   rollout: Rollout,
   awaited: readonly string[],
 ): ShortageReport<ShortageCode>[] {
-  const { name, peers, heartbeats, state, state: { rules, runner } } = node;
-  const blocker = blockerOf(node, rollout);
+  const { name, peers, heartbeats, state } = node;
+  const { blocker } = rollout;
   if (blocker === null || blocker.kind === "mistake" || blocker.kind === "closed" || awaited.length > 0) {
     return [];
   }
-  const { version, isEmpty, layout } = state[DATA_VERSION];
+  const { version, layout } = state[DATA_VERSION];
   const isNewer = blocker.kind === "newer";
-  const isDue = isNewer && (rules.hasBuiltIns || isEmpty) && mayHaveMajority(node, rollout, []);
+  const isDue = isNewer && mayHaveMajority(node, rollout, []);
   if (isDue || !node.hasVote || state.members.isFounding) return [];
   const isServed = peers.some((peer) => {
     const hello = heartbeats.of(peer);
     return hello !== null && !hello.build?.hasMistake && mayConvert(layout, hello.build?.id) &&
-      (hello.build?.version ?? runner.version) === version;
+      hello.build?.version === version;
   });
   const what = isServed ? "leaves calls to other nodes" : "cannot run calls, and hears no member that can";
-  const deploy = rules.hasBuiltIns ? "deploy the same file to a majority" : "upgrade all nodes to protocol version 6";
   const conflict = isServed || blocker.kind === "older" ? null : buildConflict(node, rollout);
   return [{
     code: isServed ? `${blocker.kind}_file` : "no_usable_file",
     text: `node ${name} ${what}: ${blocker.text}`,
-    next: conflict ?? (isNewer ? deploy : blocker.next),
+    next: conflict ?? (isNewer ? "deploy the same file to a majority" : blocker.next),
   }];
 }
 
 /** Returns the remedy if members with this node's version have different builds, none of which may migrate. */
 function buildConflict(node: KeyedNode, rollout: Rollout): string | null {
   if (!rollout.files.hasStepsAhead) return null;
-  const { ids, majorityIds, arePerHost } = new Builds(node, node.state.runner.program.build!.version);
+  const { ids, majorityIds, arePerHost } = new Builds(node, node.state.runner.program.build.version);
   if (majorityIds.length > 0 || arePerHost || new Set(ids.values()).size < 2) return null;
   return `deploy one build to a majority, because nodes ${[...ids.keys()].join(", ")} have different ones`;
 }

@@ -11,10 +11,9 @@ const MAX_EXAMPLE_LENGTH = 400;
 /** How often one kind of problem is logged at most. Its text changes with the items. */
 const LOG_INTERVAL_MS = 60_000;
 
-/** `showsItems` is false if a node of 0.8 might relay the text to callers without rights. */
-export function trialTroubles({ name }: KeyedNode, trial: BuildTrial, showsItems: boolean): Diagnostic[] {
+export function trialTroubles({ name }: KeyedNode, trial: BuildTrial): Diagnostic[] {
   const describe = ({ summary, example }: Misfits): string =>
-    `${summary} (${showsItems ? example.slice(0, MAX_EXAMPLE_LENGTH).toWellFormed() : "see the node's log"})`;
+    `${summary} (${example.slice(0, MAX_EXAMPLE_LENGTH).toWellFormed()})`;
   const objection = trial.holdsCalls ? trial.objection : null;
   if (objection !== null) {
     const [reason, next] = "renamed" in objection
@@ -49,7 +48,7 @@ export class TrialLog {
   /** Call this periodically. */
   review(): void {
     const { env, out } = this.node;
-    const troubles = trialTroubles(this.node, this.trial, true).filter(({ code }) => code !== "checking_items");
+    const troubles = trialTroubles(this.node, this.trial).filter(({ code }) => code !== "checking_items");
     const [first] = troubles;
     if (first === undefined) return;
     const text = troubles.map(({ text }) => text).join();

@@ -9,7 +9,7 @@ const REPORTED_MS = 2 * 3_600_000;
 
 /**
  * Finds clients' calls that state no version, although a version has changed them, so that their argument or answer may
- * be misread. A strict machine refuses them, and any other runs them. Both report them.
+ * be misread. They are refused and reported.
  *
  * @internal
  */
@@ -21,27 +21,25 @@ export class UnboundCalls {
 
   /** Call this for each call that this node is about to run. Returns why it must not. */
   screen(call: Call): Refusal | null {
-    const { env, state: { rules, runner: { program: { calls, isStrict } } } } = this.node;
+    const { env, state: { runner: { program: { calls } } } } = this.node;
     const isClients = call.kind === "command" || call.kind === "query";
-    // Before protocol version 7, a client cannot state a version.
-    if (call.binding !== null || !isClients || !calls?.lastChange || !rules.checksDeploys) return null;
+    if (call.binding !== null || !isClients || calls.lastChange === 0) return null;
     for (const name of call.form === "list" ? call.names : [call.name]) {
-      const version = calls.changedIn?.(call.kind === "query" ? "queries" : "commands", name);
+      const version = calls.changedIn(call.kind === "query" ? "queries" : "commands", name);
       if (version === undefined) continue;
       this.#seenAtMs.set(name, env.now());
-      if (isStrict) return REFUSALS.unboundCall(name, version);
+      return REFUSALS.unboundCall(name, version);
     }
     return null;
   }
 
   get findings(): ShortageReport<ShortageCode>[] {
-    const { env, name: self, state: { runner: { program } } } = this.node;
+    const { env, name: self } = this.node;
     const names = [...this.#seenAtMs].filter(([, atMs]) => env.now() < atMs + REPORTED_MS).map(([name]) => name);
     if (names.length === 0) return [];
-    const verb = program.isStrict ? "refused" : "run, and perhaps misread,";
     return [{
       code: "unbound_calls",
-      text: `node ${self} has ${verb} unbound calls of ${listOf(names)}, which a version has changed`,
+      text: `node ${self} has refused unbound calls of ${listOf(names)}, which a version has changed`,
       next: "let each caller state the version for which it was written, as with the header Machine-Version",
     }];
   }

@@ -2,8 +2,7 @@ import { DATA_VERSION, INDEXES } from "../../apply/chain_state.ts";
 import type { IndexOutage } from "../replicated/program.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 
-/** With `stored`, an index has halted, and the node reads the rows that it still stores for release 0.7 instead. */
-export type IndexState = "ready" | "stored" | IndexOutage;
+export type IndexState = "ready" | IndexOutage;
 
 /** Returns 0 for a member that can read all its indexes, and a lower number the fewer it can read. */
 export function indexRank(member: { readonly indexState?: string | undefined } | undefined): number {
@@ -27,13 +26,8 @@ export class IndexHealth {
 
   constructor(private readonly node: KeyedNode) {}
 
-  /** It is `undefined` if the machine's file bundles the library of 0.7, which gives the node no index functions. */
-  get indexState(): IndexState | undefined {
-    const { state } = this.node;
-    if (state.runner.program.indexes === undefined) return undefined;
-    const { all, outage } = state[INDEXES];
-    const readsRows = outage === "failed" && state[DATA_VERSION].storesIndexes && all.some(({ halt }) => halt !== null);
-    return readsRows ? "stored" : outage ?? "ready";
+  get indexState(): IndexState {
+    return this.node.state[INDEXES].outage ?? "ready";
   }
 
   /** Call this whenever the state has changed. */

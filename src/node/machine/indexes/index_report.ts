@@ -30,9 +30,7 @@ export function indexTroubles({ name, state }: KeyedNode, rollout: Rollout, awai
       const next = "give the node more memory or a larger heap, delete items, or remove the index";
       return diagnostic(code, name, `${subject} has halted, because ${error}`, next);
     }
-    // A node of 0.7 would relay the details to callers without rights.
-    const details = state.rules.derivesIndexes ? `${key}: ${error}` : "see the node's log";
-    const text = `${subject} has failed on ${failedItems > 1 ? `${failedItems} items` : "an item"} (${details})`;
+    const text = `${subject} has failed on ${failedItems > 1 ? `${failedItems} items` : "an item"} (${key}: ${error})`;
     // A command's `set` would wait for a unique index.
     const next = "go back to the old file, deploy one that handles or migrates the item, " +
       `or change it with ${definition.splitUnique ? "" : "a command or "}\`paxos kv put|del --repair KEY\``;

@@ -1,5 +1,5 @@
 import { INDEXES } from "../../apply/chain_state.ts";
-import type { CallParts } from "../calls/base_runtime.ts";
+import type { CallParts } from "../calls/call_parts.ts";
 import { type DerivedIndex, describeIndexFailure, type IndexFailure } from "./derived/derived_index.ts";
 import { watchedKey } from "./derived/reader.ts";
 import type { KeyedNode } from "../runtime_node.ts";
@@ -116,7 +116,7 @@ export class Indexer {
       items: index.due(size / due.length),
       repaired: this.#repaired.get(index),
     }));
-    const limitMs = Math.max(suspect ? runner.policyOf()!.timeLimitMs : 0, FIRST_LIMIT_MS);
+    const limitMs = Math.max(suspect ? runner.timeLimitMs : 0, FIRST_LIMIT_MS);
     const { tookMs, culprit } = computeSlice(batches, limitMs, timeLimit, options.callGuard);
     for (const { index, items } of batches) {
       const changed = index.commit(items);

@@ -1,6 +1,6 @@
 import type { BackgroundWork } from "./background_work.ts";
 import type { CallRouting } from "../deploys/call_routing.ts";
-import type { CallParts } from "../calls/base_runtime.ts";
+import type { CallParts } from "../calls/call_parts.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { Reports } from "../runtime.ts";
 import type { Rollout } from "../deploys/rollout.ts";
@@ -9,7 +9,6 @@ import { callReports } from "../calls/call_reports.ts";
 import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "../deploys/rollout_report.ts";
 import { reclaimableIn } from "../timers/replicated/failed_timers.ts";
 import { TIMERS } from "../replicated/program.ts";
-import { storeOf } from "../../state/values.ts";
 import { timerActivity, timerReport } from "../timers/timer_report.ts";
 import { INDEXES } from "../../apply/chain_state.ts";
 import { indexTroubles } from "../indexes/index_report.ts";
@@ -61,12 +60,12 @@ export function keyedReports(
       const troubles = [
         ...rolloutTroubles(node, rollout, awaited),
         ...indexTroubles(node, rollout, awaited),
-        ...trialTroubles(node, rollout.trial, node.state.rules.namesMisfits === true),
+        ...trialTroubles(node, rollout.trial),
       ];
-      return { ...machineReport(node, rollout), ...(timers && { timers }), troubles };
+      return { ...machineReport(node, rollout), timers, troubles };
     },
     usage() {
-      const { contents, commandBytes } = storeOf(node.state.machine)!;
+      const { contents, commandBytes } = node.state.store;
       const reclaimable = reclaimableIn(contents, node.state);
       const indexBytes = node.state[INDEXES].bytes;
       return {
@@ -80,7 +79,7 @@ export function keyedReports(
       const activity = common.activity(isVisible, hasQuorum);
       // Without a quorum the cluster time stands still, but the timers are late all the same.
       const now = hasQuorum ? time.forQuery : env.wallNow?.() ?? time.forQuery;
-      const timers = store && timerActivity(store, now, runner.program, isVisible("queries", TIMERS));
+      const timers = timerActivity(store, now, runner.program, isVisible("queries", TIMERS));
       return activity && { ...activity, ...timers };
     },
   };

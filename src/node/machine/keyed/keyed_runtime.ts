@@ -1,21 +1,19 @@
 import { BackgroundWork } from "./background_work.ts";
-import { BaseRuntime, type CallParts } from "../calls/base_runtime.ts";
+import { type CallParts, queryService } from "../calls/call_parts.ts";
 import { CallRouting } from "../deploys/call_routing.ts";
-import type { ClusterTime } from "../../replica/cluster_time.ts";
 import type { CommandSource } from "../calls/command_source.ts";
 import { type Context, PARTS } from "../../replica/context.ts";
 import type { Entry, Update } from "../../state/entry.ts";
-import type { Hello } from "../../protocol/heartbeat.ts";
+import { DENO, type Hello } from "../../protocol/heartbeat.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import { KeyedSpeculation } from "./speculation.ts";
-import type { Rejection, Reports, Runtime, SlowCall } from "../runtime.ts";
+import type { Pacing, QueryService, Reports, Runtime, SlowCall } from "../runtime.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 import type { UpdateResult } from "../../state/session_records.ts";
 import { Maintenance } from "./maintenance.ts";
-import { builtInOf, rowNamedBy } from "../replicated/built_ins.ts";
-import { callOf, isCommand, isQuery } from "../../state/calls.ts";
+import { rowNamedBy } from "../replicated/built_ins.ts";
+import { callOf, isCommand } from "../../state/calls.ts";
 import { keyedReports } from "./keyed_reports.ts";
-import { rulesOf } from "../../state/rules.ts";
 import { Indexer } from "../indexes/indexer.ts";
 import type { TimerName } from "../../replica/outbox.ts";
 import { TimerAudit } from "../timers/timer_audit.ts";
@@ -23,24 +21,22 @@ import { handOverUpdate } from "../deploys/builds.ts";
 import { TrialLog } from "../deploys/trial_report.ts";
 import { mayCut } from "../calls/long_arguments.ts";
 
-const NO_IDEMPOTENCY = "idempotency keys need protocol version 6: start or upgrade all nodes, and see paxos status";
-const NO_BUILT_INS = "built-in commands need protocol version 6: upgrade all nodes, and see paxos status";
-
 /**
- * Runs a machine with collections. It adds timers, maintenance and deploys to what all machines have.
+ * Runs a machine: its calls, timers, maintenance and deploys.
  *
  * @internal
  */
-export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
+export class KeyedRuntime implements Runtime {
   readonly isKeyed = true;
   readonly isCommand = isCommand;
-  protected readonly isQuery = isQuery;
+  readonly pacing: Pacing;
+  readonly queries: QueryService;
   readonly background: BackgroundWork;
   readonly routing: CallRouting;
   readonly reports: Reports;
-  readonly #maintenance = new Maintenance(this.node);
-  readonly #indexer = new Indexer(this.node, this.calls);
-  readonly #timerAudit = new TimerAudit(this.node);
+  readonly #maintenance: Maintenance;
+  readonly #indexer: Indexer;
+  readonly #timerAudit: TimerAudit;
   readonly #trialLog: TrialLog;
   readonly #source: CommandSource = {
     due: (now, maxBytes, others) => this.background.due(now, maxBytes, others),
@@ -53,9 +49,13 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
     },
   };
 
-  constructor(node: KeyedNode, calls: CallParts, time: ClusterTime, readonly rollout: Rollout) {
-    super(node, calls);
-    this.background = new BackgroundWork(node, time, calls.timeLimit, this.#maintenance, calls.scheduler, rollout);
+  constructor(private readonly node: KeyedNode, readonly calls: CallParts, readonly rollout: Rollout) {
+    this.pacing = calls.scheduler;
+    this.queries = queryService(calls);
+    this.#maintenance = new Maintenance(node);
+    this.#indexer = new Indexer(node, calls);
+    this.#timerAudit = new TimerAudit(node);
+    this.background = new BackgroundWork(node, node.time, calls.timeLimit, this.#maintenance, calls.scheduler, rollout);
     this.routing = new CallRouting(node, rollout, this.background);
     calls.queryRunner.screen = (call) => this.routing.screenQuery(call);
     this.#trialLog = new TrialLog(node, rollout.trial);
@@ -68,19 +68,7 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
 
   resultForClient(update: Update, result: string): string {
     const { store } = this.node.state;
-    return (store && isCommand(update) && rowNamedBy(callOf(update))?.forClient?.(store.rows, result)) || result;
-  }
-
-  rejectionOf(update: Update): Rejection | null {
-    const { rules, store } = this.node.state;
-    if (rules.hasBuiltIns) return null;
-    if (update.idempotencyKey === undefined) {
-      return builtInOf(callOf(update)) ? { cause: "unsupported", text: NO_BUILT_INS, needsState: true } : null;
-    }
-    // A node without a store is new, or its cluster is, and is about to get protocol version 6. The code `unavailable`
-    // makes clients retry until then.
-    if (store === null) return { cause: "busy", text: NO_IDEMPOTENCY, code: "unavailable" };
-    return { cause: "unsupported", text: NO_IDEMPOTENCY };
+    return (isCommand(update) && rowNamedBy(callOf(update))?.forClient?.(store.rows, result)) || result;
   }
 
   addTo(entry: Entry | null): Entry | null {
@@ -88,43 +76,56 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
   }
 
   complete(entry: Entry, maxBytes: number): Entry {
-    const { store, version } = this.node.state;
-    if (store === null || !rulesOf(entry.version ?? version).carriesOutputs) return entry;
+    // The commands in a cluster's first entry stay pending, because the members' files are not compared before that.
+    if (this.node.state.clusterId === undefined) return entry;
     return this.calls.execution.complete(entry, maxBytes, this.#source);
   }
 
-  override applied(entry: Entry, results: readonly UpdateResult[]): void {
-    super.applied(entry, results);
+  applied(entry: Entry, results: readonly UpdateResult[]): void {
+    this.calls.scheduler.decided();
+    this.calls.scheduler.counts.applied(results, entry.outputs);
+    this.calls.execution.applied(entry, results);
     this.#indexer.applied(results);
     this.rollout.failures.applied(results);
     this.#maintenance.applied(results);
     this.background.applied(entry, results);
   }
 
+  skipped(): void {
+    this.calls.execution.reservation.expire();
+    this.calls.scheduler.decided();
+  }
+
   review(): void {
-    this.node.time.review?.();
+    this.node.time.review();
     this.#indexer.review();
-    this.rollout.storedIndexes.sample(this.calls.timeLimit);
     // A live query that was refused has read nothing, so no write would run it again.
     if (this.rollout.announce()) this.calls.live.invalidateAll();
     this.background.review();
   }
 
-  override timerFired(name: TimerName): void {
+  timerFired(name: TimerName): void {
+    const { execution: { reservation }, live, scheduler } = this.calls;
     if (name === "sync") {
       this.#timerAudit.advance(this.routing.isMixed);
       this.rollout.trial.announce();
       this.#trialLog.review();
     }
-    if (name !== "index slice") return super.timerFired(name);
-    this.#indexer.run();
-    this.review();
+    if (name === "reservation") reservation.expire();
+    if (name === "reservation check") reservation.check();
+    if (name === "next slice") scheduler.nextSlice();
+    if (name === "live queries") live.runDue();
+    if (name === "index slice") this.#indexer.run();
+    if (name === "machine timer" || name === "reservation" || name === "index slice" || name === "sync") this.review();
   }
 
-  override tell(known: Hello | null): Partial<Hello> {
+  tell(known: Hello | null): Partial<Hello> {
+    const { options: { runtime = DENO }, state: { runner: { program: { name, idempotencyTtlMs } } } } = this.node;
     return {
+      machine: name,
+      idempotencyTtlMs,
+      ...(runtime !== DENO && { runtime }),
       ...this.#maintenance.tell(),
-      ...super.tell(known),
       ...this.rollout.tell(known),
       ...this.routing.tell(known),
     };
@@ -134,17 +135,21 @@ export class KeyedRuntime extends BaseRuntime<KeyedNode> implements Runtime {
     this.routing.heard(peer);
     // Each step of a deploy checked here depends on the members' heartbeats, and this heartbeat may be the last one
     // that it was waiting for.
-    const { work, storedIndexes, trial } = this.rollout;
-    if (work === "switch" || storedIndexes.isDue || trial.isPending || handOverUpdate(this.node) !== null) {
+    const { work, trial } = this.rollout;
+    if (work === "switch" || trial.isPending || handOverUpdate(this.node) !== null) {
       this.node.out.setTimer("machine timer", 0);
     }
   }
 
-  override receive(report: SlowCall): void {
-    super.receive(report);
-    if (!("run" in report)) return;
+  receive(report: SlowCall): void {
+    if (!("run" in report)) return this.calls.timeLimit.remember(report.overlong);
+    this.calls.execution.receive(report.run);
     this.background.leaveToPeer();
     this.background.review();
+  }
+
+  leave(): boolean {
+    return this.calls.execution.reservation.leave();
   }
 }
 

@@ -32,7 +32,7 @@ const MAX_LOGGED = 200;
 const MAX_LINES = 5;
 
 /**
- * Decides which maintenance a keyed machine's rows need next, apart from migrations. `BackgroundWork` proposes it.
+ * Decides which maintenance a machine's rows need next, apart from migrations. `BackgroundWork` proposes it.
  *
  * @internal
  */
@@ -45,51 +45,48 @@ export class Maintenance {
   constructor(private readonly node: KeyedNode) {}
 
   tell(): Pick<Hello, "recurring"> {
-    const { recurring = [] } = this.node.state.runner.program;
+    const { recurring } = this.node.state.runner.program;
     return recurring.length > 0 ? { recurring: fnv1a(JSON.stringify(recurring)) } : {};
   }
 
   /**
-   * The longest time for keeping answers that any member's file declares, or 0. Every proposer uses this maximum, so
-   * idempotency keys work as soon as the first node of a deploy declares a time, and until the last node of a rollback
-   * stops declaring one.
+   * The longest time for keeping answers that any member's file declares. Every proposer uses this maximum, so no
+   * answer expires early during a deploy that changes the time.
    */
   get idempotencyTtlMs(): number {
     const { heartbeats, peers, state: { runner } } = this.node;
-    return Math.max(runner.idempotencyTtlMs, ...peers.map((peer) => heartbeats.last(peer)?.idempotencyTtlMs ?? 0));
+    return Math.max(
+      runner.program.idempotencyTtlMs,
+      ...peers.map((peer) => heartbeats.last(peer)?.idempotencyTtlMs ?? 0),
+    );
   }
 
-  /** Call this only once the cluster has the store. */
   next(): MaintenanceUpdate | null {
-    const { env, state: { quota, rules, runner, store } } = this.node;
-    if (!rules.hasBuiltIns || env.now() < this.#retryAtMs) return null;
+    const { env, state: { quota, runner, store } } = this.node;
+    if (env.now() < this.#retryAtMs) return null;
     if (env.now() >= this.#compareAtMs) {
-      const update = recurrenceUpdate(store!.rows, runner.program.recurring);
+      const update = recurrenceUpdate(store.rows, runner.program.recurring);
       if (update !== null && this.#isDeclaredByQuorum) return update;
       this.#compareAtMs = env.now() + COMPARE_INTERVAL_MS;
     }
-    const excess = excessFailures(store!.contents, quota ?? rules.maxStateBytes);
+    const excess = excessFailures(store.contents, quota);
     return excess === 0 ? null : maintenanceUpdate(".timers.drop", excess);
   }
 
   /** Returns the update that deletes the next page of expired answers. It needs none of the machine's code. */
   nextExpiry(now: number): MaintenanceUpdate | null {
-    const { env, settings, state: { rules, store } } = this.node;
-    if (!rules.hasBuiltIns || env.now() < Math.max(this.#retryAtMs, this.#checkExpiryAtMs)) return null;
+    const { env, settings, state: { store } } = this.node;
+    if (env.now() < Math.max(this.#retryAtMs, this.#checkExpiryAtMs)) return null;
     const delayMs = this.#hasProposedLast ? 0 : FOLLOWER_DELAY_INTERVALS * settings.syncIntervalMs;
-    const update = expiryUpdate(store!.rows, now - delayMs);
+    const update = expiryUpdate(store.rows, now - delayMs);
     if (update === null) this.#checkExpiryAtMs = env.now() + COMPARE_INTERVAL_MS;
     return update;
   }
 
-  /** Returns the next update of a deploy: a hand-over, a page of a migration, or one that deletes 0.7's index rows. */
+  /** Returns the next update of a deploy: a hand-over, or a page of a migration. */
   nextOfDeploy(rollout: Rollout): MaintenanceUpdate | null {
     if (this.node.env.now() < this.#retryAtMs) return rollout.next();
-    const next = handOverUpdate(this.node) ?? rollout.next();
-    if (next !== null) return next;
-    return rollout.storedIndexes.isDue || rollout.storedIndexes.hasUnusedRows
-      ? maintenanceUpdate(".indexes.drop", null)
-      : null;
+    return handOverUpdate(this.node) ?? rollout.next();
   }
 
   /**
@@ -109,18 +106,17 @@ export class Maintenance {
    * room, and is not logged here.
    */
   applied(results: readonly UpdateResult[]): void {
-    const { env, name, out, paxos, state: { rules, store } } = this.node;
+    const { env, name, out, paxos, state: { store } } = this.node;
     this.#hasProposedLast = paxos.learner.chosenId?.node === name;
     let count = 0;
     for (const { update, update: { timer, value }, applied, result } of results) {
-      if (timer === undefined || applied || result === undefined || store?.rows.get(timer) !== undefined) continue;
+      if (timer === undefined || applied || result === undefined || store.rows.get(timer) !== undefined) continue;
       if (isMigration(update)) continue;
       if (isMaintenance(update)) this.#retryAtMs = env.now() + RETRY_MS;
-      if (rules.hasBuiltIns && ++count > MAX_LINES) continue;
+      if (++count > MAX_LINES) continue;
       const call = describeText(value ?? "", MAX_LOGGED);
-      const fate = rules.hasBuiltIns ? "" : ", and was removed";
       const subject = isResultKey(timer) ? "an action's result" : "the timer";
-      out.put({ kind: "trouble", text: `${subject} ${call} has failed${fate}: ${result}` });
+      out.put({ kind: "trouble", text: `${subject} ${call} has failed: ${result}` });
     }
     if (count > MAX_LINES) out.put({ kind: "trouble", text: `${count} timers have failed at once: see paxos status` });
   }

@@ -10,7 +10,7 @@ const MAX_NORMALIZED_UNITS = 20_000;
 const NUMBER_OR_STRING = /(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?|"(?:[^"\\]|\\.)*"?/gi;
 
 export interface Fingerprint {
-  /** A hash of the call as it is parsed. Release 0.7 keeps and compares only this. */
+  /** A hash of the call as it is parsed. A kept answer may have only this. */
   readonly call: string;
   /** A hash that keeps every digit of large numbers. Present only if parsing the call may round one. */
   readonly exact?: string;

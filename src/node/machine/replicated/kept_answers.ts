@@ -42,13 +42,13 @@ function charge(keys: Keys, id: string, bytes: number): void {
   }
 }
 
-/** The answers as the proposer of one entry sees them. `ttlMs` is 0 if the machine has not opted in. */
+/** The answers as the proposer of one entry sees them. */
 export class KeptAnswers {
   constructor(
     private readonly rows: Rows,
     private readonly quota: number,
     private readonly ttlMs: number,
-    private readonly program: Pick<Program, "build" | "calls"> = {},
+    private readonly program: Pick<Program, "build" | "calls">,
   ) {}
 
   /** Returns the kept answer or a refusal if the idempotency key keeps the command from running; otherwise `null`. */
@@ -68,7 +68,6 @@ export class KeptAnswers {
       if (typeof refusal !== "string") return { writes: [], ...(typeof result === "string" && { result }) };
       return { refusal, code: "machine", ...(typeof data === "string" && { data }) };
     }
-    if (this.ttlMs === 0) return update.mayIgnoreKey ? null : refusedOutput(REFUSALS.noIdempotency());
     // Answers may fill half the quota, and a token may use only as much as is still free of that half. A single token
     // thus gets a quarter of the quota, which leaves room for other tokens.
     const [total = 0, own = 0] = usageKeysOf(id).map((key) => Number(this.rows.get(key)?.[1] ?? 0));
@@ -80,7 +79,7 @@ export class KeptAnswers {
     const { binding, name } = call;
     if (binding === null || (binding.since <= other && other <= binding.version)) return true;
     if (!call.isSingle) return false;
-    const since = this.program.calls?.unchangedSince("commands", name, Math.max(other, binding.version));
+    const since = this.program.calls.unchangedSince("commands", name, Math.max(other, binding.version));
     return (since ?? Infinity) <= Math.min(other, binding.version);
   }
 

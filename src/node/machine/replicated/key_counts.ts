@@ -35,7 +35,7 @@ export function listCollections(keys: Keys, argument: unknown, _now: number, pro
   const names = name === undefined ? [...foldersIn(keys, MACHINE_PREFIX), ...program.collections ?? []] : [name];
   const collections = [...new Set(names)].filter((name) => !name.startsWith(".")).sort()
     .map((name) => ({ name, count: countWithPrefix(keys, `${MACHINE_PREFIX}${name}/`) }));
-  const { commands = [], queries = [] } = name === undefined && program.code || {};
+  const { commands = [], queries = [] } = name === undefined ? program.code : {};
   return { collections, commands, queries };
 }
 

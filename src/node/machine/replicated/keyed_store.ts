@@ -2,7 +2,6 @@ import { INTERRUPTED_STEP } from "../../state/step_status.ts";
 import { RefusalError, REFUSALS } from "../../state/refusals.ts";
 import type { CommandPlace } from "../../state/state_machine.ts";
 import type { Store } from "../../state/store/store.ts";
-import type { StoreLimits } from "../../state/store/writer.ts";
 import type { ReadSet } from "./read_set.ts";
 import { Workspace } from "./workspace.ts";
 import type { Program } from "./program.ts";
@@ -13,7 +12,7 @@ import { runBound } from "../deploys/replicated/bound_calls.ts";
 import type { Call } from "../../state/calls.ts";
 
 /**
- * A keyed machine's rows, as this node's file sees them. This class runs queries and opens workspaces, and leaves every
+ * A machine's rows, as this node's file sees them. This class runs queries and opens workspaces, and leaves every
  * change of the rows to `CommandWriter`.
  */
 export class KeyedStore {
@@ -26,21 +25,20 @@ export class KeyedStore {
    */
   isCommitting = false;
 
-  /** `header` names the machine, and the version that the chain has chosen. */
+  /** `header` names the machine, and the version of data that has no header. */
   constructor(
     private readonly store: Store,
-    private readonly limits: StoreLimits,
     readonly program: Program,
     readonly header: string,
   ) {
-    this.dataVersion = dataVersionReader(store, header, program, limits);
+    this.dataVersion = dataVersionReader(store, header, program);
     this.indexes = new DerivedIndexes(store, program, this.dataVersion);
   }
 
   /** Returns a workspace for one call on the stored rows. */
   open(isWritable: boolean, maxWeight?: number): Workspace {
     const keys = new Workspace(this.store.rows, isWritable, maxWeight);
-    return keys.prepare(this.limits.rules, this.indexes, this.dataVersion().version);
+    return keys.prepare(this.indexes, this.dataVersion().version);
   }
 
   /** Throws unless this node's file can run the machine's calls on the data. */
@@ -56,7 +54,7 @@ export class KeyedStore {
     keys.layoutRow = this.store.contents.machine.layout;
     const place = reads?.observe(given) ?? given;
     if (this.dataVersion().isRestoring) throw new RefusalError(REFUSALS.restoring());
-    const builtIn = builtInOf(call, this.limits.rules);
+    const builtIn = builtInOf(call);
     if (builtIn !== undefined) return runBuiltIn(builtIn, call, keys, place, this.program) ?? null;
     this.checkVersion();
     // The conversion for an older caller needs the answer as text.

@@ -1,21 +1,17 @@
-// Turns a call of a keyed machine into its output, without changing the store.
+// Turns a call of a machine into its output, without changing the store.
 import type { Output, Update, Write } from "../../state/entry.ts";
 import { MAX_CHANGE_BYTES } from "../../state/limits.ts";
 import { REFUSALS, refusedOutput } from "../../state/refusals.ts";
 import type { Program } from "./program.ts";
 import { outputBytes, valueBytes } from "../../state/sizes.ts";
 import type { CommandPlace } from "../../state/state_machine.ts";
-import { POSITIONS } from "../../state/store/steps.ts";
 import { type Rows, Workspace } from "./workspace.ts";
 import { builtInOf, runBuiltIn } from "./built_ins.ts";
 import { isMigration } from "./maintenance_updates.ts";
 import { endTimer } from "../timers/replicated/recurrences.ts";
-import type { Rules } from "../../state/rules.ts";
-import { endTimerVersions } from "../deploys/replicated/deploy_record.ts";
 import { runBound } from "../deploys/replicated/bound_calls.ts";
 import { endRecording } from "../actions/replicated/lifecycle.ts";
 import { TIMER_PREFIX } from "../../state/machine_keys.ts";
-import { withoutVersion } from "../timers/replicated/timer_rows.ts";
 import { callOf } from "../../state/calls.ts";
 
 /** The weight of a read is divided by this before it counts towards a full instance, because reads are cheaper. */
@@ -30,23 +26,15 @@ export function runCommand(program: Program, keys: Workspace, update: Update, pl
   const call = callOf(update);
   // A built-in command would ignore a condition, so a call that has one goes to the program, which refuses it.
   const hasCondition = update.expect !== undefined || update.expectInstance !== undefined;
-  const builtIn = hasCondition ? undefined : builtInOf(call, keys.rules);
+  const builtIn = hasCondition ? undefined : builtInOf(call);
   // A migration sets `timer` too, but has no row to delete. The deletion would count as a write, and so change where
   // its page ends.
   if (timer !== undefined && !isMigration(update)) {
-    if (keys.rules.hasBuiltIns) endTimer(keys, timer, place.now);
-    else keys.set(timer, null);
+    endTimer(keys, timer, place.now);
     endRecording(keys, timer.slice(TIMER_PREFIX.length));
   }
-  const run = (text: string): string | undefined => {
-    if (keys.rules.versionsTimers && program.calls === undefined) {
-      endTimerVersions(keys);
-      // A file without `program.calls` would mistake the version in a timer's row for a second argument.
-      const stored = timer && call.json;
-      if (Array.isArray(stored) && stored.length > 2) text = JSON.stringify(withoutVersion(stored));
-    }
-    return program.command(keys, text === (value ?? "") ? update : { ...update, value: text }, place);
-  };
+  const run = (text: string): string | undefined =>
+    program.command(keys, text === (value ?? "") ? update : { ...update, value: text }, place);
   const runCall = (): string | undefined =>
     builtIn === undefined ? runBound(program, keys, call, run) : runBuiltIn(builtIn, call, keys, place, program);
   const result = isMigration(update) ? runCall() : keys.run(runCall);
@@ -55,22 +43,10 @@ export function runCommand(program: Program, keys: Workspace, update: Update, pl
 }
 
 /** Returns the writes that end a timer whose command has failed, apart from the record of the failure. */
-export function writesToEnd(rows: Rows, timer: string, now: number, { hasBuiltIns }: Rules): Write[] {
-  if (!hasBuiltIns) return [[timer, null]];
+export function writesToEnd(rows: Rows, timer: string, now: number): Write[] {
   const keys = new Workspace(rows, true);
   endTimer(keys, timer, now);
   return keys.writes;
-}
-
-/** Runs `upgrade` as the only change of an instance. */
-export function runUpgrade(
-  program: Program,
-  keys: Workspace,
-  old: unknown,
-  place: Omit<CommandPlace, "position">,
-): Output {
-  program.upgrade(keys, old, { ...place, position: POSITIONS - 1 });
-  return { writes: keys.writes };
 }
 
 /** Refuses writes that the store would refuse for their size. An entry with them might not fit in a message. */

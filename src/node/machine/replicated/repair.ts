@@ -1,5 +1,5 @@
 // The built-in command with which an operator replaces or deletes one item.
-import { invalidArgument, machineFailure, RefusalError, REFUSALS } from "../../state/refusals.ts";
+import { invalidArgument, RefusalError, REFUSALS } from "../../state/refusals.ts";
 import type { Keys, Program } from "./program.ts";
 import { callOf, isCommand } from "../../state/calls.ts";
 import type { Update } from "../../state/entry.ts";
@@ -16,7 +16,6 @@ export function repair(keys: Keys, argument: unknown, _now: number, program: Pro
   if (typeof key !== "string" || (typeof value !== "string" && value !== null)) {
     throw invalidArgument('give the "key" of an item, and its "value" as text, or null to delete it');
   }
-  if (program.repair === undefined) throw machineFailure("the machine has a library from before 0.7: bundle it again");
   const stored = keys.get(key);
   // `program.repair` validates the key. It comes first, because the refusal below quotes the stored value, and must not
   // reveal a key that is no item.

@@ -56,12 +56,12 @@ export class TimerAudit {
     const { env, state: { store, runner: { program }, [DATA_VERSION]: data } } = this.node;
     if (isMixed !== this.#wasMixed || data !== this.#data) [this.#nextPassAtMs, this.#pauseMs] = [-Infinity, PAUSE_MS];
     [this.#wasMixed, this.#data] = [isMixed, data];
-    if (store === null || data.isRestoring || env.now() < this.#nextPassAtMs) return;
+    if (data.isRestoring || env.now() < this.#nextPassAtMs) return;
     const { actions, build, calls } = program;
-    const steps = build === undefined ? [] : stepsAhead(data.layout, data.version, build);
+    const steps = stepsAhead(data.layout, data.version, build);
     const deploy = { ...data.layout.deploy, timerVersion: data.layout.deploy?.timerVersion ?? data.version };
     const header = store.rows.get(MACHINE_PREFIX);
-    const firstKnown = header && calls?.changesOlderTimers ? firstKnownRevision(header, data.layout.deploy) : 0;
+    const firstKnown = header ? firstKnownRevision(header, data.layout.deploy) : 0;
     let length = 0;
     // A file that is older than the data will never run a timer again, so its timers need no check.
     for (const row of data.blocker?.kind === "older" ? [] : store.rows.from(this.#cursor)) {
@@ -71,15 +71,13 @@ export class TimerAudit {
       if (length >= STEP_LENGTH) return;
       length += key.length + value.length;
       const [command, , stated] = mayPredate(row, firstKnown) ? timerOf(row, 0).call : [];
-      if (typeof command === "string" && !stated && calls!.changesOlderTimers!(command, deploy.timerVersion)) {
+      if (typeof command === "string" && !stated && calls.changesOlderTimers(command, deploy.timerVersion)) {
         this.#doubted.add(command);
       }
       const isAction = key.startsWith(ACTION_PREFIX);
       if (!isAction && !key.startsWith(TIMER_PREFIX)) continue;
       const call = isAction ? parseAction("", value)?.call : undefined;
-      const canRun = isAction
-        ? call && actions?.canRun(call, deploy, steps)
-        : calls?.canRunTimer(value, deploy, steps) ?? program.hasCommand?.(commandOf({ value }));
+      const canRun = isAction ? call && actions.canRun(call, deploy, steps) : calls.canRunTimer(value, deploy, steps);
       if (canRun !== false || isRecurrenceKey(key)) continue;
       const name = call?.[0] ?? commandOf({ value });
       // While the members' files differ, a name that first appears in a later pass is not reported. It may be a new

@@ -78,7 +78,7 @@ export class TimerQueue {
     const obstacles = new Map<string, Obstacle | null>();
     let isAtCursor = true;
     let skipped = 0;
-    for (const [at, update] of timersIn(this.node.state.store!.rows, this.#cursor)) {
+    for (const [at, update] of timersIn(this.node.state.store.rows, this.#cursor)) {
       this.searchAt = at;
       if (at > now || skipped === MAX_SKIPPED) return;
       const key = update.timer!;
@@ -107,7 +107,7 @@ export class TimerQueue {
 
   *#read(name: string, keys: Set<string>, now = Infinity): Generator<Update, void> {
     for (const key of keys) {
-      const row = this.node.state.store?.rows.get(key);
+      const row = this.node.state.store.rows.get(key);
       const update = row && timerUpdate(key, row[1]);
       // `.timers.retry` may have given the timer another command.
       if (update === undefined || commandOf(update) !== name) keys.delete(key);
@@ -124,7 +124,7 @@ export class TimerQueue {
   }
 
   #obstacleOf(name: string): Obstacle | null {
-    if (this.node.state.runner.program.hasCommand?.(name) === false) return "missing";
+    if (!this.node.state.runner.program.hasCommand(name)) return "missing";
     if (this.timeLimit.isSuspended(new Call("timer", JSON.stringify([name])))) return "suspended";
     const aside = this.#aside.get(name);
     return aside?.failed.size ? aside.reason : null;
@@ -146,7 +146,7 @@ export class TimerQueue {
   settle({ update, applied, code }: UpdateResult): boolean {
     const { env, state: { store } } = this.node;
     const key = update.timer!;
-    this.#hasJustFailed = !applied && store?.rows.get(key) !== undefined;
+    this.#hasJustFailed = !applied && store.rows.get(key) !== undefined;
     if (!this.#hasJustFailed) return false;
     const name = commandOf(update);
     const aside = this.#asideOf(name);

@@ -24,10 +24,9 @@ const UNCLAIMED_MS = 60_000;
 const shortened = (name: unknown): string =>
   typeof name === "string" ? name.slice(0, MAX_NAME_LENGTH).toWellFormed() : "(invalid)";
 
-/** Returns `null` if there is no store. `waiting` has the reason for each command whose due timers cannot run. */
-export function timerReport({ state, time }: KeyedNode, waiting: ReadonlyMap<string, string>): TimerReport | null {
-  const { store, rules, now, runner: { program } } = state;
-  if (store === null) return null;
+/** `waiting` has the reason for each command whose due timers cannot run. */
+export function timerReport({ state, time }: KeyedNode, waiting: ReadonlyMap<string, string>): TimerReport {
+  const { store, now } = state;
   const { timers, actions, held } = storedBacklogs(store, time.forQuery);
   const failing = actions.filter(({ failed }) => failed > 0);
   const oldest = [KEPT_PREFIX, FAILED_PREFIX].flatMap((
@@ -37,7 +36,6 @@ export function timerReport({ state, time }: KeyedNode, waiting: ReadonlyMap<str
     ...failing.map(({ name }) => name),
     ...oldest.map((row) => timerOf(row, now).call[0]),
   ];
-  const unscheduled = rules.hasBuiltIns ? [] : program.recurring ?? [];
   const unclaimed = actions.filter(({ waiting_ms }) => waiting_ms >= UNCLAIMED_MS);
   return {
     ...(held > 0 && { held }),
@@ -47,7 +45,6 @@ export function timerReport({ state, time }: KeyedNode, waiting: ReadonlyMap<str
     names: [...new Set(names.map(shortened))].slice(0, MAX_NAMES),
     waiting: [
       ...waiting,
-      ...unscheduled.map(([name]) => [name, "protocol"] as const),
       ...unclaimed.map(({ name }) => [name, "no_worker"] as const),
     ].slice(0, MAX_NAMES).map(([name, reason]) => ({ name: shortened(name), reason })),
   };
@@ -73,7 +70,7 @@ export function timerActivity(
 
 function storedBacklogs({ rows }: Store, now: number, program: Program | null = null): Backlogs {
   const count = ({ start, end }: Bounds): number => rows.rank(end) - rows.rank(start);
-  const keys = Object.assign(new Workspace(rows, false, Infinity), { rules: { sharesClaims: true }, count });
+  const keys = Object.assign(new Workspace(rows, false, Infinity), { count });
   return backlogsOf(keys, now, program);
 }
 

@@ -1,9 +1,8 @@
 import type { Applicant, JoinMessage } from "../../protocol/messages.ts";
 import { NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
-import { type Context, PARTS } from "../context.ts";
+import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
-import type { Upgrade } from "../versions/upgrade.ts";
-import type { MachineVersions } from "../../machine/deploys/machine_versions.ts";
+import type { MachineCheck } from "../../machine/deploys/machine_check.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import type { MemberChanges } from "./member_changes.ts";
 
@@ -16,26 +15,33 @@ export class Admission {
   constructor(
     readonly node: Context,
     private readonly heartbeats: Heartbeats,
-    private readonly upgrade: Upgrade,
-    private readonly machines: MachineVersions,
+    private readonly machines: MachineCheck,
     private readonly bootstrap: Bootstrap,
     private readonly memberChanges: MemberChanges,
   ) {}
 
   /**
-   * Returns the sender as an applicant if it wants a seat, supports the chain's versions and belongs to this cluster.
+   * Returns whether a bootstrap must wait for a peer's heartbeat, which shows its options and its state machine, and
+   * asks for it if so.
    */
+  awaitsHeartbeat(name: string): boolean {
+    if (!this.node.state.members.isFounding || this.machines.hasHeard(name)) return false;
+    this.heartbeats.ask(name);
+    return true;
+  }
+
+  /** Returns the sender as an applicant if it wants a seat, has the same state machine and belongs to this cluster. */
   screen(from: string, message: JoinMessage): Applicant | null {
-    const { node, node: { state: { members, version } } } = this;
+    const { node, node: { state: { members } } } = this;
     const { memory, address, instead } = message;
-    if (instead === null || this.node[PARTS].v1Peers.delaysBootstrap(from)) return null;
+    if (instead === null || this.awaitsHeartbeat(from)) return null;
     // A repeated request has been checked already.
     if (this.memberChanges.isWaiting({ kind: "admit", name: from, address, memory, instead })) {
-      return { name: from, version };
+      return { name: from };
     }
     this.heartbeats.expect(from, memory);
-    if (!this.upgrade.knows(from, memory, version) || !this.machines.knows(from, memory)) {
-      node.out.drop("join: its sender is not known to have the version of the chain", true);
+    if (!this.machines.knows(from, memory)) {
+      node.out.drop("join: its sender is not known to have the same state machine", true);
       return null;
     }
     // A request for any other seat quotes a storage ID, which already proves that the sender knows this cluster.
@@ -46,14 +52,14 @@ export class Admission {
         return null;
       }
     }
-    return { name: from, version };
+    return { name: from };
   }
 
   /** Queues the membership change that gives the applicant its seat. */
-  propose({ name, version }: Applicant, message: JoinMessage): void {
+  propose({ name }: Applicant, message: JoinMessage): void {
     const { memory, address, instead } = message;
     const { node } = this;
-    if (instead === null || version < node.state.version) return;
+    if (instead === null) return;
     const change = { kind: "admit", name, address, memory, instead } as const;
     // Until the first entry, no storage ID has a seat that it could lose.
     if (!node.state.members.isFounding) return this.memberChanges.admit(change);

@@ -1,7 +1,6 @@
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import type { NodeState } from "../node_state.ts";
-import { rulesOf } from "../../state/rules.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
@@ -46,7 +45,7 @@ export class CopyDetector {
   readonly #missedAtMs = new Map<string, number>();
   readonly #sightings = new Map<string, Sightings>();
 
-  /** Inactive before protocol version 3. */
+  /** Inactive until the cluster has an ID. */
   constructor(
     readonly node: Context,
     private readonly own: Readonly<StorageIdentity>,
@@ -201,7 +200,7 @@ export class CopyDetector {
   }
 
   get #isEnabled(): boolean {
-    return rulesOf(this.node.state.version).hasClusterId;
+    return this.node.state.clusterId !== undefined;
   }
 
   get #runningMs(): number {

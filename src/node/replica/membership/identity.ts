@@ -5,9 +5,9 @@
 // States:
 // - Without an ID: `Bootstrap` tells clusters apart. The ID arrives in a chosen entry or in a snapshot.
 // - Settled: the node has been admitted, or hears a majority of its cluster.
-// - Alone: it has a cluster, with or without an ID, but is not settled. `#intervalsAlone` counts how long.
-// - Searching: it has been alone for `PATIENCE_INTERVALS`. It probes for another cluster, and `#turnTo` restarts it at
-//   instance 0 with that cluster's snapshot. It is settled again as soon as it hears a majority of its own.
+// - Alone: it has a cluster, but is not settled. `#intervalsAlone` counts how long.
+// - Searching: it has been alone for `PATIENCE_INTERVALS`. If another cluster invites it, `#turnTo` restarts it
+//   at instance 0 with that cluster's snapshot. It is settled again as soon as it hears a majority of its own.
 //
 // Invariants (M13 in safety.md):
 // - No promise or vote with another cluster's ID reaches Paxos.
@@ -22,14 +22,12 @@ import type { Hello, PeerMessage, SnapshotHeader, SyncMessage } from "../../prot
 import type { ClientAddress } from "../ports.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
 import { FOREIGN_REPLY_INSTANCE, helloOf } from "../../protocol/sync.ts";
-import { rulesOf } from "../../state/rules.ts";
 import type { Context } from "../context.ts";
 import type { NodeState } from "../node_state.ts";
-import { randomId, type StorageIdentity, timedClusterId } from "../storage_id.ts";
+import { type StorageIdentity, timedClusterId } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import type { Succession } from "./succession.ts";
-import { ClusterSearch } from "./cluster_search.ts";
 import { Seniority } from "./seniority.ts";
 
 /** Maximum number of reported peers. Without a secret, senders can invent names. */
@@ -52,10 +50,9 @@ interface ForeignPeer {
   conflict: "open" | "ended" | "shared";
 }
 
-/** Keeps clusters of the same name apart by a random ID, which the chain chooses together with protocol version 3. */
+/** Keeps clusters of the same name apart by a random ID, which the chain chooses in its first entry. */
 export class Identity {
   readonly #foreign = new Map<string, ForeignPeer>();
-  readonly #search: ClusterSearch;
   readonly #seniority: Seniority;
   #intervalsAlone = 0;
   /** The IDs of the clusters that this node has left after it may have voted there. */
@@ -69,7 +66,6 @@ export class Identity {
     /** @internal */
     readonly succession: Succession,
   ) {
-    this.#search = new ClusterSearch(node, own);
     this.#seniority = new Seniority(node, own, heartbeats, () => this.#hearsMajority);
   }
 
@@ -163,13 +159,9 @@ export class Identity {
   }
 
   /** Returns whether a searching node should leave its cluster for that of the snapshot. */
-  protected isBetterCluster(from: string, message: SnapshotHeader): boolean {
-    const { state: { clusterId: own }, paxos: { acceptor } } = this.node;
-    const { clusterId: theirs } = message.snapshot;
-    if (!this.isSearching) return false;
-    if (own !== undefined && theirs !== undefined) return own !== theirs && message.answers === this.own.storageId;
-    // Without a cluster ID, an initial member may have voted in its open seat. Once it has promised, it must stay.
-    return (own !== undefined || acceptor.promisedId === null) && this.#search.findsCluster(from, message);
+  protected isBetterCluster(_from: string, { answers, snapshot: { clusterId } }: SnapshotHeader): boolean {
+    return this.isSearching && clusterId !== undefined && clusterId !== this.node.state.clusterId &&
+      answers === this.own.storageId;
   }
 
   #turnTo({ snapshot: { members } }: SnapshotHeader): true {
@@ -199,15 +191,6 @@ export class Identity {
     return this.#intervalsAlone >= PATIENCE_INTERVALS && this.#isAlone;
   }
 
-  /**
-   * Returns the address of a member of the cluster that a search has found.
-   *
-   * @internal
-   */
-  searchedAddressOf(name: string): string | undefined {
-    return this.isSearching ? this.#search.addressOf(name) : undefined;
-  }
-
   get #isAlone(): boolean {
     return !this.own.wasMember && !this.node.state.members.isFounding && !this.#hearsMajority;
   }
@@ -222,7 +205,6 @@ export class Identity {
   /** Call once per sync interval. */
   timePasses(): void {
     this.#intervalsAlone = this.#isAlone ? this.#intervalsAlone + 1 : 0;
-    if (this.isSearching) this.#search.probe();
     for (const [name, peer] of this.#foreign) if (this.#isReported(peer)) this.#seniority.stayInTouch(name, peer.id);
   }
 
@@ -232,8 +214,7 @@ export class Identity {
     const next = "start its members. " +
       `If that cluster is obsolete, stop its nodes, and node ${name} turns to a running one in its configuration`;
     return [
-      // Without an ID, the members may be running and too old to send heartbeats.
-      ...this.isSearching && clusterId !== undefined ? [diagnostic("waiting", name, text, next)] : [],
+      ...this.isSearching ? [diagnostic("waiting", name, text, next)] : [],
       ...this.succession.troubles,
       ...this.#seniority.troubles,
       ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer))
@@ -277,7 +258,7 @@ export class Identity {
       return diagnostic("replaced_cluster", peer, text, next);
     }
     const text = `${who} has ${id ? `the cluster ID ${id}` : "no cluster ID"}, and node ${name} has ${clusterId}`;
-    const next = (id ? "" : `either node ${peer} runs an older release and needs an upgrade, or `) +
+    const next =
       "they were bootstrapped separately or one was recovered. Keep all state files until you know which has your data";
     const found = diagnostic("separate_clusters", peer, text, next);
     // If a second host has a member's name, nothing is wrong with that member's configuration.
@@ -286,10 +267,8 @@ export class Identity {
 
   /** Adds a candidate for the cluster ID to an entry, until one is chosen. */
   addTo(entry: Entry | null): Entry | null {
-    const { env, state: { clusterId, version, members } } = this.node;
-    if (entry === null || clusterId !== undefined || !rulesOf(entry.version ?? version).hasClusterId) return entry;
-    // A cluster that gets its ID in an upgrade is older than that.
-    return { ...entry, clusterId: members.isFounding ? timedClusterId(env) : randomId(env) };
+    const { env, state: { clusterId } } = this.node;
+    return entry === null || clusterId !== undefined ? entry : { ...entry, clusterId: timedClusterId(env) };
   }
 
   /** Returns whether to serve the request. One that names another cluster is refused. */

@@ -14,8 +14,6 @@ const MAX_WAITING = 64;
 interface Waiting {
   readonly change: MemberChange;
   readonly untilMs: number;
-  /** The versions for which an applicant was screened. */
-  readonly versions: string;
   /** Finds the members that vote; `null` for a forced change. */
   readonly poll: Poll | null;
   /**
@@ -71,7 +69,7 @@ export class MemberChanges {
     if (this.#waiting.size >= MAX_WAITING) this.#drop(this.#waiting.keys().next().value!);
     invariant(this.#waiting.size < MAX_WAITING, "the waiting membership changes are bounded");
     const poll = isForced ? null : this.polls.begin(() => this.#review());
-    this.#waiting.set(key, { change, untilMs, versions: this.#versions, poll, isPresent: change.kind === "remove" });
+    this.#waiting.set(key, { change, untilMs, poll, isPresent: change.kind === "remove" });
     this.#review();
   }
 
@@ -126,16 +124,10 @@ export class MemberChanges {
     return this.node.state.members.isVoter(name, poll?.answers.get(name)?.voter ?? null);
   }
 
-  get #versions(): string {
-    const { version, runner } = this.node.state;
-    return `${version} ${runner.version}`;
-  }
-
   #prune(): void {
     const { env, state: { members } } = this.node;
-    for (const [key, { change, untilMs, versions }] of this.#waiting) {
-      const isOutdated = change.kind === "admit" && versions !== this.#versions;
-      if (isOutdated || env.now() >= untilMs || !members.allows(change)) this.#drop(key);
+    for (const [key, { change, untilMs }] of this.#waiting) {
+      if (env.now() >= untilMs || !members.allows(change)) this.#drop(key);
     }
   }
 

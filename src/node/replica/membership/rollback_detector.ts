@@ -4,31 +4,21 @@
 // have reported what they recorded. If a report is ahead of the file, the node takes a new storage ID and must be
 // readmitted, as after a disk loss.
 //
-// Beside a peer of 0.1 the check may end without that majority. It then resumes as soon as the node reaches a later
-// protocol version.
-//
 // States:
 // - Asking (`#progressAtStart` is set): from `restore` until enough peers have answered, or one reports a rollback.
-// - Suspended (`#isSuspended`): the check has ended without a majority, and the node may vote. `resumeIfSuspended`
-//   returns to asking, unless a majority has answered meanwhile.
 // - Done: a node without a state file starts here. Heartbeats are still compared, now with the current progress.
 //
 // Invariants (M10 in safety.md):
 // - While asking, reports are compared with the progress from when the asking began, because catching up would hide a
 //   loss.
-// - An answer counts only if it comes from the storage ID in the peer's seat, and echoes this start's `check`. Peers
-//   before `ECHO_VERSION` are exempt from the echo.
+// - An answer counts only if it comes from the storage ID in the peer's seat, and echoes this start's `check`.
 // - A peer's record must never be ahead of what that peer has saved, or an ordinary restart would look like a rollback.
 import { compareProposalIds, type ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { ChainMessage, Hello, PeerProgress, Place, Progress } from "../../protocol/messages.ts";
-import { ROLLBACK_CHECK_TIMEOUT } from "../compat/protocol_v1.ts";
-import { type Context, PARTS } from "../context.ts";
+import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { CopyDetector } from "./copy_detector.ts";
-
-/** The first protocol version whose nodes echo `check`. */
-const ECHO_VERSION = 4;
 
 /**
  * Detects a restart from an outdated copy of the state file, which has lost promises and votes.
@@ -39,8 +29,6 @@ export class RollbackDetector {
   #peers = new Map<string, PeerProgress>();
   /** The progress in the state file at startup; `null` once the check has ended. */
   #progressAtStart: Progress | null = null;
-  /** Whether the check has ended only because a peer is too old to answer. */
-  #isSuspended = false;
   #beganAtMs = 0;
   /** When to ask again, in milliseconds after the start. */
   #askFromMs = 0;
@@ -83,64 +71,32 @@ export class RollbackDetector {
     const { node, node: { env, settings: { foundingMs, joinIntervalMs, syncIntervalMs } } } = this;
     const silent = this.#silent;
     const waitedMs = env.now() - this.#beganAtMs;
-    const { v1Peers } = this.node[PARTS];
-    const missing = silent.filter((name) => !v1Peers.has(name));
-    const isEnough = silent.length === 0 || (waitedMs >= foundingMs && this.#isMajorityWithout(missing));
-    const timeoutMs = this.timesOut ? ROLLBACK_CHECK_TIMEOUT * foundingMs : Infinity;
-    if (isEnough || waitedMs >= timeoutMs) {
+    if (silent.length === 0 || (waitedMs >= foundingMs && this.isMajorityWithout(silent))) {
       this.#progressAtStart = null;
-      this.#isSuspended = !this.#isMajorityWithout(silent);
       return node.offerSoon();
     }
-    // Back off, because protocol version 1 nodes log every query.
     if (waitedMs >= this.#askFromMs) {
       this.#askFromMs = waitedMs + Math.min(waitedMs + joinIntervalMs, syncIntervalMs);
       for (const name of silent) {
         this.#answeredBy.delete(name);
         this.heartbeats.ask(name);
-        // In this order, a peer of 0.2 to 0.4 sends its heartbeat before it answers the probe.
-        v1Peers.probe(name);
       }
     }
-    const deadlineMs = waitedMs < foundingMs ? foundingMs : timeoutMs;
+    const deadlineMs = waitedMs < foundingMs ? foundingMs : Infinity;
     node.out.setTimer("recall", Math.min(this.#askFromMs, deadlineMs) - waitedMs + 1);
-  }
-
-  /**
-   * Resumes a suspended check once the peers can answer. Call it when the state has changed, but before the next
-   * instance begins: the progress until then covers all that this process has voted, whereas the instance of a snapshot
-   * could hide lost votes.
-   */
-  resumeIfSuspended(): void {
-    if (!this.#isSuspended || this.node.state.version === 1) return;
-    this.#isSuspended = false;
-    if (this.#isMajorityWithout(this.#silent)) return;
-    this.#progressAtStart = this.#progress;
-    this.#askFromMs = 0;
-    this.node.out.setTimer("recall", 0);
   }
 
   get #silent(): string[] {
     return this.node.peers.filter((name) => !this.#hasAnswered(name));
   }
 
-  #isMajorityWithout(missing: readonly string[]): boolean {
+  protected isMajorityWithout(missing: readonly string[]): boolean {
     return this.node.peers.length - missing.length + 1 >= this.node.state.members.quorumSize;
-  }
-
-  /** Whether the check may end without a majority, because a peer is too old to answer. */
-  protected get timesOut(): boolean {
-    return this.node.peers.some((name) => this.node[PARTS].v1Peers.has(name));
   }
 
   /** A peer that has lost its disk remembers nothing, so its answer does not count. */
   #hasAnswered(name: string): boolean {
     return this.node.state.members.isVoter(name, this.#answeredBy.get(name) ?? null);
-  }
-
-  /** Call after each message. It may have shown that the peer is too old to answer. */
-  heard(from: string): void {
-    if (this.isAsking && this.node[PARTS].v1Peers.has(from)) this.review();
   }
 
   /** Records a vote as the peer's progress, unless it predates the admission of the peer's current storage ID. */
@@ -176,7 +132,7 @@ export class RollbackDetector {
     const known = this.#peers.get(name);
     const answersCheck = this.heartbeats.of(name)?.check;
     return {
-      ...((this.isAsking || this.#isSuspended) && { check: this.#beganAtMs }),
+      ...(this.isAsking && { check: this.#beganAtMs }),
       ...(answersCheck !== undefined && { answersCheck }),
       ...(this.node.hasVote && { progress: this.#progress }),
       ...(storageId !== undefined &&
@@ -205,8 +161,8 @@ export class RollbackDetector {
    * Returns whether the heartbeat was sent after this start. A delayed one may predate the votes that the file has
    * lost.
    */
-  protected isFresh({ version, answersCheck }: Hello): boolean {
-    return version < ECHO_VERSION || answersCheck === this.#beganAtMs;
+  protected isFresh({ answersCheck }: Hello): boolean {
+    return answersCheck === this.#beganAtMs;
   }
 
   get #isEnabled(): boolean {

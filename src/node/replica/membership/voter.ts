@@ -25,7 +25,7 @@ import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { JoinMessage, SnapshotHeader } from "../../protocol/messages.ts";
 import type { NodeState } from "../node_state.ts";
 import { type MemberChange, OPEN_SEAT } from "../../state/members.ts";
-import { type Context, PARTS } from "../context.ts";
+import type { Context } from "../context.ts";
 import { randomId, type StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Bootstrap } from "./bootstrap.ts";
@@ -119,27 +119,6 @@ export class Voter {
     this.hasLeftFounding = hasLeftFounding;
     this.own.storageId = memory;
     this.wasMember = wasMember;
-  }
-
-  /** @deprecated Use `storageId`. */
-  get memory(): string {
-    return this.own.storageId;
-  }
-  set memory(storageId: string) {
-    this.own.storageId = storageId;
-  }
-
-  /** @deprecated Use `node.leaseGuard.savedWindowMs`. */
-  get leaseWindowMs(): number {
-    return this.node.leaseGuard.savedWindowMs;
-  }
-  set leaseWindowMs(ms: number) {
-    this.node.leaseGuard.savedWindowMs = ms;
-  }
-
-  /** @deprecated Use `node.leaseGuard.waitMs`. */
-  get leaseWaitMs(): number {
-    return this.node.leaseGuard.waitMs(this.node.env.now());
   }
 
   /**
@@ -251,7 +230,7 @@ export class Voter {
   /** Counts a reply to this node's `join`. The snapshot in it has already been applied. */
   receiveAnswer(from: string, { answers, instanceNumber }: SnapshotHeader): void {
     if (answers !== this.storageId || this.hasVote || this.bootstrap.rivals.includes(from)) return;
-    if (this.node[PARTS].v1Peers.delaysBootstrap(from)) return;
+    if (this.admission.awaitsHeartbeat(from)) return;
     this.#answeredBy.add(from);
     // An empty node that was started with `join` has seen no vote, and may have replaced a member that had.
     // Only its heartbeat shows that option, so it still counts while that is missing or stale.
@@ -318,7 +297,7 @@ export class Voter {
     // A storage ID may belong to only one cluster, so a joining node requests a seat only after it has seen a snapshot.
     const mayAsk = this.#mayRequestSeat && !(options.join && members.isFounding);
     const instead = mayAsk ? this.#seat : null;
-    const position = this.node.state.quota !== undefined && { instanceNumber: this.node.instanceNumber };
+    const position = this.node.state.clusterId !== undefined && { instanceNumber: this.node.instanceNumber };
     for (const to of names) {
       out.send(to, { type: "join", memory: storageId, address: this.address, instead, ...position });
     }

@@ -3,9 +3,6 @@ import type { Hello } from "../../protocol/messages.ts";
 import { heartbeatSync } from "../../protocol/sync.ts";
 import { RoundTrips } from "./round_trips.ts";
 import { SaveTimes } from "./save_times.ts";
-import type { NodeView } from "../node_view.ts";
-import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
-import { USUAL_MACHINE } from "../../state/state_machine.ts";
 import { type Context, PARTS } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 
@@ -13,16 +10,10 @@ import type { StorageIdentity } from "../storage_id.ts";
 const REPEAT_INTERVALS = 2;
 /** Heartbeats to a silent peer back off to this multiple of `syncIntervalMs`. */
 const MAX_PAUSE_INTERVALS = 64;
-/** Lifetime of a heartbeat, in units of `syncIntervalMs`. It bounds how long a peer's downgrade goes unnoticed. */
-const VALID_INTERVALS = 8;
-
 /**
- * Returns whether a commit on this node costs the same in a large store as in a small one, as far as the node can tell.
+ * Lifetime of a heartbeat, in units of `syncIntervalMs`. It bounds how long a peer's change of settings goes unnoticed.
  */
-export function holdsQuota({ options, state: { runner } }: NodeView): boolean {
-  return options.logsChanges === true &&
-    (runner.isKeyed() || (runner.identity === USUAL_MACHINE && !runner.hasOwnState));
-}
+const VALID_INTERVALS = 8;
 
 /**
  * The fields of a heartbeat that belong to other parts.
@@ -39,7 +30,7 @@ export interface HeartbeatTopics {
 }
 
 /**
- * Exchanges periodic `hello` messages with each node's versions and configuration. Protocol version 1 nodes send none.
+ * Exchanges periodic `hello` messages with each node's configuration.
  *
  * @internal
  */
@@ -90,39 +81,26 @@ export class Heartbeats {
     return this.#received.get(name)?.hello ?? null;
   }
 
-  /**
-   * Returns whether this node can work with a peer whose lease settings differ. `--master` may differ from protocol
-   * version 2, in which all nodes respect leases, and `leaseWindowMs` once a lease states its duration.
-   */
+  /** Returns whether this node can work with a peer whose lease settings differ. Both must respect leases. */
   mixesWith(name: string): boolean {
-    const { state: { version }, leaseGuard, settings } = this.node;
-    const hello = this.of(name);
-    if (leaseGuard.windowMs === 0 || hello?.follows === undefined) return false;
-    const newest = Math.min(Math.max(version, hello.follows), NEWEST_VERSION);
-    return rulesOf(newest).leaseHasDuration || (hello.leaseWindowMs === settings.leaseWindowMs && newest > 1);
+    return this.node.leaseGuard.windowMs > 0 && this.of(name)?.follows === true;
   }
 
   /** Builds the heartbeat for a peer. */
   helloTo(name: string): Hello {
-    const { options, settings: { leaseWindowMs }, env, leaseGuard, state } = this.node;
-    const { founders, join = false, program, newestVersion = NEWEST_VERSION } = options;
-    const { runner: { identity, wantsTime }, hasCustomValues, version } = state;
-    const timeMs = wantsTime ? env.wallNow?.() : undefined;
+    const { options, env, leaseGuard, state } = this.node;
+    const { founders, join = false, program } = options;
+    const timeMs = state.runner.program !== null ? env.wallNow?.() : undefined;
     const { mode } = this.node.leaseStatus();
     const known = this.of(name);
     const saveMs = this.saveTimes.ownMs;
     return {
-      version: newestVersion,
       memory: this.own.storageId,
       asks: known === null,
       ...(program !== undefined && { program }),
       ...(!join && { founders: [...founders.keys()].sort() }),
       mode,
-      leaseWindowMs,
-      ...(identity.name !== USUAL_MACHINE.name && { machine: identity }),
-      ...(hasCustomValues && { customValues: true }),
-      ...(holdsQuota(this.node) && { holdsQuota: true }),
-      ...(leaseGuard.windowMs > 0 && { follows: version }),
+      ...(leaseGuard.windowMs > 0 && { follows: true }),
       ...(timeMs !== undefined && { timeMs: Math.round(timeMs) }),
       ...(saveMs !== undefined && { saveMs }),
       ...this.roundTrips.stampsFor(name),
@@ -160,10 +138,9 @@ export class Heartbeats {
    * minute.
    */
   expect(name: string, storageId: string): void {
-    const { env, settings: { syncIntervalMs }, state: { version } } = this.node;
+    const { env, settings: { syncIntervalMs } } = this.node;
     const sent = this.#sent.get(name);
-    // Under protocol version 1, a stranger may be a program that logs every heartbeat.
-    if ((sent === undefined && version === 1) || this.of(name, storageId)?.memory === storageId) return;
+    if (this.of(name, storageId)?.memory === storageId) return;
     if (env.now() - (sent?.atMs ?? -Infinity) > REPEAT_INTERVALS * syncIntervalMs) this.ask(name);
   }
 

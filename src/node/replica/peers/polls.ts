@@ -2,7 +2,7 @@ import type { Position, PositionMessage, PositionRequestMessage } from "../../pr
 import { POLL_START_RANGE } from "../../protocol/positions.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { QuorumCheck } from "./quorum_check.ts";
-import { type Context, PARTS } from "../context.ts";
+import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 
 /**
@@ -72,8 +72,7 @@ export class Polls {
 
   /** Answers a peer with the position of this node. */
   receiveRequest(from: string, { poll }: PositionRequestMessage): void {
-    const answer = { type: "position", poll, ...this.position } as const;
-    this.node[PARTS].v1Peers.sendPosition(from, answer, this.quorumCheck.hasQuorum);
+    this.node.out.send(from, { type: "position", poll, ...this.position, hasQuorum: this.quorumCheck.hasQuorum });
   }
 
   /** Records a reply to an open poll. */

@@ -91,7 +91,6 @@ export class QuorumCheck {
   askAgain(): void {
     const { env, out, peers } = this.node;
     if (this.#pauseMs === 0) return;
-    // Every protocol version answers this request.
     for (const name of peers) out.send(name, { type: "position_request", poll: UNTRACKED_POLL });
     // Count the probes too, so that clients are not redirected to a peer that has since become unreachable.
     this.asked(peers);

@@ -24,7 +24,7 @@ import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { isSync } from "../../protocol/sync.ts";
 import type { Context } from "../context.ts";
 import type { NodeState } from "../node_state.ts";
-import { checksumText, comparedState } from "./checksum.ts";
+import { checksumText } from "./checksum.ts";
 import { fnv1a } from "../../state/hash.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 
@@ -294,7 +294,7 @@ export class StateChecksums {
       if (hello?.outvotedAt !== undefined) return [outvoted(name, hello.outvotedAt, true)];
       if (hello === null || difference === undefined || this.#awaitsVerdict(difference)) return [];
       const { instanceNumber, isOutvoted } = difference;
-      // A node of 0.2 or 0.3 never withdraws by itself.
+      // The peer may not have heard enough of the others to withdraw by itself.
       if (isOutvoted) return [outvoted(name, instanceNumber, false)];
       const text = `${[self, name].sort().join(" and ")} have different states after instance ${instanceNumber}, ` +
         "and it is not known whether a majority shares either";
@@ -306,15 +306,13 @@ export class StateChecksums {
 
   /** Returns the text to hash for the current state. */
   protected stateText(): string {
-    const { state } = this.node;
-    return checksumText(comparedState(state), state.rules);
+    return checksumText(this.node.state.head());
   }
 
   /** Records the checksum of the current state, which follows this instance. Returns the size that was hashed. */
   #recordChecksum(instanceNumber: number): number {
-    const { state, peers } = this.node;
-    // Under protocol version 1, a restarted node may serialize an equal state in a different order.
-    if (this.newest?.instanceNumber === instanceNumber || !state.rules.restoresState) return 0;
+    const { peers } = this.node;
+    if (this.newest?.instanceNumber === instanceNumber) return 0;
     const text = this.stateText();
     this.#kept = [...this.#kept, { instanceNumber, sum: fnv1a(text) }].slice(-MAX_KEPT);
     for (const name of peers) this.compare(name);

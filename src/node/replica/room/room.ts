@@ -81,7 +81,7 @@ export class Room {
   measure(): void {
     const { options, state: { contents }, sizes } = this.node;
     if (options.measureRoom === undefined) return;
-    const weight = contents?.weight ?? 0;
+    const weight = contents.weight;
     const before = this.#own;
     const { resource, spareWeight, entryBytes } = options.measureRoom();
     const ceiling = Math.floor(Math.min(Math.max(weight + spareWeight, 0), UNLIMITED));
@@ -97,7 +97,7 @@ export class Room {
   /** Call this when the store may have changed. */
   review(): void {
     const { state: { contents }, sizes } = this.node;
-    if (this.#own === null || contents === null) return;
+    if (this.#own === null) return;
     if (Math.abs(contents.weight - this.#own.weight) >= REPORT_STEP * sizes.segment) this.measure();
   }
 
@@ -107,7 +107,7 @@ export class Room {
    */
   lacksFor(growth: number, entryBytes = 0): Lack[] {
     const { name: self, state: { contents, members }, sizes } = this.node;
-    if (contents === null || this.#own === null) return [];
+    if (this.#own === null) return [];
     const { weight } = contents;
     const lacks: Lack[] = [];
     let roomy = 0;
@@ -115,7 +115,7 @@ export class Room {
       const hello: Partial<Hello> | null = name === self ? { room: this.#own } : this.heartbeats.of(name);
       const isFirst = hello?.stampMs !== undefined && hello.echoMs === undefined;
       if (hello === null || isFirst) continue;
-      // A node of 0.4 would tell its client that the stand-in's condition has failed.
+      // A host that does not measure its room has no known limit.
       if (hello.room === undefined) return [];
       if (growth > 0 && weight + growth > hello.room.ceiling) lacks.push({ name, resource: hello.room.resource });
       else if (entryBytes > (hello.room.entryBytes ?? Infinity)) lacks.push({ name, resource: "disk" });
@@ -134,11 +134,11 @@ export class Room {
     const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * Math.max(proposals.bytes, 1), proposals.bytes);
     if (near.length === 0) return entry;
     const scales = new Set(near.map(({ resource }) => resource !== "disk"));
-    const growths = [...scales].map((isMemory) => new Growth(contents!, isMemory));
+    const growths = [...scales].map((isMemory) => new Growth(contents, isMemory));
     let added = 0;
     let saved = 0;
     const updates = entry.updates.map((update) => {
-      const { weight, wholeWeight, addsKeys } = runtime.isKeyed && runtime.isCommand(update)
+      const { weight, wholeWeight, addsKeys } = runtime.isCommand(update)
         ? { weight: 0, wholeWeight: 0, addsKeys: false }
         : growths.map((growth) => growth.of(update)).sort((a, b) => b.weight - a.weight)[0]!;
       const bytes = largeBytes(update);
@@ -152,8 +152,8 @@ export class Room {
     });
     const lacks = runtime.isKeyed ? this.lacksFor(1) : [];
     if (lacks.length === 0) return { ...entry, updates };
-    this.#commandLimit = Math.min(this.#commandLimit, contents!.rows.bytes + COMMAND_RESERVE_BYTES);
-    this.#resultLimit = Math.min(this.#resultLimit, contents!.leases.bytes + 3 * MAX_KEYED_RESULT_BYTES);
+    this.#commandLimit = Math.min(this.#commandLimit, contents.rows.bytes + COMMAND_RESERVE_BYTES);
+    this.#resultLimit = Math.min(this.#resultLimit, contents.leases.bytes + 3 * MAX_KEYED_RESULT_BYTES);
     const shortage = { result: resultFor(lacks), maxBytes: this.#commandLimit, maxLeaseBytes: this.#resultLimit };
     return { ...entry, updates, shortage };
   }
@@ -165,7 +165,7 @@ export class Room {
   }
 
   #fitsReserve(growth: number): boolean {
-    const { weight } = this.node.state.contents!;
+    const { weight } = this.node.state.contents;
     this.#reserveFrom = Math.min(this.#reserveFrom, weight);
     return weight + growth <= this.#reserveFrom + RESERVE * this.node.sizes.segment;
   }

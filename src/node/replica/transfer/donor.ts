@@ -28,9 +28,9 @@ export class Donor {
    * unasked.
    */
   sliceFor(name: string): Slice | undefined {
-    const { instanceNumber, sizes, state: { contents } } = this.node;
+    const { instanceNumber, sizes, state: { clusterId, contents } } = this.node;
     const since = this.#reportedInstances.get(name) ?? -1;
-    if (contents === null || since >= instanceNumber) return undefined;
+    if (clusterId === undefined || since >= instanceNumber) return undefined;
     const hasChanges = since >= contents.history.from(instanceNumber);
     if ((hasChanges ? contents.history.weightSince(since) : contents.weight) > sizes.unasked) return undefined;
     const [slice] = this.cut(contents, since, null);
@@ -42,7 +42,6 @@ export class Donor {
     const { node, node: { instanceNumber, state: { clusterId, contents } } } = this;
     // The receiver would ignore a slice of an earlier instance than it has.
     if (of !== clusterId || (since ?? 0) > instanceNumber) return;
-    if (contents === null) return node.sendSnapshot(from, answers);
     const [slice, weight] = this.cut(contents, since ?? -1, cursor);
     // A full session table and a full slice do not fit in one message.
     if (weight <= node.sizes.slice && this.#isLastSlice(slice, cursor)) node.sendHead(from, answers, slice);

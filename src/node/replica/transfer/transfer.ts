@@ -1,4 +1,4 @@
-// Under a quota, a snapshot is only a head: it has a digest in place of the keys and leases. The receiver fetches those
+// A snapshot is only a head: it has a digest in place of the keys and leases. The receiver fetches those
 // in slices from a peer, the donor, and collects them in a `Stage`. Each request states how far the stage has come, so
 // any member can answer it. The last slice arrives with a new head.
 //
@@ -30,9 +30,7 @@ import type { Identity } from "../membership/identity.ts";
 import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../protocol/messages.ts";
 import type { TransferReport } from "../../protocol/status_reports.ts";
 import { classifySync, fetchSync } from "../../protocol/sync.ts";
-import type { MachineVersions } from "../../machine/deploys/machine_versions.ts";
-import { isPrematureSnapshot } from "../compat/protocol_v1.ts";
-import type { Upgrade } from "../versions/upgrade.ts";
+import type { MachineCheck } from "../../machine/deploys/machine_check.ts";
 import { Stage } from "./stage.ts";
 
 /** The shortest wait for a slice, in units of `resendMs`. */
@@ -87,8 +85,7 @@ export class Transfer {
 
   constructor(
     readonly node: Context,
-    private readonly upgrade: Upgrade,
-    private readonly machines: MachineVersions,
+    private readonly machines: MachineCheck,
     private readonly bootstrap: Bootstrap,
     private readonly identity: Identity,
   ) {}
@@ -133,7 +130,6 @@ export class Transfer {
       if (slice !== undefined && clusterId === this.stage?.clusterId) this.stage!.add(slice, null);
       return message;
     }
-    if (isPrematureSnapshot(message)) return null;
     const { node, node: { state: { contents: own } } } = this;
     this.endIfObsolete();
     const current = this.#receiving;
@@ -213,12 +209,11 @@ export class Transfer {
     const isAhead = message.instanceNumber > instanceNumber;
     const isWanted = clusterId === message.snapshot.clusterId ? isAhead : this.identity.prefers(from, message) ||
       (clusterId === undefined && isAhead && this.bootstrap.wouldApply(message));
-    return isWanted && this.upgrade.understands(from, message) && this.machines.understands(from, message);
+    return isWanted && this.machines.understands(from, message);
   }
 
   #newStage(clusterId: string): Stage {
-    const { instanceNumber, state } = this.node;
-    return this.createStage(clusterId, this.isOwnCluster(clusterId) && state.contents !== null ? instanceNumber : null);
+    return this.createStage(clusterId, this.isOwnCluster(clusterId) ? this.node.instanceNumber : null);
   }
 
   /**

@@ -40,7 +40,7 @@ export class ChangeReader {
   /** Returns the share of the history that has been written since an instance. */
   ageOf(from: number): number {
     const { state: { store }, options: { sizes = DEFAULT_SIZES } } = this.node;
-    return store?.history.shareSince(from, Math.min(historyWeightOf(store.contents.bytes), sizes.history)) ?? 0;
+    return store.history.shareSince(from, Math.min(historyWeightOf(store.contents.bytes), sizes.history));
   }
 
   /**
@@ -68,7 +68,7 @@ export class ChangeReader {
   }
 
   protected recordsSince(start: number): Records {
-    return this.node.state.store!.history.since(start);
+    return this.node.state.store.history.since(start);
   }
 
   /** Returns whether an answer that is full may end between changes with these revisions. */

@@ -1,12 +1,10 @@
-// Answers `watch`, which every state machine and protocol version has, and which also reports writes that change no
-// row. It serves `client.watch`, and `kv.watch` in clients of 0.3. Watches by revision use `change_reader.ts`.
+// Answers `watch`, which also reports writes that change no row. It serves `client.watch`. Watches by revision use
+// `change_reader.ts`.
 import type { UpdatesResult } from "../../protocol/requests.ts";
-import { type InstanceChanges, isKeyChange, isSkip, type KeyChange, weightOf } from "../../state/store/changes.ts";
+import { type InstanceChanges, isKeyChange, isSkip, weightOf } from "../../state/store/changes.ts";
 import { History } from "../../state/store/history.ts";
 import { MIN_HISTORY_BYTES } from "../../state/limits.ts";
-import type { UpdateResult } from "../../state/sessions.ts";
 import { revisionOf } from "../../state/store/steps.ts";
-import { Values } from "../../state/values.ts";
 import type { ChainView } from "../chain_view.ts";
 import { MAX_SCANNED } from "./change_reader.ts";
 import { matches, type Target } from "./subscriptions.ts";
@@ -15,7 +13,7 @@ import { watchedTextOf } from "../../state/store/row.ts";
 /** The weight that each history of an earlier span keeps. */
 const MAX_EARLIER_WEIGHT = 1_000_000;
 
-/** Maximum number of spans. A node without a quota begins one whenever it misses an instance. */
+/** Maximum number of spans. A node begins one whenever it receives a whole store. */
 const MAX_SPANS = 8;
 
 /** Soft limit on the total length of the values in one response, in UTF-16 units. */
@@ -23,8 +21,8 @@ const MAX_RESPONSE_UNITS = 8_000;
 
 /** Consecutive instances, none of which the node has missed. */
 interface Span {
-  /** The history of the store; `null` without one. */
-  readonly stored: History | null;
+  /** The history of the store. */
+  readonly stored: History;
   /** The writes that `stored` lacks. */
   readonly unstored: History;
   /** The first instance after the span. */
@@ -41,17 +39,12 @@ export class RecentWrites {
   constructor(private readonly node: ChainView) {}
 
   /** Records the instance that the node has just applied. */
-  applied(results: readonly UpdateResult[]): void {
-    const { instanceNumber: next, state: { announced, store } } = this.node;
+  applied(): void {
+    const { instanceNumber: next, state: { announced: writes, store: { history: stored } } } = this.node;
     const instanceNumber = next - 1;
-    const stored = announced === null ? null : store!.history;
     const last = this.#spans.at(-1);
     const span = last?.stored === stored && last.next === instanceNumber ? last : this.#begin(stored, instanceNumber);
     span.next = next;
-    const writes = announced ??
-      results.flatMap(({ applied, isNew, update: { key = "", value } }, position) =>
-        applied && isNew ? [[key, value, instanceNumber, position] as KeyChange] : []
-      );
     if (writes.length === 0) return;
     span.unstored.add([instanceNumber, writes], weightOf(writes));
     span.unstored.trim(this.#maxWeight);
@@ -71,23 +64,22 @@ export class RecentWrites {
    * history.
    */
   skipped(): void {
-    const { instanceNumber, state: { store } } = this.node;
-    const stored = store?.history ?? null;
+    const { instanceNumber, state: { store: { history: stored } } } = this.node;
     const last = this.#spans.at(-1);
     if (last !== undefined && last.next > instanceNumber) this.#spans = [];
-    else if (last?.stored === stored && (stored !== null || last.next === instanceNumber)) {
+    else if (last?.stored === stored) {
       last.next = instanceNumber;
       return;
     }
     this.#begin(stored, instanceNumber);
   }
 
-  #begin(stored: History | null, next: number): Span {
+  #begin(stored: History, next: number): Span {
     const span = { stored, unstored: new History(), next };
-    stored?.covers(next);
-    span.unstored.covers(stored === null ? next : 0);
+    stored.covers(next);
+    span.unstored.covers(0);
     const last = this.#spans.at(-1);
-    if (last?.stored !== stored) last?.stored?.trim(MAX_EARLIER_WEIGHT);
+    if (last?.stored !== stored) last?.stored.trim(MAX_EARLIER_WEIGHT);
     last?.unstored.trim(MAX_EARLIER_WEIGHT);
     this.#spans = [...this.#spans.filter((span) => firstOf(span) < span.next).slice(1 - MAX_SPANS), span];
     return span;
@@ -129,8 +121,7 @@ export class RecentWrites {
   }
 
   /**
-   * Returns the first spans from an instance on that follow each other without a gap, as those before and after an
-   * upgrade do.
+   * Returns the first spans from an instance on that follow each other without a gap.
    */
   #runFrom(wanted: number): { readonly span: Span; readonly from: number }[] {
     const run = [];
@@ -149,9 +140,8 @@ export class RecentWrites {
    * reach.
    */
   #isOlder({ key, prefix }: Target, instanceNumber: number): boolean {
-    const { machine } = this.node.state;
-    if (prefix || !(machine instanceof Values) || this.recordsSince(instanceNumber) !== null) return false;
-    return (machine.decidedBy(key) ?? instanceNumber) < instanceNumber;
+    if (prefix || this.recordsSince(instanceNumber) !== null) return false;
+    return (this.node.state.store.decidedBy(key) ?? instanceNumber) < instanceNumber;
   }
 }
 
@@ -167,13 +157,13 @@ export function updatesOf([instanceNumber, changes]: InstanceChanges, target: Ta
 }
 
 function firstOf({ stored, unstored, next }: Span): number {
-  return Math.max(stored?.from(next) ?? 0, unstored.from(next));
+  return Math.max(stored.from(next), unstored.from(next));
 }
 
 function* recordsOf({ stored, unstored }: Span, from: number): Generator<InstanceChanges, void> {
   const others = unstored.since(from);
   let other = others.next().value?.[0];
-  for (const [record] of stored?.since(from) ?? []) {
+  for (const [record] of stored.since(from)) {
     for (; other !== undefined && other[0] < record[0]; other = others.next().value?.[0]) yield other;
     if (other?.[0] !== record[0]) {
       yield record;

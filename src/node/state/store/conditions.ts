@@ -1,29 +1,22 @@
 // Checks the conditions of plain writes and of steps.
 import { ALL_VALUES } from "../limits.ts";
 import { type FailedStep, type Refusal, REFUSALS, STEP_FAILURES } from "../refusals.ts";
-import type { Command, StateMachine } from "../state_machine.ts";
+import type { Command } from "../state_machine.ts";
 import { attributesOf } from "./row.ts";
 import { type KeyConditions, revisionOf, type Row } from "./steps.ts";
 import type { Store } from "./store.ts";
 
-/**
- * Returns why a plain write is refused, or `null`. If `machine` is given, conditions use what it reads instead of the
- * stored row.
- */
-export function commandRefusal(
-  { key = "", expect, expectInstance }: Command,
-  store: Store,
-  machine?: Required<Pick<StateMachine, "read" | "decidedBy">>,
-): Refusal | null {
+/** Returns why a plain write is refused, or `null`. */
+export function commandRefusal({ key = "", expect, expectInstance }: Command, store: Store): Refusal | null {
   if (key === ALL_VALUES) return REFUSALS.reservedKey(key);
   if (expect !== undefined) {
     const row = store.rows.get(key);
     if (attributesOf(row).binary) return REFUSALS.binaryValue(expect);
-    const value = machine ? machine.read(key) : row?.[1] ?? null;
+    const value = row?.[1] ?? null;
     if (expect !== value) return REFUSALS.otherValue(value, expect);
   }
   if (expectInstance === undefined) return null;
-  const decidedBy = machine ? machine.decidedBy(key) : store.rows.get(key)?.[2] ?? null;
+  const decidedBy = store.decidedBy(key);
   return expectInstance === decidedBy ? null : REFUSALS.otherInstance(decidedBy, expectInstance);
 }
 
@@ -47,7 +40,6 @@ export function unmetCondition(
 
 /** Returns why no other lease than `holder` can acquire a key, or `null`. */
 export function lockFailure(key: string, holder: string | undefined, store: Store): FailedStep | null {
-  // A subclass may have brought back a row whose lease has ended.
-  if (holder !== undefined && store.lease(holder) !== undefined) return STEP_FAILURES.held(key, holder);
+  if (holder !== undefined) return STEP_FAILURES.held(key, holder);
   return store.isDelayed(key) ? STEP_FAILURES.delayed(key) : null;
 }

@@ -16,7 +16,7 @@ import { History } from "./history.ts";
 import { historyWeightOf } from "../limits.ts";
 import { leaseBytes, valueBytes } from "../sizes.ts";
 import type { Row } from "./steps.ts";
-import { InsertionOrderTable, SortedTable, type Table } from "./table.ts";
+import { Table } from "./table.ts";
 import { attributesOf, rowBytes, rowHash } from "./row.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
 import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
@@ -57,10 +57,9 @@ export class Contents {
   observer: ((item: Row | StoredLease, bytes: number) => void) | null = null;
 
   /** Only sorted contents have a digest. */
-  constructor(readonly isSorted: boolean = true, readonly history: History = new History()) {
-    const Kind = isSorted ? SortedTable : InsertionOrderTable;
-    this.rows = new Kind<Row>((row) => row[0], (row, sign) => this.#accountRow(row, sign), rowHash);
-    this.leases = new Kind<StoredLease>(({ id }) => id, (lease, sign) => this.#accountLease(lease, sign), leaseHash);
+  constructor(readonly history: History = new History()) {
+    this.rows = new Table<Row>((row) => row[0], (row, sign) => this.#accountRow(row, sign), rowHash);
+    this.leases = new Table<StoredLease>(({ id }) => id, (lease, sign) => this.#accountLease(lease, sign), leaseHash);
   }
 
   /** The size that counts towards the limit. */
@@ -68,7 +67,7 @@ export class Contents {
     return this.rows.bytes + this.#delayedBytes;
   }
 
-  /** @internal Every call of a keyed machine reads these values several times. */
+  /** @internal Every call of a machine reads these values several times. */
   get machine(): MachineRows {
     return this.#machine ??= { header: this.rows.get(MACHINE_PREFIX)?.[1], layout: this.rows.get(LAYOUT_KEY)?.[1] };
   }

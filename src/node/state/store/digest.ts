@@ -1,5 +1,5 @@
 // The hash function for keys and leases. Sums of hashes are stored and compared, so it may change only with a new
-// protocol version and state format.
+// protocol and state format.
 import type { StoredLease } from "./changes.ts";
 
 const PRIME = 0x9e3779b1;

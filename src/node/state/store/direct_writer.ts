@@ -2,14 +2,14 @@ import { type Outcome, type Refusal, refused } from "../refusals.ts";
 import type { Entry } from "../entry.ts";
 import type { Command, CommandPlace } from "../state_machine.ts";
 import { commandRefusal } from "./conditions.ts";
-import type { Listing, Selection } from "./listing.ts";
 import { type KeyAttributes, POSITIONS, revisionAt, type Row } from "./steps.ts";
 import type { Store, StoredLease } from "./store.ts";
 import { APPLIED, applyExpiry, applyUpdate, type Write } from "./transactions.ts";
-import type { StoreLimits, StoreRunner, Writer } from "./writer.ts";
+import type { StoreLimits, Writer } from "./writer.ts";
 
-/** Runs the store of a plain `Values`, without calling the state machine. */
-export class DirectWriter implements StoreRunner, Writer {
+/** Applies updates and the expiry of leases to the store. */
+export class DirectWriter implements Writer {
+  readonly takesCommands: boolean = false;
   revision = 0;
 
   constructor(readonly store: Store, readonly limits: StoreLimits) {}
@@ -17,7 +17,7 @@ export class DirectWriter implements StoreRunner, Writer {
   apply(update: Write, _place: CommandPlace, revision: number): Outcome {
     this.revision = revision;
     const outcome = applyUpdate(this, update);
-    // `applyUpdate` would turn the error into a refusal. A subclass is exempt, because it can modify rows in place.
+    // `applyUpdate` would turn the error into a refusal.
     this.store.contents.assertSizes();
     return "text" in outcome ? refused(outcome) : outcome;
   }
@@ -26,10 +26,6 @@ export class DirectWriter implements StoreRunner, Writer {
     this.revision = revisionAt(instanceNumber, POSITIONS - 1);
     applyExpiry(this, expired);
     this.store.contents.assertSizes();
-  }
-
-  list(selection: Selection, maxBytes: number): Listing {
-    return this.store.list(selection, maxBytes);
   }
 
   row(key: string): Row | undefined {

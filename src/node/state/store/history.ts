@@ -42,7 +42,7 @@ export class History {
   }
 
   /**
-   * 0.4 saved a peer's records in whatever order they came, and a program may pass any instance to `ChainState.apply`.
+   * A stored log may have a peer's records in any order, and a program may pass any instance to `ChainState.apply`.
    */
   addUnchecked(record: InstanceChanges, weight: number): void {
     this.covers(record[0]);

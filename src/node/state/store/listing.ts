@@ -1,4 +1,4 @@
-// Selects one page of keys or leases. Clients use it too, on the whole answers of a store without a quota, as in 0.3.
+// Selects one page of keys or leases.
 import { compareKeys } from "./key_order.ts";
 import { valueBytes } from "../sizes.ts";
 import type { Row } from "./steps.ts";

@@ -1,5 +1,5 @@
 // Commits writes that cannot fail, without a transaction's steps, undo map and second measurement. The result must be
-// exactly that of `applyUpdate`, which the nodes of earlier releases use for the same entry.
+// exactly that of `applyUpdate`.
 import type { Write } from "../entry.ts";
 import { type Change, changeBytes, OVERHEAD_BYTES } from "./changes.ts";
 import type { Store } from "./store.ts";

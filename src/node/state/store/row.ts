@@ -161,7 +161,7 @@ export function attributeBytes(attributes: KeyAttributes): number {
 }
 
 /**
- * Returns what a key counts towards the store's limit from protocol version 3 on. Revisions are free, so that a backup
+ * Returns what a key counts towards the store's limit. Revisions are free, so that a backup
  * always fits again.
  */
 export function storedBytes(key: string, value: string, attributes?: KeyAttributes): number {
@@ -180,7 +180,7 @@ export function jsonBytesOfRow(row: Row, storedBytes: number): number {
   return bytes;
 }
 
-/** Attributes that 0.4 lacks are hashed only where they are present, so that other rows keep their hashes. */
+/** These attributes are hashed only where they are present, because stored digests depend on that. */
 const LATER_NAMES = ATTRIBUTE_NAMES.slice(ATTRIBUTE_NAMES.indexOf("lockIndex") + 1);
 
 export function rowHash(row: Row): number {

@@ -1,4 +1,4 @@
-// Transactions on the built-in store, and the records that it returns. They need protocol version 3.
+// Transactions on the store, and the records that it returns.
 
 /**
  * Conditions on one key. Each is checked against the state that the earlier steps of its transaction have left.
@@ -35,7 +35,7 @@ export interface SetStep extends KeyConditions {
   /** Without `lease`: keeps the key attached to its current lease, if it has one. */
   readonly keepLease?: boolean;
   /**
-   * If the write changes nothing else, the key keeps its revision and no watcher hears of it. Since protocol version 4.
+   * If the write changes nothing else, the key keeps its revision and no watcher hears of it.
    */
   readonly keepRevision?: boolean;
 }
@@ -128,8 +128,7 @@ export interface KeyLease extends KeyLeaseOptions {
 export interface KeyLeaseDetails {
   /**
    * The answering node's estimate of what is left of `ttlMs`. At 0 the lease is about to end. It can be too high if
-   * that node has restarted, lagged or been cut off, so it is no basis for mutual exclusion. Absent without `ttlMs`,
-   * and before protocol version 4.
+   * that node has restarted, lagged or been cut off, so it is no basis for mutual exclusion. Absent without `ttlMs`.
    */
   readonly remainingMs?: number;
   /** The number of attached keys. */

@@ -2,6 +2,7 @@ import { type Change, isKeyChange, type KeyChange, type StoredLease, weightOf } 
 import { Contents } from "./contents.ts";
 import type { History } from "./history.ts";
 import { type Listing, seekIn, type Selection, takeRows } from "./listing.ts";
+import { ALL_VALUES } from "../limits.ts";
 import { valueBytes } from "../sizes.ts";
 import type { Command } from "../state_machine.ts";
 import { instanceOf, type KeyAttributes, POSITIONS, revisionOf, type Row } from "./steps.ts";
@@ -25,7 +26,7 @@ export interface StoreState {
   /** The revision of the last deletion that was dropped from that list. */
   readonly floor: number;
   /**
-   * What commands have added. Absent until a command names its token, which needs protocol version 6.
+   * What commands have added. Absent until a command names its token.
    *
    * @internal
    */
@@ -46,10 +47,10 @@ const EMPTY: StoreState = { leases: [], leasesRevision: 1, deletions: [], floor:
  */
 const MAX_DELETIONS = 64;
 
-/** The keys and leases behind `Values`. Changes are provisional until `commit`, and cost nothing for other keys. */
+/** The keys and leases. Changes are provisional until `commit`, and cost nothing for other keys. */
 export class Store {
-  /** Replaced as a whole by a transfer, and when a quota is first set. */
-  contents: Contents = new Contents(false);
+  /** Replaced as a whole by a transfer. */
+  contents: Contents = new Contents();
   #revisions: Omit<StoreState, "leases"> = EMPTY;
   #announced: KeyChange[] = [];
   /** What the current entry has changed so far, and its weight. */
@@ -83,11 +84,6 @@ export class Store {
     return this.#committedWeight;
   }
 
-  /** The keys that the current entry has written. Only `sessions.changes` of 0.3 needs them. */
-  get entryChanges(): KeyChange[] {
-    return [...this.#committed.filter(isKeyChange), ...this.#announced];
-  }
-
   /** Starts an entry. Returns the list in which `announce` will collect its writes. */
   beginEntry(): readonly KeyChange[] {
     this.#committed = [];
@@ -105,12 +101,20 @@ export class Store {
     }
   }
 
-  /** Keeps the keys in key order from now on. */
-  sort(): void {
-    const { rows, leases, history } = this.contents;
-    this.contents = new Contents(true, history);
-    this.rows.load(rows.list);
-    this.leases.load(leases.list);
+  /** Returns the value of a key, or for `ALL_VALUES` a JSON object of all keys and values. Throws if it is binary. */
+  read(key: string): string | null {
+    if (key === ALL_VALUES) {
+      const shown = this.rows.list.filter((row) => row[0] !== "" && !attributesOf(row).binary);
+      return JSON.stringify(Object.fromEntries(shown.sort((a, b) => createRevisionOf(a) - createRevisionOf(b))));
+    }
+    const row = this.rows.get(key);
+    if (attributesOf(row).binary) throw new Error("the value is binary: read it with paxos kv get");
+    return row?.[1] ?? null;
+  }
+
+  /** Returns the instance that set a key's value. */
+  decidedBy(key: string): number | null {
+    return this.rows.get(key)?.[2] ?? null;
   }
 
   /** Returns a lease unless it has ended. */
@@ -135,9 +139,7 @@ export class Store {
       const found = selection.keysOnly ? withValue(row, "") : row;
       return { items: [found], bytes: valueBytes(found) + 1, next: undefined, revision: revisionOf(row) };
     }
-    const seek = prefix && this.contents.isSorted
-      ? (start: string) => this.rows.from(start)
-      : seekIn(prefix ? [...this.rows.withPrefix(key)] : row ? [row] : []);
+    const seek = prefix ? (start: string) => this.rows.from(start) : seekIn(row ? [row] : []);
     const page = takeRows(seek, selection, maxBytes);
     if (row !== undefined) return { ...page, revision: revisionOf(row) };
     const { deletions, floor } = this.#revisions;
@@ -160,25 +162,23 @@ export class Store {
     const old = this.rows.get(name);
     const { lockIndex } = attributesOf(old);
     // Sharing the old row's key would leave holes around it in the heap.
-    const key = this.contents.isSorted ? unhashedCopy(name) : name;
+    const key = unhashedCopy(name);
     const created = old === undefined ? revision : createRevisionOf(old);
     return createRow(key, value, revision, created, attributes ?? (lockIndex ? { lockIndex } : undefined));
   }
 
   /** Ends a lease, and starts its lock delay. Its keys are released, unless `remove` deletes them. */
-  endLease(lease: StoredLease, revision: number, remove = (key: string): void => this.rows.set(key, undefined)): void {
+  endLease(lease: StoredLease, revision: number): void {
     // The order of the index depends on when this node last restored a snapshot.
     const keys = [...this.contents.keysByLease.get(lease.id) ?? []].sort();
     const delayedKeys = keys.filter((key) =>
       lease.lockDelayMs && attributesOf(this.rows.get(key)).lockIndex && !this.isDelayed(key)
     );
     for (const key of keys) {
-      if (lease.behavior !== "release") remove(key);
       const row = this.rows.get(key);
-      const { lease: holder, ...attributes } = attributesOf(row);
-      if (holder === lease.id) {
-        this.write({ key, value: row![1] }, revision, Object.keys(attributes).length > 0 ? attributes : undefined);
-      }
+      const { lease: _, ...attributes } = attributesOf(row);
+      if (lease.behavior !== "release") this.rows.set(key, undefined);
+      else this.write({ key, value: row![1] }, revision, Object.keys(attributes).length > 0 ? attributes : undefined);
     }
     this.leases.set(lease.id, delayedKeys.length > 0 ? { ...lease, revision, delayedKeys } : undefined);
   }
@@ -259,21 +259,6 @@ export class Store {
   /** Reports a write to watchers although it has changed no row. */
   announce(key: string, value: string | null, revision: number): void {
     this.#announced.push([key, value, instanceOf(revision), revision % POSITIONS] as KeyChange);
-  }
-
-  /** Returns a function that undoes all later commits, except for their rows. */
-  mark(): () => void {
-    const state = this.save();
-    const announced = this.#announced;
-    const { length } = this.#announced;
-    const count = this.#committed.length;
-    const weight = this.#committedWeight;
-    const revision = this.#lastRevision;
-    return () => {
-      this.restore(state);
-      announced.length = length;
-      [this.#committed.length, this.#committedWeight, this.#lastRevision] = [count, weight, revision];
-    };
   }
 
   rollBack(): void {

@@ -1,8 +1,8 @@
-// Applies updates and expiry to the built-in store, from protocol version 3 on.
+// Applies updates and expiry to the store.
 import { changeBytes, jsonBytesOf, OVERHEAD_BYTES } from "./changes.ts";
 import type { Draft } from "../draft.ts";
 import type { Entry, Update } from "../entry.ts";
-import { FULL_INSTANCE_WEIGHT, LEASED_RESERVE_BYTES, MAX_CHANGE_BYTES, MAX_KEYS, maxLeaseBytesOf } from "../limits.ts";
+import { FULL_INSTANCE_WEIGHT, LEASED_RESERVE_BYTES, MAX_CHANGE_BYTES, MAX_KEYS, MAX_LEASE_BYTES } from "../limits.ts";
 import { refusalOf } from "../machine_errors.ts";
 import type { Applied, Command } from "../state_machine.ts";
 import type { KeyAttributes, SetStep, Step } from "./steps.ts";
@@ -25,10 +25,7 @@ export const RESERVED_KEYS = 200;
 /** Any update that changes more keys than this also exceeds `MAX_CHANGE_BYTES`. */
 const MAX_CHANGED_KEYS = MAX_CHANGE_BYTES / 12;
 
-/**
- * Undoing more keys than this counts towards a full instance. A subclass of `Values` may apply plain writes twice, so
- * they must not.
- */
+/** Undoing more keys than this counts towards a full instance. */
 const FREE_ROLLBACK_KEYS = 16;
 
 /** A tombstone takes about this much besides its key. */
@@ -45,14 +42,14 @@ export function applyUpdate(writer: Writer, update: Write): Outcome | Refusal {
   try {
     outcome = steps === undefined ? writer.write(update) : runSteps(writer, steps) ?? APPLIED;
   } catch (error) {
-    outcome = refusalOf(error, writer.limits.rules);
+    outcome = refusalOf(error);
   }
   store.endEmptyLeases();
   if ("text" in outcome) return rollBack(store, update, outcome);
   const provisional = store.provisional(writer.revision);
   const reason = exceededLimit(writer, update, before, provisional) ?? writer.objection?.(before) ?? null;
   if (reason !== null) return rollBack(store, update, reason);
-  // Watchers hear of every plain write, even if its key did not exist or a subclass keeps it elsewhere.
+  // Watchers hear of every plain write, even if its key did not exist.
   if (steps === undefined && outcome.applied && !store.rows.replaced.has(key)) {
     store.announce(key, update.value, writer.revision);
   }
@@ -79,22 +76,19 @@ function exceededLimit(
   before: StoreSize,
   { changes, weight }: Provisional,
 ): Refusal | null {
-  const { store, limits: { rules, quota } } = writer;
+  const { store, limits: { quota } } = writer;
   const { rows, leases } = store;
-  const maxBytes = quota ?? rules.maxStateBytes;
-  const maxLeaseBytes = maxLeaseBytesOf(quota);
   const hasLease = steps?.some(usesLease) ?? false;
   const reclaimable = writer.reclaimable?.();
   const bytes = store.bytes - (reclaimable?.bytes ?? 0);
   const keys = rows.size - (reclaimable?.keys ?? 0);
-  const isFull = bytes > maxBytes + (hasLease ? LEASED_RESERVE_BYTES : writer.reserveBytes?.(before) ?? 0);
-  if (isFull && (rows.bytes > before.rowBytes || (rules.limitsLockDelays && store.mayDelayMoreKeys()))) {
-    return REFUSALS.valuesFull(bytes, maxBytes);
+  const isFull = bytes > quota + (hasLease ? LEASED_RESERVE_BYTES : writer.reserveBytes?.(before) ?? 0);
+  if (isFull && (rows.bytes > before.rowBytes || store.mayDelayMoreKeys())) {
+    return REFUSALS.valuesFull(bytes, quota);
   }
-  if (leases.bytes > Math.max(before.leaseBytes, maxLeaseBytes)) {
-    return REFUSALS.leasesFull(leases.bytes, maxLeaseBytes);
+  if (leases.bytes > Math.max(before.leaseBytes, MAX_LEASE_BYTES)) {
+    return REFUSALS.leasesFull(leases.bytes, MAX_LEASE_BYTES);
   }
-  if (quota === undefined) return null;
   if (rows.size > before.keys && keys > MAX_KEYS + (hasLease ? RESERVED_KEYS : 0)) {
     return REFUSALS.tooManyKeys(keys, MAX_KEYS);
   }
@@ -113,7 +107,7 @@ function exceededLimit(
  * for seconds.
  */
 export function isInstanceFull({ contents, entryWeight, wastedWeight }: Store): boolean {
-  return contents.isSorted && entryWeight + wastedWeight >= FULL_INSTANCE_WEIGHT;
+  return entryWeight + wastedWeight >= FULL_INSTANCE_WEIGHT;
 }
 
 /** Ends the leases and lock delays that have not been renewed since a node found them overdue. */
@@ -127,7 +121,7 @@ export function applyExpiry(
     const lease = store.leases.get(id);
     if (lease?.revision !== timedRevision) continue;
     // The remaining leases stay overdue, and a node proposes their expiry again.
-    if (store.contents.isSorted && store.entryWeight + weight >= FULL_INSTANCE_WEIGHT) break;
+    if (store.entryWeight + weight >= FULL_INSTANCE_WEIGHT) break;
     weight += store.contents.leasedBytes(id) + changeBytes(lease);
     if (lease.delayedKeys === undefined) writer.endLease(lease);
     else store.leases.set(id, undefined);
@@ -148,7 +142,7 @@ function write(writer: Writer, command: Command, attributes?: KeyAttributes): Re
 /** Returns why a step failed; `null` if none has. */
 function runSteps(writer: Writer, steps: readonly Step[]): Refusal | null {
   for (const [index, step] of steps.entries()) {
-    const failure = ("key" in step ? unmetCondition(step, writer.row(step.key, step)) : null) ?? run(writer, step);
+    const failure = ("key" in step ? unmetCondition(step, writer.row(step.key)) : null) ?? run(writer, step);
     if (failure !== null) {
       const refusal = "text" in failure ? failure : REFUSALS.step(index, failure);
       return refusal.code === "step" && isStandIn(steps) ? { ...refusal, code: "shortage" } : refusal;
@@ -216,7 +210,7 @@ function set(writer: Writer, step: SetStep): FailedStep | Refusal | null {
   if (lease !== undefined) (attributes ??= {}).lease = lease;
   if (isNewHolder || lockIndex > 0) (attributes ??= {}).lockIndex = lockIndex + Number(isNewHolder);
   const refusal = write(writer, { key, value }, attributes);
-  // Compared after the write, which a subclass may refuse or alter. A row that is put back counts as no change.
+  // A row that is put back counts as no change.
   if (step.keepRevision && old !== undefined && isUnchanged(old, store.rows.get(key))) store.rows.set(key, old);
   return refusal;
 }

@@ -5,7 +5,6 @@ import type { TimerName } from "../../replica/outbox.ts";
 import type { Entry, Holder } from "../../state/entry.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import { UNTRACKED_POLL } from "../../protocol/positions.ts";
-import { rulesOf } from "../../state/rules.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import type { Leasing } from "./master_lease.ts";
 
@@ -47,7 +46,6 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
       if (name === "sync") this.#yieldToBetter();
       const leaves = name === LEAVE || (name === "sync" && saveTimes.isSlow(this.name));
       if (!leaves || !this.isMaster) return;
-      // Skip peers without a heartbeat: protocol version 1 has no tickets.
       const peers = this.peers.filter((peer) => heartbeats.of(peer) !== null && !saveTimes.isSlow(peer));
       const able = peers.filter((peer) => routing.compareAsMaster(peer) >= 0);
       this.#askForTickets(name === LEAVE && able.length === 0 ? peers : able);
@@ -89,8 +87,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
       const entry = super.nextEntry();
       if (this.#successor === null || !this.isMaster) return entry;
       const { node, memory } = this.#successor;
-      const { leaseHasDuration } = rulesOf(this.state.version);
-      return { ...entry, lease: { node, memory, ...(leaseHasDuration && { windowMs: this.lease.windowMs }) } };
+      return { ...entry, lease: { node, memory, windowMs: this.lease.windowMs } };
     }
 
     override acceptLeaves(message: AcceptMessage<Entry>): void {

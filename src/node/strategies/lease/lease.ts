@@ -76,7 +76,6 @@ export class Lease extends LeaseGuard {
     return this.#durationOf(this.#state.known?.holder) * (1 - LEASE_MARGIN);
   }
 
-  /** Before protocol version 3, a lease does not state its duration, and all nodes need the same setting. */
   #durationOf(holder: Holder | undefined): number {
     return holder?.windowMs ?? this.windowMs;
   }

@@ -31,7 +31,6 @@ import type { SnapshotMessage } from "../../protocol/messages.ts";
 import type { LeaseEvent } from "../../replica/ports.ts";
 import type { Chain } from "../../replica/chain.ts";
 import type { Outbox, TimerName } from "../../replica/outbox.ts";
-import { rulesOf } from "../../state/rules.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import { DistinguishedLearner } from "../distinguished_learner.ts";
 import { GroupCommit } from "../group_commit.ts";
@@ -116,9 +115,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       const earlyMs = entry === null ? 0 : EARLY_RENEWAL_ROUND_TRIPS * this.heartbeats.roundTrips.quorumMs;
       if (this.isMaster && !this.lease.isRenewalDue(this.env.now() + earlyMs)) return entry;
       const { updates, ...rest } = entry ?? {};
-      const self = { node: this.name, memory: this.voter.storageId };
-      const { leaseHasDuration } = rulesOf(entry?.version ?? this.state.version);
-      const lease = leaseHasDuration ? { ...self, windowMs: this.lease.windowMs } : self;
+      const lease = { node: this.name, memory: this.voter.storageId, windowMs: this.lease.windowMs };
       return { ...rest, lease, ...(this.isMaster && updates && { updates }) };
     }
 

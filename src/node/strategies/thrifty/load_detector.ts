@@ -17,10 +17,9 @@ export class LoadDetector {
     this.#untilMs = nowMs + this.node.settings.retransmitMinMs;
   }
 
-  /** A cluster without an ID may have members of 0.1, which drop a vote with an unknown key. */
   get isUnderLoad(): boolean {
     const { node } = this;
-    return this.#rounds >= LOAD_ROUNDS && node.env.now() < this.#untilMs && node.state.clusterId !== undefined &&
+    return this.#rounds >= LOAD_ROUNDS && node.env.now() < this.#untilMs &&
       node.heartbeats.roundTrips.quorumMs < SLOW_LINK_MS;
   }
 }

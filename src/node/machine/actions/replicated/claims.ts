@@ -51,7 +51,7 @@ export function actionsDue(keys: Keys, request: Request, now: number): number | 
 
 export function takeActions(keys: Keys, request: Request, now: number, { actions, build }: Program): ClaimAnswer {
   checkFields(request, ["name"], ["limit", "version", "suspects"]);
-  const { name, limit = 1, version = build?.version ?? 1, suspects = true } = request;
+  const { name, limit = 1, version = build.version, suspects = true } = request;
   const maxCount = Math.min(limit, MAX_ACTION_BATCH);
   const shared = new SharedClaims(keys);
   const lapsed = shared.of(name).filter(({ at }) => at <= now);
@@ -86,7 +86,7 @@ export function takeActions(keys: Keys, request: Request, now: number, { actions
     if (bytes >= BATCH_BYTES) break;
   }
   const token = batch.close(claims.length);
-  const extension = keys.rules?.hasActionLifecycle && claims.length > 0 && { max_lease_ms: MAX_CLAIM_MS };
+  const extension = claims.length > 0 && { max_lease_ms: MAX_CLAIM_MS };
   const answer = { actions: claims, lease_ms: CLAIM_MS, ...extension, ...(failed.length > 0 && { failed }) };
   return token !== undefined && isAsStored ? byReference(answer, name, token, version) : answer;
 }
@@ -121,7 +121,7 @@ function begin(
 
 /** A claim that has lapsed can be renewed until another worker takes the action. */
 export function renewClaims(keys: Keys, request: Renewal, now: number): object {
-  checkFields(request, ["name", "claims"], keys.rules?.hasActionLifecycle ? ["lease_ms"] : []);
+  checkFields(request, ["name", "claims"], ["lease_ms"]);
   const lost: string[] = [];
   for (const claim of request.claims) {
     checkFields({ claim }, ["claim"]);

@@ -51,7 +51,7 @@ export class Attempts {
     private readonly now: number,
     sharedRows: number,
   ) {
-    this.#mayShare = keys.rules?.sharesClaims === true && keys.hasRoom === true && sharedRows < MAX_SHARED;
+    this.#mayShare = keys.hasRoom && sharedRows < MAX_SHARED;
   }
 
   /** Returns the token of the action's new claim. */
@@ -88,7 +88,7 @@ export function abandon(keys: Keys, action: Action, now: number): void {
 
 /** A renewal that was delayed must not shorten the term on which its worker already relies. */
 export function renewClaim(keys: Keys, action: Action, until: number): void {
-  updateAction(keys, action, { at: keys.rules?.hasActionLifecycle ? Math.max(until, action.at) : until });
+  updateAction(keys, action, { at: Math.max(until, action.at) });
 }
 
 export function release(keys: Keys, action: Action, now: number): void {
@@ -116,12 +116,12 @@ export function complete(keys: Keys, action: Action, now: number, result: string
   if (result === undefined) return;
   const key = resultKey(now, id);
   keys.set(key, result);
-  if (keys.rules?.hasActionLifecycle) keys.set(RESULT_PREFIX + id, key.slice(TIMER_PREFIX.length));
+  keys.set(RESULT_PREFIX + id, key.slice(TIMER_PREFIX.length));
 }
 
 /** Returns the ID of the timer with the result of this action; `null` unless the action is recording. */
 export function resultTimerOf(keys: Keys, id: string): string | null {
-  return keys.rules?.hasActionLifecycle ? keys.peek(RESULT_PREFIX + id) : null;
+  return keys.peek(RESULT_PREFIX + id);
 }
 
 /** Call this whenever a timer runs or is cancelled. It does nothing unless the timer has an action's result. */

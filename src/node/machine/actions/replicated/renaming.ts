@@ -17,12 +17,12 @@ export function rename(keys: Keys, action: Action, now: number, name: string, pr
   const source = actions!.names.includes(oldName)
     ? action.call
     : [name, argument, { ...Object(stated), renamed: true }];
-  const argumentOf = actions!.open(keys, source[0], build!.version);
+  const argumentOf = actions!.open(keys, source[0], build.version);
   let call: Action["call"];
   try {
     const converted = argumentOf(source);
     const hasArgument = converted !== undefined;
-    call = fromJson(withVersion(JSON.stringify(hasArgument ? [name, converted] : [name]), hasArgument, build!.version));
+    call = fromJson(withVersion(JSON.stringify(hasArgument ? [name, converted] : [name]), hasArgument, build.version));
   } catch (error) {
     return `it cannot be converted: ${refusalOf(error).text}`;
   }

@@ -39,10 +39,7 @@ export interface ActionRecord {
   readonly token: string;
   /** Why the last attempt has failed. */
   readonly error?: string | undefined;
-  /**
-   * Set by a restore, so that no worker claims the action until an operator releases it. It is not a value of `state`,
-   * because a machine's library of 0.8 must still migrate the record.
-   */
+  /** Set by a restore, so that no worker claims the action until an operator releases it. */
   readonly held?: true | undefined;
 }
 

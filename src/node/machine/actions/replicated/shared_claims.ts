@@ -50,9 +50,7 @@ export class SharedClaims {
     let claims = this.#ofName.get(name);
     if (claims !== undefined) return claims;
     const start = sharedKey(name, "");
-    const rows = this.keys.rules?.sharesClaims
-      ? this.keys.scan(start, (key) => key.startsWith(start), Infinity, `${start}~`)
-      : [];
+    const rows = this.keys.scan(start, (key) => key.startsWith(start), Infinity, `${start}~`);
     this.#ofName.set(name, claims = rows.map(([key, value]) => parseShared(key, value)));
     for (const claim of claims) for (const id of claim.ids) this.#ofId.set(id, claim);
     return claims;
@@ -72,7 +70,7 @@ export class SharedClaims {
 /** Returns the claim with this token if it lists the action. Unlike `SharedClaims`, this reads only one row. */
 export function findShared(keys: Keys, { id, call: [name] }: Action, token: string): SharedClaim | undefined {
   const key = sharedKey(name, token);
-  const value = keys.rules?.sharesClaims ? keys.peek(key) : null;
+  const value = keys.peek(key);
   return value?.includes(` ${id}`) ? { key, token, at: timeIn(value), ids: [id] } : undefined;
 }
 
@@ -86,7 +84,7 @@ export function prune(keys: Keys, claim: SharedClaim): Action[] {
 
 /** Deletes the row unless one of its actions still exists. */
 export function sweep(keys: Keys, key: string): void {
-  const value = keys.rules?.sharesClaims ? keys.peek(key) : null;
+  const value = keys.peek(key);
   if (value === null || parseShared(key, value).ids.some((id) => keys.peek(ACTION_PREFIX + id) !== null)) return;
   keys.set(key, null);
 }

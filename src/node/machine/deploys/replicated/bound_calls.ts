@@ -1,19 +1,17 @@
 import type { Workspace } from "../../replicated/workspace.ts";
 import type { Program } from "../../replicated/program.ts";
-import { RefusalError, REFUSALS } from "../../../state/refusals.ts";
 import type { Call } from "../../../state/calls.ts";
 
 /**
  * Passes a call to `run`, converted to the data's version if it is bound to an older one, or throws (C16 in safety.md).
  */
 export function runBound(
-  { build, calls }: Program,
+  { calls }: Program,
   keys: Workspace,
   { kind, text, unbound, binding }: Call,
   run: (call: string) => string | undefined,
 ): string | undefined {
-  // Without `migrations`, every node may run the command, so it must fail as it does on a node of 0.7.
-  if (binding === null || (build === undefined && !keys.rules.checksDeploys)) return run(text);
+  if (binding === null) return run(text);
   const { since, version } = binding;
   const current = keys.dataVersion;
   if (current < since) {
@@ -23,6 +21,5 @@ export function runBound(
     );
   }
   if (current <= version) return run(unbound);
-  if (calls === undefined) throw new RefusalError(REFUSALS.outdatedCall(version, version + 1));
   return calls.convert(kind === "query" ? "queries" : "commands", unbound, version, run);
 }

@@ -18,7 +18,7 @@ export function isDeclared(id: string | undefined): boolean {
   return id?.startsWith(DECLARED) ?? false;
 }
 
-/** An embedded node, or one of 0.7, may have no ID. It then matches every build that has no declared ID. */
+/** An embedded node may have no ID. It then matches every build that has no declared ID. */
 export function isSameBuild(a: string = NO_BUILD_ID, b: string = NO_BUILD_ID): boolean {
   return a === b || (a === NO_BUILD_ID && !isDeclared(b)) || (b === NO_BUILD_ID && !isDeclared(a));
 }

@@ -1,10 +1,8 @@
-// Maintains the `DeployRecord` in the layout. This code belongs to the node, and not to the library, so it also works
-// for a file that bundles the library of 0.7.
-import type { Build, DeployRecord, Keys, PlannedStep, Program } from "../../replicated/program.ts";
+// Maintains the `DeployRecord` in the layout.
+import type { Build, DeployRecord, Keys, Program } from "../../replicated/program.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../state/machine_keys.ts";
-import { type Layout, NO_LAYOUT, parseLayout, versionIn } from "./layout.ts";
+import { formatLayout, type Layout, NO_LAYOUT, parseLayout, versionIn } from "./layout.ts";
 import { fnv1a } from "../../../state/hash.ts";
-import { fromJson } from "../../../state/json.ts";
 import { isSameBuild, NO_BUILD_ID } from "./build_id.ts";
 import { firstKnownRevision, rowIn } from "../../timers/replicated/unversioned_timers.ts";
 import type { CommandPlace } from "../../../state/state_machine.ts";
@@ -17,22 +15,15 @@ function stepsHash({ steps }: Build, version: number): number {
 }
 
 function amend(keys: Keys, change: DeployRecord): void {
-  const text = keys.peek(LAYOUT_KEY);
-  const layout = parseLayout(text);
+  const layout = parseLayout(keys.peek(LAYOUT_KEY));
   if (layout === NO_LAYOUT) return;
-  const deploy = { ...layout.deploy, ...change, ...(!hasUserSteps(layout.steps) && { buildId: undefined }) };
-  keys.set(LAYOUT_KEY, JSON.stringify({ ...fromJson<object>(text!), deploy }));
-}
-
-/** Returns whether any of these steps runs a function of a migration. */
-export function hasUserSteps(steps: readonly PlannedStep[]): boolean {
-  return steps.some(({ kind }) => kind !== "index");
+  const deploy = { ...layout.deploy, ...change, ...(layout.steps.length === 0 && { buildId: undefined }) };
+  keys.set(LAYOUT_KEY, formatLayout({ ...layout, deploy }));
 }
 
 /** Makes the library state the version of each timer from this switch on, because `calls` may be corrected later. */
 function startTimerVersions(keys: Keys, from: number | null, version: number): void {
-  const text = keys.peek(LAYOUT_KEY);
-  const layout = parseLayout(text);
+  const layout = parseLayout(keys.peek(LAYOUT_KEY));
   if (layout.deploy?.timerVersion !== undefined) return;
   const revision = from === null ? 0 : firstKnownRevision(rowIn(keys, MACHINE_PREFIX)!, layout.deploy);
   const deploy = {
@@ -40,31 +31,21 @@ function startTimerVersions(keys: Keys, from: number | null, version: number): v
     timerVersion: from ?? undefined,
     timersSince: { version: from ?? version, revision },
   };
-  keys.set(LAYOUT_KEY, JSON.stringify({ ...layout === NO_LAYOUT ? layout : fromJson<object>(text!), deploy }));
-}
-
-/**
- * Call this before running a file without `migrations`, or with the library of 0.7. Such a file schedules timers that
- * state no version, so a timer without one must again be assumed to have the data's version.
- */
-export function endTimerVersions(keys: Keys): void {
-  if (parseLayout(keys.peek(LAYOUT_KEY)).deploy?.timerVersion !== undefined) amend(keys, { timerVersion: undefined });
+  keys.set(LAYOUT_KEY, formatLayout({ ...layout, deploy }));
 }
 
 /** Runs the next page of a migration, and records the build if that has switched the version. */
 export function migrate(keys: Keys, _version: number, _now: number, program: Program, place: CommandPlace): void {
   const { build, buildId = NO_BUILD_ID, calls } = program;
   const from = versionIn(keys.peek(MACHINE_PREFIX));
-  const { oldest, version } = build!;
-  if (keys.rules?.versionsTimers && calls === undefined) endTimerVersions(keys);
-  else if (keys.rules?.versionsTimers && from !== version) startTimerVersions(keys, from, version);
+  const { oldest, version } = build;
+  if (from !== version) startTimerVersions(keys, from, version);
   const { deploy = {} } = parseLayout(keys.peek(LAYOUT_KEY));
-  program.migrate!(keys, place);
-  if (!keys.rules?.checksDeploys) return;
+  program.migrate(keys, place);
   if (from === version) return amend(keys, deploy);
   const applied: Record<number, number> = {};
   for (let number = Math.max(oldest, version - RECORDED_VERSIONS) + 1; number <= version; number++) {
-    const hash = number > (from ?? 0) ? stepsHash(build!, number) : deploy.applied?.[number];
+    const hash = number > (from ?? 0) ? stepsHash(build, number) : deploy.applied?.[number];
     if (hash !== undefined) applied[number] = hash;
   }
   amend(keys, {
@@ -72,7 +53,7 @@ export function migrate(keys: Keys, _version: number, _now: number, program: Pro
     ...parseLayout(keys.peek(LAYOUT_KEY)).deploy,
     buildId,
     applied,
-    oldestCaller: calls?.oldest ?? version,
+    oldestCaller: calls.oldest,
   });
 }
 

@@ -17,18 +17,10 @@ export interface PendingStep extends PlannedStep {
   readonly last?: string;
   /** How many keys it has handled. */
   readonly done?: number;
-  /** For `index`: a hash of the functions that have computed the entries so far. */
-  readonly source?: number;
 }
 
 export interface Layout {
   readonly deploy?: DeployRecord;
-  /** The stored indexes. */
-  readonly indexes: Build["indexes"];
-  /** The stored indexes that may be incomplete. */
-  readonly unfilled: readonly string[];
-  /** Set if the machine has indexes, but their rows are gone or going. */
-  readonly derived?: true;
   /** The pending steps, in the order in which they run. */
   readonly steps: readonly PendingStep[];
 }
@@ -45,34 +37,24 @@ export interface Blocker {
 }
 
 /** The part of a build that decides which data it can use. */
-type Declared = Omit<Build, "steps"> & { readonly steps: readonly Pick<PlannedStep, "id" | "uses">[] };
+type Declared = Omit<Build, "steps" | "indexes"> & { readonly steps: readonly Pick<PlannedStep, "id" | "uses">[] };
 
-export const NO_LAYOUT: Layout = { indexes: {}, unfilled: [], steps: [] };
-
-const NO_INDEX_ROWS: Blocker = {
-  kind: "mistake",
-  text: "the data has no stored indexes, which release 0.7 needs",
-  next: "upgrade all nodes, and bundle the file with the library of 0.8",
-};
+export const NO_LAYOUT: Layout = { steps: [] };
 
 /** Accepts any text, because a restore can write one. */
 export function parseLayout(text: string | null | undefined): Layout {
-  const { indexes, unfilled, steps, derived, deploy } = Object(text && tryParse(text));
-  const isValid = indexes instanceof Object && Array.isArray(unfilled) && Array.isArray(steps) &&
+  const { steps, deploy } = Object(text && tryParse(text));
+  const isValid = Array.isArray(steps) &&
     steps.every((step) =>
       typeof step?.target === "string" && Number.isSafeInteger(step.version) && Array.isArray(step.uses ?? [])
     ) && Array.isArray(deploy?.changedCalls ?? []) && typeof (deploy?.buildId ?? "") === "string";
-  if (!isValid) return NO_LAYOUT;
-  return { ...derived === true ? { ...NO_LAYOUT, derived } : { indexes, unfilled }, steps, ...(deploy && { deploy }) };
+  // A backup may have a step that fills the rows of an index. Nodes compute their indexes, so it has no job.
+  return isValid ? { steps: steps.filter(({ kind }) => kind !== "index"), ...(deploy && { deploy }) } : NO_LAYOUT;
 }
 
-/**
- * Returns the layout row for data without stored indexes. The row still names the indexes, because the `restore` of 0.7
- * compares the names with the file's. It lists them as unfilled, so that no code of 0.7 reads them as empty.
- */
-export function formatLayout({ indexes, steps, deploy }: Layout): string {
-  const unfilled = Object.keys(indexes);
-  return JSON.stringify({ indexes, unfilled, steps, ...(unfilled.length > 0 && { derived: true }), deploy });
+/** Returns the layout row. Its format, which backups share, lists the indexes that have rows. There are none. */
+export function formatLayout({ steps, deploy }: Layout): string {
+  return JSON.stringify({ indexes: {}, unfilled: [], steps, deploy });
 }
 
 /** Returns the steps between the items of a version and a build, whether or not the build has taken effect. */
@@ -84,11 +66,6 @@ export function stepsAhead({ steps }: Layout, from: number, build: Build): reado
   ];
 }
 
-/** Returns whether the indexes must also be kept as rows, because a member may have the code of 0.7. */
-export function storesIndexes({ indexes, steps }: Layout, rules: { readonly derivesIndexes?: boolean }): boolean {
-  return !rules.derivesIndexes || Object.keys(indexes).length > 0 || steps.some(({ kind }) => kind === "index");
-}
-
 /** Returns the version in a header; `null` if there is no header, or a restore has replaced it. */
 export function versionIn(header: string | null | undefined): number | null {
   const match = /^\{"name":.*,"version":([1-9]\d*)\}$/s.exec(header ?? "");
@@ -97,7 +74,7 @@ export function versionIn(header: string | null | undefined): number | null {
 
 /**
  * Parses the header of a machine that a restore has closed; `null` for any other. `version` is the one that the data
- * had before: 0 if it had no header, and absent if the restore is from before 0.7.
+ * had before: 0 if it had no header, and absent if the restore has not recorded it.
  */
 export function parseClosedHeader(header: string | null | undefined): { readonly version?: number } | null {
   const match = /^(?:comparing|restoring) [\da-f]{8} (\d*) *$/.exec(header ?? "");
@@ -106,7 +83,7 @@ export function parseClosedHeader(header: string | null | undefined): { readonly
 
 /** Returns whether calls must wait for this step, because its effect on an item cannot be computed from that item. */
 export function isExclusive({ kind }: PlannedStep): boolean {
-  return kind !== "each" && kind !== "index";
+  return kind !== "each";
 }
 
 export function closesMachine(step: PlannedStep): boolean {
@@ -118,37 +95,17 @@ export function isClosedBy(steps: readonly PlannedStep[], name: string): boolean
   return steps.some((step) => isExclusive(step) && (step.uses?.includes(name) ?? true));
 }
 
-/** Returns what a file without `migrations` can use. */
-export function plainBuild(version: number): Build {
-  return { version, oldest: version, indexes: {}, steps: [] };
-}
-
-export function indexMistake(name: string, how: "added" | "changed" | "removed", version: number): Blocker {
-  const text = `the index ${name} was ${how} without a new version`;
-  const next = `set version to ${version + 1}, and add ${version + 1}: [] to migrations; ` +
-    "or first upgrade all nodes, and any bundled library, to 0.8, whose indexes need no version";
-  return { kind: "mistake", text, next };
-}
-
-/**
- * Returns why a build cannot run calls on data with this version and layout; `null` if it can. Unless the build
- * `derives` its indexes, they must match the stored ones.
- */
-export function blockerOf(
-  build: Declared,
-  version: number,
-  { indexes, steps, derived }: Layout,
-  derives = false,
-): Blocker | null {
+/** Returns why a build cannot run calls on data with this version and layout; `null` if it can. */
+export function blockerOf(build: Declared, version: number, { steps }: Layout): Blocker | null {
   const versions = `the state machine's file has version ${build.version}, and its data has version ${version}`;
   if (build.version < version) {
     return { kind: "older", text: versions, next: "deploy the newer file, or restore an older backup" };
   }
   if (version < build.oldest) {
-    const next = `add migration ${build.oldest} to migrations; it can be [] if no item changes`;
+    const next = `put version ${build.oldest} into versions`;
     return { kind: "mistake", text: `${versions}, but a migration is missing`, next };
   }
-  const lost = steps.find(({ id, kind }) => kind !== "index" && !build.steps.some((step) => step.id === id));
+  const lost = steps.find(({ id }) => !build.steps.some((step) => step.id === id));
   if (lost !== undefined) {
     const text = `migration ${lost.version} is unfinished, and the file lacks it or has other steps for it`;
     return { kind: "mistake", text, next: "put its steps back, and change only their functions" };
@@ -156,12 +113,7 @@ export function blockerOf(
   if (build.version > version) {
     return { kind: "newer", text: versions, next: "see in paxos status whether the switch is waiting or has failed" };
   }
-  for (const name in derives ? {} : { ...indexes, ...build.indexes }) {
-    if (name in indexes && name in build.indexes) continue;
-    if (derived) return NO_INDEX_ROWS;
-    return indexMistake(name, name in indexes ? "removed" : "added", version);
-  }
-  // The library closes single collections, so a file that knows nothing of `uses` must wait for the whole step.
+  // The library closes single collections, so a file whose step lacks `uses` must wait for the whole step.
   const isNarrow = ({ id, uses }: PendingStep) => uses && build.steps.some((step) => step.id === id && step.uses);
   if (steps.filter(isExclusive).every(isNarrow)) return null;
   const text = `the state machine is migrating to version ${version}`;

@@ -42,7 +42,7 @@ export class DerivedIndexes implements IndexSource {
 
   /** The indexes and the checks of schemas. */
   get tasks(): readonly DerivedIndex[] {
-    if (this.program.indexes?.length || this.program.checks?.length) this.#followStore();
+    if (this.program.indexes.length > 0 || this.program.checks.length > 0) this.#followStore();
     return this.#tasks;
   }
 
@@ -118,15 +118,15 @@ export class DerivedIndexes implements IndexSource {
   }
 
   #create({ rows }: Contents): DerivedIndex[] {
-    const { indexes = [], checks = [] } = this.program;
+    const { indexes, checks } = this.program;
     return [...indexes, ...checks].map((definition) => new DerivedIndex(definition, rows, checks.includes(definition)));
   }
 
   /** Returns `null` if no steps lead from the data to the file. */
   #stepsAhead({ version, layout, isEmpty, isRestoring }: DataVersion): readonly PendingStep[] | null {
     if (isEmpty) return [];
-    const build = this.program.build!;
-    const kind = blockerOf(build, version, layout, true)?.kind;
+    const { build } = this.program;
+    const kind = blockerOf(build, version, layout)?.kind;
     return isRestoring || kind === "older" || kind === "mistake" ? null : stepsAhead(layout, version, build);
   }
 

@@ -23,7 +23,7 @@ const SAMPLED_ACTIONS = 10;
 export function backlogsOf(keys: Keys, now: number, program: Program | null): Backlogs {
   const { later, due, oldest } = measure(keys, TIMER_PREFIX, now);
   const failed = countWithPrefix(keys, FAILED_PREFIX) + countWithPrefix(keys, KEPT_PREFIX);
-  const names = new Set([...foldersIn(keys, QUEUE_PREFIX), ...program?.actions?.names ?? []]);
+  const names = new Set([...foldersIn(keys, QUEUE_PREFIX), ...program?.actions.names ?? []]);
   return {
     timers: { pending: later, waiting: due, running: 0, failed, waiting_ms: now - oldest },
     actions: [...names].sort().map((name) => (

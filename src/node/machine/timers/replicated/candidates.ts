@@ -15,17 +15,16 @@ export type Candidate = readonly [key: string, value: string, cursor: string];
 /**
  * Failed timers come last, so that the pages miss none that fails meanwhile, and retry none twice. For the same reason,
  * a command takes only failed actions from their queues: any other could move to a later place while the pages go on.
- * A query without `kind` keeps the order of the IDs, as in 0.8.
+ * A query without `kind` keeps the order of the IDs.
  */
 export function* candidates(keys: Keys, selection: Selection, now: number, isQuery: boolean): Generator<Candidate> {
   const { id, state = "all", kind, after = "" } = selection;
   const isInQueues = after.startsWith(QUEUE_PREFIX);
-  const prefixes = [TIMER_PREFIX, ...keys.hasActions ? [ACTION_PREFIX] : [], FAILED_PREFIX];
-  for (const prefix of keys.hasActions ? [...prefixes, KEPT_PREFIX] : prefixes) {
+  for (const prefix of [TIMER_PREFIX, ACTION_PREFIX, FAILED_PREFIX, KEPT_PREFIX]) {
     const hasActions = prefix === ACTION_PREFIX;
     if (kind !== undefined && (kind === "action") !== hasActions) continue;
     if (state !== "all" && !hasActions && (state === "failed") === (prefix === TIMER_PREFIX)) continue;
-    const mayUseQueues = keys.rules?.hasActionLifecycle && id === undefined &&
+    const mayUseQueues = id === undefined &&
       (isQuery ? state !== "all" && kind !== undefined : state === "failed");
     if (mayUseQueues && isInQueues && prefix === TIMER_PREFIX) continue;
     if (mayUseQueues && hasActions && (isInQueues || (after < prefix && countHeld(keys) === 0))) {

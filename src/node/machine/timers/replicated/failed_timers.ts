@@ -8,16 +8,15 @@ import type { Reclaimable, StoreLimits } from "../../../state/store/writer.ts";
 import type { Item, Keys } from "../../replicated/program.ts";
 import { DROPPED_KEY, failedKeyOf, pageOf } from "./timer_rows.ts";
 import { FAILED_PREFIX, TIMER_PREFIX } from "../../../state/machine_keys.ts";
-import type { Rules } from "../../../state/rules.ts";
 
 /** This many bytes of failed timers are kept even in a full store, so that the latest errors can be read. */
 const MIN_KEPT_BYTES = 2_000;
 
 /** Returns the row that replaces the row of a timer. */
-export function failedRow([key, call]: Item, now: number, error: string, { hasActions }: Rules): Write {
+export function failedRow([key, call]: Item, now: number, error: string): Write {
   const value = JSON.stringify({ call: tryParse(call), failed_at: now, error });
   const id = key.slice(TIMER_PREFIX.length);
-  return [hasActions ? failedKeyOf(id) : FAILED_PREFIX + id, value];
+  return [failedKeyOf(id), value];
 }
 
 /** Reads the value of `DROPPED_KEY`. A restore can write any text there. */
@@ -38,10 +37,9 @@ function maxShareOf(limit: number): number {
  * Returns how much of the space of failed timers a write may count as free. The amount is capped, because those timers
  * are dropped only after the write.
  */
-export function reclaimableIn({ failedTimers }: Contents, { rules, quota }: StoreLimits): Reclaimable {
-  if (!rules.reclaimsFailedTimers) return { bytes: 0, keys: 0 };
+export function reclaimableIn({ failedTimers }: Contents, { quota }: StoreLimits): Reclaimable {
   return {
-    bytes: Math.min(failedTimers.bytes, maxShareOf(quota ?? rules.maxStateBytes)),
+    bytes: Math.min(failedTimers.bytes, maxShareOf(quota)),
     keys: Math.min(failedTimers.count, maxShareOf(MAX_KEYS)),
   };
 }

@@ -46,8 +46,8 @@ export function listTimers(keys: Keys, argument: unknown, now: number): Paged<{ 
   }
   if (!["timer", "action"].includes(options.kind ?? "timer")) throw invalidArgument('"kind" must be timer or action');
   const page = select(keys, options, now, limit);
-  // As in 0.8, the version of a timer is listed only once a switch has changed a call.
-  if (!keys.rules?.versionsTimers || parseLayout(keys.peek(LAYOUT_KEY)).deploy?.changedCalls !== undefined) return page;
+  // The version of a timer is listed only once a switch has changed a call.
+  if (parseLayout(keys.peek(LAYOUT_KEY)).deploy?.changedCalls !== undefined) return page;
   return {
     ...page,
     timers: page.timers.map((timer) => timer.action ? timer : { ...timer, call: withoutVersion(timer.call) }),
@@ -59,7 +59,7 @@ export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<
   const { id, name, state } = options;
   // With a name alone, an attempt to clear a command's failures would cancel its pending timers too.
   if ((id ?? state) === undefined) {
-    throw invalidArgument(`give the "id" of a timer, or a "state": ${statesIn(keys).join(", ")}`);
+    throw invalidArgument(`give the "id" of a timer, or a "state": ${STATES.join(", ")}`);
   }
   const { timers, after } = select(keys, options, now);
   // The timer of a recurrence is replaced by a later one, which a later page would cancel again.
@@ -83,9 +83,7 @@ export function retriedAs({ as }: Readonly<{ as?: unknown }>): unknown[] {
  * A retried timer keeps its ID, which includes its time. So the machine can still cancel it, and it never runs early.
  */
 export function retryTimers(keys: Keys, argument: unknown, now: number, program: Program): Paged<{ retried: number }> {
-  // Neither a node nor a library of 0.7 could run a timer that states its version.
-  const takesVersion = keys.hasActions && program.calls !== undefined;
-  const options = optionsOf(keys, argument, [...SELECTORS, "as", ...takesVersion ? ["version"] : []]);
+  const options = optionsOf(keys, argument, [...SELECTORS, "as", "version"]);
   const { id, name, state, as, version } = options;
   if ((id ?? name ?? state) === undefined) {
     throw invalidArgument('give the "id", "name" or "state" of the timers to retry');
@@ -98,14 +96,12 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
     if (as !== undefined) throw invalidArgument('"as" gives timers the current version: leave out "version"');
     return { retried: stateVersion(keys, timers, version), after };
   }
-  const isAction = keys.rules?.hasActionLifecycle && program.actions?.names.includes(as!);
-  if (as !== undefined && program.hasCommand?.(as) === false && !(isAction && timers.every(({ action }) => action))) {
+  const isAction = program.actions.names.includes(as!);
+  if (as !== undefined && !program.hasCommand(as) && !(isAction && timers.every(({ action }) => action))) {
     throw invalidArgument(
       isAction
         ? `${as} is an action, and a timer can be retried only as a command: name a command, or select only actions`
-        : `${as} is no ${
-          timers.some(({ action }) => action) && keys.rules?.hasActionLifecycle ? "action" : "command"
-        } of this machine`,
+        : `${as} is no ${timers.some(({ action }) => action) ? "action" : "command"} of this machine`,
     );
   }
   let retried = 0;
@@ -123,7 +119,7 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
     } else if (!timer.action && (timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)))) {
       deleteFailure(keys, timer);
       const sameCall = JSON.stringify([timer.call[0], ...timer.call.slice(1)]);
-      keys.set(TIMER_PREFIX + timer.id, as === undefined ? sameCall : redirected(keys, timer, as, program));
+      keys.set(TIMER_PREFIX + timer.id, as === undefined ? sameCall : redirected(timer, as, program));
       retried++;
     }
   }
@@ -135,7 +131,7 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
  * by ID or by the state `held`, because an operator who retries all failures of a name does not mean held ones.
  */
 function resume(keys: Keys, action: Action, now: number, { id, state }: Options): boolean {
-  if (!action.held || !keys.rules?.hasActionLifecycle) return retryAction(keys, action, now);
+  if (!action.held) return retryAction(keys, action, now);
   if (id === undefined && state !== "held") return false;
   releaseHold(keys, action, now);
   return true;
@@ -148,23 +144,13 @@ function deleteFailure(keys: Keys, { id }: Timer): void {
 }
 
 /** Returns a timer's call under another name. That name refers to the current file, so the call gets its version. */
-function redirected(keys: Keys, { call: [, ...rest] }: Timer, name: string, { build, calls }: Program): string {
-  const statesVersions = calls !== undefined &&
-    (keys.rules?.versionsTimers || parseLayout(keys.peek(LAYOUT_KEY)).deploy?.timerVersion !== undefined);
-  if (!statesVersions) return JSON.stringify([name, ...rest]);
+function redirected({ call: [, ...rest] }: Timer, name: string, { build }: Program): string {
   const hasArgument = rest.length > 0 && !Object(rest[1]).omitted;
-  return withVersion(JSON.stringify(hasArgument ? [name, rest[0]] : [name]), hasArgument, build!.version);
+  return withVersion(JSON.stringify(hasArgument ? [name, rest[0]] : [name]), hasArgument, build.version);
 }
 
 function isNextRun(keys: Keys, { id, state }: Timer): boolean {
   return state !== "failed" && recurrenceOf(keys, id) !== null;
-}
-
-/** With `everyNode`, a node of 0.7 may run the same call, and must give the same refusal. */
-function statesIn({ hasActions, rules }: Keys): readonly string[] {
-  return STATES.filter((state) =>
-    (hasActions || state !== "running") && (rules?.hasActionLifecycle || state !== "held")
-  );
 }
 
 /** Refuses unknown options, because a misspelled one would select more timers than were meant. */
@@ -175,8 +161,8 @@ function optionsOf(keys: Keys, argument: unknown, names: readonly string[]): Opt
   if (!isValid) {
     throw invalidArgument(`the argument must be an object with text for some of these: ${names.join(", ")}`);
   }
-  if (!statesIn(keys).includes(options.state ?? "all")) {
-    throw invalidArgument(`"state" must be one of these: ${statesIn(keys).join(", ")}`);
+  if (!STATES.includes(options.state ?? "all")) {
+    throw invalidArgument(`"state" must be one of these: ${STATES.join(", ")}`);
   }
   // Once an action has finished, its ID selects the timer that records its result, until that timer has run.
   const id = options.id && resultTimerOf(keys, options.id);

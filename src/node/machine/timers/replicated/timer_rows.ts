@@ -1,4 +1,4 @@
-// A timer is an item of a keyed machine, so logs, transfers and backups carry it. Its value is the command, and its ID
+// A timer is an item of a machine, so logs, transfers and backups carry it. Its value is the command, and its ID
 // starts with its time.
 import type { Update } from "../../../state/entry.ts";
 import { fromJson } from "../../../state/json.ts";

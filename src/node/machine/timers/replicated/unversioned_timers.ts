@@ -1,4 +1,4 @@
-// Before protocol version 8, a switch that listed no changed call left the timers without a version. The timers that
+// Stored data may have had a switch that left its timers without a version. The timers that
 // existed at such a switch can be of any earlier version, so it is unknown whether they need a conversion that is added
 // to `calls` later.
 import { invalidArgument } from "../../../state/refusals.ts";

@@ -1,32 +1,31 @@
-// Turns the options of `machine` into an ordinary definition. A mark on that definition turns on the refusals that
-// `defineMachine` cannot have, because they would break programs that work today.
-import { isAction } from "../actions/declaration.ts";
-import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
-import { parametersOf } from "../schema.ts";
-import type { MachineDefinition, MachineVersion } from "./definition.ts";
-
-/** An enumerable symbol, so that a spread of the definition keeps it. */
-const STRICT: unique symbol = Symbol.for("paxos.strict") as never;
+// Validates the options of `machine`, and fills in their defaults.
+import { PORTING_ADVICE } from "../node/machine/replicated/program.ts";
+import { isAction } from "./actions/declaration.ts";
+import type { KeyedDefinition, Schema } from "./keyed/definition.ts";
+import { parametersOf } from "./schema.ts";
+import type { MachineDefinition, MachineVersion } from "./option_types.ts";
 
 const OPTIONS = [
   ...["name", "collections", "commands", "queries", "actions", "recurring", "versions"],
   ...["buildId", "timeLimitMs", "idempotencyTtlMs", "cutsLongArguments", "sample", "check"],
 ];
-const REPLACED_BY_VERSIONS = ["version", "migrations", "calls"];
+/** The options of the kinds of machine that have to be ported. */
+const REMOVED_OPTIONS = ["version", "migrations", "calls", "initial", "previous", "upgrade", "everyNode", "class"];
 const EXAMPLE = "versions: { 2: { data: each(...), calls: {} } }";
 
 /** A client waits for five seconds, which leaves room for a command that has to run twice. */
 const DEFAULT_TIME_LIMIT_MS = 1000;
 const DEFAULT_IDEMPOTENCY_TTL_MS = 3_600_000;
 
-export function isStrict(definition: object): boolean {
-  return STRICT in definition;
-}
+/** One day. The runtime's timeout must fit in 32 bits. */
+const MAX_TIME_LIMIT_MS = 86_400_000;
+const MAX_IDEMPOTENCY_TTL_MS = 365 * 86_400_000;
 
-export function strictDefinition(
+export function definitionOf(
   given: MachineDefinition<Schema, object, object>,
 ): KeyedDefinition<Schema, object, object> {
   checkOptions(given);
+  checkSettings(given);
   const { versions = {}, timeLimitMs, idempotencyTtlMs, ...rest } = given;
   const entries = entriesOf(given.name, versions);
   return {
@@ -36,15 +35,14 @@ export function strictDefinition(
     calls: Object.fromEntries(entries.map(([number, { calls }]) => [number, calls])),
     timeLimitMs: timeLimitMs ?? DEFAULT_TIME_LIMIT_MS,
     idempotencyTtlMs: idempotencyTtlMs ?? DEFAULT_IDEMPOTENCY_TTL_MS,
-    ...{ [STRICT]: true },
   } as KeyedDefinition<Schema, object, object>;
 }
 
 function checkOptions(given: MachineDefinition<Schema, object, object>): void {
   const { name = "a machine", collections, commands, queries, actions } = Object(given);
   for (const option of Object.keys(Object(given)).filter((option) => !OPTIONS.includes(option))) {
-    const advice = REPLACED_BY_VERSIONS.includes(option) ? EXAMPLE : OPTIONS.join(", ");
-    throw new Error(`${name} cannot have the option ${option}: use ${advice}`);
+    const advice = REMOVED_OPTIONS.includes(option) ? PORTING_ADVICE : `use ${OPTIONS.join(", ")}`;
+    throw new Error(`${name} cannot have the option ${option}: ${advice}`);
   }
   if (!isRecord(collections) || !isRecord(commands)) {
     throw new Error(`${name} needs collections and commands: give each as an object, which may be empty`);
@@ -59,6 +57,28 @@ function checkOptions(given: MachineDefinition<Schema, object, object>): void {
   for (const [action, declaration] of Object.entries(actions ?? {})) {
     if (isAction(declaration)) continue;
     throw new Error(`${action} is not an action: declare it as action(), and pass its function to work, in a client`);
+  }
+}
+
+function checkSettings(given: MachineDefinition<Schema, object, object>): void {
+  const { name, buildId, cutsLongArguments = false } = given;
+  const timeLimitMs = given.timeLimitMs ?? DEFAULT_TIME_LIMIT_MS;
+  const ttlMs = given.idempotencyTtlMs ?? DEFAULT_IDEMPOTENCY_TTL_MS;
+  // Peers would reject messages with an invalid name as malformed.
+  if (typeof name !== "string" || !/^.{1,100}$/.test(name)) {
+    throw new Error(`the name is ${JSON.stringify(name)}: use 1 to 100 characters`);
+  }
+  const invalid = (option: string, value: unknown, advice: string): Error =>
+    new Error(`${option} of ${name} is ${JSON.stringify(value)}: use ${advice}`);
+  if (!(typeof timeLimitMs === "number" && timeLimitMs >= 1 && timeLimitMs <= MAX_TIME_LIMIT_MS)) {
+    throw invalid("timeLimitMs", timeLimitMs, `a number from 1 to ${MAX_TIME_LIMIT_MS}`);
+  }
+  if (!(Number.isInteger(ttlMs) && ttlMs >= 1000 && ttlMs <= MAX_IDEMPOTENCY_TTL_MS)) {
+    throw invalid("idempotencyTtlMs", ttlMs, `a whole number from 1000 to ${MAX_IDEMPOTENCY_TTL_MS}`);
+  }
+  if (typeof cutsLongArguments !== "boolean") throw invalid("cutsLongArguments", cutsLongArguments, "true or false");
+  if (buildId !== undefined && (typeof buildId !== "string" || buildId === "")) {
+    throw invalid("buildId", buildId, "text, such as the ID of a commit");
   }
 }
 

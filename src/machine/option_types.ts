@@ -1,5 +1,5 @@
 // The types that `machine` infers from its options.
-import type { Arguments, Moment, Queries } from "../definition.ts";
+import type { Arguments, Moment, Queries } from "./definition.ts";
 import type {
   CallConversion,
   Collections,
@@ -7,7 +7,7 @@ import type {
   ReadonlyCollections,
   Schema,
   TimersWith,
-} from "../keyed/definition.ts";
+} from "./keyed/definition.ts";
 
 // If this were an interface, `withSchema` could not infer it in a machine without actions.
 /** The third parameter of a command. `Actions` is the type of the machine's `actions`. */
