@@ -152,6 +152,7 @@ export { describeEntry } from "./node/state/entry.ts";
 export { DEFAULT_SETTINGS } from "./node/replica/ports.ts";
 
 // The types that a strategy or a host needs.
+export type * from "./paxos/core.ts";
 export type { Chain };
 export type { ChainState, Snapshot } from "./node/apply/chain_state.ts";
 export type { Replicable } from "./node/machine/replicated/program.ts";

@@ -1,7 +1,7 @@
 import { Batch } from "../state/batch.ts";
 import type { KeyChange } from "../state/store/changes.ts";
 import { Contents } from "../state/store/contents.ts";
-import { INTERRUPTED_STEP, STEP, type StepStatus } from "../state/step_status.ts";
+import { INTERRUPTED_STEP, type StepStatus } from "../state/step_status.ts";
 import type { Draft } from "../state/draft.ts";
 import type { Entry } from "../state/entry.ts";
 import { CommandWriter } from "../machine/replicated/command_writer.ts";
@@ -23,15 +23,6 @@ import { PROTOCOL_VERSION } from "../protocol/version.ts";
 
 export type { Snapshot };
 
-/** @internal */
-export const DEFERS_COMMANDS: unique symbol = Symbol("defers commands");
-/** @internal */
-export const DATA_VERSION: unique symbol = Symbol("data version");
-/** @internal */
-export const INDEXES: unique symbol = Symbol("indexes");
-/** @internal */
-export const CHANGED_IN: unique symbol = Symbol("changed in");
-
 /** The replicated state: members, sessions and the store. Nodes at the same instance agree on it. */
 export class ChainState {
   /**
@@ -39,7 +30,7 @@ export class ChainState {
    *
    * @internal
    */
-  [STEP]: StepStatus = undefined;
+  stepStatus: StepStatus = undefined;
   /**
    * The keys and leases.
    *
@@ -67,7 +58,7 @@ export class ChainState {
    *
    * @internal
    */
-  [CHANGED_IN]: number = -1;
+  changedIn: number = -1;
   #writer: DirectWriter;
   #announced: readonly KeyChange[] = [];
   #saved: Snapshot | null = null;
@@ -85,7 +76,7 @@ export class ChainState {
     this.#writer = this.#createWriter();
     if (program === null) return;
     program.readAtNode = (key) => {
-      if (this[STEP] === "interrupted") throw new Error(INTERRUPTED_STEP);
+      if (this.stepStatus === "interrupted") throw new Error(INTERRUPTED_STEP);
       return this.read(key);
     };
   }
@@ -105,8 +96,8 @@ export class ChainState {
    *
    * @internal
    */
-  get [DEFERS_COMMANDS](): boolean {
-    return !!this[DATA_VERSION]?.isRestoring;
+  get defersCommands(): boolean {
+    return !!this.dataVersion?.isRestoring;
   }
 
   /**
@@ -114,7 +105,7 @@ export class ChainState {
    *
    * @internal
    */
-  get [DATA_VERSION](): DataVersion | null {
+  get dataVersion(): DataVersion | null {
     return this.#commands?.keyed.dataVersion() ?? null;
   }
 
@@ -123,7 +114,7 @@ export class ChainState {
    *
    * @internal
    */
-  get [INDEXES](): DerivedIndexes | null {
+  get indexes(): DerivedIndexes | null {
     return this.#commands?.keyed.indexes ?? null;
   }
 
@@ -180,7 +171,7 @@ export class ChainState {
     this.#clusterId ??= clusterId;
     this.#leaseWindowMs = lease?.windowMs ?? this.#leaseWindowMs;
     if (this.#commands !== null && results.some(({ update }) => isCommand(update) || update.restores)) {
-      this[CHANGED_IN] = instanceNumber;
+      this.changedIn = instanceNumber;
     }
     return results;
   }
@@ -229,7 +220,7 @@ export class ChainState {
     if (store !== undefined) saved.store = store;
     if (this.now > 0) saved.now = this.now;
     if (runs !== undefined) saved.runs = runs;
-    if (this[CHANGED_IN] >= 0) saved.changedIn = this[CHANGED_IN];
+    if (this.changedIn >= 0) saved.changedIn = this.changedIn;
     if (this.#clusterId !== undefined) saved.clusterId = this.#clusterId;
     if (this.#leaseWindowMs !== undefined) saved.leaseWindowMs = this.#leaseWindowMs;
     const leaseClock = this.leaseClock.save();
@@ -259,7 +250,7 @@ export class ChainState {
     this.sessions.restoreTable(snapshot);
     this.members.restore(snapshot.members);
     this.now = snapshot.now ?? 0;
-    this[CHANGED_IN] = snapshot.changedIn ?? -1;
+    this.changedIn = snapshot.changedIn ?? -1;
     this.#quota = snapshot.quota;
     this.#version = snapshot.version;
     this.leaseClock.restore(snapshot.leaseClock);

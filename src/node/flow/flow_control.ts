@@ -38,7 +38,6 @@ import { Link, type LinkHost, PACKET_BYTES } from "./link.ts";
 import { classify, reportsFlowControl } from "./messages.ts";
 import { Reassembly } from "./reassembly.ts";
 import { fromStreamText, type Swap, toStreamText } from "./stream_text.ts";
-import { PARTS } from "../replica/context.ts";
 
 /** The fraction of the window that an entry may fill. */
 const ENTRY_SHARE = 0.9;
@@ -127,7 +126,7 @@ export class FlowControl implements Links {
     if (this.#outputsAtMs !== null) return false;
     if (bytes <= SMALL_BYTES) return true;
     // The leader runs the command itself, so no peer needs its argument.
-    if (this.node.promisedEarlier && this.node[PARTS].runtime.cuts?.(update)) return true;
+    if (this.node.promisedEarlier && this.node.runtime.cuts?.(update)) return true;
     // The window may have grown while the update was queued.
     if ((this.#large.of(update)?.phase ?? "queued") === "queued" && !this.#isLarge(bytes)) {
       this.#large.release(update);

@@ -4,8 +4,6 @@ import { LINKS_CHANGED } from "../replica/links.ts";
 import type { TimerName } from "../replica/outbox.ts";
 import type { Input, Outside, Store } from "../replica/ports.ts";
 import { FlowControl, type FlowHost } from "./flow_control.ts";
-import { MAY_PROPOSE } from "../replica/pending_updates.ts";
-import { PARTS } from "../replica/context.ts";
 
 const REVIEW_MS = 50;
 
@@ -36,8 +34,8 @@ export class FlowLoop extends EffectLoop {
       send: (to, message) => outside.send(to, message),
       drop: (reason) => outside.announce({ kind: "dropped", reason }),
     });
-    if (node[PARTS] !== undefined) node[PARTS].links = flow;
-    node.proposals[MAY_PROPOSE] = (update, bytes) => flow.mayPropose(update, bytes);
+    if (node !== undefined) node.links = flow;
+    node.proposals.mayPropose = (update, bytes) => flow.mayPropose(update, bytes);
     const setTimer: Outside["setTimer"] = (name, delayMs, fire) => {
       const kind = WAITS_FOR.get(name);
       if (kind === undefined) return outside.setTimer(name, delayMs, fire);

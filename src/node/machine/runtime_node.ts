@@ -1,6 +1,5 @@
 import type { ClusterTime } from "../replica/cluster_time.ts";
 import type { Context } from "../replica/context.ts";
-import type { DATA_VERSION, INDEXES } from "../apply/chain_state.ts";
 import type { DataVersion } from "./deploys/replicated/data_version.ts";
 import type { Heartbeats } from "../replica/peers/heartbeats.ts";
 import type { Program } from "./replicated/program.ts";
@@ -24,7 +23,7 @@ export interface RuntimeNode extends Context {
 export type KeyedNode = RuntimeNode & {
   readonly state: {
     readonly runner: { readonly program: Program };
-    readonly [DATA_VERSION]: DataVersion;
-    readonly [INDEXES]: DerivedIndexes;
+    readonly dataVersion: DataVersion;
+    readonly indexes: DerivedIndexes;
   };
 };

@@ -12,8 +12,6 @@ import type { TimerName } from "./outbox.ts";
 import type { Effect, Input } from "./ports.ts";
 import type { Typed } from "../../paxos/chain/messages.ts";
 import { Parts } from "./parts.ts";
-import { CHOSEN, RECHECK } from "./pending_updates.ts";
-import { PARTS } from "./context.ts";
 import * as lifecycle from "./lifecycle.ts";
 
 /**
@@ -53,11 +51,11 @@ export class Chain extends Parts {
 
   /** Returns the next entry to propose; `null` if nothing is pending. */
   override nextEntry(): Entry | null {
-    let entry = this.proposals.nextEntry(this.state.members, this[PARTS].entrySize.maxBytes);
+    let entry = this.proposals.nextEntry(this.state.members, this.entrySize.maxBytes);
     entry = this.memberChanges.addTo(entry);
-    entry = this[PARTS].runtime.addTo(entry);
+    entry = this.runtime.addTo(entry);
     // After the runtime: a shortage limits its commands too, and is stated only in an entry with `updates`.
-    entry = this[PARTS].room.screen(entry);
+    entry = this.room.screen(entry);
     // A skip displaces all of the above. What follows may travel with it.
     entry = this.instanceSkip.replace(entry);
     entry = this.idleSessions.addTo(entry);
@@ -77,7 +75,7 @@ export class Chain extends Parts {
 
   /** The measured round trip to the nearest majority, plus the time that a large entry usually takes. */
   override get roundTripMs(): number {
-    const quorumMs = Math.max(this.heartbeats.roundTrips.quorumMs, this[PARTS].links?.roundTripMs ?? 0);
+    const quorumMs = Math.max(this.heartbeats.roundTrips.quorumMs, this.links?.roundTripMs ?? 0);
     return quorumMs + wholeUpdateBytes(this) / USUAL_BYTES_PER_MS;
   }
 
@@ -98,7 +96,7 @@ export class Chain extends Parts {
 
   /** Corrects the estimate of the round trip, unless the sample includes a slice of the state machine's calls. */
   override measureRoundTrip(askedAtMs: number): void {
-    if (askedAtMs >= this[PARTS].runtime.pacing.busyUntilMs) this.heartbeats.roundTrips.quorumAnswered(askedAtMs);
+    if (askedAtMs >= this.runtime.pacing.busyUntilMs) this.heartbeats.roundTrips.quorumAnswered(askedAtMs);
   }
 
   /** Picks the peers in turn, and none while the traffic shows that this node is up to date. */
@@ -133,7 +131,7 @@ export class Chain extends Parts {
 
   /** Runs the waiting queries and proposes the pending updates, then returns all effects since the last call. */
   override takeEffects(): Effect[] {
-    this[PARTS].runtime.queries.afterInputs();
+    this.runtime.queries.afterInputs();
     return super.takeEffects() as Effect[];
   }
 
@@ -154,11 +152,11 @@ export class Chain extends Parts {
     const reason = reasonToDrop(this, from, message);
     if (reason !== null) return this.out.drop(`${message.type}: ${reason.text}`, reason.isRoutine);
     if ("proposalId" in message) {
-      this[PARTS].runtime.pacing.expectMessages();
+      this.runtime.pacing.expectMessages();
       if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
       return super.receive(from, message);
     }
-    if (isSync(message, "heartbeat")) this[PARTS].entrySize.heard(from, message.instanceNumber);
+    if (isSync(message, "heartbeat")) this.entrySize.heard(from, message.instanceNumber);
     if ("decidedId" in message) this.learnFromPeer(from, message);
     route(this, from, message);
   }
@@ -174,7 +172,7 @@ export class Chain extends Parts {
 
   /** Proposes the pending entry, unless the host needs a turn first. */
   override offer(): void {
-    if (!this[PARTS].runtime.pacing.holdsEntries) super.offer();
+    if (!this.runtime.pacing.holdsEntries) super.offer();
   }
 
   /** Checks this node's own entry, runs its commands, and records the promises behind the accept. */
@@ -182,8 +180,8 @@ export class Chain extends Parts {
     const { proposer } = this.paxos;
     if (message !== null && proposer.free) {
       // The value may still change, because nobody has seen the accept yet, not even this node's acceptor.
-      const checked = this.proposals[RECHECK](message.value);
-      const value = this[PARTS].runtime.complete(checked, this[PARTS].entrySize.maxBytes);
+      const checked = this.proposals.recheck(message.value);
+      const value = this.runtime.complete(checked, this.entrySize.maxBytes);
       if (value !== message.value) message = proposer.accept = { ...message, value };
     }
     if (message !== null) this.decisions.proposed(message.proposalId);
@@ -208,7 +206,7 @@ export class Chain extends Parts {
   /** Applies the decision of the current instance, moves on, and answers the clients. */
   override learn(entry: Entry): void {
     const { instanceNumber } = this;
-    this.proposals[CHOSEN](entry, this.sizes.entry);
+    this.proposals.chosen(entry, this.sizes.entry);
     super.learn(entry);
     if (this.instanceNumber === instanceNumber + 1) this.clients.applied(this.#results);
     else this.clients.skipped();
@@ -227,7 +225,7 @@ export class Chain extends Parts {
     if (next > instanceNumber + 1) this.state.contents.record([next - 1, []]);
     history.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);
-    this[PARTS].runtime.applied(entry, this.#results);
+    this.runtime.applied(entry, this.#results);
     return { results: this.#results, next };
   }
 
@@ -237,7 +235,7 @@ export class Chain extends Parts {
     const { clusterId } = this.state;
     super.catchUp(from, message);
     this.stateChecksums.clear();
-    this[PARTS].runtime.skipped();
+    this.runtime.skipped();
     if (message.snapshot.clusterId !== clusterId) lifecycle.enterCluster(this);
     this.clients.skipped();
     lifecycle.resumeWaitingWork(this);

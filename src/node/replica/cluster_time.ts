@@ -6,11 +6,6 @@ import type { Context } from "./context.ts";
 /** A smaller lead is not reported, because a delayed heartbeat makes its sender's clock seem behind. */
 const MIN_AHEAD_MS = 5000;
 
-/** @internal */
-export const AHEAD_MS: unique symbol = Symbol("ahead ms");
-/** @internal */
-export const CLOCK_MS: unique symbol = Symbol("clock ms");
-
 /**
  * Adds the cluster timestamp to proposed entries, for state machines that use it. Taking the median of the members'
  * clocks tolerates one faulty clock. While that is behind the last timestamp, the time goes on by this node's monotonic
@@ -64,13 +59,13 @@ export class ClusterTime {
   }
 
   /** How far the cluster time is ahead of the clocks, if that is worth a notice. */
-  get [AHEAD_MS](): number | undefined {
+  get aheadMs(): number | undefined {
     const leadMs = this.#leadMs() ?? 0;
     return leadMs > MIN_AHEAD_MS ? Math.round(leadMs) : undefined;
   }
 
   /** The median of the members' clocks, or else this node's clock, if it has one. */
-  get [CLOCK_MS](): number | undefined {
+  get clockMs(): number | undefined {
     return this.#median() ?? this.node.env.wallNow?.();
   }
 

@@ -8,27 +8,6 @@ import type { Links } from "./links.ts";
 import type { Runtime } from "../machine/runtime.ts";
 
 /**
- * The key of a node's `InternalParts`. A node can get no new named field, because a subclass may use any name.
- *
- * A host must allow for a node without this key: a `--node` file may import or bundle another copy of the library.
- *
- * @internal
- */
-export const PARTS: unique symbol = Symbol("parts");
-
-/**
- * The internal parts that every part may consult, though not in its constructor.
- *
- * @internal
- */
-export interface SharedParts {
-  /** The flow control that the host has attached, if any. */
-  links: Links | null;
-  /** Runs the user's code. */
-  readonly runtime: Runtime;
-}
-
-/**
  * What a check has found out about this node's state file.
  *
  * @internal
@@ -47,7 +26,10 @@ export type Verdict =
  * @internal
  */
 export interface Context extends NodeView {
-  readonly [PARTS]: SharedParts;
+  /** The flow control that the host has attached, if any. */
+  readonly links: Links | null;
+  /** A part must not use it in its constructor. */
+  readonly runtime: Runtime;
   readonly out: Outbox<TimerName>;
   readonly proposals: PendingUpdates;
   readonly leaseGuard: LeaseGuard;

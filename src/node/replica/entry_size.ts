@@ -1,5 +1,5 @@
 import { MAX_GROWN_ENTRY_BYTES } from "../state/limits.ts";
-import { type Context, PARTS } from "./context.ts";
+import type { Context } from "./context.ts";
 import { SMALL_BYTES } from "./links.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
 import { SLOW_LINK_MS } from "./peers/round_trips.ts";
@@ -28,7 +28,7 @@ export class EntrySize {
     const { heartbeats } = this;
     const mayGrow = heartbeats.roundTrips.quorumMs >= SLOW_LINK_MS &&
       !peers.some((name) => this.#lagging.has(name) && heartbeats.of(name) !== null);
-    return Math.min(this.node[PARTS].links?.entryBytes ?? sizes.entry, mayGrow ? MAX_GROWN_ENTRY_BYTES : sizes.entry);
+    return Math.min(this.node.links?.entryBytes ?? sizes.entry, mayGrow ? MAX_GROWN_ENTRY_BYTES : sizes.entry);
   }
 
   /** Call this with the instance in each heartbeat. */

@@ -3,16 +3,12 @@ import type { Parts } from "./parts.ts";
 import type { ChainMessage, PeerMessage, SyncMessage } from "../protocol/messages.ts";
 import type { PositionMessage, PositionRequestMessage } from "../protocol/positions.ts";
 import { classifySync, isSync } from "../protocol/sync.ts";
-import { PARTS } from "./context.ts";
 
 /** Hooks for the polls that extend a lease. An override of `receive` would lengthen the path of every vote. */
-export const CONFIRM_EXTENSION: unique symbol = Symbol("confirm extension");
-export const POSITION_HEARD: unique symbol = Symbol("position heard");
-
 interface PollHooks {
   /** Returns whether it has answered the request. */
-  [CONFIRM_EXTENSION]?(from: string, message: PositionRequestMessage): boolean;
-  [POSITION_HEARD]?(from: string, message: PositionMessage): void;
+  confirmExtension?(from: string, message: PositionRequestMessage): boolean;
+  positionHeard?(from: string, message: PositionMessage): void;
 }
 
 /**
@@ -73,12 +69,12 @@ export function route(node: Parts & PollHooks, from: string, message: Exclude<Pe
     case "join":
       return node.voter.receiveJoin(from, message);
     case "position_request":
-      if (node[CONFIRM_EXTENSION]?.(from, message)) return;
+      if (node.confirmExtension?.(from, message)) return;
       return node.polls.receiveRequest(from, message);
     case "position":
       node.polls.receiveAnswer(from, message);
       node.quorumCheck.receivePosition(from, message);
-      node[POSITION_HEARD]?.(from, message);
+      node.positionHeard?.(from, message);
       return node.clients.redirectAll();
   }
 }
@@ -89,9 +85,9 @@ function routeSync(node: Parts, from: string, message: SyncMessage): void {
     case "heartbeat":
       return node.heartbeats.receive(from, sync.hello);
     case "run":
-      return node[PARTS].runtime.receive({ run: sync.run });
+      return node.runtime.receive({ run: sync.run });
     case "overlong":
-      return node[PARTS].runtime.receive({ overlong: sync.overlong });
+      return node.runtime.receive({ overlong: sync.overlong });
     default:
       // `Chain.receive` has already learned a decision. `StableLeader`, `screen`, `Identity` and `FlowControl` take the
       // other kinds earlier. One that gets here, as a forward does in a node without that strategy, is only a position.

@@ -2,7 +2,6 @@
 import type { Entry } from "../state/entry.ts";
 import { setBounded } from "./bounded_map.ts";
 import type { NodeView } from "./node_view.ts";
-import { LEAVE_CLUSTER } from "./service.ts";
 
 /** Maximum number of targets that wait. The one that was requested longest ago is dropped first. */
 const MAX_TARGETS = 64;
@@ -40,7 +39,7 @@ export class InstanceSkip {
    *
    * @internal
    */
-  [LEAVE_CLUSTER](): void {
+  leaveCluster(): void {
     this.#deadlines.clear();
   }
 

@@ -1,23 +1,21 @@
 // Starts, wakes, saves and restores the parts on behalf of `Chain`.
 import { Forecast } from "../state/forecast.ts";
-import { FORECAST } from "./pending_updates.ts";
 import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
 import { LINKS_CHANGED } from "./links.ts";
 import type { NodeState } from "./node_state.ts";
 import type { TimerName } from "./outbox.ts";
 import { ROOM_CHANGED } from "./room/room.ts";
-import { PARTS } from "./context.ts";
 
 export function startParts(node: Parts): void {
   const { leaseGuard, env } = node;
   const nowMs = env.now();
   leaseGuard.begin(node.voter.storageId, nowMs, leaseGuard.savedWindowMs);
-  node.proposals[FORECAST] = () => Forecast.of(node.state);
+  node.proposals.forecast = () => Forecast.of(node.state);
   node.clients.skipped();
   node.idleSessions.review();
-  node[PARTS].room.measure();
-  node[PARTS].runtime.review();
+  node.room.measure();
+  node.runtime.review();
   node.copies.start();
   node.rollbackDetector.start();
   node.voter.start();
@@ -36,18 +34,18 @@ export function dispatchTimer(node: Parts, name: TimerName): void {
   if (name === "recall") node.rollbackDetector.review();
   if (name === "move") node.copies.askAgain(node.rollbackDetector.isAsking);
   if (name === "fetch") node.transfer.askAgain();
-  if (name === ROOM_CHANGED) node[PARTS].room.measure();
+  if (name === ROOM_CHANGED) node.room.measure();
   if (name === "poll") node.polls.askAgain();
   if (name === "reach") node.quorumCheck.askAgain();
   if (name === LINKS_CHANGED) {
     // An update that is held back causes no prepare, which would show that the majority is gone.
-    node.expectReplies(node[PARTS].links?.silentPeers ?? []);
+    node.expectReplies(node.links?.silentPeers ?? []);
     node.offerSoon();
   }
-  node[PARTS].runtime.timerFired(name);
+  node.runtime.timerFired(name);
   node.clients.timerFired(name);
   if (name !== "sync") return;
-  node[PARTS].room.measure();
+  node.room.measure();
   node.heartbeats.greet();
   node.identity.timePasses();
   node.stateChecksums.timePasses();
@@ -55,12 +53,12 @@ export function dispatchTimer(node: Parts, name: TimerName): void {
 
 /** Retries everything that a change of the replicated state may have unblocked. */
 export function resumeWaitingWork(node: Parts): void {
-  node[PARTS].room.review();
+  node.room.review();
   node.transfer.endIfObsolete();
   node.idleSessions.review();
   node.quorumCheck.review();
   node.voter.review();
-  node[PARTS].runtime.review();
+  node.runtime.review();
   node.offerSoon();
 }
 

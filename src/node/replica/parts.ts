@@ -3,7 +3,7 @@ import { ChainState, type Snapshot } from "../apply/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
 import { Members } from "../state/members.ts";
 import type { ClusterTime } from "./cluster_time.ts";
-import { type Context, PARTS, type Verdict } from "./context.ts";
+import type { Context, Verdict } from "./context.ts";
 import { Decisions } from "./decisions.ts";
 import { IdleSessions } from "./idle_sessions.ts";
 import { InstanceSkip } from "./instance_skip.ts";
@@ -26,7 +26,7 @@ import { SyncSchedule } from "./peers/sync_schedule.ts";
 import { PendingUpdates } from "./pending_updates.ts";
 import type { Env, NodeOptions, Settings } from "./ports.ts";
 import type { StatusResult } from "../protocol/requests.ts";
-import { LEAVE_CLUSTER, NO_SERVICE, type Service } from "./service.ts";
+import { NO_SERVICE, type Service } from "./service.ts";
 import { DEFAULT_SIZES, type Sizes } from "./sizes.ts";
 import { randomId, type StorageIdentity } from "./storage_id.ts";
 import type { Donor } from "./transfer/donor.ts";
@@ -35,7 +35,11 @@ import type { MachineCheck } from "../machine/deploys/machine_check.ts";
 import { PaxosInstance } from "../../paxos/instance/instance.ts";
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";
 import { DEFAULT_CLASSES, type PartClasses } from "./part_classes.ts";
-import { buildInternalParts, type InternalParts } from "./internal_parts.ts";
+import { EntrySize } from "./entry_size.ts";
+import type { Links } from "./links.ts";
+import type { Room } from "./room/room.ts";
+import type { Runtime } from "../machine/runtime.ts";
+import { createRuntime } from "../machine/runtimes.ts";
 
 /** Gives inherited methods the types of a server's messages and effects. */
 export interface Parts {
@@ -108,8 +112,8 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       ...(this.rollbackDetector.asks(to) && { asks: true }),
       ...this.rollbackDetector.tell(to, known?.memory),
       ...this.copies.tell(to),
-      ...this[PARTS].room.tell(to),
-      ...this[PARTS].runtime.tell(known),
+      ...this.room.tell(to),
+      ...this.runtime.tell(known),
       ...this.identity.tell(),
     }),
     hear: (from, hello) => {
@@ -117,7 +121,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       this.identity.succession.hear(from, hello);
       this.rollbackDetector.hear(from, hello);
       this.stateChecksums.compare(from);
-      this[PARTS].runtime.hear(from);
+      this.runtime.hear(from);
     },
   });
   /** Tracks whether a majority is reachable. */
@@ -204,12 +208,32 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     new Retirement(this.#node, this.#own, this.polls),
   );
 
+  // Proposing.
+
   /**
-   * The parts that have no field of their own. Add new ones there.
+   * The flow control that the host has attached, if any.
    *
    * @internal
    */
-  readonly [PARTS]: InternalParts = buildInternalParts(this, this.#classes);
+  links: Links | null = null;
+  /**
+   * Limits the size of a batch.
+   *
+   * @internal
+   */
+  readonly entrySize: EntrySize = new EntrySize(this.#node, this.heartbeats);
+  /**
+   * Tracks the members' free memory and disk space.
+   *
+   * @internal
+   */
+  readonly room: Room = new this.#classes.Room(this.#node, this.heartbeats);
+  /**
+   * Runs the user's code.
+   *
+   * @internal
+   */
+  readonly runtime: Runtime = createRuntime(this, this.#classes, this.room);
 
   /** Creates a node with these options. It does nothing until `restore` and the input `start`. */
   constructor(options: NodeOptions) {
@@ -264,7 +288,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    * @internal
    */
   forgetPosition(): void {
-    for (const part of [this.clients, this.memberChanges, this.instanceSkip]) part[LEAVE_CLUSTER]();
+    for (const part of [this.clients, this.memberChanges, this.instanceSkip]) part.leaveCluster();
     this.instanceNumber = 0;
   }
 

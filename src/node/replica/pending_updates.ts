@@ -91,19 +91,6 @@ const MIN_REMOVED_SHARE = 1 / 4;
 /** Maximum total size of pending updates. */
 export const MAX_WAITING_BYTES = 32_000_000;
 
-/** @internal */
-export const SORT: unique symbol = Symbol("sort");
-/** @internal */
-export const HOLDS: unique symbol = Symbol("holds");
-/** @internal */
-export const MAY_PROPOSE: unique symbol = Symbol("may propose");
-/** @internal */
-export const FORECAST: unique symbol = Symbol("forecast");
-/** @internal */
-export const RECHECK: unique symbol = Symbol("recheck");
-/** @internal */
-export const CHOSEN: unique symbol = Symbol("chosen");
-
 /**
  * The updates and changes of members that wait to be chosen.
  *
@@ -130,19 +117,19 @@ export class PendingUpdates {
    *
    * @internal
    */
-  [MAY_PROPOSE]: Links["mayPropose"] | null = null;
+  mayPropose: Links["mayPropose"] | null = null;
   /**
    * While it is set, the updates that pass this test are not proposed, and nor are timers.
    *
    * @internal
    */
-  [HOLDS]: ((update: Update) => boolean) | null = null;
+  holds: ((update: Update) => boolean) | null = null;
   /**
    * Starts the forecast for an entry of the current instance. Without one, every update may succeed.
    *
    * @internal
    */
-  [FORECAST]: () => Forecast | null = () => null;
+  forecast: () => Forecast | null = () => null;
 
   /** The number of pending updates that peers have forwarded. */
   get forwarded(): number {
@@ -270,7 +257,7 @@ export class PendingUpdates {
    *
    * @internal
    */
-  [CHOSEN]({ updates }: Entry, largeBytes: number): void {
+  chosen({ updates }: Entry, largeBytes: number): void {
     if (updates === undefined) return;
     const wasLarge = this.#bytes > largeBytes && updates.length === 1 && updateBytes(updates[0]!) > largeBytes;
     this.#yieldAboveBytes = wasLarge ? largeBytes : null;
@@ -281,7 +268,7 @@ export class PendingUpdates {
    *
    * @internal
    */
-  [SORT](rankOf: (update: Update) => number): void {
+  sort(rankOf: (update: Update) => number): void {
     const ranked = [...this.#updates].map((pair) => ({ pair, rank: rankOf(pair[1].update) }));
     this.#rebuild(ranked.sort((a, b) => a.rank - b.rank).map(({ pair }) => pair));
     this.#isInOrder = true;
@@ -307,12 +294,12 @@ export class PendingUpdates {
    */
   #fillEntry(maxBytes: number, maxUpdateBytes: number): Update[] {
     const updates: Update[] = [];
-    const forecast = this.size > 1 ? this[FORECAST]() : null;
+    const forecast = this.size > 1 ? this.forecast() : null;
     const closed = new ClosedKeys(forecast);
     let entryBytes = 0;
     let weight = 0;
     for (const { update, bytes } of this.#updates.values()) {
-      if (this[MAY_PROPOSE]?.(update, bytes) === false || this[HOLDS]?.(update)) continue;
+      if (this.mayPropose?.(update, bytes) === false || this.holds?.(update)) continue;
       if (bytes > maxUpdateBytes || forecast?.awaitsRelease(update, this.#updates)) continue;
       // One more for the comma.
       entryBytes += bytes + 1;
@@ -332,10 +319,10 @@ export class PendingUpdates {
    *
    * @internal
    */
-  [RECHECK](entry: Entry): Entry {
+  recheck(entry: Entry): Entry {
     const { updates = [] } = entry;
     if (updates.length < 2 || !updates.some((update) => footprintOf(update).isConditional)) return entry;
-    const forecast = this[FORECAST]();
+    const forecast = this.forecast();
     if (forecast === null) return entry;
     const closed = new ClosedKeys(forecast);
     const admitted = updates.filter((update) => closed.admit(update));

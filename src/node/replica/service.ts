@@ -2,11 +2,6 @@ import type { ClientAddress } from "./ports.ts";
 import type { ClientRequest } from "../protocol/requests.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 
-/** @internal */
-export const IS_WATCHED: unique symbol = Symbol("is watched");
-/** @internal */
-export const LEAVE_CLUSTER: unique symbol = Symbol("leave cluster");
-
 /** The chain's interface to the layer that serves clients. */
 export interface Service {
   /** Whether a client waits for the decision of the current instance. */
@@ -16,7 +11,7 @@ export interface Service {
    *
    * @internal
    */
-  readonly [IS_WATCHED]?: boolean;
+  readonly isWatched?: boolean;
   /** Handles a request. The answer may come later. */
   receive(from: ClientAddress, request: ClientRequest): void;
   /** A message from this peer has arrived. */
@@ -32,7 +27,7 @@ export interface Service {
    *
    * @internal
    */
-  [LEAVE_CLUSTER](): void;
+  leaveCluster(): void;
   /** Called when the named timer expires. */
   timerFired(name: string): void;
 }
@@ -45,6 +40,6 @@ export const NO_SERVICE: Service = {
   applied() {},
   skipped() {},
   redirectAll() {},
-  [LEAVE_CLUSTER]() {},
+  leaveCluster() {},
   timerFired() {},
 };

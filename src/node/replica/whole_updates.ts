@@ -1,7 +1,7 @@
 // Without flow control, as on a custom host, a large update travels in the accept.
 // Timeouts allow for that.
 import { MAX_ENTRY_BYTES } from "../state/limits.ts";
-import { type Context, PARTS } from "./context.ts";
+import type { Context } from "./context.ts";
 import type { Entry } from "../state/entry.ts";
 import { outputBytes, updateBytes } from "../state/sizes.ts";
 
@@ -21,7 +21,7 @@ export function wholeUpdateBytes(node: Context): number {
   const { paxos, proposals } = node;
   const entry = paxos.proposer.accept?.value ?? paxos.acceptor.acceptedValue;
   const bytes = entry === null ? proposals.nextBytes : bytesOf(entry);
-  return bytes > MAX_ENTRY_BYTES && !node[PARTS].links?.entryBytes ? bytes : 0;
+  return bytes > MAX_ENTRY_BYTES && !node.links?.entryBytes ? bytes : 0;
 }
 
 function bytesOf(entry: Entry): number {

@@ -1,8 +1,8 @@
-import type { Chain } from "../replica/chain.ts";
+import type { ReplicatedValue } from "./replicated_value.ts";
 
-/** The part of `Chain` that the client request handlers use. */
+/** The part of a node that the client request handlers use. */
 export type ChainView = Pick<
-  Chain,
+  ReplicatedValue,
   | "name"
   | "options"
   | "settings"
@@ -31,4 +31,10 @@ export type ChainView = Pick<
   | "decisionWanted"
   | "time"
   | "promisedEarlier"
+  | "runtime"
+  | "room"
+  | "budget"
+  | "progress"
+  | "refusals"
+  | "leaseExpiry"
 >;

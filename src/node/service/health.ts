@@ -1,4 +1,3 @@
-import { AHEAD_MS, CLOCK_MS } from "../replica/cluster_time.ts";
 import type { TimerName } from "../replica/outbox.ts";
 import { excerptOf, MAX_DATAGRAM_BYTES, MAX_LEASE_BYTES } from "../state/limits.ts";
 import { STATUS_POLLS } from "../protocol/positions.ts";
@@ -10,7 +9,6 @@ import { type Diagnostic, diagnostic } from "../protocol/diagnostic.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
-import { partsOf, runtimeOf } from "./service_parts.ts";
 import { takesBatches } from "./batch_replies.ts";
 import { briefStatus } from "./brief_status.ts";
 
@@ -22,9 +20,6 @@ export const SILENT_INTERVALS = 4;
 
 /** Maximum number of status requests waiting on a poll. Further ones are answered without polling. */
 const MAX_PENDING = 64;
-
-/** @internal */
-export const MAY_DECIDE: unique symbol = Symbol("may decide");
 
 interface PendingStatus {
   readonly asker: Asker;
@@ -65,7 +60,7 @@ export class Health {
    *
    * @internal
    */
-  get [MAY_DECIDE](): boolean {
+  get mayDecide(): boolean {
     return this.#votesAndHearsQuorum;
   }
 
@@ -81,7 +76,7 @@ export class Health {
   ask(asker: Asker, reach: boolean): void {
     if (this.#pending.has(asker.requestId)) return;
     if (!reach || this.#pending.size >= MAX_PENDING) return this.#answer(asker, null, reach);
-    runtimeOf(this.node).pacing.expectMessages(REACH_MS);
+    this.node.runtime.pacing.expectMessages(REACH_MS);
     this.#beginPoll(asker);
     this.review();
   }
@@ -89,7 +84,7 @@ export class Health {
   #answer(asker: Asker, poll: Poll | null, reach: boolean): void {
     const status = this.status(poll);
     const isBrief = asker.requestId.startsWith(BRIEF_ID);
-    respond(this.node, asker, isBrief ? briefStatus(status, reach, this.node.time[CLOCK_MS]) : status);
+    respond(this.node, asker, isBrief ? briefStatus(status, reach, this.node.time.clockMs) : status);
   }
 
   #beginPoll(asker: Asker): void {
@@ -121,9 +116,9 @@ export class Health {
     const { value } = defaultKeyValue(node);
     // Clients ask for a plain status often, so that one stays small.
     const programs = poll === null ? [] : this.#programs();
-    const { machine, timers, troubles } = runtimeOf(node).reports.status(this.#awaitedPeers);
-    const timeAheadMs = node.time[AHEAD_MS];
-    partsOf(this.node).progress.review(poll);
+    const { machine, timers, troubles } = node.runtime.reports.status(this.#awaitedPeers);
+    const timeAheadMs = node.time.aheadMs;
+    this.node.progress.review(poll);
     return {
       result: "status",
       nodeInstanceNumber: node.instanceNumber,
@@ -159,9 +154,9 @@ export class Health {
   get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals" | "notices"> {
     const transfer = this.node.transfer.report;
     const usage = this.#usage();
-    const { room, runtime } = partsOf(this.node);
+    const { room, runtime } = this.node;
     const noRoom = room.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES);
-    const refusals = [...partsOf(this.node).refusals.list(), ...runtime.reports.findings(this.#awaitedPeers)];
+    const refusals = [...this.node.refusals.list(), ...runtime.reports.findings(this.#awaitedPeers)];
     const lacks = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
     const notices = runtime.reports.notices?.(this.#awaitedPeers) ?? [];
     return { usage, ...(transfer !== null && { transfer }), ...lacks, ...(notices.length > 0 && { notices }) };
@@ -192,7 +187,7 @@ export class Health {
       leases: store.contents.liveLeases,
       leaseBytes: store.leases.bytes,
       maxLeaseBytes: MAX_LEASE_BYTES,
-      ...runtimeOf(this.node).reports.usage(),
+      ...this.node.runtime.reports.usage(),
     };
   }
 
@@ -221,7 +216,7 @@ export class Health {
     const receiving = transfer && `node ${name} is receiving ${describeTransfer(transfer)}`;
     return [
       // A transfer explains the wait.
-      ...(receiving === null ? partsOf(this.node).progress.troubles : [diagnostic("waiting", name, receiving)]),
+      ...(receiving === null ? this.node.progress.troubles : [diagnostic("waiting", name, receiving)]),
       ...voter.troubles,
       ...machines.troubles,
       ...runtimeTroubles,

@@ -1,7 +1,7 @@
 import type { Poll } from "../replica/peers/polls.ts";
 import { type Diagnostic, diagnostic } from "../protocol/diagnostic.ts";
 import type { Update } from "../state/entry.ts";
-import { type Context, PARTS } from "../replica/context.ts";
+import type { Context } from "../replica/context.ts";
 
 /**
  * How long work may wait without a decision. An election, a takeover and a large value on a slow link all take less.
@@ -37,7 +37,7 @@ export class Progress {
   /** Call this periodically, and before `troubles`. `poll` has the positions of the peers, if they were asked. */
   review(poll: Poll | null): void {
     const { env, instanceNumber, paxos, proposals, state } = this.node;
-    const { links } = this.node[PARTS];
+    const { links } = this.node;
     const nowMs = env.now();
     // A large update that is still on its way to the peers holds up no other.
     const first = proposals.all.find(({ update, bytes }) => links?.mayPropose(update, bytes) ?? true)

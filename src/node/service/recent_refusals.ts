@@ -2,7 +2,6 @@
 // shortage.
 import { setBounded } from "../replica/bounded_map.ts";
 import type { ShortageCode, ShortageReport } from "../protocol/diagnostic.ts";
-import { PARTS } from "../replica/context.ts";
 
 /** Longer than the usual interval between two scrapes of the metrics. */
 const RETENTION_MS = 60_000;
@@ -42,11 +41,11 @@ const LACKS = {
 
 interface RefusingNode {
   readonly name: string;
-  readonly [PARTS]?: { readonly refusals: RecentRefusals };
+  readonly refusals: RecentRefusals;
 }
 
 /** Records that a node has refused a request because one of its own tables is full. */
 export function noteLack(node: RefusingNode, lack: keyof typeof LACKS): void {
   const [what, next] = LACKS[lack];
-  node[PARTS]?.refusals.add({ code: `out_of_${lack}`, text: `node ${node.name} has run out of ${what}`, next });
+  node.refusals.add({ code: `out_of_${lack}`, text: `node ${node.name} has run out of ${what}`, next });
 }

@@ -1,17 +1,34 @@
 import { Chain } from "../replica/chain.ts";
 import type { Entry } from "../state/entry.ts";
 import { Clients } from "./clients.ts";
-import { Health, MAY_DECIDE } from "./health.ts";
+import { Health } from "./health.ts";
 import { LeaseExpiry } from "./lease_expiry.ts";
 import { Reads } from "./reads.ts";
 import { Watchers } from "./watchers.ts";
-import { addServiceParts, type ServiceParts } from "./service_parts.ts";
-import { PARTS } from "../replica/context.ts";
+import { AnswerBudget } from "./answer_budget.ts";
+import { Progress } from "./progress.ts";
+import { RecentRefusals } from "./recent_refusals.ts";
 
 /** A chain that answers clients: the base class of every node. */
 export class ReplicatedValue extends Chain {
-  /** @internal */
-  override readonly [PARTS]: ServiceParts = addServiceParts(this, () => this.health[MAY_DECIDE]);
+  /**
+   * Limits the rate of large answers.
+   *
+   * @internal
+   */
+  readonly budget: AnswerBudget = new AnswerBudget(() => this.env.now());
+  /**
+   * Detects stalls.
+   *
+   * @internal
+   */
+  readonly progress: Progress = new Progress(this, () => this.health.mayDecide);
+  /**
+   * Remembers the requests that were refused for lack of a resource.
+   *
+   * @internal
+   */
+  readonly refusals: RecentRefusals = new RecentRefusals(() => this.env.now());
   /** Answers linearizable reads. */
   readonly reads: Reads = new Reads(this);
   /** Notifies watching clients of updates. */

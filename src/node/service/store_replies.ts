@@ -5,11 +5,7 @@ import { MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../state/store/lis
 import type { KeyLease, KeyLeaseDetails } from "../state/store/steps.ts";
 import type { Store, StoredLease } from "../state/store/store.ts";
 import type { ChainView } from "./chain_view.ts";
-import type { LeaseExpiry } from "./lease_expiry.ts";
 import { refuse, refuseOverBudget, respond } from "./replies.ts";
-import { partsOf } from "./service_parts.ts";
-
-type TimingNode = ChainView & { readonly leaseExpiry?: LeaseExpiry };
 
 /** Sends the client to another node if this one has only an empty store. Returns whether it did. */
 export function refuseUntilReceived(node: ChainView, asker: Asker): boolean {
@@ -22,14 +18,14 @@ export function refuseUntilReceived(node: ChainView, asker: Asker): boolean {
 
 /** Answers a read of keys or leases from the local state. */
 export function respondList(
-  node: TimingNode,
+  node: ChainView,
   asker: Asker,
   request: ListRequest | LeasesRequest,
   read: ListedResult["read"],
 ): void {
   const { store } = node.state;
   if (refuseUntilReceived(node, asker)) return;
-  const budget = partsOf(node).budget.current();
+  const budget = node.budget.current();
   const isPaged = request.limit !== undefined;
   // Reading stops at this size, so a refusal costs no more than an answer.
   const maxBytes = isPaged ? PAGE_BYTES : MAX_LIST_BYTES;
@@ -54,7 +50,7 @@ export function respondList(
 const TOO_LARGE = `the list takes more than ${MAX_LIST_BYTES} bytes, which is the limit of one answer: ` +
   "use a longer prefix, or give a limit to read in pages";
 
-function* selectLeases(node: TimingNode, store: Store, request: LeasesRequest): Generator<KeyLease, void> {
+function* selectLeases(node: ChainView, store: Store, request: LeasesRequest): Generator<KeyLease, void> {
   const { leases } = store;
   const { lease, limit, after = "", maxKeys } = request;
   const candidates = lease !== undefined
@@ -72,9 +68,9 @@ function* selectLeases(node: TimingNode, store: Store, request: LeasesRequest): 
  * All keys of a lease fit in one answer, because their names count twice towards `MAX_CHANGE_BYTES`. The client sorts
  * them.
  */
-function detailsOf(node: TimingNode, { contents }: Store, lease: StoredLease, maxKeys: number): KeyLeaseDetails {
+function detailsOf(node: ChainView, { contents }: Store, lease: StoredLease, maxKeys: number): KeyLeaseDetails {
   const keys = contents.keysByLease.get(lease.id) ?? new Set<string>();
-  const remainingMs = node.leaseExpiry?.remainingMsOf(lease);
+  const remainingMs = node.leaseExpiry.remainingMsOf(lease);
   return {
     ...(remainingMs !== undefined && { remainingMs }),
     keyCount: keys.size,

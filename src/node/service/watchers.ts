@@ -1,7 +1,6 @@
 import { Groups } from "../state/store/groups.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { ClientAddress } from "../replica/ports.ts";
-import { IS_WATCHED } from "../replica/service.ts";
 import type {
   ChangesRequest,
   ChangesResult,
@@ -11,7 +10,6 @@ import type {
   WatchRequest,
 } from "../protocol/requests.ts";
 import { type InstanceChanges, isSkip } from "../state/store/changes.ts";
-import type { UpdateResult } from "../state/sessions.ts";
 import { revisionAt } from "../state/store/steps.ts";
 import type { ChainView } from "./chain_view.ts";
 import { refuse, respond, respondWithRun } from "./replies.ts";
@@ -21,7 +19,6 @@ import { refuseUntilReceived } from "./store_replies.ts";
 import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
 import { RecentWrites, updatesOf } from "./watch/recent_writes.ts";
 import { REPORTED_AGE, Subscriptions, type Target } from "./watch/subscriptions.ts";
-import { runtimeOf } from "./service_parts.ts";
 import { Call } from "../state/calls.ts";
 
 /** A watcher that is this many instances behind gets its new position. */
@@ -32,9 +29,6 @@ export const MAX_WATCHERS = 20_000;
 
 /** Minimum interval between scans for expired watch requests. */
 const SWEEP_MS = 1000;
-
-export const ADD_QUERY: unique symbol = Symbol("add query");
-export const REVIEW_QUERIES: unique symbol = Symbol("review queries");
 
 type Cancel = () => void;
 /** Takes the response, or a function that sends it. */
@@ -78,7 +72,7 @@ export class Watchers {
   }
 
   /** @internal */
-  get [IS_WATCHED](): boolean {
+  get isWatched(): boolean {
     return this.size + this.#forUpdates.waiting + this.#forChanges.waiting > 0;
   }
 
@@ -118,12 +112,12 @@ export class Watchers {
    *
    * @internal
    */
-  [ADD_QUERY](asker: Asker, key: string, seen: SeenAnswer, timeoutMs: number): void {
+  addQuery(asker: Asker, key: string, seen: SeenAnswer, timeoutMs: number): void {
     const { node } = this;
     const decline = (): void =>
       refuse(node, asker, "busy", `node ${node.name} cannot watch this query now: read it instead`);
     this.#end(asker.requestId);
-    const { queries } = runtimeOf(node);
+    const { queries } = node.runtime;
     if (!queries.canWatch(key)) return decline();
     this.#park(
       asker,
@@ -144,9 +138,9 @@ export class Watchers {
    *
    * @internal
    */
-  [REVIEW_QUERIES](): void {
+  reviewQueries(): void {
     this.#sweep();
-    runtimeOf(this.node).queries.live?.review();
+    this.node.runtime.queries.live?.review();
   }
 
   /**
@@ -252,7 +246,7 @@ export class Watchers {
   }
 
   /** Call this when an instance was applied with these results. */
-  applied(results: readonly UpdateResult[]): void {
+  applied(): void {
     this.#writes.applied();
     this.#notify();
   }

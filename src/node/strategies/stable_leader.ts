@@ -31,7 +31,6 @@ import { invariant } from "../../paxos/chain/invariant.ts";
 import type { AcceptMessage, PaxosMessage } from "../../paxos/instance/messages.ts";
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
 import type { Chain } from "../replica/chain.ts";
-import { PARTS } from "../replica/context.ts";
 import type { Outbox, TimerName } from "../replica/outbox.ts";
 import type { Entry, Update } from "../state/entry.ts";
 import { reasonToDrop } from "../replica/inbound.ts";
@@ -146,7 +145,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const leader = this.#leader;
       if (leader === null || !this.#mayHaveLeader) return null;
       if (!this.voters.includes(leader) || this.heartbeats.saveTimes.isSlow(leader)) return null;
-      if (this[PARTS].runtime.routing.hasWorkBeyond(leader)) return null;
+      if (this.runtime.routing.hasWorkBeyond(leader)) return null;
       if (this.isUnderLoad()) return leader;
       // Without load there is no duel to avoid, so forwarding must be faster than both phases.
       return this.heartbeats.roundTrips.isNear(leader) && !this.#hasTimedOut && !this.#hasCommands ? leader : null;
@@ -154,7 +153,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     /** A command that loops would stop the leader, and then this node as it takes over. */
     get #hasCommands(): boolean {
-      const { runtime } = this[PARTS];
+      const { runtime } = this;
       return this.proposals.all.some(({ update }) => runtime.isCommand(update));
     }
 
@@ -282,7 +281,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const isAhead = message.instanceNumber > this.instanceNumber;
       // A peer with another file may have work that only it can do. Under load, its prepares can all come too late.
       const mayNeedLead = message.type === "prepare" && this.#leader === null &&
-        this[PARTS].runtime.routing.differsFrom(from);
+        this.runtime.routing.differsFrom(from);
       if (isAhead || mayNeedLead || (isHighest && message.instanceNumber === this.instanceNumber)) this.#follow(from);
     }
 
@@ -314,7 +313,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       // The sender's instance number is usually stale, which is no reason to send it a snapshot.
       for (const update of updates) {
         const isNew = this.state.sessions.resultOf(update, this.instanceNumber) === null;
-        if (isNew && this[PARTS].runtime.routing.peerForCommand(update, this) === null) {
+        if (isNew && this.runtime.routing.peerForCommand(update, this) === null) {
           this.proposals.addForwarded(update, untilMs);
         }
       }

@@ -19,7 +19,7 @@ import {
   spareOnDisk,
   WORKING_BYTES,
 } from "../../node/service/headroom.ts";
-import { type ChainState, INDEXES } from "../../node/apply/chain_state.ts";
+import type { ChainState } from "../../node/apply/chain_state.ts";
 import type { Draft } from "../../node/state/draft.ts";
 import { COPIES } from "../../node/replica/state_copies.ts";
 import { slotBytesFor } from "../../system/storage/state_log.ts";
@@ -157,7 +157,7 @@ export class HostGauge {
   }
 
   get #weightInMemory(): number {
-    return (this.state.contents?.weight ?? 0) + indexWeight(this.state[INDEXES]?.bytes ?? 0);
+    return (this.state.contents?.weight ?? 0) + indexWeight(this.state.indexes?.bytes ?? 0);
   }
 
   /** The cache gives its room back when the store needs it. It usually takes half of its own estimate. */

@@ -1,7 +1,6 @@
 import type { Update } from "../../state/entry.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import type { Context } from "../../replica/context.ts";
-import { SORT } from "../../replica/pending_updates.ts";
 import { callOf, isCommand } from "../../state/calls.ts";
 import type { Scheduler } from "./scheduler.ts";
 
@@ -47,7 +46,7 @@ export class EntryOrder {
     const mayHideOthers = last?.token !== undefined && proposals.bytes > sizes.entry;
     const wasHeavy = last !== undefined && this.scheduler.yields(callOf(last));
     this.#isContended = results.length < this.#arranged || wasHeavy || mayHideOthers;
-    if (this.#isContended && last !== undefined) proposals[SORT]((update) => this.#rankOf(update));
+    if (this.#isContended && last !== undefined) proposals.sort((update) => this.#rankOf(update));
     this.#arranged = 0;
   }
 

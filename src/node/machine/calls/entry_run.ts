@@ -1,7 +1,6 @@
 import type { CommandRun } from "../../protocol/messages.ts";
 import type { CommandSource, Speculation } from "./command_source.ts";
 import type { Context } from "../../replica/context.ts";
-import { DEFERS_COMMANDS } from "../../apply/chain_state.ts";
 import type { Entry, Output, Update } from "../../state/entry.ts";
 import { MAX_CHANGE_BYTES, MAX_GROWN_ENTRY_BYTES } from "../../state/limits.ts";
 import { type Refusal, REFUSALS, refusedOutput } from "../../state/refusals.ts";
@@ -228,7 +227,7 @@ export class EntryRun {
 
   #refusalOf(update: Update): Refusal | null {
     const { node: { options, state }, timeLimit } = this.parts;
-    const refusal = state[DEFERS_COMMANDS] ? REFUSALS.restoring() : this.job.source.refusalOf(update);
+    const refusal = state.defersCommands ? REFUSALS.restoring() : this.job.source.refusalOf(update);
     if (refusal !== null) return refusal;
     if (update.timer === undefined) return timeLimit.knownRefusal(callOf(update));
     return options.callGuard?.refusalOf("command", update.value ?? "") ?? null;

@@ -17,7 +17,6 @@
 // `invariants.ts` states what must hold for every run.
 import type { CommandRun } from "../../protocol/messages.ts";
 import { runSync } from "../../protocol/sync.ts";
-import { CHANGED_IN } from "../../apply/chain_state.ts";
 import type { Entry } from "../../state/entry.ts";
 import { isCommand } from "../../state/calls.ts";
 import { footprintOf } from "../../state/footprint.ts";
@@ -83,7 +82,7 @@ export class Execution implements RunParts {
 
   /** Returns whether the machine's state is the one that it had in an instance. */
   protected isUnchangedSince(instanceNumber: number): boolean {
-    return instanceNumber <= this.node.instanceNumber && this.node.state[CHANGED_IN] < instanceNumber;
+    return instanceNumber <= this.node.instanceNumber && this.node.state.changedIn < instanceNumber;
   }
 
   /** The run to propose before any other command. */

@@ -1,5 +1,5 @@
 // Asserts C11 of safety.md at the proposer. Replicas cannot check outputs, and would all apply a wrong one.
-import { type ChainState, CHANGED_IN } from "../../apply/chain_state.ts";
+import type { ChainState } from "../../apply/chain_state.ts";
 import type { CommandRun } from "../../protocol/messages.ts";
 import type { Context } from "../../replica/context.ts";
 import type { Update } from "../../state/entry.ts";
@@ -8,7 +8,7 @@ import { invariant } from "../../../paxos/chain/invariant.ts";
 
 /** `ranIn` is the instance in which the output was computed. */
 export function assertCurrent({ instanceNumber, state }: Context, ranIn: number): void {
-  const isCurrent = ranIn === instanceNumber || (ranIn < instanceNumber && state[CHANGED_IN] < ranIn);
+  const isCurrent = ranIn === instanceNumber || (ranIn < instanceNumber && state.changedIn < ranIn);
   invariant(isCurrent, "an output is proposed only for the state on which its command ran");
 }
 

@@ -2,7 +2,6 @@ import type { Entry, Update } from "../../state/entry.ts";
 import { MAX_COMMAND_WAIT_MS } from "../../state/limits.ts";
 import { setBounded } from "../../replica/bounded_map.ts";
 import type { Context } from "../../replica/context.ts";
-import { HOLDS } from "../../replica/pending_updates.ts";
 import { nameHashOf } from "./call_names.ts";
 import { SLOW_MS, tellPeers } from "./time_limit.ts";
 import { positionSync, runSync } from "../../protocol/sync.ts";
@@ -105,7 +104,7 @@ export class Reservation {
     this.#sinceMs = reservedBy === undefined ? Infinity : env.now();
     if (reservedBy === undefined) return this.#pauseAfter(updates!.at(-1)!, tookMs);
     if (this.#isOwn) return out.setTimer("reservation", START_TIMEOUT_MS + 4 * this.node.resendMs);
-    proposals[HOLDS] = isCommand;
+    proposals.holds = isCommand;
     // The peer may crash, so clients must not wait for much longer than they do by default.
     out.setTimer("reservation", Math.min(runner.timeLimitMs, MAX_COMMAND_WAIT_MS) + GRACE_MS);
     out.setTimer("reservation check", CHECK_INTERVAL_MS);
@@ -118,7 +117,7 @@ export class Reservation {
   #pauseAfter(last: Update, tookMs: number): void {
     if (tookMs < SLOW_MS || tookMs < SLOW_MS + this.node.resendMs) return;
     const name = nameHashOf(callOf(last));
-    this.node.proposals[HOLDS] = (next) =>
+    this.node.proposals.holds = (next) =>
       isCommand(next) && next.token === last.token && nameHashOf(callOf(next)) === name;
     this.node.out.setTimer("reservation", PAUSE_SHARE * Math.min(tookMs, MAX_COMMAND_WAIT_MS));
   }
@@ -129,7 +128,7 @@ export class Reservation {
    */
   check(): void {
     const { instanceNumber, out, peers, proposals } = this.node;
-    if (proposals[HOLDS] !== isCommand) return;
+    if (proposals.holds !== isCommand) return;
     if (proposals.size > 0) { for (const peer of peers) out.send(peer, positionSync(instanceNumber)); }
     out.setTimer("reservation check", CHECK_INTERVAL_MS);
   }
@@ -156,8 +155,8 @@ export class Reservation {
 
   /** Stops holding commands back. Call this when a peer reports a run. */
   end(): void {
-    if (this.node.proposals[HOLDS] === null) return;
-    this.node.proposals[HOLDS] = null;
+    if (this.node.proposals.holds === null) return;
+    this.node.proposals.holds = null;
     this.node.offerSoon();
   }
 }

@@ -1,7 +1,6 @@
 // Keeps a new file out of service until it is known to fit the stored data as well as the file that it replaces (C19 in
 // safety.md). The comparison is with a peer, so that an old misfit blocks no hotfix. A build that has passed is never
 // tried again, so that the items of a newer release can neither make it unready nor block a rollback to it.
-import { DATA_VERSION, INDEXES } from "../../apply/chain_state.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
 import { fnv1a } from "../../state/hash.ts";
 import type { DerivedIndex } from "../indexes/derived/derived_index.ts";
@@ -31,7 +30,7 @@ export class BuildTrial {
     const { options, state } = this.node;
     this.#hasPassed ||= options.servedBuilds?.hasOwn === true;
     if (this.#hasPassed) return false;
-    const { blocker, isRestoring } = state[DATA_VERSION];
+    const { blocker, isRestoring } = state.dataVersion;
     return !isRestoring && blocker?.kind !== "older" && blocker?.kind !== "mistake";
   }
 
@@ -48,7 +47,7 @@ export class BuildTrial {
   }
 
   get misfits(): Misfits[] {
-    return misfitsIn(this.node.state[INDEXES]);
+    return misfitsIn(this.node.state.indexes);
   }
 
   /** It is `null` also while the counts are incomplete. */
@@ -110,7 +109,7 @@ export class BuildTrial {
     if (serving.length > 0) return this.objection === null && !serving.some(mayObject);
     // A silent peer may come back with a file that fits.
     const hasHeardAll = peers.every((peer) => heartbeats.of(peer) !== null);
-    return hasHeardAll || state[DATA_VERSION].isEmpty ||
+    return hasHeardAll || state.dataVersion.isEmpty ||
       (this.#isBeyondDoubt && this.#hearsQuorum && !this.files.isUninformed);
   }
 
@@ -135,7 +134,7 @@ export class BuildTrial {
   }
 
   get #tasks(): DerivedIndex[] {
-    return this.node.state[INDEXES].tasks.filter(({ findsMisfits }) => findsMisfits);
+    return this.node.state.indexes.tasks.filter(({ findsMisfits }) => findsMisfits);
   }
 }
 

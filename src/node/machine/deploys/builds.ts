@@ -1,6 +1,5 @@
 // Decides which of the members' files may migrate the data (C17 in safety.md).
 import type { KeyedNode } from "../runtime_node.ts";
-import { DATA_VERSION } from "../../apply/chain_state.ts";
 import { type MaintenanceUpdate, maintenanceUpdate } from "../replicated/maintenance_updates.ts";
 import { isDeclared, isSameBuild } from "./replicated/build_id.ts";
 
@@ -37,7 +36,7 @@ export class Builds {
 
 /** Returns the update with which another build takes over the pending steps, as when a fix is deployed. */
 export function handOverUpdate(node: KeyedNode): MaintenanceUpdate | null {
-  const { version, isRestoring, layout: { deploy } } = node.state[DATA_VERSION];
+  const { version, isRestoring, layout: { deploy } } = node.state.dataVersion;
   if (deploy?.buildId === undefined || isRestoring) return null;
   const builds = new Builds(node, version);
   if (builds.hasMajority(deploy.buildId)) return null;

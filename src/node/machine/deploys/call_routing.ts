@@ -2,7 +2,6 @@
 // leadership and the lease can move to a node that can run them. Heartbeats are only hints: a proposer checks its own
 // file, and if it cannot run a command, puts the refusal in its entry.
 import type { Hello } from "../../protocol/messages.ts";
-import { DATA_VERSION } from "../../apply/chain_state.ts";
 import type { Update } from "../../state/entry.ts";
 import { fnv1a } from "../../state/hash.ts";
 import { isMigration } from "../replicated/maintenance_updates.ts";
@@ -182,7 +181,7 @@ export class CallRouting implements Routing {
   compareAsMaster(peer: string): number {
     const hello = this.node.heartbeats.of(peer);
     if (hello?.mode !== "master" || !this.#isOtherVoter(peer)) return 0;
-    const { version, isEmpty } = this.node.state[DATA_VERSION];
+    const { version, isEmpty } = this.node.state.dataVersion;
     const switches = ({ build }: Member): boolean => build?.wantsLease === true && (isEmpty || build.version > version);
     const own = this.rollout.tell();
     if (switches(hello) || switches(own)) return Number(switches(hello)) - Number(switches(own));
@@ -241,7 +240,7 @@ export class CallRouting implements Routing {
     if (call.form === "reserved") return null;
     const { safeguard } = this.rollout;
     if (safeguard !== null) return unavailable(safeguard);
-    return this.node.state[DATA_VERSION].blocker === null ? this.unbound.screen(call) : null;
+    return this.node.state.dataVersion.blocker === null ? this.unbound.screen(call) : null;
   }
 
   /** Returns why this node must not run a command or timer now. */

@@ -1,7 +1,6 @@
 // Reports the mistakes of a deploy that stop no call.
 import type { KeyedNode } from "../runtime_node.ts";
 import { Builds } from "./builds.ts";
-import { DATA_VERSION } from "../../apply/chain_state.ts";
 import type { Rollout } from "./rollout.ts";
 import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
 import { editedVersions } from "./replicated/deploy_record.ts";
@@ -12,7 +11,7 @@ type Finding = ShortageReport<ShortageCode>;
 
 export function editFindings({ name, state }: KeyedNode): Finding[] {
   const { build } = state.runner.program;
-  const { layout, isRestoring } = state[DATA_VERSION];
+  const { layout, isRestoring } = state.dataVersion;
   const edited = build === undefined || isRestoring ? [] : editedVersions(build, layout);
   if (edited.length === 0) return [];
   return [{

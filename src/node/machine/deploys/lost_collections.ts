@@ -1,5 +1,4 @@
 // Finds the collections that have items, but that this node's file does not declare, as after a rename in the editor.
-import { DATA_VERSION } from "../../apply/chain_state.ts";
 import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
 import { fnv1a } from "../../state/hash.ts";
@@ -67,7 +66,7 @@ export function lostCollectionAdvice(name: string): string {
 }
 
 export function lostCollectionFindings(node: KeyedNode, awaited: readonly string[]): ShortageReport<ShortageCode>[] {
-  const { name, heartbeats, peers, state: { runner: { program: { collections } }, [DATA_VERSION]: data } } = node;
+  const { name, heartbeats, peers, state: { runner: { program: { collections } }, dataVersion: data } } = node;
   if (collections === undefined || data.isRestoring || data.blocker?.kind === "older" || awaited.length > 0) return [];
   const builds = peers.map((peer) => heartbeats.last(peer)?.build);
   if (peers.some((peer) => awaitsCollections(node, heartbeats.of(peer)?.build))) return [];

@@ -1,4 +1,4 @@
-import { DEFERS_COMMANDS, type Snapshot } from "../../apply/chain_state.ts";
+import type { Snapshot } from "../../apply/chain_state.ts";
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Context } from "../../replica/context.ts";
@@ -61,7 +61,7 @@ export class MachineCheck {
   /** Returns why this node cannot take part, or why the machine refuses all calls. */
   get troubles(): Diagnostic[] {
     if (this.#mismatch !== null && !this.node.hasVote) return [this.#mismatch];
-    if (!this.node.state[DEFERS_COMMANDS]) return [];
+    if (!this.node.state.defersCommands) return [];
     const text = "a restore of the state machine is unfinished";
     return [diagnostic("restoring", null, text, "wait for it, or run paxos restore again")];
   }

@@ -1,5 +1,4 @@
 import type { Hello } from "../../protocol/messages.ts";
-import { DATA_VERSION } from "../../apply/chain_state.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import { mayConvert } from "./replicated/deploy_record.ts";
 import { NO_BUILD_ID } from "./replicated/build_id.ts";
@@ -25,14 +24,14 @@ export class MemberFiles {
 
   /** Call this whenever the state has changed. */
   review(): void {
-    const { blocker, isRestoring } = this.node.state[DATA_VERSION];
+    const { blocker, isRestoring } = this.node.state.dataVersion;
     this.#startedAtMs ??= this.node.env.now();
     this.#hasBeenDeployed ||= blocker === null && !isRestoring && this.node.hasVote && !this.hasStepsAhead;
   }
 
   /** Returns whether a member's file can run calls on the data. */
   fitsData({ build }: Pick<Hello, "build">): boolean {
-    const data = this.node.state[DATA_VERSION];
+    const data = this.node.state.dataVersion;
     return build?.version === data.version && !build.hasMistake && mayConvert(data.layout, build.id);
   }
 
@@ -65,13 +64,13 @@ export class MemberFiles {
     const { options, peers, state, state: { runner: { program: { build, buildId } } } } = this.node;
     if (!options.isEmbedded || buildId !== undefined || peers.length === 0 || this.#hasBeenDeployed) return false;
     // Once a build without an ID has begun the steps, stopping the nodes would only cause an outage.
-    const { version, layout } = state[DATA_VERSION];
+    const { version, layout } = state.dataVersion;
     return this.hasStepsAhead && !(version === build.version && layout.deploy?.buildId === NO_BUILD_ID);
   }
 
   /** Whether this node's file has conversions, of items or calls, that have yet to take effect on the data. */
   get hasStepsAhead(): boolean {
-    const { layout, version, isEmpty } = this.node.state[DATA_VERSION];
+    const { layout, version, isEmpty } = this.node.state.dataVersion;
     return !isEmpty &&
       (this.lastConversion > version || layout.steps.length > 0);
   }

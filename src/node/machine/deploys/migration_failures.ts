@@ -1,4 +1,3 @@
-import { DATA_VERSION } from "../../apply/chain_state.ts";
 import { isMigration, migrationUpdate } from "../replicated/maintenance_updates.ts";
 import { causeOfCode } from "../../state/refusals.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
@@ -38,7 +37,7 @@ export class MigrationFailures {
 
   /** The last failure, unless the migration has moved on since. */
   get current(): MigrationFailure | null {
-    return this.#failure?.at === this.node.state[DATA_VERSION] ? this.#failure : null;
+    return this.#failure?.at === this.node.state.dataVersion ? this.#failure : null;
   }
 
   /** Like `current`, but still set after a retry that succeeds only because its page ends before the failing item. */
@@ -64,7 +63,7 @@ export class MigrationFailures {
         const sinceMs = this.current?.sinceMs ?? env.now();
         // Adding the time since the first failure doubles the pause with each attempt.
         const leaseAtMs = retryAtMs + Math.min(LEASE_RETRY_MS + env.now() - sinceMs, MAX_LEASE_RETRY_MS);
-        this.#failure = { text, code, retryAtMs, sinceMs, leaseAtMs, at: state[DATA_VERSION] };
+        this.#failure = { text, code, retryAtMs, sinceMs, leaseAtMs, at: state.dataVersion };
       }
     }
   }

@@ -1,5 +1,4 @@
 import type { Hello } from "../../protocol/messages.ts";
-import { DATA_VERSION } from "../../apply/chain_state.ts";
 import type { Update } from "../../state/entry.ts";
 import {
   isMaintenance,
@@ -68,14 +67,14 @@ export class Rollout {
 
   /** Why this node's file cannot run the machine's calls now; `null` if it can. */
   get blocker(): Blocker | null {
-    return this.safeguard ?? this.node.state[DATA_VERSION].blocker;
+    return this.safeguard ?? this.node.state.dataVersion.blocker;
   }
 
   /** Why this node holds back a file that could use the data, now or after a switch; `null` if it does not. */
   get safeguard(): Blocker | null {
     const { state } = this.node;
     if (this.files.lacksBuildId) {
-      const { blocker, isRestoring } = state[DATA_VERSION];
+      const { blocker, isRestoring } = state.dataVersion;
       if (!isRestoring && blocker?.kind !== "older" && blocker?.kind !== "mistake") return NO_BUILD_ID;
     }
     return this.trial.holdsCalls ? ON_TRIAL : null;
@@ -142,7 +141,7 @@ export class Rollout {
   /** Returns whether a peer with this node's version might convert the data differently. */
   protected isOtherBuild(id: string | undefined, lastConversion = 0): boolean {
     const { node, node: { state: { runner: { program } } } } = this;
-    const { version, isEmpty } = node.state[DATA_VERSION];
+    const { version, isEmpty } = node.state.dataVersion;
     const migrates = this.files.hasStepsAhead || (!isEmpty && lastConversion > version);
     return !isSameBuild(id, program.buildId) && migrates &&
       !new Builds(node, this.#build.version).arePerHost;
@@ -155,7 +154,7 @@ export class Rollout {
   get work(): "switch" | "page" | null {
     const { state, state: { clusterId, members } } = this.node;
     if (clusterId === undefined) return null;
-    const work = dueWork(state[DATA_VERSION]);
+    const work = dueWork(state.dataVersion);
     if (work === null || this.safeguard !== null) return null;
     if (work === "page") return work;
     if (this.awaitsIndexes) return null;
@@ -178,7 +177,7 @@ export class Rollout {
     const { inMigration } = builtInOf(callOf(update)) ?? {};
     if (inMigration !== "if halted") return inMigration === "runs" ? null : blocker;
     if (this.failures.current !== null) return null;
-    const isConverting = this.node.state[DATA_VERSION].layout.steps.length > 0;
+    const isConverting = this.node.state.dataVersion.layout.steps.length > 0;
     return blocker ?? (isConverting ? MIGRATING : null);
   }
 }

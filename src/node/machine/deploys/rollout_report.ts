@@ -5,7 +5,6 @@ import type { StatusResult } from "../../protocol/requests.ts";
 import { indexRank } from "../indexes/index_health.ts";
 import type { MigrationFailure } from "./migration_failures.ts";
 import { ON_TRIAL, type Rollout } from "./rollout.ts";
-import { DATA_VERSION } from "../../apply/chain_state.ts";
 import { closesMachine, type PendingStep } from "./replicated/layout.ts";
 import { MACHINE_PREFIX } from "../../state/machine_keys.ts";
 import { ALL_TIMERS } from "../timers/replicated/timer_rows.ts";
@@ -23,7 +22,7 @@ const MAX_ERROR_LENGTH = 400;
 
 export function machineReport({ state }: KeyedNode, rollout: Rollout): Pick<StatusResult, "machine"> {
   const { name, build } = state.runner.program;
-  const data = state[DATA_VERSION];
+  const data = state.dataVersion;
   const { version, isRestoring, layout: { steps } } = data;
   const isWaiting = rollout.blocker?.kind === "newer" && build.version > version;
   return {
@@ -79,7 +78,7 @@ function hasOlderMajority({ name: self, heartbeats, state }: KeyedNode): boolean
   return state.members.hasQuorum((name) => {
     if (name === self) return true;
     const hello = heartbeats.of(name);
-    return hello !== null && (hello.build?.version ?? Infinity) < state[DATA_VERSION].version;
+    return hello !== null && (hello.build?.version ?? Infinity) < state.dataVersion.version;
   });
 }
 
@@ -104,7 +103,7 @@ export function rolloutTroubles(node: KeyedNode, rollout: Rollout, awaited: read
   if (failure !== null && work !== null) return [failureOf(failure, version, work)];
   // `indexTroubles` says why the switch waits.
   if (work === null && indexRank(rollout.indexes) < 0) return [];
-  if (blocker?.kind !== "newer" || state[DATA_VERSION].isEmpty || !mayHaveMajority(node, rollout, awaited)) return [];
+  if (blocker?.kind !== "newer" || state.dataVersion.isEmpty || !mayHaveMajority(node, rollout, awaited)) return [];
   return [diagnostic("switch_due", name, `node ${name} has yet to try version ${version}`, "wait a moment")];
 }
 
@@ -155,7 +154,7 @@ export function fileFindings(
   if (blocker === null || blocker.kind === "mistake" || blocker.kind === "closed" || awaited.length > 0) {
     return [];
   }
-  const { version, layout } = state[DATA_VERSION];
+  const { version, layout } = state.dataVersion;
   const isNewer = blocker.kind === "newer";
   const isDue = isNewer && mayHaveMajority(node, rollout, []);
   if (isDue || !node.hasVote || state.members.isFounding) return [];

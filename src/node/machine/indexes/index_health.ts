@@ -1,4 +1,3 @@
-import { DATA_VERSION, INDEXES } from "../../apply/chain_state.ts";
 import type { IndexOutage } from "../replicated/program.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 
@@ -27,13 +26,13 @@ export class IndexHealth {
   constructor(private readonly node: KeyedNode) {}
 
   get indexState(): IndexState {
-    return this.node.state[INDEXES].outage ?? "ready";
+    return this.node.state.indexes.outage ?? "ready";
   }
 
   /** Call this whenever the state has changed. */
   review(): void {
     const { indexState, node: { heartbeats, peers, state } } = this;
-    this.followsRestore = state[DATA_VERSION].isRestoring || (this.followsRestore && indexState === "building");
+    this.followsRestore = state.dataVersion.isRestoring || (this.followsRestore && indexState === "building");
     this.sharesFailure = indexState === "failed" &&
       (this.sharesFailure || peers.every((peer) => heartbeats.last(peer)?.build?.indexState === "failed"));
   }

@@ -1,5 +1,4 @@
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
-import { INDEXES } from "../../apply/chain_state.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 
@@ -22,7 +21,7 @@ export function indexTroubles({ name, state }: KeyedNode, rollout: Rollout, awai
   const isReplaceable = indexState === "failed" && !rollout.indexes.sharesFailure &&
     (rollout.files.hasServingPeer || awaited.length > 0);
   const code = isReplaceable ? "index_failed" : "index_halted";
-  const failed = state[INDEXES].all.filter(({ failure }) => failure !== null).slice(0, MAX_FAILURES);
+  const failed = state.indexes.all.filter(({ failure }) => failure !== null).slice(0, MAX_FAILURES);
   return failed.map(({ definition, failure, failedItems }) => {
     const { key, error } = failure!;
     const subject = `the index ${definition.name} of node ${name}`;

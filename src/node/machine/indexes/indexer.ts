@@ -1,4 +1,3 @@
-import { INDEXES } from "../../apply/chain_state.ts";
 import type { CallParts } from "../calls/call_parts.ts";
 import { type DerivedIndex, describeIndexFailure, type IndexFailure } from "./derived/derived_index.ts";
 import { watchedKey } from "./derived/reader.ts";
@@ -65,7 +64,7 @@ export class Indexer {
 
   /** Call this whenever the state has changed, and periodically. */
   review(): void {
-    const { env, out, state: { [INDEXES]: { tasks: all } } } = this.node;
+    const { env, out, state: { indexes: { tasks: all } } } = this.node;
     for (const index of all) {
       this.#retryIfDue(index);
       this.#retryItemsIfDue(index);
@@ -80,7 +79,7 @@ export class Indexer {
 
   /** Call this after each entry. */
   applied(results: readonly UpdateResult[]): void {
-    for (const index of this.node.state[INDEXES].tasks) {
+    for (const index of this.node.state.indexes.tasks) {
       const key = index.halt?.key;
       if (!key || !results.some((result) => repairs(result, key))) continue;
       this.#repaired.set(index, key);
@@ -90,7 +89,7 @@ export class Indexer {
 
   /** Call this when the timer expires, and then `review`. */
   run(): void {
-    const { env, options, state: { [INDEXES]: { tasks: all } } } = this.node;
+    const { env, options, state: { indexes: { tasks: all } } } = this.node;
     this.#isScheduled = false;
     this.#ranAtMs = env.now();
     const [largest] = all.filter(({ isBuilding, isCheck }) => isBuilding && !isCheck).sort((a, b) => b.bytes - a.bytes);

@@ -10,7 +10,6 @@ import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "..
 import { reclaimableIn } from "../timers/replicated/failed_timers.ts";
 import { TIMERS } from "../replicated/program.ts";
 import { timerActivity, timerReport } from "../timers/timer_report.ts";
-import { INDEXES } from "../../apply/chain_state.ts";
 import { indexTroubles } from "../indexes/index_report.ts";
 import type { TimerAudit } from "../timers/timer_audit.ts";
 import {
@@ -67,7 +66,7 @@ export function keyedReports(
     usage() {
       const { contents, commandBytes } = node.state.store;
       const reclaimable = reclaimableIn(contents, node.state);
-      const indexBytes = node.state[INDEXES].bytes;
+      const indexBytes = node.state.indexes.bytes;
       return {
         ...(indexBytes > 0 && { indexBytes }),
         ...(reclaimable.keys > 0 && { reclaimable }),

@@ -2,7 +2,7 @@ import { BackgroundWork } from "./background_work.ts";
 import { type CallParts, queryService } from "../calls/call_parts.ts";
 import { CallRouting } from "../deploys/call_routing.ts";
 import type { CommandSource } from "../calls/command_source.ts";
-import { type Context, PARTS } from "../../replica/context.ts";
+import type { Context } from "../../replica/context.ts";
 import type { Entry, Update } from "../../state/entry.ts";
 import { DENO, type Hello } from "../../protocol/heartbeat.ts";
 import type { KeyedNode } from "../runtime_node.ts";
@@ -155,6 +155,6 @@ export class KeyedRuntime implements Runtime {
 
 /** For hosts and the simulator, which follow migrations and timers. */
 export function keyedRuntimeOf(node: Context | null): KeyedRuntime | null {
-  const runtime = node?.[PARTS].runtime;
+  const runtime = node?.runtime;
   return runtime instanceof KeyedRuntime ? runtime : null;
 }

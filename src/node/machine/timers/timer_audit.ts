@@ -1,5 +1,4 @@
 import type { KeyedNode } from "../runtime_node.ts";
-import { DATA_VERSION } from "../../apply/chain_state.ts";
 import { ALL_TIMERS } from "./replicated/timer_rows.ts";
 import { MACHINE_PREFIX, TIMER_PREFIX } from "../../state/machine_keys.ts";
 import { commandOf } from "./timer_queue.ts";
@@ -53,7 +52,7 @@ export class TimerAudit {
 
   /** Call this periodically. */
   advance(isMixed: boolean): void {
-    const { env, state: { store, runner: { program }, [DATA_VERSION]: data } } = this.node;
+    const { env, state: { store, runner: { program }, dataVersion: data } } = this.node;
     if (isMixed !== this.#wasMixed || data !== this.#data) [this.#nextPassAtMs, this.#pauseMs] = [-Infinity, PAUSE_MS];
     [this.#wasMixed, this.#data] = [isMixed, data];
     if (data.isRestoring || env.now() < this.#nextPassAtMs) return;

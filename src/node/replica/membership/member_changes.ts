@@ -4,7 +4,6 @@ import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Poll, Polls } from "../peers/polls.ts";
 import type { MemberChange } from "../../state/members.ts";
 import type { Context } from "../context.ts";
-import { LEAVE_CLUSTER } from "../service.ts";
 
 /** How long a join request counts, in units of `syncIntervalMs`. An applicant repeats it at least once per unit. */
 const JOIN_INTERVALS = 2;
@@ -83,7 +82,7 @@ export class MemberChanges {
    *
    * @internal
    */
-  [LEAVE_CLUSTER](): void {
+  leaveCluster(): void {
     for (const key of this.#waiting.keys()) this.#drop(key);
   }
 

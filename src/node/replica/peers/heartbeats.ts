@@ -3,7 +3,7 @@ import type { Hello } from "../../protocol/messages.ts";
 import { heartbeatSync } from "../../protocol/sync.ts";
 import { RoundTrips } from "./round_trips.ts";
 import { SaveTimes } from "./save_times.ts";
-import { type Context, PARTS } from "../context.ts";
+import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 
 /** Heartbeat interval for a responsive peer, in units of `syncIntervalMs`. */
@@ -52,7 +52,7 @@ export class Heartbeats {
     private readonly own: Readonly<StorageIdentity>,
     private readonly topics: HeartbeatTopics,
   ) {
-    this.roundTrips = new RoundTrips(node, () => node[PARTS].links?.roundTripMs ?? 0);
+    this.roundTrips = new RoundTrips(node, () => node.links?.roundTripMs ?? 0);
     this.saveTimes = new SaveTimes(node, (name) => this.of(name));
   }
 

@@ -2,7 +2,7 @@ import type { Hello } from "../../protocol/messages.ts";
 import type { Entry, Update } from "../../state/entry.ts";
 import { COMMAND_RESERVE_BYTES, MAX_KEYED_RESULT_BYTES } from "../../state/limits.ts";
 import { updateBytes } from "../../state/sizes.ts";
-import { type Context, PARTS } from "../context.ts";
+import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { Growth } from "./growth.ts";
 import { type Lack, resultFor, standInFor } from "../../state/stand_in.ts";
@@ -129,7 +129,7 @@ export class Room {
    * limit for it.
    */
   screen(entry: Entry | null): Entry | null {
-    const { state: { contents }, proposals, [PARTS]: { runtime } } = this.node;
+    const { state: { contents }, proposals, runtime } = this.node;
     if (entry?.updates === undefined) return entry;
     const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * Math.max(proposals.bytes, 1), proposals.bytes);
     if (near.length === 0) return entry;

@@ -6,7 +6,6 @@ import { changeBytes, type InstanceChanges, isKeyChange, isSkip, type KeyChange 
 import { instanceOf, revisionAt, revisionOf } from "../../state/store/steps.ts";
 import type { ChainView } from "../chain_view.ts";
 import { matches, type Target } from "./subscriptions.ts";
-import { partsOf } from "../service_parts.ts";
 
 /**
  * An answer ends with the revision that takes it beyond this number of examined changes, so that no request pauses the
@@ -82,7 +81,7 @@ export class ChangeReader {
 
   /** `records` are complete up to the revision `last`. */
   #collect(target: Target, after: number, records: Records, last: number): ChangesResult | GapResult {
-    const budget = partsOf(this.node).budget.current();
+    const budget = this.node.budget.current();
     const changes: KeyChange[] = [];
     let bytes = 0;
     let scanned = 0;

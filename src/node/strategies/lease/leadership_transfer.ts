@@ -1,6 +1,5 @@
 import type { AcceptMessage } from "../../../paxos/instance/messages.ts";
 import type { Chain } from "../../replica/chain.ts";
-import { PARTS } from "../../replica/context.ts";
 import type { TimerName } from "../../replica/outbox.ts";
 import type { Entry, Holder } from "../../state/entry.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
@@ -41,7 +40,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
 
     override timerFired(name: TimerName): void {
       super.timerFired(name);
-      const { heartbeats, heartbeats: { saveTimes }, [PARTS]: { runtime: { routing } } } = this;
+      const { heartbeats, heartbeats: { saveTimes }, runtime: { routing } } = this;
       if (name === LEAVE) this.#leavesUntilMs = this.env.now() + this.lease.windowMs;
       if (name === "sync") this.#yieldToBetter();
       const leaves = name === LEAVE || (name === "sync" && saveTimes.isSlow(this.name));
@@ -52,7 +51,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
     }
 
     #yieldToBetter(): void {
-      const { env, instanceNumber, [PARTS]: { runtime: { routing } } } = this;
+      const { env, instanceNumber, runtime: { routing } } = this;
       if (!routing.isMixed || !this.isMaster || env.now() - this.#yielded.atMs < this.resendMs) return;
       const better = this.peers.filter((peer) => routing.compareAsMaster(peer) > 0);
       if (better.length > 0) this.#yielded = { atMs: env.now(), instanceNumber };
@@ -67,7 +66,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
 
     override receive(from: string, message: PeerMessage): void {
       if (message.type === "position_request" && message.wantsTicket) {
-        if (this.env.now() < this.#leavesUntilMs && this[PARTS].runtime.routing.isMixed) return;
+        if (this.env.now() < this.#leavesUntilMs && this.runtime.routing.isMixed) return;
         const { poll } = message;
         return this.out.send(from, { type: "position", poll, ...this.polls.position, ticket: this.drawTicket() });
       }

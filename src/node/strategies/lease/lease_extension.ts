@@ -12,7 +12,6 @@
 // - A confirmation counts only for its own poll and instance, and only while this node is still master.
 import type { Chain } from "../../replica/chain.ts";
 import type { Outbox, TimerName } from "../../replica/outbox.ts";
-import { POSITION_HEARD } from "../../replica/inbound.ts";
 import type { ChainMessage, PositionMessage } from "../../protocol/messages.ts";
 import { UNTRACKED_POLL } from "../../protocol/positions.ts";
 import type { Entry } from "../../state/entry.ts";
@@ -116,7 +115,7 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       this.out.setTimer("extension", TIMEOUT_SHARE * this.lease.windowMs);
     }
 
-    [POSITION_HEARD](from: string, message: PositionMessage): void {
+    positionHeard(from: string, message: PositionMessage): void {
       if (message.extended === this.#polls) this.#unconfirmed.delete(from);
       const poll = this.#poll;
       // Late confirmations count too: in a latency spike, they arrive before the votes for the renewal that followed.

@@ -1,5 +1,4 @@
 import type { Chain } from "../../replica/chain.ts";
-import { CONFIRM_EXTENSION } from "../../replica/inbound.ts";
 import type { PositionRequestMessage, SnapshotMessage } from "../../protocol/messages.ts";
 import { UNTRACKED_POLL } from "../../protocol/positions.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
@@ -22,7 +21,7 @@ export function LeaseTracking<B extends Constructor<Chain>>(Base: B): B & Constr
     }
 
     /** Confirms a `LeaseExtension`. An ordinary answer to the poll refuses it. */
-    [CONFIRM_EXTENSION](from: string, { extension }: PositionRequestMessage): boolean {
+    confirmExtension(from: string, { extension }: PositionRequestMessage): boolean {
       if (extension?.instanceNumber !== this.instanceNumber) return false;
       const { lease, out, polls: { position } } = this;
       const holder = lease.holder(this.env.now());

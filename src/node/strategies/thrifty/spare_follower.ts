@@ -1,6 +1,5 @@
 import type { Chain } from "../../replica/chain.ts";
 import type { Effect, Input } from "../../replica/ports.ts";
-import { IS_WATCHED } from "../../replica/service.ts";
 import type { PaxosMessage } from "../../../paxos/instance/messages.ts";
 import type { ChainMessage } from "../../protocol/messages.ts";
 import type { Entry } from "../../state/entry.ts";
@@ -41,7 +40,7 @@ export function SpareFollower<B extends Constructor<Chain>>(Base: B): B {
     override isCurrent(from: string, message: ChainMessage): boolean {
       if (message.type === "accept" && message.decidedId !== undefined && from !== this.name) {
         this.#load.countRound();
-        if (this.clients[IS_WATCHED]) this.#keepUpFor(AFTER_CLIENT_MS);
+        if (this.clients.isWatched) this.#keepUpFor(AFTER_CLIENT_MS);
       }
       if (this.#mayLag && message.instanceNumber > this.instanceNumber) {
         if (message.type === "accept") this.#keepUpFor(AFTER_GAP_MS);
