@@ -18,7 +18,7 @@ process.env.DENO_NO_UPDATE_CHECK ??= "1";
 
 const deno = findDeno();
 const [, flags] = /^#!.* deno (run .*)$/m.exec(fs.readFileSync(join(root, "main.ts"), "utf8"));
-// npm installs the standard library in the folder of a global package, and beside a local one.
+// npm installs the libraries in the folder of a global package, and beside a local one.
 const map = fs.existsSync(join(root, "node_modules/deno-std")) ? "global_import_map.json" : "local_import_map.json";
 const importMap = join(__dirname, map);
 const start = [deno, ...flags.split(" "), "--no-config", `--import-map=${importMap}`];

@@ -25,7 +25,7 @@ export function buildPackages(folder: string): void {
 
 /**
  * The entry points of @paxos/client. `machine` is one because users define their state machine with it, and
- * `client.machine` takes its types from that definition.
+ * `client.connect` takes its types from that definition.
  */
 const ENTRIES = { client: "src/client/client", machine: "src/machine/machine", server: "src/embed/run_node" } as const;
 

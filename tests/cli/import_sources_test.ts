@@ -35,21 +35,10 @@ Deno.test("a snapshot is refused with the export command of its store", () => {
   }
 });
 
-Deno.test("garbled keys are read as they are, with a warning", () => {
-  for (const key of ["caf├⌐", "caf├®", "citt├Ā", "цЧецЬм"]) {
-    const { pairs, warned } = read(utf16(consul(key)));
-    assertEquals(pairs, [[key, ""]]);
-    assertStringIncludes(warned, "Set-Content -Encoding Oem");
-  }
-  for (const key of ["café", "ÍÑIGO", "рад", "日本", "├── a"]) assertEquals(read(utf16(consul(key))).warned, "");
-  assertEquals(read(Buffer.from(consul("├⌐"))), { pairs: [["├⌐", ""]], warned: "" });
+Deno.test("a Consul key with question marks in a row causes a warning, and other text beyond ASCII none", () => {
   assertStringIncludes(read(Buffer.from(consul("caf??"))).warned, "may have lost characters");
-});
-
-Deno.test("other garbled text causes a warning with the repair, and intact text none", () => {
-  for (const text of ["A=é", `{"a": "${"日本".repeat(99)}"}`]) {
-    assertStringIncludes(read(redirected(text)).warned, "Set-Content -Encoding Oem");
-    assertEquals(read(utf16(text)).warned, "");
+  for (const key of ["café", "日本", "├── a"]) {
+    assertEquals(read(utf16(consul(key))), { pairs: [[key, ""]], warned: "" });
   }
 });
 
@@ -65,8 +54,8 @@ systemTest(
       assertEquals(read(saved), { pairs: [["größe", "$A\\日本😀"]], warned: "" });
     }
     const replace = ["kv", "import", "-", "--prefix", "x/", "--delete"];
-    assertEquals((await run(replace, redirected(consul("é")))).code, 2);
-    assertEquals((await run(replace, redirected("A=é"))).code, 0);
+    assertEquals((await run(replace, consul("caf??"))).code, 2);
+    assertEquals((await run(replace, utf16("A=é"))).code, 0);
     const etcd = '{"header": {}, "kvs": [{"key": "L2E=", "value": "MQ=="}]}';
     for (const command of [["kv", "import", "-"], ["restore", "-"]]) {
       assertStringIncludes(

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { readSingleToken } from "../../src/server/credentials/single_token.ts";
 import { ConfigurationError } from "../../src/system/platform/errors.ts";
 import { assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
@@ -19,15 +20,16 @@ systemTest("invalid keys and garbled arguments exit with code 2 before the confi
   }
 });
 
-systemTest("a token file may be UTF-16, but may have no comment", () => {
+systemTest("a token file may be UTF-16 with a byte-order mark, but may have no comment", () => {
   const file = Deno.makeTempFileSync();
   const token = "0123456789abcdef".repeat(2);
-  const read = (text: string) => {
-    Deno.writeTextFileSync(file, text);
+  const read = (text: string, encoding: "utf8" | "utf16le" = "utf8") => {
+    Deno.writeFileSync(file, Buffer.from(text, encoding));
     return readSingleToken(file);
   };
   try {
-    assertEquals(read(`${token}\r\n`.replace(/./gs, "$&\0")), token);
+    assertEquals(read(`\ufeff${token}\r\n`, "utf16le"), token);
+    assertThrows(() => read(token, "utf16le"), ConfigurationError, "has an encoding");
     assertThrows(() => read(`# ours\n${token}`), ConfigurationError, "without comments");
   } finally {
     Deno.removeSync(file);

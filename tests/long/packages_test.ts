@@ -94,9 +94,9 @@ const client: PaxosClient = await PaxosClient.fromConfig();
 const left: number = new Stock().do("add", { item: "chair", count: 3 });
 new Bank().do("open", "bob");
 // @ts-expect-error: a name is a string
-() => client.machine<typeof Bank>().do("open", 1);
-() => client.machine<typeof Bank>().do("open", "bob");
-const stock = client.machine<typeof Stock>();
+() => client.connect(Bank).do("open", 1);
+() => client.connect(Bank).do("open", "bob");
+const stock = client.connect(Stock);
 // @ts-expect-error: an item is a string
 () => stock.ask("left", left);
 () => stock.ask("left", "chair");

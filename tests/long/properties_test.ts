@@ -1,5 +1,5 @@
 // Compares the .properties reader with Java's. PAXOS_SEED selects the files.
-import { Buffer, isUtf8 } from "node:buffer";
+import { Buffer } from "node:buffer";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { Programs } from "../server/consul/programs.ts";
@@ -22,11 +22,10 @@ class Load {
 
   public static void main(String[] arguments) throws IOException {
     for (String line : Files.readAllLines(Path.of("files"))) {
-      var bytes = new ByteArrayInputStream(Base64.getDecoder().decode(line.split(" ")[1]));
+      var bytes = new ByteArrayInputStream(Base64.getDecoder().decode(line));
       var properties = new Properties();
       try {
-        if (line.startsWith("utf8")) properties.load(new InputStreamReader(bytes, "UTF-8"));
-        else properties.load(bytes);
+        properties.load(new InputStreamReader(bytes, "UTF-8"));
         var pairs = properties.entrySet().stream()
           .map(entry -> "[" + json(entry.getKey()) + "," + json(entry.getValue()) + "]");
         System.out.println(pairs.collect(Collectors.joining(",", "[", "]")));
@@ -37,26 +36,23 @@ class Load {
   }
 }`;
 
-systemTest("a .properties file gets the values that Java reads, in UTF-8 and ISO-8859-1", async () => {
+systemTest("a .properties file gets the values that Java reads", async () => {
   await using programs = new Programs();
   const random = new Random(Number(Deno.env.get("PAXOS_SEED") ?? 1));
-  const files = [PROPERTIES, ...EDGE_CASES, ...Array.from({ length: RANDOM_FILES }, () => randomProperties(random))]
-    .flatMap((text) => (["utf8", "latin1"] as const).map((name) => ({ text, name, bytes: Buffer.from(text, name) })))
-    // ISO-8859-1 that is also valid UTF-8 is read as UTF-8.
-    .filter(({ name, bytes }) => name === "utf8" || !isUtf8(bytes));
+  const files = [PROPERTIES, ...EDGE_CASES, ...Array.from({ length: RANDOM_FILES }, () => randomProperties(random))];
   programs.write("Load.java", JAVA);
-  programs.write("files", files.map(({ name, bytes }) => `${name} ${bytes.toString("base64")}`).join("\n"));
+  programs.write("files", files.map((text) => Buffer.from(text).toString("base64")).join("\n"));
   const answers = (await programs.run("java", "Load.java")).split("\n").map((line) => JSON.parse(line));
   const counts = { equal: 0, malformed: 0, emptyKey: 0 };
-  for (const [index, { text, name, bytes }] of files.entries()) {
-    const { values } = readFile("in.properties", bytes);
+  for (const [index, text] of files.entries()) {
+    const { values } = readFile("in.properties", text);
     const java = answers[index] && Object.fromEntries(answers[index]);
     const kind = java === null ? "malformed" : "" in java ? "emptyKey" : "equal";
     counts[kind]++;
     // The store has no empty key. Java also makes one of a last line that is only a backslash, which is ignored here.
     if (kind === "emptyKey" && values === null) continue;
     if (java?.[""] === "") delete java[""];
-    assertEquals(values, java, `${name} ${JSON.stringify(text)}`);
+    assertEquals(values, java, JSON.stringify(text));
   }
   console.log(counts);
   assert(counts.equal > files.length / 2 && counts.malformed > 0);

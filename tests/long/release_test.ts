@@ -75,7 +75,7 @@ systemTest("the compile and release tasks build a complete executable", async (t
     assert(megabytes("initial") <= 32, flags);
   });
 
-  await t.step("it embeds every entry point, the bundle, the workers and the pages, and nothing else", async () => {
+  await t.step("it embeds every entry point, the bundle, the workers, the pages and js-yaml, and no more", async () => {
     const imported = new Set<string>();
     for (const entry of Object.values(deno.exports)) {
       assert(executable.files.has(entry.replace("./", "")), entry);
@@ -90,7 +90,11 @@ systemTest("the compile and release tasks build a complete executable", async (t
       imported.add(`src/npm/bundle/${name}`);
       for (const [, next] of new TextDecoder().decode(file).matchAll(/"\.\/(\w+-\w{8}\.js)"/g)) bundle.add(next!);
     }
-    const others = [...executable.files.keys()].filter((path) => !imported.has(path)).sort();
+    const packageOf = (path: string) => /^\.deno_compile_node_modules\/[^/]+\/([^/]+)/.exec(path)?.[1];
+    const paths = [...executable.files.keys()];
+    // js-yaml depends on argparse.
+    assertEquals(new Set(paths.flatMap((path) => packageOf(path) ?? [])), new Set(["js-yaml", "argparse"]));
+    const others = paths.filter((path) => !imported.has(path) && packageOf(path) === undefined).sort();
     // Deno adds the package.json that it finds.
     assertEquals(
       others,

@@ -32,10 +32,17 @@ Deno.test("each import map resolves itself, the package's exports and the import
       const file = target.replace(`npm:deno-std@${npm.peerDependencies["deno-std"]}/`, "");
       assert(file !== target, target);
       // Only tests import these modules.
-      if (path.startsWith("src/npm/") && ["@std/assert", "@std/path"].includes(name)) continue;
+      if (path.startsWith("src/npm/") && ["@std/assert", "@std/jsonc/parse", "@std/path"].includes(name)) continue;
       assert(named.get(name)?.endsWith(path.startsWith("src/npm/") ? `/deno-std/${file}` : target), `${path}: ${name}`);
     }
   }
+});
+
+Deno.test("every installation gets the same version of js-yaml", () => {
+  // The alias keeps npm from resolving the name to a project's own js-yaml, which may have another version.
+  const pinned = [map.imports["js-yaml"], typedMap.imports["js-yaml"], npm.peerDependencies["paxos-js-yaml"]];
+  assertEquals(new Set(pinned), new Set([deno.imports["js-yaml"]]));
+  for (const { imports } of [globalMap, localMap]) assert(imports["js-yaml"].includes("/paxos-js-yaml/"));
 });
 
 Deno.test("the typed import map leads each standard module through tests/std to the npm copy", () => {

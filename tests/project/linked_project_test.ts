@@ -10,9 +10,9 @@ const root = fromFileUrl(new URL("../../", import.meta.url));
 
 const FILES = {
   "lib/step.ts": "export const STEP = 7;",
-  "count.ts": `import { collection, defineMachine } from "@paxos/paxos/machine";
+  "count.ts": `import { collection, machine } from "@paxos/paxos/machine";
 import { STEP } from "@/step.ts";
-export default defineMachine({
+export default machine({
   name: "count",
   collections: { steps: collection<string, number>() },
   commands: { add: ({ steps }) => (steps.set("last", STEP), steps.get("last")) },
@@ -22,11 +22,11 @@ export default defineMachine({
 import Count from "./count.ts";
 Deno.test("add", { sanitizeOps: true, sanitizeResources: true }, async () => {
   await using node = await runNode({ machine: Count });
-  const count = node.client.machine<typeof Count>();
+  const count = node.client.connect(Count);
   // @ts-expect-error: there is no such command
   () => count.do("subtract");
   const added = await count.do("add");
-  if (added.outcome !== "chosen" || added.answer !== 7 || node.address.port === 0) throw new Error(added.outcome);
+  if (added !== 7 || node.address.port === 0) throw new Error(String(added));
 });`,
 };
 

@@ -17,7 +17,7 @@ const ALLOWED = [
   /^src\/node\/state\/(calls|entry|in_flight_map|json|limits|refusals|sizes)\.ts$/,
   /^src\/node\/state\/store\/(digest|key_order|listing|row|steps)\.ts$/,
   /^src\/server\/http\/\w*json\.ts$/,
-  /^@std\/(cli\/parse-args|jsonc\/parse|path\/posix\/.+)$/,
+  /^@std\/(cli\/parse-args|path\/posix\/.+)$/,
 ];
 const MAX_MODULES = 120;
 

@@ -48,7 +48,7 @@ const PIECES: readonly string[] = [
   ...["\\", "\\\\", "\\\n", "\\\r\n  ", "\\ ", "\\=", "\\:", "\\n", "\\t", "\\f", "\\r", "\\u00e9", "\\u65E5", "\nk"],
 ];
 
-/** Returns text in the range of ISO-8859-1, rich in what the syntax treats specially. */
+/** Returns text that is rich in what the syntax treats specially. */
 export function randomProperties(random: Random): string {
   return `k${Array.from({ length: random.below(25) }, () => random.pick(PIECES)).join("")}`;
 }

@@ -1,8 +1,7 @@
 // Reads a file or standard input once, in chunks, so that pipes work too.
 import { Buffer } from "node:buffer";
 import { binaryProblem, SIGNATURE_BYTES } from "./import/binary_formats.ts";
-import { UndecodableText } from "./json_scanner.ts";
-import { encodingOf, explained, lineOf } from "../../system/config/text_file.ts";
+import { explained, FileDecoder } from "../../system/config/text_file.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { platform } from "../../system/platform/platform.ts";
 import type { OnProgress } from "./item.ts";
@@ -38,30 +37,21 @@ export function* chunksOf(read: (buffer: Uint8Array) => number | null): Generato
   for (let count = read(buffer); count !== null; count = read(buffer)) yield buffer.slice(0, count);
 }
 
-/** Decodes UTF-8 or UTF-16, with or without a byte-order mark. Throws `UndecodableText` at anything else. */
+/** Yields the input's text. Throws a `ConfigurationError` if `FileDecoder` cannot read it. */
 export function* decodeChunks(
   { source, chunks, size, ifCompressed }: Input,
-  onEncoding: (name: string) => void,
   onProgress?: OnProgress,
 ): Generator<string, void> {
   let done = 0;
-  let decoder: TextDecoder | undefined;
+  let decoder: FileDecoder | undefined;
   let start: Uint8Array = new Uint8Array();
   const decode = (bytes: Uint8Array, stream: boolean): string => {
     if (decoder === undefined) {
       const problem = binaryProblem(bytes, ifCompressed);
       if (problem !== null) throw new ConfigurationError(`${source} ${problem}`);
-      decoder = new TextDecoder(encodingOf(bytes), { fatal: true });
-      onEncoding(decoder.encoding);
+      decoder = new FileDecoder(bytes, source);
     }
-    try {
-      return decoder.decode(bytes, { stream });
-    } catch {
-      // Find the line of the first invalid byte. Skip those at the start, where the chunk may merely begin within a
-      // character.
-      const text = new TextDecoder(decoder.encoding).decode(bytes).replace(/^\ufffd+/, "");
-      throw new UndecodableText(lineOf(text, Math.max(text.indexOf("\ufffd"), 0)) - 1);
-    }
+    return decoder.decode(bytes, { stream });
   };
   for (const chunk of chunks) {
     onProgress?.("reading bytes", done += chunk.length, size);

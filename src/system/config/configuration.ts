@@ -194,7 +194,6 @@ function fromEnv(env: Environment, name: string): string {
   );
 }
 
-/** The name is optional, because early configuration files had none. */
 function parseCluster(document: JsonDocument, value: unknown): string {
   if (value === undefined) return "unnamed";
   if (typeof value === "string" && NAME.test(value)) return value;

@@ -93,7 +93,7 @@ export function forNode(env: Environment): Environment {
 
 /** Returns `null` unless the variables say where a cluster is. */
 export function environmentDocument(env: Environment, prefersUrls: boolean): JsonDocument | null {
-  // A script that is older than these variables may keep "A B C", "3" or bare addresses there for itself.
+  // A script may keep "A B C", "3" or bare addresses there for itself.
   const hasNodes = textOf(env, "PAXOS_NODES")?.includes("=");
   const hasUrls = textOf(env, "PAXOS_URLS") !== undefined;
   if (!hasNodes && !hasUrls) return null;

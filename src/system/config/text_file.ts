@@ -1,8 +1,9 @@
-// Reads the files that people write: limited in size, in UTF-8 or UTF-16, with or without a byte-order mark.
+// Reads the files that users give us: limited in size, in UTF-8, or in UTF-16 with a byte-order mark.
 import { ConfigurationError, isNamed, osReason } from "../platform/errors.ts";
 import { platform } from "../platform/platform.ts";
 
 export const MAX_FILE_BYTES = 4_000_000;
+const BYTE_ORDER_MARKS = new Map([[0xfffe, "utf-16le"], [0xfeff, "utf-16be"]]);
 
 /**
  * Reads a text file. Throws a `ConfigurationError` that calls it `what`, such as "the backup", and ends with `advice`.
@@ -46,29 +47,50 @@ export function readBytes(path: string, maxBytes: number = MAX_FILE_BYTES): Uint
   }
 }
 
-/** Decodes UTF-8 or UTF-16. Throws a `ConfigurationError` for any other encoding. */
+/** Decodes a whole file, as `FileDecoder` does. */
 export function decodeText(bytes: Uint8Array, source: string): string {
-  const encoding = encodingOf(bytes);
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch (error) {
-    const text = new TextDecoder(encoding).decode(bytes);
-    throw new ConfigurationError(notUtf8Message(source, lineOf(text, text.indexOf("\ufffd"))), { cause: error });
+  return new FileDecoder(bytes, source).decode(bytes, { stream: false });
+}
+
+/** Decodes UTF-8, or the UTF-16 that a byte-order mark announces. Throws a `ConfigurationError` at anything else. */
+export class FileDecoder {
+  readonly #decoder: TextDecoder;
+  /** The line on which the next chunk begins. */
+  #line = 1;
+
+  /** `start` has at least the first four bytes, unless the file is shorter. */
+  constructor(start: Uint8Array, private readonly source: string) {
+    const encoding = BYTE_ORDER_MARKS.get(start[0]! << 8 | start[1]!) ?? "utf-8";
+    this.#decoder = new TextDecoder(encoding, { fatal: true });
+    // ASCII in UTF-16 or UTF-32 is also valid UTF-8, so the decoder alone would accept it with zeros in between.
+    if (new TextDecoder(encoding).decode(start.subarray(0, 4)).includes("\0")) {
+      throw new ConfigurationError(
+        `${source} has an encoding that is neither UTF-8 nor UTF-16 with a byte-order mark. Save the file as UTF-8.`,
+      );
+    }
+  }
+
+  /** `stream` is true if more chunks follow. */
+  decode(chunk: Uint8Array, options: { readonly stream: boolean }): string {
+    try {
+      const text = this.#decoder.decode(chunk, options);
+      this.#line += countLineBreaks(text);
+      return text;
+    } catch (error) {
+      const { encoding } = this.#decoder;
+      // Invalid bytes at the start may be the rest of a character from the previous chunk.
+      const text = new TextDecoder(encoding).decode(chunk).replace(this.#line > 1 ? /^\ufffd+/ : "", "");
+      const line = this.#line + countLineBreaks(text.slice(0, text.indexOf("\ufffd") + 1));
+      throw new ConfigurationError(
+        `${this.source}:${line} has a character that is not ${encoding.toUpperCase()}. ` +
+          "The file has another encoding, or is damaged. Save it as UTF-8.",
+        { cause: error },
+      );
+    }
   }
 }
 
-export function notUtf8Message(source: string, line: number): string {
-  return `${source}:${line} has a character that is not UTF-8. Save the file as UTF-8.`;
-}
-
-/** All our formats begin with an ASCII character, so two bytes show the encoding even without a byte-order mark. */
-export function encodingOf(bytes: Uint8Array): string {
-  const isBigEndian = bytes[0] === 0 || (bytes[0] === 0xfe && bytes[1] === 0xff);
-  const isLittleEndian = bytes[1] === 0 || (bytes[0] === 0xff && bytes[1] === 0xfe);
-  return isBigEndian ? "utf-16be" : isLittleEndian ? "utf-16le" : "utf-8";
-}
-
-/** Returns the 1-based line number of a position. */
-export function lineOf(text: string, position: number): number {
-  return text.slice(0, position).split(/\r\n|\r|\n/).length;
+/** A `\r` at the end does not count, because the next chunk may begin with its `\n`. */
+function countLineBreaks(text: string): number {
+  return text.match(/\n|\r(?=[^\n])/g)?.length ?? 0;
 }

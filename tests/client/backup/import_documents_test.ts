@@ -81,7 +81,7 @@ Deno.test("--document refuses unknown documents, names beside profile expression
     assertStringIncludes(select(name, negated, "dev").notes[0]!, "select by number");
     assertEquals(select(name, negated, "3").values, { tls: "on" });
   }
-  assertStringIncludes(select("in.yml", "spring:\n\tprofiles: dev", "dev").notes[0]!, "indented with a tab");
+  assertStringIncludes(select("in.yml", "spring:\n\tprofiles: dev", "dev").notes[0]!, ":2: tab characters");
   assertStringIncludes(select("in", "a=1\n#---\na=2", "1").notes[0]!, "--document needs --format");
 });
 

@@ -6,6 +6,7 @@ import {
   anyFormat,
   exportFormat,
   type Format,
+  FORMATS,
   readAs,
   type Recognizer,
 } from "../../../src/client/backup/import/formats.ts";
@@ -176,6 +177,23 @@ Deno.test("every format gives the same keys with other line ends, byte-order mar
   }
   assertThrows(() => read(Uint8Array.of(0x1f, 0x8b, 8)), ConfigurationError, "is compressed");
   assertThrows(() => read(Buffer.from("A=1\nB=café", "latin1")), ConfigurationError, "in:2 has a character");
+});
+
+Deno.test("every format refuses UTF-32, and UTF-16 without a byte-order mark, and names the encoding", () => {
+  const text = "a=1\n";
+  const utf32 = (text: string) => Buffer.from(Uint32Array.from(text, (one) => one.charCodeAt(0)).buffer);
+  const files = [Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()];
+  for (const mark of ["", "\ufeff"]) files.push(utf32(mark + text), utf32(mark + text).swap32());
+  for (const format of FORMATS) {
+    for (const bytes of files) assertThrows(() => read(bytes, format), ConfigurationError, "in has an encoding that");
+  }
+});
+
+Deno.test("an invalid byte far into the input is refused with its line, however the lines end", () => {
+  for (const end of ["\n", "\r\n"]) {
+    const bytes = Buffer.concat([Buffer.from(`A=é${end}`.repeat(999)), Buffer.from(`B=é${end}`, "latin1")]);
+    assertThrows(() => read(bytes), ConfigurationError, "in:1000 has a character that is not UTF-8");
+  }
 });
 
 longTest("damaged input is read or refused, and accepted .env files agree with the runtime's parser", () => {

@@ -33,12 +33,8 @@ Deno.test("a .properties file's warnings and errors name the line, and not the v
   ]);
 });
 
-Deno.test("a .properties file may be ISO-8859-1, but not Windows-1252 or a mix with UTF-8", () => {
-  assertEquals(read(Buffer.from("a=café", "latin1")), {
-    values: { a: "café" },
-    notes: ["warning: in.properties: it is not UTF-8, and is read as ISO-8859-1"],
-  });
-  for (const bytes of ["a=1\nb=\x80", "a=\xc3\xa9\nb=\xe9"]) {
+Deno.test("a .properties file in ISO-8859-1, Windows-1252 or a mix with UTF-8 is refused with the line", () => {
+  for (const bytes of ["a=1\nb=café", "a=1\nb=\x80", "a=\xc3\xa9\nb=\xe9"]) {
     assert(read(Buffer.from(bytes, "latin1")).notes[0]!.includes(":2 has a character that is not UTF-8"));
   }
 });

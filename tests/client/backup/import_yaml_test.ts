@@ -1,8 +1,6 @@
 import { Buffer } from "node:buffer";
-import { parseAll } from "@std/yaml/parse";
-import { Collector } from "../../../src/client/backup/import/collector.ts";
-import { MAX_YAML_UNITS } from "../../../src/client/backup/import/yaml_file.ts";
-import { aliasOf, parseYaml, unmarked, type YamlNode } from "../../../src/client/backup/import/yaml_parser.ts";
+import { FAILSAFE_SCHEMA, loadAll, mergeTag } from "js-yaml";
+import { MAX_YAML_UNITS } from "../../../src/client/backup/import/yaml_parser.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { withoutStackTraces } from "../../support/stack_traces.ts";
@@ -92,6 +90,25 @@ Deno.test("a YAML alias may refer to an empty list or map", () => {
   });
 });
 
+Deno.test("a YAML alias refers to the latest anchor of its name, whose value may be on a later line", () => {
+  assertEquals(read("a: &x\n  007\nb: *x\nc: &x [&x 1.10]\nd: *x").values, {
+    a: "007",
+    b: "007",
+    c: "[1.10]",
+    d: "1.10",
+  });
+});
+
+Deno.test("YAML keeps large integers, any character, and the standard's folding of quoted lines", () => {
+  const text = 'a: 12345678901234567890\nb: [12345678901234567890]\nc: "\\ufdd0"\nd: "one  \n  two"';
+  assertEquals(read(text).values, {
+    a: "12345678901234567890",
+    b: "[12345678901234567890]",
+    c: "\ufdd0",
+    d: "one two",
+  });
+});
+
 Deno.test("YAML documents are merged, unless they give a key two values", () => {
   const { values, notes } = read("---\na: {b: 1}\n---\n---\na: {b: 1, c: 2}\n...\n");
   assertEquals(values, { "a/b": "1", "a/c": "2" });
@@ -105,16 +122,19 @@ Deno.test("YAML documents are merged, unless they give a key two values", () => 
 Deno.test("ambiguous or invalid YAML is refused with its line, and without its values", () => {
   assertRefused({
     'a: 1\n"a": secret': ":2: a is also on line 1",
-    "a:\n\tb: secret": ":2: this line is indented with a tab",
-    'a:\n\t"é": secret': ":2: this line is indented with a tab",
+    "a:\n\tb: secret": ":2: tab characters must not be used in indentation",
+    'a:\n\t"é": secret': ":2: tab characters must not be used in indentation",
+    "a:\n\u00a0\u00a0b: secret": ":2: this line is indented with an invisible character",
+    "a: [\n  secret,\n]": ":3: deficient indentation: inside brackets or quotes, indent each line further",
     "a: 1\nb: {{ secret }}": ":2: a name is a map",
-    "a: 1\nb: *secret": ":2: Cannot read alias",
-    "a: 1\nb: !secret x": ":2: Cannot resolve unknown tag: remove the tag",
-    "a: !!int 5": ":1: Cannot resolve unknown tag",
-    'a: 1\nb: "secret\\d"': ":2: Cannot read double quoted scalar",
+    "a: 1\nb: *secret": ":2: this alias has no anchor",
+    "a: &a 1\n---\nb: *a": ":3: this alias has no anchor",
+    "a: 1\nb: !secret x": ":2: this tag is not supported",
+    "a: 1\nb: !secret!x y": ":2: undeclared tag handle",
+    "a: 1\nb: !secret^ y": ":2: ",
+    "a: !!int 5": ":1: this tag is not supported",
+    'a: 1\nb: "secret\\d"': ":2: unknown escape sequence",
     "a: 1\n<<: secret": ":2: << can only merge maps",
-    "a: &a\n  secret\nb: *a": ":3: the anchor of this alias has no value on its line",
-    'a: [1, 2, "\\ufdd0"]': "reserved character",
   });
 });
 
@@ -126,12 +146,10 @@ Deno.test("YAML that would take unbounded time or memory is refused", () => {
   assertRefused({
     [bomb((aliases) => `[${aliases}]`)]: ":5: the aliases expand beyond",
     [bomb((aliases) => `{<<: [${aliases}]}`)]: ":5: the aliases expand beyond",
-    "a: &a [x]\n*a : 1": ":2: Cannot store mapping pair",
-    "a: &a' [x]\nb: &'b [x]\nc: *'b": ":3: Cannot read alias",
-    "a: &a\n  b: *a": ":2: it is nested too deeply, or an alias contains itself",
-    "a: &a\n  <<: *a": "an alias contains itself",
-    [`a: ${"[".repeat(50_000)}`]: "nested too deeply",
-    [`a: "${"x\n".repeat(20_001)}"`]: "over 20000 lines lack indentation",
+    "a: &a [x]\n*a : 1": ":2: a name is a map or list",
+    "a: &a\n  b: *a": ":2: an alias contains itself",
+    "a: &a {b: 1}\nc: &a\n  <<: *a": ":3: an alias contains itself",
+    [`a: ${"[".repeat(50_000)}`]: ":1: nesting exceeded",
     ["#".repeat(MAX_YAML_UNITS + 1)]: "may have 4000000 characters",
   });
 });
@@ -146,15 +164,13 @@ Deno.test("YAML is recognized by the file's name, and needs --format on standard
   }
 });
 
-function withoutMarks(node: YamlNode): YamlNode {
-  node = aliasOf(node)?.target ?? node;
-  if (node === "\ufdd0\ufdd0") return null;
-  if (node === null || typeof node === "string") return node && unmarked(node);
-  if (Array.isArray(node)) return node.map(withoutMarks);
-  return Object.fromEntries(Object.entries(node).map(([name, value]) => [unmarked(name), withoutMarks(value)]));
+/** Returns the text of each leaf by its path. */
+function leavesOf(value: unknown, path: readonly string[] = []): [string, string][] {
+  if (typeof value === "string") return [[path.join("/"), value]];
+  return Object.entries(value ?? {}).flatMap(([name, inner]) => leavesOf(inner, [...path, name]));
 }
 
-scaledTest("damaged YAML is read or refused, and the marks do not change what the parser reads", (scale) => {
+scaledTest("damaged YAML is read or refused, and has the values that the library's own loader gives", (scale) => {
   const random = new Random(61);
   const rounds = scale(200, 1500);
   let compared = 0;
@@ -165,9 +181,10 @@ scaledTest("damaged YAML is read or refused, and the marks do not change what th
     const numbered = readFile("in.yaml", text, "yaml", { numberedLists: true, document: "1" });
     if (read(text).values === null) continue;
     assert(numbered.values !== null, `${numbered.notes}\n${text}`);
-    using _ = Collector.collect("in", { warn: () => {} }, (keys) => {
-      assertEquals<unknown>(withoutMarks(parseYaml(text, keys)), parseAll(text, { schema: "failsafe" }), text);
-    });
+    const [loaded] = loadAll(text, { schema: FAILSAFE_SCHEMA.withTags(mergeTag) });
+    // An empty value may be null, which is left out.
+    const withText = (leaves: [string, string][]) => Object.fromEntries(leaves.filter(([, value]) => value !== ""));
+    assertEquals(withText(Object.entries(numbered.values)), withText(leavesOf(loaded)), text);
     compared++;
   }
   assert(compared > rounds / 4, `only ${compared} files were compared`);

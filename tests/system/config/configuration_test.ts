@@ -108,14 +108,13 @@ Deno.test("a configuration file may use comments, trailing commas, quoted ports,
     return new Uint8Array(view.buffer);
   };
   for (const text of [written, written.replaceAll("\n", "\r\n"), written.replaceAll("\n", "\r")]) {
-    for (const mark of ["", "\ufeff"]) {
-      for (
-        const bytes of [new TextEncoder().encode(mark + text), utf16(mark + text, true), utf16(mark + text, false)]
-      ) {
-        const { cluster, nodes } = load(bytes);
-        assertEquals([cluster, nodes], ["shop", new Map(Object.entries({ A, B }))]);
-      }
+    const marked = `\ufeff${text}`;
+    const encoder = new TextEncoder();
+    for (const bytes of [encoder.encode(text), encoder.encode(marked), utf16(marked, true), utf16(marked, false)]) {
+      const { cluster, nodes } = load(bytes);
+      assertEquals([cluster, nodes], ["shop", new Map(Object.entries({ A, B }))]);
     }
+    assertThrows(() => load(utf16(text, true)), ConfigurationError, "paxos.json has an encoding that is neither");
   }
 });
 
@@ -136,7 +135,7 @@ Deno.test("configuration errors include the line number", () => {
       '"nodes":\u00a0{',
       "paxos.json:4 is not JSON from here on: \u00a0{. An invisible character is there",
     ],
-    ["  },\n}\n", "", "paxos.json is not JSON: it ends too early. Close all braces"],
+    ["  },\n}\n", "", "paxos.json seems truncated: its JSON ends too early"],
   ];
   for (const [from, to, expected] of cases) {
     const text = written.replace(from, to);

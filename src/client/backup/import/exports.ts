@@ -1,7 +1,7 @@
 // Reads the JSON of `consul kv export` and of `etcdctl get -w json`. Both have a list of objects with values in base64.
 import { textOf } from "../../kv/encoding.ts";
 import { excerpt } from "../../../system/config/json_document.ts";
-import type { JsonScanner } from "../json_scanner.ts";
+import type { JsonScanner } from "../../../system/config/json_scanner.ts";
 import type { Collector } from "./collector.ts";
 
 const CONSUL = 'use the output of `consul kv export`, or for other JSON an object, such as {"key": "value"}';

@@ -1,20 +1,17 @@
 // Recognizes the format of an input, and reads it.
-import { Buffer, isUtf8 } from "node:buffer";
-import { isEmpty } from "../../../system/config/json_document.ts";
-import { JsonScanner, UndecodableText } from "../json_scanner.ts";
-import { lineOf, notUtf8Message } from "../../../system/config/text_file.ts";
+import { isEmpty, JsonScanner } from "../../../system/config/json_scanner.ts";
 import { ConfigurationError } from "../../../system/platform/errors.ts";
 import { decodeChunks, type Input } from "../input.ts";
 import type { Backup, ReadOptions } from "../item.ts";
 import { FIELDS, readBackup } from "../reader.ts";
-import { looksGarbled, MAY_BE_GARBLED } from "./code_pages.ts";
 import { Collector } from "./collector.ts";
 import type { DocumentOptions } from "./documents.ts";
 import { type EnvOptions, MAX_ENV_UNITS, readEnvFile } from "./env_file.ts";
 import { readConsul, readEtcd } from "./exports.ts";
 import { type NestedOptions, readNestedJson } from "./nested_json.ts";
 import { readProperties } from "./properties_file.ts";
-import { MAX_YAML_UNITS, readYaml } from "./yaml_file.ts";
+import { readYaml } from "./yaml_file.ts";
+import { MAX_YAML_UNITS } from "./yaml_parser.ts";
 
 export const FORMATS = ["paxos", "consul", "etcd", "json", "yaml", "env", "properties"] as const;
 export type Format = typeof FORMATS[number];
@@ -26,9 +23,6 @@ export type Recognizer = (head: string, source: string) => Format;
 
 /** The format is recognized within this many characters, because a pipe cannot be read twice. */
 const HEAD_UNITS = 65_536;
-const PROPERTIES_NAME = /\.properties$/i;
-/** Bytes of UTF-16, Windows-1252 or UTF-8, which would be garbled as ISO-8859-1. */
-const NOT_LATIN1 = /[\0\x80-\x9f]|[\xc2\xc3][\xa0-\xbf]|^\xef\xbb\xbf/;
 
 /** Reads and checks the whole input. Throws a `ConfigurationError` if it is invalid. */
 export function readAs(
@@ -38,13 +32,9 @@ export function readAs(
   formatOptions: FormatOptions = {},
 ): Backup {
   const { source } = input;
-  let isUtf16 = false;
-  let isGarbled = false;
-  const isProperties = expected === anyFormat ? PROPERTIES_NAME.test(source) : expected === "properties";
-  if (isProperties) input = { ...input, chunks: latin1AsUtf8(input, options) };
-  const rest = decodeChunks(input, (encoding) => isUtf16 = encoding === "utf-16le", options.onProgress);
+  const rest = decodeChunks(input, options.onProgress);
   using _ = { [Symbol.dispose]: () => void rest.return() };
-  const head = joinChunks(rest, HEAD_UNITS, source);
+  const head = joinChunks(rest, HEAD_UNITS);
   if (head.length <= HEAD_UNITS && head.trim() === "") throw new ConfigurationError(isEmpty(source));
   const isGuess = typeof expected !== "string";
   const format = isGuess ? expected(head, source) : expected;
@@ -52,36 +42,27 @@ export function readAs(
     throw new ConfigurationError(`${source} is read as ${format}, but --document needs --format yaml or properties.`);
   }
   function* chunks(): Generator<string, void> {
-    for (let chunk: string | void = head; chunk !== undefined; chunk = rest.next().value) {
-      if (isUtf16 && !isGarbled && looksGarbled(chunk)) {
-        options.warn(`warning: ${source}: ${MAY_BE_GARBLED}`);
-        isGarbled = true;
-      }
-      yield chunk;
-    }
+    yield head;
+    yield* rest;
   }
   const scanner = new JsonScanner(chunks(), source);
-  const contents = format === "paxos"
-    ? readBackup(scanner, options, () => isGarbled)
-    : Collector.collect(source, options, (keys) => {
-      if (format === "consul") return readConsul(scanner, keys, isGuess);
-      if (format === "etcd") return readEtcd(scanner, keys);
-      if (format === "json") {
-        const outline = new Outline();
-        readNestedJson(scanner, keys, formatOptions, (name, first) => outline.add(name, first));
-        scanner.end();
-        // The fields that identify an export may come after the head, from which the format was guessed.
-        if (isGuess && outline.format !== "json") throw ambiguousFormatError(source, outline.format ?? "paxos");
-        return;
-      }
-      const limit = format === "yaml" ? MAX_YAML_UNITS : MAX_ENV_UNITS;
-      const text = joinChunks(chunks(), limit, source);
-      if (text.length > limit) keys.refuse(0, `a .${format} file may have ${limit} characters: split it`);
-      ({ yaml: readYaml, env: readEnvFile, properties: readProperties })[format](text, keys, formatOptions);
-    });
-  const hasLostText = contents.hasLostText ||
-    (isGarbled && Iterator.from(contents.items()).some(({ key }) => looksGarbled(key)));
-  return { ...contents, hasLostText, ...((format === "consul" || format === "etcd") && { peer: format }) };
+  const contents = format === "paxos" ? readBackup(scanner, options) : Collector.collect(source, options, (keys) => {
+    if (format === "consul") return readConsul(scanner, keys, isGuess);
+    if (format === "etcd") return readEtcd(scanner, keys);
+    if (format === "json") {
+      const outline = new Outline();
+      readNestedJson(scanner, keys, formatOptions, (name, first) => outline.add(name, first));
+      scanner.end();
+      // The fields that identify an export may come after the head, from which the format was guessed.
+      if (isGuess && outline.format !== "json") throw ambiguousFormatError(source, outline.format ?? "paxos");
+      return;
+    }
+    const limit = format === "yaml" ? MAX_YAML_UNITS : MAX_ENV_UNITS;
+    const text = joinChunks(chunks(), limit);
+    if (text.length > limit) keys.refuse(0, `a .${format} file may have ${limit} characters: split it`);
+    ({ yaml: readYaml, env: readEnvFile, properties: readProperties })[format](text, keys, formatOptions);
+  });
+  return { ...contents, ...((format === "consul" || format === "etcd") && { peer: format }) };
 }
 
 /** Recognizes what a store has exported. Any other input is read as a backup, so that a damaged one is refused. */
@@ -109,7 +90,7 @@ export const anyFormat: Recognizer = (head, source) => {
     if (format === null) throw ambiguousFormatError(source, "paxos");
     return format;
   }
-  if (PROPERTIES_NAME.test(source)) return "properties";
+  if (/\.properties$/i.test(source)) return "properties";
   if (/\.(toml|ini|xml|hcl|csv)$/i.test(source)) {
     throw new ConfigurationError(`${source} is in a format that paxos cannot read. Convert it to JSON.`);
   }
@@ -122,26 +103,11 @@ function ambiguousFormatError(source: string, format: Format): ConfigurationErro
   );
 }
 
-/** Java's resource bundles also fall back to ISO-8859-1, the original encoding of .properties files. */
-function* latin1AsUtf8({ source, chunks }: Input, { warn }: ReadOptions): Generator<Uint8Array, void> {
-  using rest = Iterator.from(chunks);
-  const text = joinChunks(rest.map((chunk) => Buffer.from(chunk).toString("latin1")), MAX_ENV_UNITS, source);
-  const isLatin1 = !isUtf8(Buffer.from(text, "latin1")) && !NOT_LATIN1.test(text);
-  if (isLatin1) warn(`warning: ${source}: it is not UTF-8, and is read as ISO-8859-1`);
-  yield Buffer.from(text, isLatin1 ? "utf8" : "latin1");
-  yield* rest;
-}
-
 /** Joins chunks until the text is longer than `units`. */
-function joinChunks(chunks: Iterator<string>, units: number, source: string): string {
+function joinChunks(chunks: Iterator<string>, units: number): string {
   let text = "";
-  try {
-    for (let next; text.length <= units && !(next = chunks.next()).done;) text += next.value;
-    return text;
-  } catch (error) {
-    if (!(error instanceof UndecodableText)) throw error;
-    throw new ConfigurationError(notUtf8Message(source, lineOf(text, text.length) + error.linesBefore));
-  }
+  for (let next; text.length <= units && !(next = chunks.next()).done;) text += next.value;
+  return text;
 }
 
 /** The members at the top of a JSON object that tell its format. */

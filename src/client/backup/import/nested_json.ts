@@ -1,6 +1,6 @@
 // Reads an application's JSON configuration. The names on the way to a value, joined by slashes, are its key.
 import { excerpt } from "../../../system/config/json_document.ts";
-import type { JsonScanner } from "../json_scanner.ts";
+import type { JsonScanner } from "../../../system/config/json_scanner.ts";
 import { keyError } from "../../../node/state/limits.ts";
 import type { Collector } from "./collector.ts";
 

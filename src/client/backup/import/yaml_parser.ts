@@ -1,75 +1,165 @@
-// The only file that uses @std/yaml. Its failsafe schema keeps `1.10` and `007`, but the result shows neither lines nor
-// quotes nor aliases. So the text gets marks with line numbers before it is parsed, and `unmarked` removes them again.
+// The only file that uses js-yaml. It builds a tree from the parser's events, because the values that `load` returns
+// have neither line numbers nor the spelling of `1.10` and `007`.
+import type { AliasEvent, Event, MappingEvent, ScalarEvent, SequenceEvent } from "js-yaml";
 import type { Collector } from "./collector.ts";
 
-// A project that links the checkout without JSR lists our imports itself, and its list may be older than this one.
-const std: typeof import("@std/yaml/parse") | Error = await import("@std/yaml/parse").catch((error: Error) => error);
+// Deno installs no npm package by itself in a project that has a package.json. All other formats must still work there.
+const library: typeof import("js-yaml") | Error = await import("js-yaml").catch((error: Error) => error);
 
-/** Its strings have marks, and its merge keys are not applied. */
-export type YamlNode = string | null | YamlNode[] | { [name: string]: YamlNode };
+/** The size of a file, and roughly that of all its aliases' values together. */
+export const MAX_YAML_UNITS = 4_000_000;
+/** What a node counts towards `MAX_YAML_UNITS` beside its text. */
+const NODE_COST = 4;
+/** The least that an alias counts, because expanding even a short value takes time. */
+const MIN_ALIAS_COST = 100;
+const TAGS = { scalar: "!!str", list: "!!seq", map: "!!map" } as const;
 
-export const COLLECTION_NAME = /^\[object Object\]$|,\ufdd0\d+\ufdd0$/;
-/** Unicode reserves this character for a program's internal use. */
-const MARK = "\ufdd0";
-const MARKS = /\[\[\ufdd0\d+\ufdd0\],|,\ufdd0\d+\ufdd0(?=\])| ?\ufdd0\ufdd0|\ufdd0\d+\ufdd0|,\ufdd0\]/g;
-const ALIAS = /(?=\*)(?<=(?:^|[-:?][ \t]|[,[{])[ \t]*)\*[^\s,[\]{}"'\\*:]+/;
-/** Where a plain scalar may begin. After `!!str` and `|-`, even `null` is text. */
-const WORD = /(?<=^|[\s,[{]|["'] *:)(?=[^-\s?:,[\]{}#&*!|>'"%@`.]|[-.]\w)/.source +
-  /(?:(?=<<)|(?<!(?:!!str|%YAML)\s+|\s[|>]\d?-\d?(?:[ \t]+#.*|[ \t]*)\n\s*))/.source;
-/** The end of a quoted name, or of a list that is used as a name. The parser would join the elements with commas. */
-const END_OF_NAME = /(?<=[^\s"'\\,[{:])(?=["'] *:)|\](?=\s*:\s)/.source;
-/** After an empty element, the parser would add the next element of an outer list to the inner one. */
-const EMPTY_ELEMENT = /-(?=[ \t]+#|[ \t]*$)(?<=^( *)(?:- +)*-)(?=.*\n(?:[ \t]*(?:#.*)?\n)*(?!\1 ) *-\s)/.source;
-/** A mark after any other `*` makes sure that the parser resolves no alias unnoticed. */
-const PLACES = new RegExp(`\n|${ALIAS.source}|${WORD}|${END_OF_NAME}|${EMPTY_ELEMENT}|(?<=\\*)`, "gm");
+/** An alias is the same object as its anchor's node. Merge keys are not applied. */
+export type YamlNode = YamlScalar | YamlList | YamlMap;
+
+export interface YamlScalar {
+  readonly kind: "scalar";
+  readonly text: string;
+  /** Whether it has neither quotes nor a tag, so that `null`, `5` and `<<` have their special meaning. */
+  readonly isPlain: boolean;
+}
+
+export interface YamlList {
+  readonly kind: "list";
+  readonly elements: readonly YamlNode[];
+}
+
+export interface YamlMap {
+  readonly kind: "map";
+  readonly members: readonly YamlMember[];
+}
+
+export interface YamlMember {
+  readonly line: number;
+  readonly name: YamlScalar;
+  readonly value: YamlNode;
+}
 
 /** Returns the documents. The lines of `text` must end in `\n`. */
 export function parseYaml(text: string, keys: Collector): YamlNode[] {
-  if (std instanceof Error) {
-    const [reason] = std.message.split("\n", 1);
-    const entry = '"@std/yaml/parse": "npm:deno-std@1.4.0/yaml/parse.js"';
-    const advice = `in a Deno project without access to JSR, add ${entry} to the scope for paxos in deno.json`;
+  if (library instanceof Error) {
+    const [reason] = library.message.split("\n", 1);
+    const advice = 'in a Deno project, add "nodeModulesDir": "auto" to deno.json';
     keys.refuse(0, `the YAML parser cannot be loaded (${reason}): ${advice}`);
   }
-  if (/\ufdd0|\\u(0000)?fdd0/i.test(text)) keys.refuse(0, "it has the reserved character U+FDD0: remove it");
-  let line = 1;
-  let warnings = 0;
-  const marked = text.replace(PLACES, (found) => {
-    if (found === "\n") line++;
-    const mark = MARK + line + MARK;
-    if (found === "]" || found === "-") return found === "]" ? `,${mark}]` : `- ${MARK}${MARK}`;
-    // The parser refuses a nested list as a name. It would expand a bare alias there without a limit.
-    return found === "\n" ? found : found === "" ? mark : `[[${mark}],${found},${MARK}]`;
-  });
-  // The parser builds an error for each warning, which takes longer than reading the line.
-  const onWarning = () => ++warnings > 20_000 && keys.refuse(0, "over 20000 lines lack indentation: indent them");
   try {
-    return std.parseAll(marked, { schema: "failsafe", onWarning }) as YamlNode[];
+    return new TreeBuilder(library, text, keys).documents();
   } catch (error) {
-    if (!(error instanceof SyntaxError && "line" in error)) throw error;
-    // The rest of the message quotes the file, which may hold secrets.
-    const [problem] = error.message.split(/ at line | (?:in )?"| !</, 1);
-    const advice = /\btag\b/.test(problem!) ? "remove the tag, or" : "indent with spaces, and";
-    keys.refuse(Number(error.line), `${problem}: ${advice} put text with special characters in single quotes`);
+    if (!(error instanceof library.YAMLException)) throw error;
+    // The whole message would quote the file, which may hold secrets.
+    const [problem] = error.reason.split(/: | "/, 1);
+    const advice = problem === "deficient indentation"
+      ? "inside brackets or quotes, indent each line further than their name, even one with only a closing bracket"
+      : "indent with spaces, and put text with special characters in single quotes";
+    keys.refuse((error.mark?.line ?? -1) + 1, `${problem}: ${advice}`);
   }
 }
 
-export function unmarked(text: string): string {
-  return text.replace(MARKS, "");
+interface Anchor {
+  /** `null` until the node's end has been read. */
+  node: YamlNode | null;
+  /** The node's size with its aliases expanded. */
+  units: number;
 }
 
-/** Returns the line of the first mark, or 0. */
-export function markedLine(text: string): number {
-  return Number(text.split(MARK, 2)[1] ?? 0);
-}
+class TreeBuilder {
+  readonly #events: readonly Event[];
+  #next = 0;
+  readonly #anchors = new Map<string, Anchor>();
+  /** The size of all nodes so far with their aliases expanded, and the part of it that comes from aliases. */
+  #units = 0;
+  #aliasUnits = 0;
+  /** The furthest position of an event so far, and its line. */
+  #position = 0;
+  #line = 1;
 
-/** Whether a scalar was written without quotes. */
-export function isPlain(text: string): boolean {
-  return text.startsWith(MARK);
-}
+  constructor(
+    private readonly yaml: typeof import("js-yaml"),
+    private readonly text: string,
+    private readonly keys: Collector,
+  ) {
+    this.#events = yaml.parseEvents(text, {});
+  }
 
-export function aliasOf(node: YamlNode): { line: number; target: YamlNode } | null {
-  if (!Array.isArray(node) || node[2] !== MARK) return null;
-  // The parser turns an alias of the empty string into null.
-  return { line: markedLine(String(node[0])), target: node[1] ?? "" };
+  documents(): YamlNode[] {
+    const documents: YamlNode[] = [];
+    while (this.#events[this.#next++]?.type === this.yaml.EVENT_ID.DOCUMENT) {
+      this.#anchors.clear();
+      documents.push(...this.#children(() => this.#node()));
+    }
+    return documents;
+  }
+
+  /** Reads up to the end of the current document, list or map. */
+  #children<T>(read: () => T): T[] {
+    const children: T[] = [];
+    while (this.#events[this.#next]!.type !== this.yaml.EVENT_ID.POP) children.push(read());
+    this.#next++;
+    return children;
+  }
+
+  #node(): YamlNode {
+    const event = this.#events[this.#next++] as AliasEvent | MappingEvent | ScalarEvent | SequenceEvent;
+    const anchorName = this.text.slice(event.anchorStart, event.anchorEnd);
+    this.#advanceTo(event.anchorStart);
+    if (event.type === this.yaml.EVENT_ID.ALIAS) return this.#resolve(anchorName);
+    const anchor: Anchor = { node: null, units: 0 };
+    if (anchorName !== "") this.#anchors.set(anchorName, anchor);
+    const unitsBefore = this.#units;
+    anchor.node = this.#content(event);
+    this.#units += NODE_COST;
+    anchor.units = this.#units - unitsBefore;
+    return anchor.node;
+  }
+
+  #content(event: MappingEvent | ScalarEvent | SequenceEvent): YamlNode {
+    const { EVENT_ID, getScalarValue, SCALAR_STYLE } = this.yaml;
+    const kind = event.type === EVENT_ID.SCALAR ? "scalar" : event.type === EVENT_ID.SEQUENCE ? "list" : "map";
+    const tag = this.text.slice(event.tagStart, event.tagEnd);
+    this.#advanceTo(event.tagStart);
+    if (!["", "!", TAGS[kind]].includes(tag)) {
+      this.keys.refuse(this.#line, "this tag is not supported: remove it, or put text that begins with ! in quotes");
+    }
+    if (event.type === EVENT_ID.SCALAR) {
+      this.#advanceTo(event.valueStart);
+      const text = getScalarValue(this.text, event);
+      this.#units += text.length;
+      return { kind: "scalar", text, isPlain: event.style === SCALAR_STYLE.PLAIN && tag === "" };
+    }
+    this.#advanceTo(event.start);
+    return kind === "list"
+      ? { kind, elements: this.#children(() => this.#node()) }
+      : { kind: "map", members: this.#children(() => this.#member()) };
+  }
+
+  #member(): YamlMember {
+    const name = this.#node();
+    const line = this.#line;
+    if (name.kind !== "scalar") this.keys.refuse(line, "a name is a map or list, as in {{ x }}: quote it");
+    return { line, name, value: this.#node() };
+  }
+
+  /** Counts what the alias will expand to, so that a small file with a huge expansion is refused at once. */
+  #resolve(name: string): YamlNode {
+    const anchor = this.#anchors.get(name) ??
+      this.keys.refuse(this.#line, "this alias has no anchor before it: put text that begins with * in quotes");
+    if (anchor.node === null) this.keys.refuse(this.#line, "an alias contains itself: write its value out");
+    const units = Math.max(anchor.units, MIN_ALIAS_COST);
+    this.#units += units;
+    this.#aliasUnits += units;
+    if (this.#aliasUnits > MAX_YAML_UNITS) {
+      this.keys.refuse(this.#line, `the aliases expand beyond ${MAX_YAML_UNITS} characters: use fewer of them`);
+    }
+    return anchor.node;
+  }
+
+  /** The position of an absent anchor, tag or value is -1. */
+  #advanceTo(position: number): void {
+    while (this.#position < position) if (this.text[this.#position++] === "\n") this.#line++;
+  }
 }
