@@ -88,7 +88,7 @@ systemTest("the compile and release tasks build a complete executable", async (t
       const file = executable.files.get(`src/npm/bundle/${name}`);
       assert(file !== undefined, name);
       imported.add(`src/npm/bundle/${name}`);
-      for (const [, next] of new TextDecoder().decode(file).matchAll(/"\.\/(\w+-\w{8}\.js)"/g)) bundle.add(next!);
+      for (const [, next] of new TextDecoder().decode(file).matchAll(/"\.\/([\w-]+-\w{8}\.js)"/g)) bundle.add(next!);
     }
     const packageOf = (path: string) => /^\.deno_compile_node_modules\/[^/]+\/([^/]+)/.exec(path)?.[1];
     const paths = [...executable.files.keys()];
