@@ -26,7 +26,7 @@ export const restore: Command = command({
     "interruption.",
     "A state machine's keys, under _machine/, are restored as a whole, and the machine refuses commands until that is finished. " +
     "If its items differ from those in the backup, replacing them needs both --overwrite and --delete. " +
-    "A machine with migrations also takes the backup of an older version, and then migrates it.",
+    "A state machine also takes the backup of an older version, and then migrates it.",
     LOAD_EXIT_CODES,
   ],
   examples: {

@@ -44,8 +44,8 @@ export const verify: Command = command({
     throw new ConfigurationError(`${backup.source} is no backup, because it lacks ${lacking}. ${advice}.`);
   }
   const bytes = checkedStoreBytes(backup);
-  // No release writes a file that makes the reader warn, so a warning, such as of a damaged checksum name, means that
-  // the file has changed.
+  // `backup` never writes a file that makes the reader warn, so a warning, such as of a damaged checksum name, means
+  // that the file has changed.
   const isDamaged = peer ? backup.hasLostText : hasWarned;
   const [code, verdict] = backup.isIntact
     ? [EXIT.done, "is intact: its checksum matches"]
@@ -67,7 +67,7 @@ export const verify: Command = command({
   if (bytes > DEFAULT_QUOTA_BYTES) print(`needs: more than the default quota, such as ${quotaFor(bytes) / 1e6} MB`);
   print("checked: the syntax to the end of the file, every key and value, and the limits of any store");
   print(
-    "not checked: whether it is recent, and a cluster's quota, protocol version and existing keys (see restore --dry-run)",
+    "not checked: whether it is recent, and a cluster's quota and existing keys (see restore --dry-run)",
   );
   return code;
 });

@@ -155,8 +155,8 @@ export class Deletion {
   }
 
   /**
-   * Refuses the deletions only if a person runs the command, for whom a warning would come too late. Scripts rely on
-   * release 0.4, which deleted.
+   * Refuses the deletions only if a person runs the command, for whom a warning would come too late. A script only gets
+   * the warning.
    */
   #refuseIfAttended(deleted: Iterable<string>, problem: string, advice: string): void {
     if (this.options.isAttended) this.#refuseAny(deleted, problem, advice);

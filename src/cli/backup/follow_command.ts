@@ -42,9 +42,7 @@ export async function follow(given: SaveOptions & { keep: string | undefined }, 
       await new Follower(client, archive, { cluster, prefix, keepMs, signal, note, onProgress: progress.report }).run();
     } catch (error) {
       if (!(error instanceof ReadError)) throw error;
-      const advice = "denied" in error.failure
-        ? "To follow all keys, use a token with --read-all"
-        : "An archive needs the built-in key-value store or a state machine with collections";
+      const advice = "denied" in error.failure ? "To follow all keys, use a token with --read-all" : "See paxos status";
       throw new ReportedError(`Cannot follow the cluster: ${error.message}. ${advice}.`);
     }
     if (signal.reason instanceof ReportedError) throw signal.reason;

@@ -84,9 +84,6 @@ export class LoadCommand implements ReadOptions, Disposable {
       try {
         using plan = await planWrites(client, source, { ...options, holdActions }, onCompared, machine);
         if (plan.problem !== null) return refuse(plan.problem);
-        if (origin.backup_machine && !plan.hasTransactions) {
-          return refuse(`it needs a cluster that runs the keyed machine ${origin.backup_machine}: see paxos status`);
-        }
         await deletion?.review(plan, () => isOwnBackup(origin, client, configuration.cluster));
         if (deletion === null && source.lists?.length) warnOfReplacedLists(plan, warn);
         report.actions = machine.work?.actions ?? [];
@@ -110,16 +107,15 @@ export class LoadCommand implements ReadOptions, Disposable {
             );
           }
           catchSignals();
-          const rebuildsIndexes = machine.isClosed && machine.hasDerivedIndexes;
+          const restoresMachine = machine.isClosed;
           const failure = await new Loader(client, options, {
-            failed: (key, why) => report.failed(key, why),
             settled(change) {
               report.settled(change);
               onProgress("writing", report.changes, writes);
             },
           }, machine.isClosed ? machine : undefined).run(plan, stop.signal);
           if (failure !== null) return report.stopped(failure, true);
-          if (rebuildsIndexes && !await awaitRestoredIndexes(client, stop.signal)) {
+          if (restoresMachine && !await awaitRestoredIndexes(client, stop.signal)) {
             warn("some nodes may still be building their indexes: see paxos status");
           }
         }
@@ -127,7 +123,7 @@ export class LoadCommand implements ReadOptions, Disposable {
         const option = deletion === null ? "--overwrite" : "--delete";
         if (expiring > 0) warn(`${option} keeps expiring keys, because backups omit them: ${counted(expiring, "key")}`);
         if (plan.items < (machine.work ?? source).count) {
-          warn("the index rows of release 0.7 are left out, because the nodes compute their own");
+          warn("the file's index rows are left out, because the nodes compute their own");
         }
         if (plan.spared > 0) warn(`${option} keeps the state machine's keys, because ${wording.subject} has none`);
         const isComplete = report.code === EXIT.done && report.kept === 0 && !isDryRun;

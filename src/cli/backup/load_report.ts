@@ -2,7 +2,7 @@
 import { EXIT } from "../shared/command.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { textField } from "../shared/listing.ts";
-import type { LoadListener, Unwritten } from "../../client/backup/load.ts";
+import type { LoadListener } from "../../client/backup/load.ts";
 import type { Action, Change } from "../../client/backup/plan.ts";
 import type { ActionCounts } from "../../client/backup/restored_work.ts";
 
@@ -52,10 +52,8 @@ export class LoadReport implements LoadListener {
       if (this.isDryRun) this.print(`would ${verb} ${this.#nameOf(key)}`);
       else if (this.#named.length <= MAX_NAMED) this.#named.push(`${verb}d ${this.#nameOf(key)}`);
     } else if (action === "same") this.unchanged++;
-    else if (action === "conflict") {
-      const reason = "the cluster has another value: to replace it, add --overwrite";
-      this.failed(key, { outcome: "not_chosen", reason });
-    } else if (action === "expiring") this.kept++;
+    else if (action === "conflict") this.#conflict(key);
+    else if (action === "expiring") this.kept++;
     else {
       this.kept++;
       const reason = "it belongs to an election or a lock. If nobody holds that, delete the key first";
@@ -63,7 +61,8 @@ export class LoadReport implements LoadListener {
     }
   }
 
-  failed(key: string, { reason }: Unwritten): void {
+  #conflict(key: string): void {
+    const reason = "the cluster has another value: to replace it, add --overwrite";
     this.note(`${this.#nameOf(key)} ${this.isDryRun ? "would not be" : "was not"} ${this.wording.verb}: ${reason}`);
     this.#skipped++;
     this.code = EXIT.no;

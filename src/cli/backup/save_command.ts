@@ -31,7 +31,7 @@ const HEADER_FIELDS = 20;
 
 export const SAVE_OPTIONS = {
   local: "save the newest local copy of any node, which works without a quorum",
-  checksum: "add a checksum for `paxos verify`; release 0.3 cannot read such a file",
+  checksum: "add a checksum for `paxos verify`",
   json: "after writing a file, print the summary as one JSON object",
   ...NODE,
   ...QUIET,
@@ -63,9 +63,6 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
   const adviceFor = (failure: Failure): string =>
     failure.outcome === "refused" && failure.denied
       ? "Use `paxos kv export PREFIX` with a prefix that the token may read"
-      : failure.outcome === "refused" && failure.cause === "refused"
-      ? "Backups need the built-in key-value store or a state machine with collections. " +
-        `To print the state of any other machine: ${asTyped(commandLine("get", { config }))}`
       : failure.outcome === "refused" && failure.code === "tcp_blocked"
       ? "Or run this command on the host of a node"
       : local
@@ -174,6 +171,6 @@ export function isOfOtherCluster(path: string, origin: Origin): boolean {
   }
   const id = header.get("cluster_id");
   const instance = header.get("instance");
-  // Before protocol version 3, a cluster has no ID, but its instance number never falls.
+  // Some backups have no cluster ID, but the instance number of a cluster never falls.
   return id === undefined ? typeof instance === "number" && instance > origin.instance! : id !== origin.cluster_id;
 }

@@ -41,8 +41,7 @@ export function selectItems(file: Backup, selection: Selection, { warn }: ReadOp
   if (file.peer === "etcd") warnOfSlashes(file, selection, warn);
   if (only + add === "") return file;
   const isSelected = ({ key }: Item) => key !== "" && key.startsWith(only) && renamed(key, selection) !== "";
-  // Do not copy locks or job records: a copied record would make a job skip its run. --prefix alone copies them, as
-  // release 0.4 did.
+  // Do not copy locks or job records: a copied record would make a job skip its run. --prefix alone copies them.
   const isLeftOut = (item: Item) => strip !== "" && strip !== add && isHeld(item);
   let count = 0;
   let others = 0;

@@ -1,5 +1,5 @@
 // Recognizes the keys of elections and locks. Writing or deleting one would stop its holder, or let a second one start.
-import { ELECTION_FLAGS, isElectionFlags } from "../../node/state/store/row.ts";
+import { ELECTION_FLAGS } from "../../node/state/store/row.ts";
 import { parseRecord } from "../jobs/record.ts";
 import type { Item } from "./item.ts";
 import type { StoredItem } from "./store_contents.ts";
@@ -14,11 +14,6 @@ const SEMAPHORE_FLAGS = String(0xe0f69a2baa414de0n);
 export function isHeld({ value, flags, lease, lockIndex }: StoredItem): boolean {
   if (flags === ELECTION_FLAGS || flags === SEMAPHORE_FLAGS) return true;
   return (lease !== undefined && lockIndex !== undefined) || !!parseRecord(value)?.run;
-}
-
-/** Whether the item may be written as plain text, since an election works without its flags. */
-export function hasOnlyElectionFlags(item: Item): boolean {
-  return !item.binary && isElectionFlags(item.flags) && isHeld(item);
 }
 
 /** Whether this is the record of a job that nobody runs any more. */

@@ -1,18 +1,37 @@
+// Some backups have rows in which the nodes stored a machine's indexes. Nodes compute their own, so these are dropped.
+import { tryParse } from "../../node/state/json.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import type { Item, Items } from "./item.ts";
-import { LAYOUT_KEY } from "../../node/state/machine_keys.ts";
-import { parseLayout, storesIndexes } from "../../node/machine/deploys/replicated/layout.ts";
-import { isIndexRow, withoutStoredIndexes } from "../../node/machine/indexes/replicated/index_rows.ts";
 
-/** Leaves out the stored indexes of 0.7 if the nodes compute their own, or if the source's nodes were deleting them. */
-export function withoutUnusedIndexRows(source: Items, layoutText: string | undefined, derivesIndexes = false): Items {
-  const layout = parseLayout(layoutText);
-  const isStored = storesIndexes(layout, { derivesIndexes: true });
-  if (isStored && !derivesIndexes) return source;
+/** This prefix matches both `.index/` and `.indexed/`. */
+const INDEX_ROWS = `${MACHINE_PREFIX}.index`;
+
+/** Leaves out the index rows of a machine's items, and takes them out of its layout. */
+export function withoutIndexRows(source: Items): Items {
   function* items(): Generator<Item, void> {
     for (const item of source.items()) {
-      if (item.key === LAYOUT_KEY && isStored) yield { ...item, value: withoutStoredIndexes(layout) };
-      else if (!isIndexRow(item.key)) yield item;
+      if (item.key === LAYOUT_KEY) yield { ...item, value: layoutWithoutIndexRows(item.value) };
+      else if (!item.key.startsWith(INDEX_ROWS)) yield item;
     }
   }
   return { ...(source.lists && { lists: source.lists }), count: items().reduce((count) => count + 1, 0), items };
+}
+
+/**
+ * Removes the steps that fill index rows from a layout, and marks its indexes as having no rows. Any other text stays
+ * as it is, including a damaged one.
+ */
+export function layoutWithoutIndexRows(text: string): string {
+  const { indexes, steps, deploy } = Object(tryParse(text));
+  if (!(indexes instanceof Object) || !Array.isArray(steps)) return text;
+  const unfilled = Object.keys(indexes);
+  const otherSteps = steps.filter((step) => step?.kind !== "index");
+  if (unfilled.length === 0 && otherSteps.length === steps.length) return text;
+  return JSON.stringify({
+    indexes,
+    unfilled,
+    steps: otherSteps,
+    ...(unfilled.length > 0 && { derived: true }),
+    deploy,
+  });
 }

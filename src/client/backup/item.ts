@@ -13,16 +13,16 @@ export const TEXT_ATTRIBUTES = CONTENT_NAMES.filter((name) => name !== "binary")
 /** Where a backup comes from. Edited files may lack any of this. */
 export interface Origin {
   readonly cluster?: string;
-  /** The ID of the cluster, from protocol version 3 on. */
+  /** The ID of the cluster. */
   readonly cluster_id?: string;
   /** The items are the store at the start of this instance. */
   readonly instance?: number;
-  /** Omitted if it is the default, because release 0.3 refuses this field. */
+  /** Omitted if it is the default. */
   readonly quota?: number;
   /** The items are only the keys that begin with this. */
   readonly prefix?: string;
   /**
-   * The name of the keyed machine whose keys are among the items. In other clusters, the same keys are ordinary ones.
+   * The name of the state machine whose keys are among the items. In other clusters, the same keys are ordinary ones.
    */
   readonly backup_machine?: string;
   /**

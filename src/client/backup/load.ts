@@ -16,19 +16,17 @@ export const INTERRUPTED = { outcome: "unknown", reason: "it was interrupted" } 
 const MAX_ATTEMPTS = 5;
 /**
  * These first attempts also require that no key has changed since it was read. Later ones follow their read at once,
- * and do without that, because a busy key, a subclass or the size of the conditions must not defeat --overwrite.
+ * and do without that, because a busy key or the size of the conditions must not defeat --overwrite.
  */
 const GUARDED_ATTEMPTS = 2;
 
-export function needsBatches({ hasTransactions, bytes, writes }: Plan): boolean {
-  return hasTransactions && writes > 1 && bytes > MAX_ATOMIC_BYTES;
+export function needsBatches({ bytes, writes }: Plan): boolean {
+  return writes > 1 && bytes > MAX_ATOMIC_BYTES;
 }
 
 export interface LoadListener {
   /** Called for each planned write, with what became of it. */
   settled(change: Change): void;
-  /** Called instead for a single key that the cluster does not get. */
-  failed(key: string, why: Unwritten): void;
 }
 
 /** Each write leaves a key as the input has it, so a new plan after an interruption leads to the same result. */
@@ -48,11 +46,10 @@ export class Loader {
   /** Returns why it has stopped early; `null` if it has not. Throws a `ReadError`. */
   async run(plan: Plan, signal?: AbortSignal): Promise<Unwritten | null> {
     const { client, client: { clusterId } } = this;
-    if (!plan.hasTransactions) return await this.#writeEach(inSafeOrder(plan), signal);
     for (const batch of needsBatches(plan) ? batchesOf(inSafeOrder(plan)) : [[...plan.select(...WRITES)]]) {
       const failure = signal?.aborted ? INTERRUPTED : await this.#writeTogether(batch);
       if (failure !== null) return failure;
-      if (clusterId !== undefined && client.clusterId !== clusterId) {
+      if (client.clusterId !== clusterId) {
         return { outcome: "unknown", reason: "the cluster was recovered or re-created meanwhile" };
       }
     }
@@ -74,24 +71,6 @@ export class Loader {
       changes = decided.filter(([action]) => WRITES.includes(action));
     }
     for (const change of changes) listener.settled(change);
-    return null;
-  }
-
-  async #writeEach(changes: Iterable<Change>, signal?: AbortSignal): Promise<Unwritten | null> {
-    const { client, listener } = this;
-    for (const change of changes) {
-      if (signal?.aborted) return INTERRUPTED;
-      const [, item] = change;
-      const { key, value } = item;
-      const outcome = await client.propose(value, { key, ...this.#call, ...(!this.#overwrite && { expect: null }) });
-      if (outcome.outcome === "unknown") return outcome;
-      if (outcome.outcome === "chosen") listener.settled(change);
-      else if (outcome.cause !== "condition") listener.failed(key, outcome);
-      else {
-        const found = await client.get({ key });
-        listener.settled([found.outcome === "value" && found.value === value ? "same" : "conflict", item]);
-      }
-    }
     return null;
   }
 }

@@ -1,9 +1,10 @@
-// The header of a keyed machine's items names the machine, unless a restore has closed it.
+// The header of a machine's items names the machine, unless a restore has closed it.
 import { headerOf } from "../../node/machine/replicated/program.ts";
 import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import { blockerOf, NO_LAYOUT, parseClosedHeader, parseLayout } from "../../node/machine/deploys/replicated/layout.ts";
 import type { RunningMachine } from "../../node/state/state_machine.ts";
 import { tryParse } from "../../node/state/json.ts";
+import { layoutWithoutIndexRows } from "./index_rows.ts";
 import type { Backup, Item, Items } from "./item.ts";
 import { isRecurrenceKey } from "../../node/machine/timers/replicated/recurrences.ts";
 import { DROPPED_KEY } from "../../node/machine/timers/replicated/timer_rows.ts";
@@ -36,7 +37,7 @@ export function machineOf(item: Item | undefined): RunningMachine | null {
   return isValid && headerOf({ name, version }) === item.value ? { name, version } : null;
 }
 
-/** Returns why a copy has no usable state of its machine, if so. Earlier releases save no `backup_machine`. */
+/** Returns why a copy has no usable state of its machine, if so. Some backups of a machine lack `backup_machine`. */
 export function headerProblem({ backup_machine: name }: Backup["origin"], first: Item | undefined): string | null {
   if (first?.key === MACHINE_PREFIX && parseClosedHeader(first.value) !== null) {
     return "the state machine's keys were read during an unfinished restore";
@@ -49,12 +50,12 @@ export function headerProblem({ backup_machine: name }: Backup["origin"], first:
 /** Returns why `user`, with this build, cannot take over data of the same or an earlier version, if so. */
 export function layoutProblem(
   user: string,
-  build: Parameters<typeof blockerOf>[0] & { readonly derived?: boolean | undefined },
+  build: Parameters<typeof blockerOf>[0],
   version: number,
   layoutText: string | undefined,
 ): string | null {
-  const layout = parseLayout(layoutText);
+  const layout = parseLayout(layoutText && layoutWithoutIndexRows(layoutText));
   if (layoutText !== undefined && layout === NO_LAYOUT) return `its key ${LAYOUT_KEY} is damaged: use another backup`;
-  const found = blockerOf(build, version, layout, build.derived);
+  const found = blockerOf(build, version, layout, true);
   return found?.kind === "mistake" ? `${user} could not use it, because ${found.text}: ${found.next}` : null;
 }

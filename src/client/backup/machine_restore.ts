@@ -1,4 +1,4 @@
-// Keeps a keyed machine closed while its items are compared and written.
+// Keeps a machine closed while its items are compared and written.
 //
 // While it is closed, its header is `comparing ID VERSION` until the first write, and `restoring ID VERSION` after
 // that. Only in the first phase may it be reopened without finishing, and then with VERSION, which it had before. A
@@ -10,20 +10,13 @@ import { headerOf, TIMERS } from "../../node/machine/replicated/program.ts";
 import { FAILED_PREFIX, MACHINE_PREFIX as key } from "../../node/state/machine_keys.ts";
 import { valueBytes } from "../../node/state/sizes.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
-import {
-  isClosedBy,
-  parseClosedHeader,
-  parseLayout,
-  plainBuild,
-  versionIn,
-} from "../../node/machine/deploys/replicated/layout.ts";
+import { isClosedBy, parseClosedHeader, parseLayout, versionIn } from "../../node/machine/deploys/replicated/layout.ts";
 import { timerOf } from "../../node/machine/timers/replicated/timer_calls.ts";
 import { withoutVersion } from "../../node/machine/timers/replicated/timer_rows.ts";
+import { withoutIndexRows } from "./index_rows.ts";
 import type { Item, Items } from "./item.ts";
 import { headerProblem, isBookkeeping, isTiedToState, layoutProblem, machineOf } from "./machine_header.ts";
 import { orThrow, pairedWith, ReadError, type StoredItem } from "./store_contents.ts";
-import { isIndexRow } from "../../node/machine/indexes/replicated/index_rows.ts";
-import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
 import { isWorkKey, type RestoredWork, restoredWork } from "./restored_work.ts";
 
 type Running = Pick<NonNullable<StatusResult["machine"]>, "name" | "version" | "file">;
@@ -66,16 +59,10 @@ export class MachineRestore implements AsyncDisposable {
     if (reason !== null) throw new ReadError({ outcome: "refused", cause: "refused", reason });
   }
 
-  /** Returns the items to write instead of the source. Throws a `ReadError` if the cluster cannot hold actions. */
-  prepare(source: Items, status: Pick<StatusResult, "rules" | "timeAheadMs">, holdActions: boolean): Items {
-    const { rules: { version = 1 } = {}, timeAheadMs = 0 } = status;
-    const isOld = !rulesOf(Math.min(version, NEWEST_VERSION)).hasActionLifecycle;
-    const options = { now: Date.now() + timeAheadMs, holdActions, dropsResultIds: isOld, warn: this.warn };
-    this.work = restoredWork(source, options);
-    if (!isOld || !(holdActions || this.work.actions.some(({ held }) => held > 0))) return this.work;
-    const subject = holdActions ? "--hold-actions needs" : "the file has held actions, which need";
-    const reason = `${subject} protocol version 8, and the cluster has ${version}: upgrade all nodes`;
-    throw new ReadError({ outcome: "refused", cause: "refused", reason });
+  /** Returns the items to write instead of the source. */
+  prepare(source: Items, { timeAheadMs = 0 }: Pick<StatusResult, "timeAheadMs">, holdActions: boolean): Items {
+    this.work = restoredWork(source, { now: Date.now() + timeAheadMs, holdActions, warn: this.warn });
+    return withoutIndexRows(this.work);
   }
 
   /**
@@ -87,7 +74,7 @@ export class MachineRestore implements AsyncDisposable {
   }
 
   /**
-   * Stops the machine's commands and upgrades. Call `check` first. Throws a `ReadError` on failure, or if `added`
+   * Stops the machine's commands and migrations. Call `check` first. Throws a `ReadError` on failure, or if `added`
    * conflicts with stored items.
    */
   async close(added?: Items): Promise<void> {
@@ -124,12 +111,6 @@ export class MachineRestore implements AsyncDisposable {
     return sent;
   }
 
-  /** Whether the nodes compute indexes from the restored items. */
-  get hasDerivedIndexes(): boolean {
-    const { derived = false, indexes = {} } = this.#running.file ?? {};
-    return derived && Object.keys(indexes).length > 0;
-  }
-
   get #formerHeader(): string {
     return headerOf({ name: this.#running.name, version: this.#formerVersion });
   }
@@ -156,8 +137,6 @@ export class MachineRestore implements AsyncDisposable {
     const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
     let stored = 0;
     for await (const [old, item] of pairedWith(source, this.client, { ...this.call, prefix: key })) {
-      const isUnused = this.#running.file?.derived && isIndexRow(old.key);
-      if (isUnused) continue;
       const isUnfinishedWork = this.mayReplace(old.key) && !isBookkeeping(old.key);
       if (item === undefined && (isTiedToState(old.key) || isUnfinishedWork)) this.staleRows.push(old);
       // A migration would take the argument of this timer for one of the source's version.
@@ -199,18 +178,17 @@ function mismatch(
   layoutText: string | undefined,
   { name, version: current, file }: Running,
 ): string | null {
-  const build = file ?? plainBuild(current);
-  const { version } = build;
+  const version = file?.version ?? current;
   const saved = machineOf(first);
   if (saved === null) {
     return `${first.key} belongs to the state machine ${name}, whose keys are restored only as a whole: ` +
       `load all of ${key} from a backup of that machine, or leave those keys out`;
   }
-  if (saved.name === name && saved.version <= version && (saved.version === version || file !== undefined)) {
-    return layoutProblem("the nodes", build, saved.version, layoutText);
+  if (file !== undefined && saved.name === name && saved.version <= version) {
+    return layoutProblem("the nodes", file, saved.version, layoutText);
   }
   const advice = saved.name === name && saved.version > version
-    ? "upgrade the machine first"
+    ? "deploy that version first"
     : "restore it into a new cluster that runs that version, or use paxos recover --from";
   return `it holds version ${saved.version} of ${saved.name}, and the cluster runs version ${version} of ${name}: ${advice}`;
 }

@@ -2,17 +2,9 @@
 import { crc32 } from "node:zlib";
 import type { CallOptions, PaxosClient } from "../client.ts";
 import { compareKeys } from "../../node/state/store/key_order.ts";
-import {
-  itemTooLarge,
-  keyError,
-  MAX_KEY_UNITS,
-  MAX_KEYS,
-  MAX_QUOTA_BYTES,
-  MAX_SHORT_KEY_UNITS,
-  MAX_STATE_BYTES,
-} from "../../node/state/limits.ts";
+import { itemTooLarge, keyError, MAX_KEYS, MAX_QUOTA_BYTES } from "../../node/state/limits.ts";
 import { countedUsage } from "../../node/protocol/status_reports.ts";
-import { hasOnlyElectionFlags, isFinishedJob, isHeld, namesHolder } from "./holders.ts";
+import { isFinishedJob, isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { firstOfMachine } from "./machine_header.ts";
 import type { MachineRestore } from "./machine_restore.ts";
@@ -20,19 +12,9 @@ import { LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import { actionOf, isRunnable } from "./restored_work.ts";
 import { Spool } from "./spool.ts";
 import { StoredLists } from "./stored_lists.ts";
-import {
-  commonPrefix,
-  describeStore,
-  KeyLookup,
-  lookUp,
-  pairedWith,
-  ReadError,
-  type StoredItem,
-  type StorePage,
-} from "./store_contents.ts";
-import { CONTENT_NAMES, isSameContent, pickAttributes, storedBytes } from "../../node/state/store/row.ts";
+import { commonPrefix, describeStore, lookUp, pairedWith, type StoredItem } from "./store_contents.ts";
+import { isSameContent, pickAttributes, storedBytes } from "../../node/state/store/row.ts";
 import { REFUSALS } from "../../node/state/refusals.ts";
-import { withoutUnusedIndexRows } from "./index_rows.ts";
 
 /**
  * What to do with a key. `shrink` replaces a value with a smaller one. These keys stay as they are: `same` has the
@@ -65,14 +47,14 @@ export class Plan implements Disposable {
   bytes = 0;
   /** Why the cluster cannot take the items; `null` if it can. */
   problem: string | null = null;
-  /** The number of a keyed machine's keys that are not deleted, because the source has no state of the machine. */
+  /** The number of a machine's keys that are not deleted, because the source has no state of the machine. */
   spared = 0;
   /** One for each item of the source, in their order. */
   readonly #actions: Action[] = [];
   readonly #revisions: number[] = [];
   readonly #others = new Spool<readonly [key: string, action: Action, revision: number, fingerprint: number]>();
 
-  constructor(private readonly source: Items, readonly hasTransactions: boolean) {}
+  constructor(private readonly source: Items) {}
 
   /** The number of the source's items that the cluster needs. */
   get items(): number {
@@ -119,9 +101,6 @@ export class Plan implements Disposable {
 /** A checksum that replaces a value in comparisons, so that the plan need not keep the values that it deletes. */
 export const fingerprintOf: (value: string) => number = crc32;
 
-/** A custom state machine may accept writes although it cannot list its keys. */
-const UNLISTED: StorePage = { items: [], more: false, instance: 0, node: "", hasTransactions: false };
-
 /** Decides what to write, and whether the cluster can take it. Throws a `ReadError`. */
 export async function planWrites(
   client: PaxosClient,
@@ -130,32 +109,27 @@ export async function planWrites(
   onProgress?: OnProgress,
   restore?: MachineRestore,
 ): Promise<Plan> {
-  let { first, lookup } = await lookUp(client, source.items(), options, deletePrefix).catch((error) => {
-    const failure = error instanceof ReadError ? error.failure : null;
-    if (failure?.outcome !== "refused" || failure.cause !== "refused" || failure.denied) throw error;
-    return { first: UNLISTED, lookup: new KeyLookup(client, options, UNLISTED) };
-  });
+  let { first, lookup } = await lookUp(client, source.items(), options, deletePrefix);
   const status = await describeStore(client, first, options);
   let { usage, machine } = status;
   const header = machine && firstOfMachine(source);
   if (machine && header && restore) {
     const layout = Iterator.from(source.items()).find(({ key }) => key === LAYOUT_KEY)?.value;
     restore.check(machine, header, layout);
-    source = withoutUnusedIndexRows(restore.prepare(source, status, holdActions), layout, machine.file?.derived);
+    source = restore.prepare(source, status, holdActions);
     const replaces = overwrite && deletePrefix !== undefined && MACHINE_PREFIX.startsWith(deletePrefix);
     await restore.close(replaces ? undefined : source);
-    // Commands or an upgrade may have run since the first read.
+    // Commands or a migration may have run since the first read.
     ({ first, lookup } = await lookUp(client, source.items(), options, deletePrefix));
     ({ usage, machine = machine } = await describeStore(client, first, options));
     restore.check(machine, header, layout);
   }
   // A machine's restore may delete the failed timers itself, and their room must not be counted twice.
-  if (usage !== undefined && !header) usage = countedUsage(usage);
-  const before = usage ?? { bytes: first.items.reduce((sum, item) => sum + sizeOf(item), 0), keys: first.items.length };
+  const before = header ? usage! : countedUsage(usage!);
   let bytes = before.bytes;
   let done = 0;
   using owned = new DisposableStack();
-  const plan = owned.use(new Plan(source, first.hasTransactions));
+  const plan = owned.use(new Plan(source));
   for (const item of source.items()) {
     onProgress?.("comparing", done++, source.count);
     const old = await lookup.find(item.key);
@@ -165,7 +139,7 @@ export async function planWrites(
     if (!WRITES.includes(action)) continue;
     if (header && old && actionOf(old)?.held && isRunnable(actionOf(item))) plan.problem ??= RELEASES_ACTIONS;
     bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
-    plan.problem ??= problemWith(item, first.hasTransactions, usage?.quota !== undefined);
+    plan.problem ??= problemWith(item);
   }
   for (const old of restore?.staleRows ?? []) {
     if (deletePrefix !== undefined && old.key.startsWith(deletePrefix)) continue;
@@ -174,10 +148,7 @@ export async function planWrites(
   }
   const { lists = [] } = source;
   const prefix = deletePrefix ?? commonPrefix(lists);
-  if (prefix !== undefined && !first.hasTransactions) {
-    plan.problem = `${deletePrefix === undefined ? "--numbered-lists" : "--delete"} needs protocol version 3 ` +
-      "to tell elections from data: start all members, and give running elections one ttl to notice";
-  } else if (prefix !== undefined) {
+  if (prefix !== undefined) {
     const storedLists = new StoredLists(lists);
     for await (const [old, item] of pairedWith(source, client, { ...options, prefix }, onProgress)) {
       const isCovered = deletePrefix !== undefined || storedLists.add(old.key, item !== undefined);
@@ -193,7 +164,7 @@ export async function planWrites(
     plan.problem ??= storedLists.problem();
     if (!overwrite && deletePrefix === undefined) plan.problem ??= storedLists.conflict();
   }
-  if (bytes > Math.max(usage?.quota ?? MAX_STATE_BYTES, before.bytes)) plan.problem = tooFull(bytes, usage?.quota);
+  if (bytes > Math.max(before.maxBytes, before.bytes)) plan.problem = tooFull(bytes, before.maxBytes);
   const keys = before.keys + plan.counts.create - plan.counts.delete;
   if (keys > Math.max(MAX_KEYS, before.keys)) {
     plan.problem = `${REFUSALS.tooManyKeys(keys, MAX_KEYS).text}: ${REMOVE_KEYS}`;
@@ -234,17 +205,14 @@ const RELEASES_ACTIONS = "it would release actions that the cluster holds: add -
   "and release them afterwards if they should run";
 const REMOVE_KEYS = "remove keys from the file or the cluster";
 
-function tooFull(bytes: number, quota: number | undefined): string {
-  const raise = quota === undefined ? "see paxos quota" : `raise it with paxos quota ${quotaFor(bytes, quota) / 1e6}MB`;
+function tooFull(bytes: number, quota: number): string {
+  const raise = `raise it with paxos quota ${quotaFor(bytes, quota) / 1e6}MB`;
   const advice = bytes > MAX_QUOTA_BYTES ? REMOVE_KEYS : `${REMOVE_KEYS}, or ${raise}`;
-  return `the store would hold ${bytes} bytes, and ${quota ?? MAX_STATE_BYTES} is the limit: ${advice}`;
+  return `the store would hold ${bytes} bytes, and ${quota} is the limit: ${advice}`;
 }
 
-function problemWith(item: Item, hasTransactions: boolean, hasQuota: boolean): string | null {
-  if (!hasTransactions && CONTENT_NAMES.some((name) => item[name]) && !hasOnlyElectionFlags(item)) {
-    return "it has binary values or flags, which need protocol version 3: see paxos status";
-  }
-  const invalid = keyError(item.key, hasQuota ? MAX_KEY_UNITS : MAX_SHORT_KEY_UNITS);
+function problemWith(item: Item): string | null {
+  const invalid = keyError(item.key);
   return invalid === null ? itemTooLarge(item) : `${item.key}: ${invalid}`;
 }
 

@@ -38,7 +38,7 @@ const USE_IMPORT = "values are strings, so put it in double quotes, or use paxos
 
 /**
  * Reads and checks the whole input. Also accepts a flat JSON object, such as the output of `paxos get --all --json`.
- * Notes and repeated keys only cause a warning, because releases before 0.4 restored such files.
+ * Notes and repeated keys only cause a warning, because people edit backups.
  */
 export function readBackup(scanner: JsonScanner, options: ReadOptions, isGarbled?: () => boolean): Backup {
   const members = new Spool<Member>();

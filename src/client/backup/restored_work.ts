@@ -24,8 +24,6 @@ export interface WorkOptions {
   /** The time of the cluster that gets the items. */
   readonly now: number;
   readonly holdActions?: boolean | undefined;
-  /** Set before protocol version 8, whose nodes know neither `RESULT_PREFIX` nor `SHARED_PREFIX`. */
-  readonly dropsResultIds?: boolean;
   warn(text: string): void;
 }
 
@@ -50,23 +48,19 @@ export function isRunnable(action: Action | null): boolean {
 
 /** Returns the items with their actions held if that is wanted, and with a wrong clock corrected. */
 export function restoredWork(source: Items, options: WorkOptions): RestoredWork {
-  const { now, holdActions = false, dropsResultIds = false, warn } = options;
-  const isDropped = ({ key }: Item): boolean =>
-    dropsResultIds && (key.startsWith(RESULT_PREFIX) || key.startsWith(SHARED_PREFIX));
+  const { now, holdActions = false, warn } = options;
   // The shared claims come before the records of their actions.
   const claims = new Map<string, SharedClaim>();
   const trueActionOf = (item: Item): Action | null => {
     const action = actionOf(item);
     return action && underClaim(action, claims.get(action.id));
   };
-  let dropsRows = false;
   const clock = new OldClock(now);
   const counts = new Map<string, ActionCounts>();
   const nextRuns: Item[] = [];
   for (const item of source.items()) {
     // The collections come after all timers and actions, and need not be read.
     if (item.key > KEPT_PREFIX && !item.key.startsWith(KEPT_PREFIX)) break;
-    dropsRows ||= isDropped(item);
     if (item.key.startsWith(RECURRING_PREFIX)) nextRuns.push(item);
     const [prefix, id] = splitTimerKey(item.key) ?? [];
     if (id !== undefined) clock.observeTimer(id, prefix !== TIMER_PREFIX);
@@ -92,12 +86,11 @@ export function restoredWork(source: Items, options: WorkOptions): RestoredWork 
     );
   }
   const actions = [...counts.values()];
-  const isChanged = dropsRows || clock.leadMs > 0 || (holdActions && actions.length > 0);
+  const isChanged = clock.leadMs > 0 || (holdActions && actions.length > 0);
   if (!isChanged) return { ...source, items: () => source.items(), actions, [Symbol.dispose]() {} };
   // A new time gives a row another place in the order of keys.
   const sorted = new Spool<readonly [key: string, value: string, rest: Omit<Item, "key" | "value">]>();
   for (const item of source.items()) {
-    if (isDropped(item)) continue;
     rewrite(item, trueActionOf(item), clock, holdActions, ({ key, value, ...rest }) => sorted.add([key, value, rest]));
   }
   const items = () => sorted.latest().map(([key, value, rest]) => ({ key, value, ...rest }));

@@ -1,13 +1,13 @@
 // Reads a whole backup into memory, for a machine without a cluster.
 import { statSync } from "node:fs";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
-import { plainBuild } from "../../node/machine/deploys/replicated/layout.ts";
 import type { Build } from "../../node/machine/replicated/program.ts";
 import type { RunningMachine } from "../../node/state/state_machine.ts";
 import { createRow, pickContent } from "../../node/state/store/row.ts";
 import { revisionAt, type Row } from "../../node/state/store/steps.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { readIfArchive } from "./archive/reader.ts";
+import { withoutIndexRows } from "./index_rows.ts";
 import { decodeChunks, fileInput } from "./input.ts";
 import type { Backup, Origin } from "./item.ts";
 import { JsonScanner } from "./json_scanner.ts";
@@ -18,8 +18,7 @@ import { type RestoredWork, restoredWork } from "./restored_work.ts";
 export interface SavedStore extends Origin {
   readonly rows: readonly Row[];
   /**
-   * The given time, or else that of the archive's point or the backup's file. A backup has no field for its own, which
-   * `verify` of earlier releases would call damage.
+   * The given time, or else that of the archive's point or the backup's file. A backup has no field for its own.
    */
   readonly now: number;
 }
@@ -28,7 +27,7 @@ export interface SavedStore extends Origin {
 export function readSavedStore(
   path: string,
   machine: RunningMachine,
-  build: Build | undefined,
+  build: Build,
   options: { readonly now?: number; readonly holdActions?: boolean; readonly at?: string | undefined },
 ): SavedStore {
   const input = fileInput(path, "the backup", "Name a file that `paxos backup` wrote");
@@ -44,7 +43,7 @@ export function readSavedStore(
     work = restoredWork(backup, { ...options, now, warn: console.warn });
     const revision = revisionAt(0);
     const rows = Array.from(
-      work.items(),
+      withoutIndexRows(work).items(),
       (item) => createRow(item.key, item.value, revision, revision, pickContent(item)),
     );
     return { ...backup.origin, rows, now };
@@ -55,17 +54,17 @@ export function readSavedStore(
   }
 }
 
-function mismatch(backup: Backup, { name, version }: RunningMachine, build: Build | undefined): string | null {
+function mismatch(backup: Backup, { name, version }: RunningMachine, build: Build): string | null {
   const first = firstOfMachine(backup);
   const saved = machineOf(first);
   const problem = headerProblem(backup.origin, first);
   if (problem !== null) return problem;
   if (saved === null) return `it has no state machine: use a backup, or an export of all of ${MACHINE_PREFIX}`;
-  if (saved.name !== name || saved.version > version || (saved.version < version && build === undefined)) {
+  if (saved.name !== name || saved.version > version) {
     return `it holds version ${saved.version} of ${saved.name}, and the machine is version ${version} of ${name}: ` +
-      "pass the machine that has written it, or a later version with migrations";
+      "pass the machine that has written it, or a later version of it";
   }
   const next = Iterator.from(backup.items()).find(({ key }) => key >= LAYOUT_KEY);
   const layout = next?.key === LAYOUT_KEY ? next.value : undefined;
-  return layoutProblem("the machine", { ...build ?? plainBuild(version), derived: true }, saved.version, layout);
+  return layoutProblem("the machine", build, saved.version, layout);
 }

@@ -1,14 +1,12 @@
-// Reads the store of a cluster of any release, for backups and for loading them.
+// Reads the store of a cluster, for backups and for loading them.
 import { Buffer } from "node:buffer";
 import type { CallOptions, GetOutcome, PaxosClient } from "../client.ts";
 import type { KvEntry } from "../kv/types.ts";
 import { BRIEF_STATUS, type StatusResult } from "../../node/protocol/requests.ts";
 import { compareKeys } from "../../node/state/store/key_order.ts";
-import { ALL_VALUES } from "../../node/state/limits.ts";
 import type { Item, Items, OnProgress } from "./item.ts";
 import { pickAttributes } from "../../node/state/store/row.ts";
 import type { KeyAttributes } from "../../node/state/store/steps.ts";
-import { fromJson } from "../../node/state/json.ts";
 
 export type StoredItem = Item & KeyAttributes & Pick<Partial<KvEntry>, "createRevision" | "revision">;
 export type Failure = Exclude<GetOutcome, { outcome: "value" }>;
@@ -21,8 +19,6 @@ export interface StorePage {
   /** The node's instance number when the values were read. */
   readonly instance: number;
   readonly node: string;
-  /** Whether the cluster has transactions. Otherwise it has only text. */
-  readonly hasTransactions: boolean;
 }
 
 /** Ends a task of many requests at the first one that fails. */
@@ -50,7 +46,7 @@ export function itemOf(entry: KvEntry): StoredItem {
   };
 }
 
-/** Reads the first page, or the one after a key. A store without a quota is one page. Throws a `ReadError`. */
+/** Reads the first page, or the one after a key. Throws a `ReadError`. */
 export async function readPage(
   client: PaxosClient,
   { prefix = "", ...options }: PageOptions,
@@ -59,39 +55,16 @@ export async function readPage(
   const pages = client.kv.pages(prefix, { ...options, ...(after !== undefined && { after }) });
   const found = (await pages.next()).value!;
   await pages.return();
-  // Fall back to text reads only if lists are unsupported. After any other failure, they would silently miss binary
-  // values.
-  if (after === undefined && found.outcome === "refused" && found.unsupported) {
-    return await readTexts(client, prefix, options);
-  }
   const { entries, more, nodeInstanceNumber: instance, node } = orThrow(found);
-  return { items: entries.map(itemOf), more, instance, node, hasTransactions: true };
+  return { items: entries.map(itemOf), more, instance, node };
 }
 
-async function readTexts(client: PaxosClient, prefix: string, options: PageOptions): Promise<StorePage> {
-  const answers = await Promise.all([ALL_VALUES, ""].map((key) => client.get({ ...options, key })));
-  const named = orThrow(answers[0]!);
-  const unnamed = orThrow(answers[1]!);
-  const values: Record<string, string> = {
-    ...(unnamed.value !== null && { "": unnamed.value }),
-    ...fromJson(named.value ?? "{}"),
-  };
-  const keys = Object.keys(values).filter((key) => key.startsWith(prefix));
-  const items = keys.sort(compareKeys).map((key) => ({ key, value: values[key]! }));
-  const instance = Math.min(named.nodeInstanceNumber, unnamed.nodeInstanceNumber);
-  return { items, more: false, instance, node: named.node, hasTransactions: false };
-}
-
-/**
- * Returns the size and limits of the store from which a page came, and its keyed machine; nothing if it has no
- * transactions.
- */
+/** Returns the size and limits of the store from which a page came, and its state machine. */
 export async function describeStore(
   client: PaxosClient,
-  { node, hasTransactions }: StorePage,
+  { node }: StorePage,
   options: CallOptions,
-): Promise<Pick<StatusResult, "usage" | "machine" | "rules" | "timeAheadMs">> {
-  if (!hasTransactions) return {};
+): Promise<Pick<StatusResult, "usage" | "machine" | "timeAheadMs">> {
   const brief = await client.status(node, { ...options, ...BRIEF_STATUS });
   const found = brief?.machine === undefined ? brief : await client.status(node, options);
   if (found !== null) return found;

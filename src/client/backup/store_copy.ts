@@ -101,7 +101,7 @@ class Copier {
     // Add the machine's header, because a machine that has written nothing has not stored one yet. A stored header
     // replaces this one.
     if (hasMachine) this.#add(MACHINE_PREFIX, { key: MACHINE_PREFIX, value: headerOf(machine) });
-    const { quota = DEFAULT_QUOTA_BYTES, bytes = 0 } = usage ?? {};
+    const { quota = DEFAULT_QUOTA_BYTES, bytes, keys: totalKeys } = usage!;
     const maxBytes = 2 * (Math.max(quota, bytes) + PENDING_BYTES);
     for (let keys = 0, previous = page;; page = await read(previous.items.at(-1)!.key)) {
       for (const item of page.items) this.#add(item.key, item);
@@ -109,7 +109,7 @@ class Copier {
       if (this.#spooledBytes > maxBytes) {
         throw new InconsistentCopy("the store is written faster than it can be copied");
       }
-      onProgress("reading", keys += page.items.length, prefix === "" ? usage?.keys ?? null : null);
+      onProgress("reading", keys += page.items.length, prefix === "" ? totalKeys : null);
       if (!page.more) break;
       previous = page;
     }

@@ -4,7 +4,7 @@
 export const JITTER_MS = 10_000;
 
 export class ArchiveClock {
-  /** The nodes' time minus the monotonic time; `null` before 0.9, whose nodes do not tell theirs. */
+  /** The nodes' time minus the monotonic time; `null` until a node has answered. */
   #nodesOffset: number | null = null;
   /** The same for the time at which this process first knew the clocks. */
   #startOffset: number | undefined;
@@ -17,8 +17,8 @@ export class ArchiveClock {
   ) {}
 
   /** Counting from the request makes the nodes' time at worst too late, so that no change seems older than it is. */
-  setNodesTime(unixMs: number | undefined, askedAtMs: number): void {
-    this.#nodesOffset = unixMs === undefined ? null : unixMs - askedAtMs;
+  setNodesTime(unixMs: number, askedAtMs: number): void {
+    this.#nodesOffset = unixMs - askedAtMs;
   }
 
   /** Returns the time for a change that has just arrived. It follows a jump ahead, and a jump back only as far. */

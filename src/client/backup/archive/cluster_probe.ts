@@ -3,7 +3,6 @@ import { BRIEF_STATUS } from "../../../node/protocol/requests.ts";
 import type { RunningMachine } from "../../../node/state/state_machine.ts";
 import { revisionAt } from "../../../node/state/store/steps.ts";
 import type { PaxosClient } from "../../client.ts";
-import { CHANGES_VERSION } from "../../kv/changes.ts";
 import { orThrow, ReadError } from "../store_contents.ts";
 import type { ArchiveClock } from "./clock.ts";
 
@@ -28,12 +27,8 @@ export class ClusterProbe {
     const askedMs = clock.monotonic();
     const status = await client.status(node, BRIEF_STATUS);
     if (status === null) throw new ReadError({ outcome: "unknown", reason: `node ${node} has stopped answering` });
-    if ((status.rules?.version ?? 1) < CHANGES_VERSION || client.clusterId === undefined) {
-      const reason = `an archive needs protocol version ${CHANGES_VERSION}: upgrade all members, and see paxos status`;
-      throw new ReadError({ outcome: "refused", cause: "busy", reason });
-    }
-    clock.setNodesTime(status.clockMs, askedMs);
-    this.quota = status.usage?.quota ?? null;
+    clock.setNodesTime(status.clockMs!, askedMs);
+    this.quota = status.usage!.maxBytes;
     this.machine = status.machine;
     const time = Math.floor(clock.stamp() - (clock.monotonic() - beganMs));
     return { revision: revisionAt(nodeInstanceNumber) - 1, time, node };
