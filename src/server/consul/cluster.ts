@@ -38,7 +38,7 @@ function leaderAddress({ node, name }: StoreOptions): string {
 }
 
 function memberOf({ node, name: self }: StoreOptions): (name: string) => object {
-  const { peers } = node.health.status(null);
+  const { peers, rules } = node.health.status(null);
   return (name) => {
     const { host = "", port = 0 } = parseAddress(node.state.members.find(name)?.address ?? "") ?? {};
     const heardMs = name === self ? 0 : peers.find((peer) => peer.name === name)?.heardMs ?? Infinity;
@@ -49,7 +49,7 @@ function memberOf({ node, name: self }: StoreOptions): (name: string) => object 
       Addr: host,
       Port: port,
       // `consul members` shows the role `consul` as a server.
-      Tags: { role: "consul", dc: DATACENTER, port: `${port}`, build, vsn: `${node.state.version}` },
+      Tags: { role: "consul", dc: DATACENTER, port: `${port}`, build, vsn: `${rules!.version}` },
       Status: heardMs < SILENT_INTERVALS * node.settings.syncIntervalMs ? ALIVE : FAILED,
     };
   };
@@ -58,7 +58,7 @@ function memberOf({ node, name: self }: StoreOptions): (name: string) => object 
 /** `consul lock` takes the node's name from here, and `consul info` prints `Stats`, whose values must be text. */
 function self(options: StoreOptions): HttpResponse {
   const { node, name } = options;
-  const { mode, master, votes, members, usage } = node.health.status(null);
+  const { mode, master, votes, members, usage, rules } = node.health.status(null);
   const texts = (fields: object) => Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, `${value}`]));
   const address = leaderAddress(options);
   return json(200, {
@@ -72,7 +72,7 @@ function self(options: StoreOptions): HttpResponse {
         votes,
         members: members.length,
         instance: node.instanceNumber,
-        protocol_version: node.state.version,
+        protocol_version: rules!.version,
         keys: usage!.keys,
         bytes: usage!.bytes,
         leases: usage!.leases,

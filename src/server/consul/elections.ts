@@ -42,8 +42,6 @@ export async function inspectKey(access: Access, key: string, mayBeStale: boolea
 
 async function readKey({ reads }: StoreOptions, key: string): Promise<KeyValue | undefined> {
   const found = await reads.entry(key, false);
-  // A state machine that refuses the read has no elections on this key.
-  if (found.outcome === "refused" && found.cause !== "busy") return undefined;
   if (found.outcome !== "value") throw failureOf(found);
   const [entry] = found.entries;
   return entry && { ...entry, value: entry.text ?? "" };

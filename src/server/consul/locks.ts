@@ -1,7 +1,6 @@
 // Keeps the locks of a transaction from taking the key of a live election.
 import type { KvStep } from "../../client/client.ts";
 import { STEP_FAILURES } from "../../node/state/refusals.ts";
-import { isCustomized } from "../../node/state/values.ts";
 import type { Access } from "../http/access/access.ts";
 import { inspectKey } from "./elections.ts";
 import { commit, type Committed } from "./protocol.ts";
@@ -40,8 +39,6 @@ async function guardLocks(
   steps: readonly KvStep[],
   conflicts: number,
 ): Promise<GuardedStep[] | Committed> {
-  // A subclass may compute its keys, and then supports no conditions on them.
-  const isPlain = !isCustomized(access.cluster().node.state.machine);
   const guarded: GuardedStep[] = [];
   const seen = new Set<string>();
   for (const [index, step] of steps.entries()) {
@@ -49,14 +46,13 @@ async function guardLocks(
     if (!isLock(step) || seen.has(step.key)) continue;
     const { key } = step;
     seen.add(key);
-    const { condition, election } = await inspectKey(access, key, isPlain && conflicts === 0);
+    const { condition, election } = await inspectKey(access, key, conflicts === 0);
     if (election === "alive") {
       // The steps still run, so that an earlier failure, such as an invalid session, is the one reported.
       const refusal = `an election holds the key ${JSON.stringify(key)}`;
       guarded.push({ step: { op: "check", key, ifExists: false }, index, refusal });
       continue;
     }
-    if (election === "none" && !isPlain) continue;
     // A plain write detaches the dead holder's key lease.
     if (election === "abandoned") guarded.splice(-1, 0, { step: { op: "set", key, value: "" }, index });
     // Constant writes must not starve the lock. They keep elections from taking over too.

@@ -20,10 +20,7 @@ export const CHECKS: readonly string[] = ["check-index", "check-session", "check
 export const SETS: readonly string[] = ["set", "cas", "lock", "unlock"];
 export const DELETES: readonly string[] = ["delete", "delete-cas", "delete-tree"];
 
-/**
- * Bounds the search for a common prefix. Cutting the prefix short is safe: at worst, more keys are read from a store
- * without a quota.
- */
+/** Bounds the search for a common prefix. A shorter one is safe, because `within` selects the keys. */
 const MAX_PREFIX_LENGTH = 100;
 
 /**
@@ -79,7 +76,7 @@ function stepOf({ verb, key, value, flags, index, session }: Operation, keepRevi
 export async function execute(
   access: Access,
   operations: readonly Operation[],
-  keepsRevisions: boolean = access.cluster().node.state.rules.keepsRevisions,
+  keepsRevisions = true,
 ): Promise<Committed> {
   const steps = operations.map((operation) => stepOf(operation, keepsRevisions));
   while (true) {

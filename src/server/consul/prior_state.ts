@@ -44,12 +44,7 @@ export class PriorState {
     const found = await client.kv.list(key, { within, atomic: true, timeoutMs: TIMEOUT_MS });
     if (found.outcome === "refused" && found.cause === "too_large") throw resultsTooLarge();
     if (found.outcome !== "value") throw notApplied(found.reason);
-    const { entries, node, nodeInstanceNumber } = found;
-    // Check now that the node serves changes, which release 0.3 does not. After the commit, it would be too late to
-    // refuse.
-    const after = revisionAt(nodeInstanceNumber) - 1;
-    const probe = await client.changes({ key: "", prefix: false, after, node, timeoutMs: PEER_TIMEOUT_MS });
-    if (probe.outcome !== "value") throw notApplied(`node ${node} does not report changes`);
+    const { entries, nodeInstanceNumber } = found;
     const { rows } = new Contents();
     rows.load(entries.map(rowOf));
     return new PriorState(options, operations, rows, nodeInstanceNumber);

@@ -103,7 +103,7 @@ export function failureOf(failure: ReadFailure | Exclude<KvWriteOutcome, { outco
   // No retry can write a machine's key. Clients repeat a 500, and expect the JSON of a transaction with a 409.
   if (failure.code === "machine_key") return new RequestError(failure.reason, 403);
   const status = failure.cause === "too_large" ? 413 : failure.cause === "no_room" ? 507 : 500;
-  return new RequestError(failure.reason, failure.unsupported ? 501 : status);
+  return new RequestError(failure.reason, status);
 }
 
 /** `JSON.rawJSON` is missing from TypeScript's library. */

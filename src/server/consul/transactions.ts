@@ -2,7 +2,6 @@
 import { bodyOf, RequestError, validate } from "../http/requests.ts";
 import { type HttpResponse, notAllowed, text as textResponse } from "../http/responses.ts";
 import type { StoreOptions } from "../http/store.ts";
-import { isCustomized } from "../../node/state/values.ts";
 import { anything, listOf, oneOf, record, text } from "../../node/wire/shapes.ts";
 import { flags, revision } from "../../node/wire/store_shapes.ts";
 import { CHECKS, DELETES, execute, GETS, type Operation, selectionOf, SETS } from "./operations.ts";
@@ -52,18 +51,11 @@ export const transactionRoute: Route = async (access, request, { searchParams: q
  */
 async function writeAll(access: Access, options: StoreOptions, operations: readonly Operation[]) {
   const hasGets = operations.some(({ verb }) => GETS.includes(verb));
-  const { state } = options.node;
-  // A customized state machine may apply writes in its own way, so the results cannot be computed from the prior state.
-  const isOpaque = isCustomized(state.machine);
-  if (hasGets && isOpaque) {
-    throw new RequestError("with a custom state machine, a transaction cannot both get and write: split it", 501);
-  }
-  const prior = isOpaque
-    ? null
-    : PriorState.fromCopy(options, operations) ?? (hasGets ? await PriorState.fromRead(options, operations) : null);
+  const prior = PriorState.fromCopy(options, operations) ??
+    (hasGets ? await PriorState.fromRead(options, operations) : null);
   // Without the prior state, the results report the new index for every written key, so unchanged keys must get that
   // index too.
-  const keepsRevisions = prior !== null && state.rules.keepsRevisions;
+  const keepsRevisions = prior !== null;
   const outcome = await execute(access, operations, keepsRevisions);
   if (outcome.outcome === "not_chosen") {
     return failedAt(outcome.failedStep!, withoutFailedStep(outcome.reason));

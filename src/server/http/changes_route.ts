@@ -1,12 +1,5 @@
 // `/changes`: a long poll for the changes of a key or prefix above a revision.
-import {
-  CHANGES_VERSION,
-  gapText,
-  NO_HISTORY,
-  notReached,
-  oldestRevision,
-  updatesOf,
-} from "../../client/kv/changes.ts";
+import { gapText, NO_HISTORY, notReached, oldestRevision, updatesOf } from "../../client/kv/changes.ts";
 import type { ChangesResult } from "../../node/protocol/requests.ts";
 import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
 import { revisionAt } from "../../node/state/store/steps.ts";
@@ -31,16 +24,9 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
 
   // Read through a quorum. If `after` is ahead of this node, only that shows whether the node lags or `after` is from
   // another cluster.
-  if (after === null || after >= revisionAt(node.instanceNumber) || node.state.version < CHANGES_VERSION) {
+  if (after === null || after >= revisionAt(node.instanceNumber)) {
     const found = await polls.read("revision", () => client.kv.get("", { keysOnly: true, timeoutMs: TIMEOUT_MS }));
     if (found.outcome !== "value") return readFailureResponse(found);
-    // Do not refuse during a transfer: it shows that the peers have the required version, and they answer in the
-    // meantime.
-    if (node.state.version < CHANGES_VERSION && node.transfer.stage === null) {
-      if (!node.voter.hasVote) return notJoined(node.name);
-      const reason = `/changes needs protocol version ${CHANGES_VERSION} on node ${node.name}: see paxos status`;
-      return readFailureResponse({ outcome: "refused", reason, cause: "refused", unsupported: true });
-    }
     const last = revisionAt(found.nodeInstanceNumber) - 1;
     if (after === null) return json(200, { revision: last, changes: [] });
     if (after > last) return gapResponse(after, notReached(last), await oldestRevision(client, { key, prefix }));
@@ -83,8 +69,8 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
   const found = polled === "timeout" ? await polls.read(readId, read) : polled;
   if (found.outcome === "gap") return gapResponse(after, NO_HISTORY, found.oldest);
   if (found.outcome !== "value") return readFailureResponse(found);
-  // Without a store this node cannot wait, and an empty answer would make the client ask again at once.
-  if (found.isEmpty && node.state.store === null) return notJoined(node.name);
+  // A node that has not joined cannot wait, and an empty answer would make the client ask again at once.
+  if (found.isEmpty && node.state.members.isFounding) return notJoined(node.name);
   return text(200, found.body, { "content-type": "application/json" });
 };
 

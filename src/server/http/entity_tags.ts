@@ -94,11 +94,8 @@ export function conditionAt(
   { match, noneMatch }: Conditions,
   { value, instanceNumber }: CurrentValue,
 ): Condition | null {
-  const tag = value === null ? null : tagOf(instanceNumber ?? -1);
+  const tag = value === null ? null : tagOf(instanceNumber!);
   const holds = (match === null || matches(match, tag)) && (noneMatch === null || !matches(noneMatch, tag));
   if (!holds) return null;
-  // Only custom state machines report no instance, and their values are text.
-  return value === null || instanceNumber === null
-    ? { expect: value as string | null }
-    : { expectInstance: instanceNumber };
+  return value === null ? { expect: null } : { expectInstance: instanceNumber! };
 }

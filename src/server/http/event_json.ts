@@ -71,7 +71,7 @@ function summaryOf({ since, upTo, changes, page }: Slice): Record<string, number
   return { since, upTo, changes: count, keys: page?.rows.length ?? 0, leases: page?.leases.length ?? 0 };
 }
 
-/** Cuts the texts that a store without a quota could not hold. Programs may rely on shorter ones being whole. */
+/** Cuts the texts that are too long for a log. Programs may rely on shorter ones being whole. */
 function shortened<T>(json: T): T {
   if (typeof json === "string") return json.length > MAX_COMMAND_BYTES ? excerptOf(json) as T : json;
   if (typeof json !== "object" || json === null) return json;

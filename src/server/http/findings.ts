@@ -1,6 +1,5 @@
 // All that one node knows to be wrong, for `/status`, `/ui` and the metrics.
 import type { Diagnostic, DiagnosticCode, ShortageReport } from "../../node/protocol/diagnostic.ts";
-import { withoutMigrationError } from "../../node/protocol/legacy_wording.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import { timeAheadNotice } from "../../node/protocol/time_ahead.ts";
 import { shortageFindings } from "./node_view.ts";
@@ -15,16 +14,13 @@ export interface NodeFinding extends ShortageReport {
 /** The findings that a node's HTTP service adds to the diagnostics and shortages. */
 export type ServiceCode = "no_quorum" | "unreachable" | "credentials";
 
-/** Release 0.6 reports these problems with the code `other`. Alert rules may match that, so it stays. */
-const RELEASED_AS_OTHER: readonly DiagnosticCode[] = [
-  "cannot_hold_quota",
+/** These problems have the code `other` in findings and metrics, and their own in `detail`. */
+const REPORTED_AS_OTHER: readonly DiagnosticCode[] = [
   "duplicate_node",
   "lookup_failed",
   "other_machine",
-  "other_machine_code",
   "proposals_exhausted",
   "unusable_secret",
-  "upgrade_failed",
 ];
 
 const RUN_DOCTOR = "paxos doctor";
@@ -59,7 +55,7 @@ export function nodeFindings(name: string, status: StatusResult): NodeFinding[] 
 }
 
 function problemOf({ kind, code, text, next = RUN_DOCTOR }: Diagnostic): NodeFinding {
-  const codes = code && RELEASED_AS_OTHER.includes(code) ? { code: "other", detail: code } : { code: code ?? kind };
+  const codes = code && REPORTED_AS_OTHER.includes(code) ? { code: "other", detail: code } : { code: code ?? kind };
   return { ...codes, level: "problem", text, next };
 }
 
@@ -70,9 +66,8 @@ const NAMES_ITEMS: readonly Diagnostic["code"][] = ["index_failed", "index_halte
  * Removes the value from a status, and the error of a failed migration or index, which can quote the machine's state.
  */
 export function publicStatus<T extends StatusResult>(status: T): T {
-  const { machine } = status;
   const troubles = status.troubles.map((trouble) => {
-    // `next` can stay, because a node never puts the error there. The relay also passes on the status of older nodes.
+    // `next` can stay, because a node never puts the error there.
     if (trouble.code === "switch_failed" || trouble.code === "migration_halted") {
       // A timer's ID has its time.
       const next = trouble.next?.replace(/"id":".*"/, '"id":"ID"').replace(/(machine cancel) [^`]+/, "$1 ID");
@@ -85,11 +80,7 @@ export function publicStatus<T extends StatusResult>(status: T): T {
     if (NAMES_ITEMS.includes(trouble.code)) {
       return { ...trouble, text: trouble.text.replace(/\(.*\)/s, "(see the node's log)") };
     }
-    const text = trouble.code === "upgrade_failed" && machine !== undefined
-      ? `the state machine of node ${trouble.about} cannot be upgraded to version ${machine.version + 1}: ` +
-        "the node's log says why"
-      : withoutMigrationError(trouble.text);
-    return { ...trouble, text };
+    return trouble;
   });
   return { ...status, value: null, troubles };
 }

@@ -11,17 +11,12 @@ const QUOTED = /^"((?:[ !#-[\]-~]|\\["\\])*)"$/;
 const BARE = /^[ !#-+\--~]+$/;
 const INVALID = "Idempotency-Key is invalid: send it once, with 1 to 255 ASCII characters in quotes, such as a UUID";
 
-/** Returns what the header adds to the options of a command. Throws only if this node's machine has opted in. */
+/** Returns what the header adds to the options of a command. Throws if it is invalid. */
 export function idempotencyOf(access: Access, { headers }: HttpRequest): object {
   const header = headers.get("idempotency-key");
   if (header === null) return {};
   const key = BARE.test(header) ? header : QUOTED.exec(header)?.[1]?.replace(/\\(.)/g, "$1");
-  const isValid = idempotencyKeyError(key) === null;
-  const { rules, runner } = access.cluster().node.state;
-  const mayIgnore = runner.idempotencyTtlMs === 0;
-  // The key is passed on even then if it can be, because a deploy may have reached other nodes first.
-  if (mayIgnore && !(isValid && rules.hasBuiltIns && runner.program !== null)) return {};
-  if (!isValid) throw new RequestError(INVALID);
-  // The token is the scope of the key, so it is named even if this node lags at an older protocol version.
-  return { ...onBehalfOf(access.authenticate().name ?? undefined), ...idempotencyOptions(key, mayIgnore) };
+  if (idempotencyKeyError(key) !== null) throw new RequestError(INVALID);
+  // The token is the scope of the key.
+  return { ...onBehalfOf(access.authenticate().name ?? undefined), ...idempotencyOptions(key) };
 }

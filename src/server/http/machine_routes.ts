@@ -3,6 +3,7 @@ import { queryTooLong } from "../../node/state/limits.ts";
 import type { Access, Route } from "./access/access.ts";
 import { keyOfCall } from "./access/calls.ts";
 import { failedQueryToJson, withKind } from "./json.ts";
+import { hasMachine } from "./node_view.ts";
 import { allowOnly } from "./parameters.ts";
 import { bodyOf, decodeKey, type HttpRequest, parseJson, RequestError } from "./requests.ts";
 import { type HttpResponse, json, notAllowed, text } from "./responses.ts";
@@ -11,9 +12,7 @@ import { type ReadFailure, readFailureResponse, writeResponse } from "./store.ts
 import { refuseConditions } from "./store_routes.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { idempotencyOf } from "./idempotency_header.ts";
-import { takesCalls } from "../../node/machine/replicated/machine_runner.ts";
 import { bind, Call } from "../../node/state/calls.ts";
-import { refusesBindings } from "../../node/state/rules.ts";
 import { looksBuiltIn } from "../../node/machine/replicated/built_ins.ts";
 
 export const commandRoute: Route = async (access, request, { pathname, searchParams: query }) => {
@@ -25,7 +24,7 @@ export const commandRoute: Route = async (access, request, { pathname, searchPar
   const key = keyOfCall("commands", name);
   access.expectWrite(...key === null ? [] : [{ key }]);
   const options = access.cluster();
-  const value = bound(access, request, encodeCall(name, await bodyOf(request), "the body"));
+  const value = bound(request, encodeCall(name, await bodyOf(request), "the body"));
   const idempotency = idempotencyOf(access, request);
   const outcome = await access.propose(
     { value },
@@ -41,7 +40,7 @@ export const queryRoute: Route = async (access, request, { pathname, searchParam
   allowOnly(query, "argument", ...query.has("after") ? ["after"] : ["after", "local"]);
   const name = nameOf(access, pathname);
   const argument = new TextEncoder().encode(query.get("argument") ?? "");
-  const key = bound(access, request, encodeCall(name, argument, "?argument, in which text needs quotes,"));
+  const key = bound(request, encodeCall(name, argument, "?argument, in which text needs quotes,"));
   const { reads } = access.get(key);
   const tooLong = queryTooLong(key);
   if (tooLong !== null) return text(413, tooLong);
@@ -51,12 +50,10 @@ export const queryRoute: Route = async (access, request, { pathname, searchParam
   return failureResponse(found);
 };
 
-/** Applies the header `Machine-Version`. It is ignored where a member of 0.7 would refuse a bound call. */
-function bound(access: Access, { headers }: HttpRequest, call: string): string {
+/** Applies the header `Machine-Version`. */
+function bound({ headers }: HttpRequest, call: string): string {
   const header = headers.get("machine-version");
-  const { runner, version: protocol } = access.cluster().node.state;
-  if (header === null || runner.program === null || refusesBindings(protocol)) return call;
-  if (looksBuiltIn(new Call("command", call))) return call;
+  if (header === null || looksBuiltIn(new Call("command", call))) return call;
   if (!/^[1-9]\d{0,14}$/.test(header)) {
     throw new RequestError("Machine-Version is invalid: send it once, with a whole number from 1");
   }
@@ -69,7 +66,7 @@ function failureResponse(found: ReadFailure): HttpResponse {
 }
 
 function nameOf(access: Access, pathname: string): string {
-  if (!takesCalls(access.cluster().node)) {
+  if (!hasMachine(access.cluster().node)) {
     throw new RequestError("this cluster has no commands or queries: they need machine() and serve --node", 501);
   }
   const name = decodeKey(pathname.slice(pathname.indexOf("/", 1) + 1));

@@ -27,7 +27,7 @@ type View<T, Name extends keyof T> = Readonly<Pick<T, Name>>;
 export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers" | "leaseStatus"> {
   readonly state: View<
     Node["state"],
-    "clusterId" | "version" | "quota" | "rules" | "members" | "machine" | "runner" | "store" | typeof STEP
+    "clusterId" | "quota" | "members" | "runner" | "store" | typeof STEP
   >;
   readonly watchers: View<Node["watchers"], "subscribe" | "subscribeToChanges" | "hasChanges">;
   readonly health: View<Node["health"], "isInTouch" | "status">;
@@ -35,8 +35,6 @@ export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers"
   readonly out: View<Node["out"], "hasVoted">;
   readonly settings: View<Node["settings"], "syncIntervalMs">;
   readonly stateChecksums: View<Node["stateChecksums"], "outvotedAt">;
-  readonly transfer: View<Node["transfer"], "stage">;
-  readonly voter: View<Node["voter"], "hasVote">;
 }
 
 /** The part of `Server` that the HTTP service uses. */
@@ -56,7 +54,7 @@ export function connectionMemory({ node }: ServerView): number {
   return connectionMemoryOf(node.health.size.usage!, knownMemory()).bytes;
 }
 
-/** Returns the memory that a full store would leave. A new node has no quota yet, and assumes the default. */
+/** Returns the memory that a full store would leave. */
 export function surplusMemory({ node }: ServerView): number {
   return connectionMemoryOf({ quota: DEFAULT_QUOTA_BYTES, ...node.health.size.usage! }, knownMemory()).surplusBytes;
 }
@@ -66,9 +64,14 @@ export function awaitRetry(node: Node): void {
   node[PARTS]?.runtime.pacing.awaitRetry();
 }
 
-/** Returns `null` if the machine has no commands and queries, or the node is from another copy of the library. */
+/** Returns `null` if the node has no state machine, or is from another copy of the library. */
 export function activityOf(node: Node, isVisible: (type: CallType, name: string) => boolean): Activity | null {
   return node[PARTS]?.runtime.reports.activity(isVisible, node.health.isInTouch) ?? null;
+}
+
+/** Returns whether the node runs a state machine, and so takes commands and queries. */
+export function hasMachine({ state }: NodeView): boolean {
+  return state.runner.program !== null;
 }
 
 /** Returns `false` if an interrupted step may have left half a command in the state. Ask only outside a step. */

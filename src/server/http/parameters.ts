@@ -28,7 +28,9 @@ export function allowOnly(query: URLSearchParams, ...allowed: string[]): void {
   }
 }
 
-/** Refuses only what asks for a feature that the route lacks. Programs for 0.1 to 0.3 may send any other parameter. */
+/**
+ * Refuses only what asks for a feature that the route lacks. Any other parameter, such as a cache buster, is ignored.
+ */
 export function allowHarmless(query: URLSearchParams, access: "read" | "write", ...allowed: string[]): void {
   // This shortcut matters, because iterating over the parameters is slow even if there are none.
   if (query.size === 0) return;

@@ -71,7 +71,6 @@ export class QuorumMonitor {
     const found = await this.client.kv.get("", { keysOnly: true, timeoutMs: PROBE_MS }).catch(() => null);
     this.#isProbing = false;
     if (this.stopping.aborted) return;
-    // A custom state machine refuses this read, but only after a quorum has answered.
     this.#hasProbeFailed = found === null || found.outcome === "unknown";
     if (this.#hasProbeFailed) return this.#notify(this.isCutOff ? "cut_off" : "none");
     const instance = found?.outcome === "value" ? found.nodeInstanceNumber : null;

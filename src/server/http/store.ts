@@ -152,7 +152,7 @@ export function readFailureResponse(failure: ReadFailure, advice?: string): Http
   if (failure.outcome === "unknown") return json(504, failure);
   const { code: _internal, ...body } = failure;
   if (failure.cause === "too_large" && advice) return json(413, { ...body, reason: `${failure.reason}, ${advice}` });
-  return failure.unsupported ? json(501, body) : json(503, body, TRY_AGAIN);
+  return json(503, body, TRY_AGAIN);
 }
 
 /** HTTP status codes for writes that were not chosen. */
@@ -181,6 +181,6 @@ export function writeResponse(
   }
   // To a client that sends idempotency keys, 409 means that its first request is still running.
   if (outcome.code === "key_reused" || outcome.code === "key_answered") return json(422, body);
-  const status = outcome.unsupported ? 501 : REFUSED[outcome.cause ?? "refused"];
+  const status = REFUSED[outcome.cause ?? "refused"];
   return status === 503 ? json(status, { ...body, cause: outcome.cause }, TRY_AGAIN) : json(status, body);
 }

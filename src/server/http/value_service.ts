@@ -16,6 +16,7 @@ import {
   tagOfWrite,
 } from "./entity_tags.ts";
 import { mayBeForeign } from "./long_polls.ts";
+import { hasMachine } from "./node_view.ts";
 import { allowHarmless } from "./parameters.ts";
 import type { RequestTarget } from "./request_target.ts";
 import type { HttpRequest, Requester } from "./requests.ts";
@@ -34,10 +35,9 @@ import {
 import { entryToJson } from "./store_json.ts";
 import type { Access } from "./access/access.ts";
 import { type Write, writeKey } from "./writes.ts";
-import { Values } from "../../node/state/values.ts";
 import { attributesOf } from "../../node/state/store/row.ts";
 
-/** The representations of a value. Only text works with custom state machines and before protocol version 3. */
+/** The representations of a value. */
 const TYPES = { text: "text/plain; charset=utf-8", binary: "application/octet-stream", json: "application/json" };
 type Format = keyof typeof TYPES;
 
@@ -180,13 +180,11 @@ export class ValueService {
 
   async #get(key: string, format: Format, isLocal = false): Promise<Found> {
     const { reads, node } = this.options;
-    const wouldRunQuery = isQuery(key) && node.state.runner.program !== null;
-    // Skip the text read for a binary value, because its refusal would show in the log. A machine that overrides `read`
-    // is always asked.
-    const isBinary = node.state.machine.read === Values.prototype.read &&
-      attributesOf(node.state.store?.rows.get(key)).binary;
+    const wouldRunQuery = isQuery(key) && hasMachine(node);
+    // Skip the text read for a binary value, because its refusal would show in the log.
+    const isBinary = attributesOf(node.state.store?.rows.get(key)).binary;
     const asText = format === "text" && !wouldRunQuery && !isBinary ? await reads.text(key, isLocal) : null;
-    // If the state machine refuses the text read, the value may be binary. Read the entry then, because conditions need
+    // If the text read is refused, the value may have become binary. Read the entry then, because conditions need
     // its instance.
     if (asText !== null && (asText.outcome !== "refused" || asText.cause !== "refused")) return asText;
     const found = await reads.entry(key, isLocal);

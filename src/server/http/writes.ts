@@ -6,7 +6,7 @@ import type { Step } from "../../node/state/store/steps.ts";
 import type { Access } from "./access/access.ts";
 import type { Condition } from "./entity_tags.ts";
 
-/** `store` holds the options of a write that needs protocol version 3. */
+/** `store` holds the options of a write that is sent as a transaction. */
 export type Write =
   | { readonly value: string | null; readonly store: null }
   | {

@@ -124,7 +124,7 @@ function cut(text: string): string {
   return text.length > MAX_SUMMARY_LENGTH ? `${text.slice(0, MAX_SUMMARY_LENGTH).toWellFormed()}...` : text;
 }
 
-/** Example: `accept {"instanceNumber":3,...}`. Scripts parse this, because it was the default in early releases. */
+/** Example: `accept {"instanceNumber":3,...}`. Scripts may parse this. */
 function fullText(message: Message): string {
   const fields = loggedMessage(message);
   const kind = ["type", "operation", "result"].find((key) => key in fields)!;

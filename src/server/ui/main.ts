@@ -90,8 +90,8 @@ function showCluster(token: string | null, rights: Rights | string): void {
     jobs.follow(api, prefix);
     followLeases(leases, api, place, keys.linkTo);
   });
-  overview.onMachine = (hasCollections) => {
-    if (!hasCollections || !collections.panel.element.hidden) return;
+  overview.onMachine = (hasMachine) => {
+    if (!hasMachine || !collections.panel.element.hidden) return;
     collections.panel.element.hidden = false;
     whileVisible(token, ["hashchange"], (api) => {
       timers.follow(api, placeOf("kind", "name", "state", "from"));

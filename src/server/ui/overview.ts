@@ -27,7 +27,7 @@ export class Overview extends Panel {
   #readings: readonly Reading[] = [];
 
   /** Called after each refresh. */
-  onMachine: (hasCollections: boolean) => void = () => {};
+  onMachine: (hasMachine: boolean) => void = () => {};
 
   get lacksQuorum(): boolean {
     return this.#readings.at(-1)?.metrics.get("quorum") === 0;
@@ -77,9 +77,7 @@ function quotaCard({ usage, machine }: Status): Child {
     note(`${formatBytes(usage.bytes)} of ${formatBytes(usage.max_bytes)}`),
     h("meter", { value: share, low: 0.8, high: 0.9, optimum: 0, "aria-label": "Use of the quota" }),
     machine && note(`State machine: ${machine.name}`),
-    machine && usage.keys === 0
-      ? null
-      : note(`Keys: ${usage.keys.toLocaleString("en")} · Leases: ${usage.leases.toLocaleString("en")}`),
+    note(`Keys: ${usage.keys.toLocaleString("en")} · Leases: ${usage.leases.toLocaleString("en")}`),
   );
 }
 

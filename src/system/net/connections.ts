@@ -40,7 +40,7 @@ export class Connections {
 
   /**
    * Sends a line, connecting first if necessary. Calls `fallback` instead of `sent` if that fails, as it does with a
-   * firewall or an older node that has no TCP listener. No limit on queues drops a line while it `isWanted`.
+   * firewall. No limit on queues drops a line while it `isWanted`.
    */
   send(
     name: string,

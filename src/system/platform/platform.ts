@@ -42,7 +42,7 @@ async function denoPlatform(): Promise<Platform> {
   };
 }
 
-/** The permission lists of 0.4 have only PAXOS_CONFIG, and must cause neither a prompt nor an error. */
+/** A permission list that names only PAXOS_CONFIG must cause neither a prompt nor an error. */
 function isHidden(variable: string): boolean {
   return /^PAXOS_(?!CONFIG$)/.test(variable) &&
     Deno.permissions.querySync({ name: "env", variable }).state !== "granted";

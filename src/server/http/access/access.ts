@@ -3,8 +3,7 @@ import type { Token } from "../../../system/security/token.ts";
 import { isCommand, isQuery } from "../../../node/state/calls.ts";
 import type { Command } from "../../../node/state/state_machine.ts";
 import type { KeyLease, KeyLeaseDetails, Step } from "../../../node/state/store/steps.ts";
-import { isCustomized } from "../../../node/state/values.ts";
-import type { Target } from "../node_view.ts";
+import { hasMachine, type Target } from "../node_view.ts";
 import type { RequestTarget } from "../request_target.ts";
 import { type HttpRequest, type Requester, RequestError } from "../requests.ts";
 import { type HttpResponse, TRY_AGAIN } from "../responses.ts";
@@ -18,7 +17,6 @@ import { type Gate, NEEDS_HTTP_WRITE, unauthorized } from "./gate.ts";
 import { type LeaseStep, missingLease, namesLease, STAND_IN, withOwner } from "./lease_steps.ts";
 import { pauseOptions } from "./paused_calls.ts";
 import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
-import { takesCalls } from "../../../node/machine/replicated/machine_runner.ts";
 
 export type Route = (access: Access, request: HttpRequest, url: RequestTarget) => HttpResponse | Promise<HttpResponse>;
 
@@ -110,10 +108,10 @@ export class Access {
     return { ...onBehalfOf(this.chargedToken), ...pauses };
   }
 
-  /** The token to which the nodes should charge the time of a command or query, if they can. */
+  /** The token to which the nodes should charge the time of a command or query. */
   get chargedToken(): string | undefined {
     const { node } = this.#gate.store;
-    return this.#name !== null && takesCalls(node) && node.state.rules.namesTokens ? this.#name : undefined;
+    return this.#name !== null && hasMachine(node) ? this.#name : undefined;
   }
 
   /**
@@ -133,7 +131,7 @@ export class Access {
   may(right: Right, target: Target): boolean {
     const token = this.authenticate();
     if (this.#gate.closedBecause !== null) return false;
-    return covers(token, right, EVERY_KEY) || (covers(token, right, target) && !this.#isOpaque);
+    return covers(token, right, EVERY_KEY) || covers(token, right, target);
   }
 
   /** Returns a filter for the names of calls. It refuses nobody, because the metrics need no token. */
@@ -166,14 +164,14 @@ export class Access {
 
   /** Like `read`, for the protocol's `get`, whose key may be a query. */
   get(key: string): StoreOptions {
-    const keys = isQuery(key) && takesCalls(this.cluster().node) ? keysOfCalls("queries", key) : [key];
+    const keys = isQuery(key) && hasMachine(this.cluster().node) ? keysOfCalls("queries", key) : [key];
     return this.read(...keys.map((key) => ({ key })));
   }
 
   /** Like `write`, for an update without steps, which may be a command. */
   propose<T extends Written>({ key = "", value }: Command, send: (store: StoreOptions) => Promise<T>): Promise<T> {
     if (value === null) return this.write([{ op: "delete", key }], send);
-    const isCall = isCommand({ key }) && takesCalls(this.cluster().node);
+    const isCall = isCommand({ key }) && hasMachine(this.cluster().node);
     const steps = (isCall ? keysOfCalls("commands", value) : [key]).map((key): Step => ({ op: "set", key, value }));
     return this.write(steps, send, isCall);
   }
@@ -267,18 +265,11 @@ export class Access {
     return this.#refuse(new RequestError(`Permission denied: ${who} may not ${what}; ${why}`, 403), [step]);
   }
 
-  /** A custom state machine without collections may read or change anything, whichever key a request names. */
-  get #isOpaque(): boolean {
-    return isCustomized(this.#gate.store.node.state.machine);
-  }
-
   #require(right: Right, { key, prefix }: Target): void {
     const target = prefix ? { key, prefix } : { key };
     if (this.may(right, target)) return;
-    const why = this.#isOpaque
-      ? "with a custom state machine, a token needs the right on every key"
-      : describeRights(this.authenticate());
-    const advice = key === "" && !this.#isOpaque ? `, so name such a ${prefix ? "prefix" : "key"}` : "";
+    const why = describeRights(this.authenticate());
+    const advice = key === "" ? `, so name such a ${prefix ? "prefix" : "key"}` : "";
     this.forbid(`${right} ${describeTarget(target)}`, why + advice, { op: right, ...target });
   }
 

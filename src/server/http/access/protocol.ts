@@ -8,7 +8,7 @@ import type {
   ProposeRequest,
 } from "../../../node/protocol/requests.ts";
 import type { SessionTag } from "../../../node/state/entry.ts";
-import { isCommand, isQuery } from "../../../node/state/calls.ts";
+import { isCommand } from "../../../node/state/calls.ts";
 import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
 import type { Step } from "../../../node/state/store/steps.ts";
 import { RequestError } from "../requests.ts";
@@ -40,11 +40,7 @@ export async function relay(access: Access, request: ClientRequest, send: Send):
         throw new RequestError("a get with a batch must have neither key nor after: send that query alone");
       }
       for (const query of batch) access.get(query);
-      const response = await send(access.get(batch[0] ?? key), withToken(access.chargedToken, request));
-      // A lagging node may still run a machine with `initial`, which takes any key for a query. Hide such an answer
-      // from a limited token.
-      const isComputed = response?.result === "value" && response.value !== null && response.instanceNumber === null;
-      return isComputed && !isQuery(key) && !access.may("read", EVERY_KEY) ? null : response;
+      return await send(access.get(batch[0] ?? key), withToken(access.chargedToken, request));
     }
     case "list":
     case "watch":
@@ -84,7 +80,7 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
   if (restores) access.expectWrite({ key: MACHINE_PREFIX, prefix: true });
   const forward = async (store: StoreOptions, steps?: readonly Step[]) => {
     const update = steps ? { value: null, steps, session, ...(restores && { restores }) } : { ...command, session };
-    // The token is the scope of an idempotency key, so it is named even if this node lags at an older protocol version.
+    // The token is the scope of an idempotency key, so it is named even if this node has no state machine.
     const token = () => command.idempotencyKey === undefined ? access.chargedToken : name ?? undefined;
     const response = await send(store, { ...withToken(isCommand(update) ? token() : undefined, request), update });
     const logged = { response, update: `${session[1]}/${session[2]}` };

@@ -2,7 +2,7 @@
 import type { ShortageCode } from "../../../node/protocol/diagnostic.ts";
 import type { NamedToken, Token, TokenSource } from "../../../system/security/token.ts";
 import { formatBytes } from "../../../node/state/byte_sizes.ts";
-import { LEASED_RESERVE_BYTES, MAX_KEYS, maxLeaseBytesOf } from "../../../node/state/limits.ts";
+import { DEFAULT_QUOTA_BYTES, LEASED_RESERVE_BYTES, MAX_KEYS, maxLeaseBytesOf } from "../../../node/state/limits.ts";
 import { bytesByToken } from "../../../node/machine/replicated/command_bytes.ts";
 import { leaseBytes } from "../../../node/state/sizes.ts";
 import { attributesOf, isElectionFlags, pickAttributes, rowBytes, storedBytes } from "../../../node/state/store/row.ts";
@@ -121,11 +121,11 @@ export class TokenLimits {
   }
 
   #reserves(): { readonly from: Amounts; readonly size: Amounts } {
-    const { quota, rules } = this.node.state;
+    const { quota = DEFAULT_QUOTA_BYTES } = this.node.state;
     const leaseReserve = LEASE_RESERVE * maxLeaseBytesOf(quota);
     const leaseBytes = maxLeaseBytesOf(quota) - leaseReserve;
     return {
-      from: { bytes: quota ?? rules.maxStateBytes, keys: MAX_KEYS, leases: Infinity, leaseBytes },
+      from: { bytes: quota, keys: MAX_KEYS, leases: Infinity, leaseBytes },
       size: { bytes: LEASED_RESERVE_BYTES, keys: RESERVED_KEYS, leases: 0, leaseBytes: leaseReserve },
     };
   }
