@@ -5,7 +5,7 @@ import { refuseSeveral, timeoutMs } from "./shared/arguments.ts";
 import { TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT } from "./shared/command.ts";
 import { counted } from "../system/platform/counted.ts";
-import { hintIfKeyedMachine, hintKey, hintPrefix } from "./shared/hints.ts";
+import { hintIfMachine, hintKey, hintPrefix } from "./shared/hints.ts";
 import { keyField, textField } from "./shared/listing.ts";
 import { reportFailedRead } from "./shared/requests.ts";
 import { asTyped } from "./shared/self.ts";
@@ -76,7 +76,7 @@ export const get: Command = command({
       hintPrefix("list", key, terminal);
       const query = key || "NAME";
       const advice = `for a query of the state machine: paxos get --key '["${query}"]', or '["${query}",ARGUMENT]'`;
-      if (/^\w*$/.test(key ?? "")) await hintIfKeyedMachine(client, found.node, advice, terminal);
+      if (/^\w*$/.test(key ?? "")) await hintIfMachine(client, found.node, advice, terminal);
     }
     const isPrinted = json
       ? terminal.print(toJson(found))

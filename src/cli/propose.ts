@@ -1,13 +1,13 @@
 import type { PaxosClient, ProposeOptions, ProposeOutcome } from "../client/client.ts";
-import { unansweredSizeError } from "../client/api/deprecated.ts";
 import { textOf } from "../client/kv/encoding.ts";
 import { outcomeToJson, withKind } from "../server/http/json.ts";
 import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../node/state/limits.ts";
 import { UsageError } from "../system/platform/errors.ts";
-import { integerInRange, LITERAL, refuseGarbled, refuseSeveral, timeoutMs } from "./shared/arguments.ts";
-import { checkSmallStore, withClient, WRITE_TIMEOUT, writeTimeout } from "./shared/cluster.ts";
+import { integerInRange, LITERAL, refuseGarbled, refuseSeveral } from "./shared/arguments.ts";
+import { withClient, WRITE_TIMEOUT, writeTimeout } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, QUIET } from "./shared/command.ts";
 import { escapeLine } from "../system/platform/escape.ts";
+import { within } from "../system/platform/within.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
 import type { Terminal } from "./shared/terminal.ts";
@@ -15,6 +15,8 @@ import { nextPageCall } from "../node/state/calls.ts";
 import { idempotencyOptions } from "../client/calls/writes.ts";
 
 const MEMBERS_WRITE_TIMEOUT_MS = 500;
+/** How long `--no-wait` gives the value to leave this process. */
+const NO_WAIT_MS = 500;
 
 export const propose: Command = command({
   name: "propose",
@@ -22,7 +24,7 @@ export const propose: Command = command({
   parameters: ["NODE?", "VALUE?"],
   options: {
     "key KEY":
-      'the key to set (default: the unnamed value); without it, a custom state machine takes VALUE as a command: ["NAME",ARGUMENT]',
+      'the key to set (default: the unnamed value); without it, a state machine takes VALUE as a command: ["NAME",ARGUMENT]',
     delete: "delete the value; omit VALUE",
     ...LITERAL,
     "expect VALUE": "write only if this is the current value",
@@ -55,7 +57,7 @@ export const propose: Command = command({
   },
 }, async (given, terminal) => {
   const condition = conditionOf(given.expect, given["expect-none"], given["expect-instance"]);
-  const waitMs = timeoutMs(given.timeout);
+  const timeout = writeTimeout(given.timeout);
   const { key, "idempotency-key": idempotencyKey } = given;
   refuseSeveral({ "--key": key, "--idempotency-key": idempotencyKey });
   const isValueAlone = given.VALUE === undefined && !given.delete;
@@ -76,20 +78,17 @@ export const propose: Command = command({
     throw new UsageError("--no-wait takes only NODE, VALUE and --config, because it does not report an outcome");
   }
   if (given["no-wait"] && node === undefined) throw new UsageError("--no-wait needs both NODE and VALUE");
-  const unanswered = given["no-wait"] ? unansweredSizeError(value!) : null;
-  if (unanswered !== null) throw new UsageError(unanswered);
   return await withClient(terminal, given, async (client, { explained }) => {
     if (isValueAlone && node === undefined && !given.literal && await isNodeName(client, typed!)) {
       throw new UsageError(`${typed} is a node: give either VALUE or --delete. To store its name, write it twice`);
     }
     if (given["no-wait"]) {
-      await client.proposeWithoutAnswer(node!, value!);
+      await within(NO_WAIT_MS, client.propose(value, { node: node! }));
       return EXIT.done;
     }
-    await checkSmallStore(client, { bytes }, waitMs);
     const options = {
       ...(node !== undefined && { node }),
-      ...writeTimeout(given.timeout),
+      ...timeout,
       ...(key !== undefined && { key }),
       ...condition,
     };

@@ -34,8 +34,8 @@ export const quota: Command = command({
     if (bytes === null) {
       const found = await explained(client.quota(options));
       if (found.outcome !== "value") return reportFailedRead(found, terminal);
-      if (given.json) terminal.print(JSON.stringify({ ...usageToJson(found), node: found.node, reason: found.reason }));
-      else for (const line of linesOf(found)) terminal.print(display(line));
+      if (given.json) terminal.print(JSON.stringify({ ...usageToJson(found), node: found.node, reason: null }));
+      else terminal.print(describe(found));
       return EXIT.done;
     }
     const outcome = await awaitWrite(explained(client.setQuota(bytes, options)));
@@ -48,7 +48,7 @@ export const quota: Command = command({
       const fields = { outcome: outcome.outcome, instance_number, ...usageToJson(usage), node: outcome.node, reason };
       terminal.print(JSON.stringify(fields));
     } else if (outcome.outcome !== "chosen") terminal.print(asTyped(failureText(outcome)));
-    else terminal.print(usage?.quota === bytes ? linesOf(usage)[0]! : `quota: ${formatBytes(bytes)}`);
+    else terminal.print(usage?.maxBytes === bytes ? describe(usage) : `quota: ${formatBytes(bytes)}`);
     if (usage !== null && usage.bytes > usage.maxBytes) {
       terminal.note(
         `warning: the store exceeds the quota by ${formatBytes(usage.bytes - usage.maxBytes)}. Nothing is lost, ` +
@@ -63,11 +63,10 @@ export const quota: Command = command({
   });
 });
 
-function linesOf({ quota, bytes, maxBytes, keys, reason }: Usage): string[] {
+function describe({ bytes, maxBytes, keys }: Usage): string {
   const used = `${formatBytes(bytes)} (${Math.floor(100 * bytes / maxBytes)} %) used` +
     (keys === 0 ? "" : ` by ${counted(keys, "key")}`);
-  if (quota !== null) return [`quota: ${formatBytes(quota)}, ${used}`];
-  return [`quota: none, so the limit is ${formatBytes(maxBytes)}, ${used}`, `why: ${reason}`];
+  return `quota: ${formatBytes(maxBytes)}, ${used}`;
 }
 
 function usageToJson(usage: Usage | null): Record<string, number | null> {

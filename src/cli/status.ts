@@ -108,7 +108,7 @@ async function toJson(reports: readonly NodeReport[], client: PaxosClient, timeo
 /** Lists the nodes' versions on a line of its own. A new column would break scripts that count the table's columns. */
 function versionsLine(reports: readonly NodeReport[]): string {
   const names = answersOf(reports).map(({ name }) => name);
-  const groups = Map.groupBy(names, (name) => programOf(name, reports) ?? "0.4 or older");
+  const groups = Map.groupBy(names, (name) => programOf(name, reports) ?? "unknown");
   return `version: ${[...groups].map(([version, names]) => `${version} on ${names.join(", ")}`).join("; ")}`;
 }
 

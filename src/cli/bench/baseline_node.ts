@@ -3,7 +3,6 @@
 import type { Update } from "../../node/state/entry.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { ClientRequest, ClientResponse, ProposeRequest } from "../../node/protocol/requests.ts";
-import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
 import { type DatagramSocket, receiveAll } from "../../system/net/datagram_socket.ts";
 import { StateStore } from "../../system/storage/state_store.ts";
 import { decodeDatagram, encodePeerMessage, encodeResponses } from "../../node/wire/datagram.ts";
@@ -43,7 +42,6 @@ export class BaselineNode {
     const has = (guarantee: Level) => LEVELS.indexOf(level) >= LEVELS.indexOf(guarantee);
     this.#decode = has("checks") ? (text) => decodeDatagram(text) as object : JSON.parse;
     this.#state = has("sessions") ? new ChainState(new Members([])) : null;
-    if (this.#state !== null) this.#state.rules = rulesOf(NEWEST_VERSION);
     this.#disk = has("fair") ? StateStore.open(path) : Deno.openSync(path, { write: true, createNew: true });
     if (!(this.#disk instanceof StateStore)) this.#disk.writeSync(new Uint8Array(FILE_BYTES));
     receiveAll(socket, (bytes, { port }) => this.#receive(decoder.decode(bytes), port));

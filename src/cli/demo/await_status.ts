@@ -41,5 +41,5 @@ export function newestInstance(statuses: Statuses): number {
 }
 
 function isBootstrapped(status: StatusResult | null): boolean {
-  return status !== null && status.members.every(({ memory }) => memory !== null) && !status.rules?.next;
+  return status !== null && status.members.every(({ memory }) => memory !== null);
 }

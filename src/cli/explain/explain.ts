@@ -80,10 +80,8 @@ async function askAll(client: PaxosClient, number: number, timeoutMs: number): P
 /** Merges the acceptors that the nodes report for the chosen proposal. */
 function mergeAcceptors(best: Decision, decisions: readonly Decision[]): Decision {
   const same = decisions.filter(({ proposalId }) => sameProposalId(proposalId, best.proposalId));
-  // A node before 0.4 has no description.
-  const description = decisions.find(({ description }) => description !== undefined)?.description;
   const acceptedBy = [...new Set(same.flatMap(({ acceptedBy }) => acceptedBy))].sort();
-  return { ...best, ...(description !== undefined && { description }), acceptedBy };
+  return { ...best, acceptedBy };
 }
 
 async function readTrace(path: string, number: number, terminal: Terminal): Promise<Found> {

@@ -1,7 +1,7 @@
 import type { KvClient, KvWriteOutcome } from "../../client/client.ts";
 import { deleteInBatches } from "../../client/kv/prefix_deletion.ts";
 import { UsageError } from "../../system/platform/errors.ts";
-import { type Call, checkSmallStore } from "../shared/cluster.ts";
+import type { Call } from "../shared/cluster.ts";
 import { type Command, command, NODE, QUIET } from "../shared/command.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { hintPrefix } from "../shared/hints.ts";
@@ -50,7 +50,6 @@ export const del: Command = command({
   }
   const send: Send = async (client, call) => {
     const { kv } = client;
-    await checkSmallStore(client, { key }, call.timeoutMs);
     if (isPrefix) return await deletePrefix(kv, key, call, terminal);
     const outcome = await kv.delete(key, { ...conditions, ifExists: true, ...call });
     if (outcome.outcome !== "not_chosen" || outcome.failure !== "missing") return outcome;

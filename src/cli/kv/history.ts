@@ -1,7 +1,7 @@
 import { DEFAULT_VERSIONS, readHistory, type Version } from "../../client/kv/history.ts";
 import { historyToJson } from "../../server/http/store_json.ts";
 import { integerInRange, timeoutMs } from "../shared/arguments.ts";
-import { checkSmallStore, withClient } from "../shared/cluster.ts";
+import { withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { hintPrefix } from "../shared/hints.ts";
@@ -38,7 +38,6 @@ export const history: Command = command({
   const lineOf = (version: Version): string =>
     `${version.revision} ${"deleted" in version ? "del" : `put ${valueField(version, terminal.isInteractive)}`}`;
   return await withClient(terminal, given, async (client, { explained }) => {
-    await checkSmallStore(client, { key }, options.timeoutMs);
     const found = await explained(readHistory(client, key, options));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const { versions, current, since, more } = found;

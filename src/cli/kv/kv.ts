@@ -20,7 +20,7 @@ export const kv: Command = group({
   summary: "store keys, with prefixes, transactions and expiry",
   examples: { "paxos kv put flags/dark on": "set a key" },
   help: [
-    "Any node may answer, unless --node names one. All members must support protocol version 3. `paxos help kv put` explains a command.",
+    "Any node may answer, unless --node names one. `paxos help kv put` explains a command.",
   ],
   subcommands,
 }, KV_SYNONYMS);

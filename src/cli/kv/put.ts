@@ -7,7 +7,7 @@ import { type Given, LITERAL, refuseGarbled, refuseSeveral } from "../shared/arg
 import { type Command, command, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { hintFile } from "../shared/hints.ts";
 import { failureText, readInput, WRITE_EXIT } from "../shared/requests.ts";
-import { checkSmallStore, WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
+import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import { checkKey, checkLease, COMMON, ttlOf } from "./shared.ts";
 import { CONDITIONS, conditionsOf, EXPECT_NONE, type Send, withLease, write } from "./writes.ts";
@@ -55,10 +55,8 @@ export const put: Command = command({
   const value = given.binary || typeof input === "string" ? input : textIfAny(input);
   if (!given.literal) hintFile(given.VALUE, terminal);
   if (repair !== null) return await write(given, terminal, repair(value));
-  const send: Send = async (client, { timeoutMs }) => {
-    await checkSmallStore(client, { key, bytes: input.length }, timeoutMs);
-    return withLease(await client.kv.put(key, value, { ...options, ...writeTimeout(given.timeout) }), options.lease);
-  };
+  const send: Send = async (client) =>
+    withLease(await client.kv.put(key, value, { ...options, ...writeTimeout(given.timeout) }), options.lease);
   if (!given["keep-alive"]) return await write(given, terminal, send);
   // Listening from the start leaves no moment in which a signal would skip the deletion.
   using stop = abortOnStopSignal();

@@ -1,6 +1,6 @@
 import { absentToJson, entryToJson } from "../../server/http/store_json.ts";
 import { UsageError } from "../../system/platform/errors.ts";
-import { callOf, checkSmallStore, withClient } from "../shared/cluster.ts";
+import { callOf, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { hintPrefix } from "../shared/hints.ts";
@@ -28,7 +28,6 @@ export const get: Command = command({
   if (revision !== null && given.node !== undefined) throw new UsageError("use only one of --revision and --node");
   const options = { ...callOf(given), local: given.local };
   return withClient(terminal, given, async (client, { explained }) => {
-    await checkSmallStore(client, { key }, options.timeoutMs);
     // A plain `kv get` starts faster without the modules for the history.
     const read = revision === null
       ? client.kv.get(key, options)

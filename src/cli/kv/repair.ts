@@ -1,9 +1,8 @@
-// `kv put --repair` and `kv del --repair`, which send a keyed machine's built-in command.
+// `kv put --repair` and `kv del --repair`, which send a state machine's built-in command.
 import type { CallOptions, PaxosClient } from "../../client/client.ts";
 import { tryParse } from "../../node/state/json.ts";
 import { REPAIR } from "../../node/machine/replicated/repair.ts";
 import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
-import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { refuseSeveral } from "../shared/arguments.ts";
@@ -23,7 +22,7 @@ const UNSUPPORTED = [
   "all",
   "dry-run",
 ] as const;
-const NEEDS_MACHINE = "--repair needs a state machine with collections, and protocol version 6: see paxos status";
+const NEEDS_MACHINE = "--repair needs a state machine: see paxos status";
 
 type Options = Partial<Record<typeof UNSUPPORTED[number] | "expect" | "expect-none", string | boolean | undefined>>;
 
@@ -43,10 +42,7 @@ export function repairOf(key: string, given: Options, terminal: Terminal): (valu
     const { node } = found;
     const status = await client.status(node, call);
     if (status === null) return { outcome: "unknown", reason: `node ${node} has stopped answering`, node };
-    const { hasBuiltIns } = rulesOf(Math.min(status.rules?.version ?? 1, NEWEST_VERSION));
-    if (!hasBuiltIns || !status.machine || !status.usage?.quota) {
-      return { outcome: "not_chosen", reason: NEEDS_MACHINE, node };
-    }
+    if (!status.machine) return { outcome: "not_chosen", reason: NEEDS_MACHINE, node };
     const outcome = await client.propose(JSON.stringify([REPAIR, { key, value, expect }]), call);
     const wasMissing = outcome.outcome === "chosen" && Object(tryParse(outcome.result ?? "")).existed === false;
     if (wasMissing && value !== null && expect !== null) {

@@ -2,12 +2,11 @@ import type { Step } from "../../client/client.ts";
 import { parseJson } from "../../system/config/json_document.ts";
 import { decodeText, MAX_FILE_BYTES, readText } from "../../system/config/text_file.ts";
 import { withoutNullFlags } from "../../server/http/store_json.ts";
-import { MAX_SHORT_KEY_UNITS } from "../../node/state/limits.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { steps as stepsShape } from "../../node/wire/store_shapes.ts";
 import { type Command, command, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { readInput, STANDARD_INPUT } from "../shared/requests.ts";
-import { checkSmallStore, WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
+import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { COMMON } from "./shared.ts";
 import { write } from "./writes.ts";
 
@@ -41,9 +40,6 @@ export const txn: Command = command({
   const steps = withoutNullFlags(value);
   const problem = repeated === undefined ? stepsShape(steps) : `.${repeated} appears twice`;
   if (problem !== null) throw new ConfigurationError(`${source}: steps${problem}. See: paxos help kv txn`);
-  const keys = (steps as Step[]).map((step) => "key" in step ? step.key : "");
-  return await write(given, terminal, async (client, { timeoutMs }) => {
-    await checkSmallStore(client, { key: keys.find(({ length }) => length > MAX_SHORT_KEY_UNITS) }, timeoutMs);
-    return await client.kv.txn(steps as Step[], { ...nodeOf(given), ...writeTimeout(given.timeout) });
-  });
+  const options = { ...nodeOf(given), ...writeTimeout(given.timeout) };
+  return await write(given, terminal, (client) => client.kv.txn(steps as Step[], options));
 });

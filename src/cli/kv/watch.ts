@@ -3,7 +3,6 @@ import { entryToJson, updateToJson } from "../../server/http/store_json.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { instanceOf } from "../../node/state/store/steps.ts";
 import { warnIfInit } from "../shared/child.ts";
-import { checkSmallStore } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, NODE, nodeOf } from "../shared/command.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { entryLine, keyField } from "../shared/listing.ts";
@@ -93,7 +92,6 @@ export const watch: Command = command({
   }
 
   return await withLastingClient(terminal, given, async (client, { explained }) => {
-    await checkSmallStore(client, { key });
     using _ = noteOutages(client, terminal, given.node);
     if (after !== null) {
       try {

@@ -73,7 +73,7 @@ export function writeJson(outcome: KvWriteOutcome): string {
 
 export function deletedText({ deletedCount, node }: Chosen): string {
   if (deletedCount !== undefined) return `deleted ${counted(deletedCount, "key")}`;
-  return `node ${node} cannot tell how many keys were deleted: it runs an earlier release, or has just caught up`;
+  return `node ${node} cannot tell how many keys were deleted: it has just caught up`;
 }
 
 /** Names an existing lease in the outcome, as the library does for a new one. */

@@ -30,11 +30,6 @@ export function leaseLines(lease: Lease, isTerminal: boolean): string[] {
   ];
 }
 
-/** Whether the lease has a TTL but no remaining time, because the answering node is too old to report one. */
-export function lacksRemainingTime({ ttlMs, remainingMs }: Lease): boolean {
-  return ttlMs !== undefined && remainingMs === undefined;
-}
-
 function lifetimeText({ ttlMs, remainingMs }: Lease): string {
   if (ttlMs === undefined) return "no TTL";
   if (remainingMs === undefined) return `TTL ${timeText(ttlMs)}`;

@@ -5,13 +5,12 @@ import { callOf, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { failureText, reportFailedRead } from "../shared/requests.ts";
-import { lacksRemainingTime, leaseLine, leaseLines } from "./format.ts";
+import { leaseLine, leaseLines } from "./format.ts";
 
 const KEYS_PER_LINE = 3;
 
 const ESTIMATE =
   "The remaining time is the answering node's estimate. It can be too high if that node has restarted, lagged or been cut off.";
-const NO_ESTIMATE = "the remaining time is unknown until all members run this release: see paxos status";
 
 export const list: Command = command({
   name: "lease list",
@@ -37,8 +36,6 @@ export const list: Command = command({
     const pages = client.kv.leasePages(options);
     let page = (await explained(pages.next())).value!;
     if (page.outcome !== "value") return reportFailedRead(page, terminal);
-    // Nodes of 0.3 have so few leases that they fit in one page.
-    if (page.leases.some(lacksRemainingTime)) terminal.note(NO_ESTIMATE);
     let count = 0;
     while (true) {
       const { leases, more } = page;
@@ -86,7 +83,6 @@ export const show: Command = command({
       if (given.json) terminal.print(JSON.stringify({ lease: null }));
       return EXIT.no;
     }
-    if (lacksRemainingTime(lease)) terminal.note(NO_ESTIMATE);
     const text = given.json ? JSON.stringify(leaseToJson(lease)) : leaseLines(lease, terminal.isInteractive).join("\n");
     return await terminal.write(`${text}\n`) ? EXIT.done : EXIT.unknown;
   });

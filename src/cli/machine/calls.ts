@@ -81,7 +81,7 @@ async function notesUnknownName(
   name: string,
 ): Promise<boolean> {
   const isUnknown = "code" in failure && failure.code === "unknown_name";
-  const calls = isUnknown ? await session.queryIfAble<MachineContents>(".collections") : null;
+  const calls = isUnknown ? await session.queryIfAllowed<MachineContents>(".collections") : null;
   if (calls === null) return false;
   const [kind, names, others] = verb === "do"
     ? ["command", calls.commands, calls.queries]

@@ -57,7 +57,7 @@ export const items: Command = command({
       session.suggest("for the next page", "items", name, ...search ? [`--key=${search}`] : [], ...options);
     }
     if (shown.length > 0) return EXIT.done;
-    const names = (await session.queryIfAble<MachineContents>(".collections"))?.collections.map(({ name }) => name);
+    const names = (await session.queryIfAllowed<MachineContents>(".collections"))?.collections.map(({ name }) => name);
     session.note(
       names?.includes(name) === false
         ? `there is no collection ${name}; the machine has: ${names.join(", ")}`

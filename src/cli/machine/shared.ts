@@ -37,8 +37,8 @@ export class MachineSession {
     return fromJson(value ?? "null");
   }
 
-  /** Returns `null` if the token lacks the right, or the nodes are too old for this query. */
-  async queryIfAble<Answer>(name: string, argument?: object): Promise<Answer | null> {
+  /** Returns `null` if the token lacks the right. */
+  async queryIfAllowed<Answer>(name: string, argument?: object): Promise<Answer | null> {
     try {
       return await this.query(name, argument);
     } catch (error) {
@@ -70,23 +70,11 @@ export function withMachine(
   return withClient(terminal, given, async (client, { explained }) => {
     try {
       // Any other cluster would store a command as its unnamed value. The read finds a node that is up to date.
-      const reached = await explained(client.get({ ...call, key: client.probeKey }));
-      // A machine without collections refuses to read a key.
-      const nodes = reached.outcome === "refused" && reached.cause === "refused" && !reached.denied
-        ? client.nodes
-        : [orThrow(reached).node];
-      const statuses = await Promise.all(nodes.map((node) => client.status(node, call)));
-      const status = statuses.find((status) => status !== null);
-      if (!status) throw new ReadError({ outcome: "unknown", reason: `node ${nodes[0]} has stopped answering` });
+      const { node } = orThrow(await explained(client.get({ ...call, key: client.probeKey })));
+      const status = await client.status(node, call);
+      if (status === null) throw new ReadError({ outcome: "unknown", reason: `node ${node} has stopped answering` });
       if (status.machine === undefined) {
         throw new ReportedError("This cluster runs no state machine. For its keys, use `paxos kv`.");
-      }
-      // A machine with only `apply` and `read` would take a call as any other text.
-      const refusesKeys = reached.outcome === "refused" && reached.code === "unknown_name";
-      if (status.timers === undefined && !refusesKeys) {
-        throw new ReportedError(
-          "This cluster's state machine has no named calls. Use `paxos propose` and `paxos get`.",
-        );
       }
       return await use(new MachineSession(client, call, status.machine, given, terminal));
     } catch (error) {

@@ -20,8 +20,8 @@ export const show: Command = command({
   withMachine(given, terminal, async (session) => {
     const { name, version } = session.machine;
     const [contents, backlogs] = await Promise.all([
-      session.queryIfAble<MachineContents>(".collections"),
-      session.queryIfAble<Backlogs>(".timers.counts"),
+      session.queryIfAllowed<MachineContents>(".collections"),
+      session.queryIfAllowed<Backlogs>(".timers.counts"),
     ]);
     const parts = [
       `state machine ${escapeForTerminal(name)}, version ${version}`,
@@ -30,7 +30,7 @@ export const show: Command = command({
     ];
     const text = given.json ? JSON.stringify({ name, version, ...contents, ...backlogs }) : parts.join("\n\n");
     if (!terminal.print(text)) return EXIT.unknown;
-    const needs = "a machine with collections, nodes of 0.9, and a token, if any, that may read";
+    const needs = "a token that may read";
     if (contents === null) session.note(`to list the collections and calls, you need ${needs} _machine/`);
     if (backlogs === null) session.note(`to count the timers and actions, you need ${needs} _machine/.timers`);
     for (const { name, failed, failed_attempts } of given.json ? [] : backlogs?.actions ?? []) {

@@ -83,13 +83,13 @@ function change(verb: Verb, given: Change, terminal: Terminal, as?: string): Pro
 }
 
 async function hasTimers(session: MachineSession, name: string): Promise<boolean> {
-  const page = await session.queryIfAble<{ timers: unknown[] }>(".timers", { kind: "timer", name, limit: 1 });
+  const page = await session.queryIfAllowed<{ timers: unknown[] }>(".timers", { kind: "timer", name, limit: 1 });
   return page !== null && page.timers.length > 0;
 }
 
 /** A command must pass all actions to find the pending ones, which is slow if there are many. */
 async function mayHavePending(session: MachineSession, name: string | undefined): Promise<boolean> {
-  const backlogs = await session.queryIfAble<Backlogs>(".timers.counts");
+  const backlogs = await session.queryIfAllowed<Backlogs>(".timers.counts");
   return backlogs?.actions.some((action) => action.name === (name ?? action.name) && action.pending > 0) ?? true;
 }
 

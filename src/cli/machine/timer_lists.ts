@@ -53,17 +53,14 @@ function listCommand(kind: Kind, example: string): Command {
 async function list(session: MachineSession, kind: Kind, selection: Selection, limit: number): Promise<ListedTimer[]> {
   const { id, state = "all" } = selection;
   const found = new Map<string, ListedTimer>();
-  // An action's ID also selects the timer with its result.
-  const isWanted = ({ action }: ListedTimer) => id !== undefined || !!action === (kind === "action");
   for (const one of state === "all" && id === undefined ? STATES : [state]) {
     let page: Page | undefined;
     while (found.size < limit && (page === undefined || page.after !== undefined)) {
-      const options = { ...selection, state: one, after: page?.after };
-      const narrowed = { ...options, ...(id === undefined && { kind }), limit: Math.min(limit - found.size, 1e6) };
-      // Nodes of 0.8 know neither those options nor held actions.
-      page = await session.queryIfAble<Page>(".timers", narrowed) ??
-        (one === "held" && state === "all" ? { timers: [] } : await session.query<Page>(".timers", options));
-      for (const timer of page.timers.filter(isWanted)) found.set(timer.id, timer);
+      // An action's ID also selects the timer with its result, so an ID is sent without a kind.
+      const size = Math.min(limit - found.size, 1e6);
+      const options = { ...selection, state: one, after: page?.after, ...(id === undefined && { kind }), limit: size };
+      page = await session.query<Page>(".timers", options);
+      for (const timer of page.timers) found.set(timer.id, timer);
     }
   }
   return [...found.values()];

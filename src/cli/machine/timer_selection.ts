@@ -30,9 +30,8 @@ export async function noteNothing(
   const which = id ? ` with the ID ${id}` : name ? ` named ${name}` : "";
   session.note(`there are no ${state && state !== "all" ? `${state} ` : ""}${what}${which}`);
   if (id !== undefined) return;
-  // The status of a node of 0.8 counts actions as timers.
   if (what === "timers") return session.suggest("actions have their own list", "actions");
-  const { actions = [] } = await session.queryIfAble<Backlogs>(".timers.counts") ?? {};
+  const { actions = [] } = await session.queryIfAllowed<Backlogs>(".timers.counts") ?? {};
   const named = actions.filter((action) => action.name === (name ?? action.name));
   const counts = BACKLOG_STATES.flatMap((state) => {
     const count = named.reduce((sum, backlog) => sum + backlog[state], 0);

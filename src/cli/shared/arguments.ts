@@ -186,7 +186,7 @@ function checkPrefix(text: string): string {
   );
 }
 
-/** `--` cannot make `-` literal, because releases before 0.4 read standard input for a `-` even after it. */
+/** `--` does not make `-` literal: as in other programs, a `-` after it still means standard input. */
 export const LITERAL = { literal: "store VALUE as it is, even if it is `-`" } as const;
 
 const UNIT_SECONDS: Readonly<Record<string, number>> = { "": 1, ms: 0.001, s: 1, m: 60, h: 3600, d: 86_400 };
@@ -203,9 +203,8 @@ export function duration(name: string, text: string, minSeconds: number, maxSeco
 
 const MAX_TIMEOUT_SECONDS = 86_400;
 
-/** The value of `--timeout`, in milliseconds: at least 1. */
+/** The value of `--timeout`, in milliseconds. Less than one is rounded up. */
 export function timeoutMs(time: string = "5"): number {
-  // Releases before 0.4 round less than a millisecond up.
   const isTiny = /^0*\.000\d*[1-9]\d*$/.test(time);
   return isTiny ? 1 : duration("--timeout", time, 0.001, MAX_TIMEOUT_SECONDS);
 }

@@ -12,7 +12,6 @@ import {
 import { ENVIRONMENT_SOURCE, textOf } from "../../system/config/environment.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { platform } from "../../system/platform/platform.ts";
-import { keyError, MAX_COMMAND_BYTES, MAX_SHORT_KEY_UNITS, tooLarge } from "../../node/state/limits.ts";
 import { type Connection, EXIT, nodeOf } from "./command.ts";
 import { refuseSeveral, timeoutMs } from "./arguments.ts";
 import { asTyped } from "./self.ts";
@@ -31,10 +30,6 @@ export const TASK_TIMEOUT = {
 
 /** Both the delay before requesting the nodes' status and the timeout of that request. */
 const NOTICE_DELAY_MS = 500;
-/**
- * How long `checkSmallStore` waits for the quota. If there is no answer by then, the command goes on without the check.
- */
-const QUOTA_WAIT_MS = 2000;
 
 export interface ClientContext {
   readonly configuration: ClusterConfiguration;
@@ -147,20 +142,4 @@ async function explainWait<T>(
     isWaiting = false;
     stopTimer();
   }
-}
-
-/**
- * Throws a `UsageError` if the key or the size needs a quota, and the cluster has none. A refusal by the nodes would
- * exit with 1, which scripts take for a missing key or a failed condition.
- */
-export async function checkSmallStore(
-  client: PaxosClient,
-  { key = "", bytes = 0 }: { readonly key?: string | undefined; readonly bytes?: number },
-  timeoutMs: number = QUOTA_WAIT_MS,
-): Promise<void> {
-  const problem = keyError(key, MAX_SHORT_KEY_UNITS) ?? tooLarge(bytes, MAX_COMMAND_BYTES);
-  if (problem === null) return;
-  const found = await client.quota({ timeoutMs: Math.min(timeoutMs, QUOTA_WAIT_MS) });
-  const isSmall = found.outcome === "value" ? found.quota === null : found.outcome === "refused" && found.unsupported;
-  if (isSmall) throw new UsageError(problem);
 }

@@ -46,15 +46,15 @@ export function hintPrefix(verb: string, key: string | undefined, terminal: Term
   terminal.note(escapeForTerminal(asTyped(`${key} names one key. For all keys that begin with ${prefix}: ${line}`)));
 }
 
-/** Notes the text if the node runs a keyed machine, whose users may take an ordinary key for one of its calls. */
-export async function hintIfKeyedMachine(
+/** Notes the text if the node runs a state machine, whose users may take an ordinary key for one of its calls. */
+export async function hintIfMachine(
   client: PaxosClient,
   node: string,
   text: string | (() => Promise<string | null>),
   terminal: Terminal,
 ): Promise<void> {
   const status = await client.status(node, { ...BRIEF_STATUS, timeoutMs: 1000 }).catch(() => null);
-  if (!status?.machine || !status.usage?.quota) return;
+  if (!status?.machine) return;
   const note = typeof text === "string" ? text : await text().catch(() => null);
   if (note !== null) terminal.note(escapeForTerminal(asTyped(note)));
 }

@@ -220,10 +220,6 @@ function withLimits(entry: TokenEntry, given: Given<typeof WITH_RIGHTS>, termina
   else if (size !== undefined) limited.maxBytes = parseQuota(size, "--max-bytes");
   if (count === "none") delete limited.maxLeases;
   else if (count !== undefined) limited.maxLeases = integerInRange("--max-leases", count, 0, 1_000_000);
-  const hasLimits = ({ maxBytes, maxLeases }: TokenEntry) => (maxBytes ?? maxLeases) !== undefined;
-  if (hasLimits(limited) && !hasLimits(entry)) {
-    terminal.note("limits need release 0.6 or later: a node of an earlier release cannot read this file");
-  }
   const commands = `${MACHINE_PREFIX}commands/`;
   const mayRunCommands = limited.write.some((prefix) => prefix.startsWith(commands) || commands.startsWith(prefix));
   if (limited.maxBytes !== undefined && mayRunCommands) {

@@ -3,11 +3,10 @@ import type { WatchOptions } from "../../client/api/options.ts";
 import { namesQuery, watchQuery } from "../../client/calls/live_query.ts";
 import { routerOf } from "../../client/calls/drain.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
-import { FALLBACK_GAP } from "../../node/protocol/instance_numbers.ts";
 import { isQuery } from "../../node/state/calls.ts";
 import { integerInRange, refuseSeveral } from "../shared/arguments.ts";
 import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";
-import { hintIfKeyedMachine, hintKey, hintPrefix } from "../shared/hints.ts";
+import { hintIfMachine, hintKey, hintPrefix } from "../shared/hints.ts";
 import { textField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit, withLastingClient } from "../shared/outages.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
@@ -79,7 +78,7 @@ export const watch: Command = command({
       if (signal.aborted) return EXIT.done;
     }
     if (!key || isQuery(key) || /^\w+$/.test(key)) {
-      void hintIfKeyedMachine(client, node ?? client.preferredNode, () => queryAdvice(client, key, target), terminal);
+      void hintIfMachine(client, node ?? client.preferredNode, () => queryAdvice(client, key, target), terminal);
     }
     if (program.length > 0) {
       const handler = handlerOf(given, signal, terminal);
@@ -150,9 +149,7 @@ export async function* watchAcrossRecovery(
   let isReplayStart = from === 0;
   for await (const event of client.watch(options)) {
     yield event;
-    // Before protocol version 3, only the size of a gap shows a recovery. A lower threshold would print values again
-    // after ordinary gaps.
-    if (event.kind === "gap" && !isReplayStart && (event.from === 0 || event.to - event.from > FALLBACK_GAP / 2)) {
+    if (event.kind === "gap" && !isReplayStart && event.from === 0) {
       const found = await Promise.race([client.get({ ...target, timeoutMs: READ_MS }), aborted]);
       if (found === null) return;
       if (found.outcome !== "value") {
