@@ -31,7 +31,7 @@ const KEYS: Readonly<Record<Key, string>> = {
   stateDir: "the state directory (default: a per-user directory, see `paxos help`)",
   secretFile: "the file with the secret of the cluster (default: no secret)",
   node:
-    "the source file of a custom state machine, for `serve` and `sim` without --node (default: the key-value store)",
+    "the source file of a state machine, for `serve` and `sim` without --node (default: the key-value store)",
 };
 
 /** All in milliseconds. */

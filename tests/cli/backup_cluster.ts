@@ -1,11 +1,12 @@
-import type { StateMachine } from "@paxos/paxos/machine";
 import { MachineRestore } from "../../src/client/backup/machine_restore.ts";
 import { assertEquals } from "../assert.ts";
-import { Servers } from "../support/servers.ts";
+import { Servers, type StartOptions } from "../support/servers.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
+type MachineClass = new () => ReturnType<NonNullable<StartOptions["createMachine"]>>;
+
 /** Starts a cluster, or recovers one from a backup. */
-export async function start(Machine?: new () => StateMachine, from?: string, size: 2 | 3 = 3) {
+export async function start(Machine?: MachineClass, from?: string, size: 2 | 3 = 3) {
   const servers = new Servers("test", undefined, size);
   const { directory, cluster, nodes } = servers;
   const config = `${directory}/paxos.json`;
@@ -28,13 +29,8 @@ export async function start(Machine?: new () => StateMachine, from?: string, siz
     Deno.writeTextFileSync(`${directory}/from.json`, from);
     await recover("--from", `${directory}/from.json`);
   }
-  await servers.until(
-    "all have upgraded",
-    () =>
-      servers.running.values().every(({ node: { state: { quota, runner } } }) =>
-        quota && (runner.program?.build || runner.version === runner.identity.newest)
-      ),
-  );
+  await servers.admitted(...Object.keys(nodes));
+  await servers.until("all have a quota", () => servers.running.values().every(({ node }) => node.state.quota));
   const client = await servers.client();
   const backup = () => run(0, ["backup", "-"]);
   return {

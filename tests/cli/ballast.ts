@@ -1,7 +1,7 @@
 import type { Collection } from "../../src/machine/machine.ts";
 
 /**
- * Shortens a dry run, whose last round ends after 1,800 commands or once a keyed machine holds 50 kB. The other rounds
+ * Shortens a dry run, whose last round ends after 1,800 commands or once the machine holds 50 kB. The other rounds
  * have 20 commands, and stay small.
  */
 export function addBallast(items: Collection<string, unknown>): void {

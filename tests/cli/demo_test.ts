@@ -116,10 +116,10 @@ Deno.test("the demo tour fails if a value is not chosen", async () => {
   assertEquals(output.length, 2, "later steps are not printed");
 });
 
-Deno.test("the demo begins once every node knows that all are admitted and no upgrade is due", async () => {
-  const report = (nodeInstanceNumber: number, memory: string | null, next: number | null = null) =>
-    ({ nodeInstanceNumber, members: [{ memory: "b" }, { memory }], rules: { next } }) as unknown as StatusResult;
-  const reports = [null, report(1, null), report(2, "a", 4), report(3, "a")];
+Deno.test("the demo begins once every node knows that all are admitted", async () => {
+  const report = (nodeInstanceNumber: number, memory: string | null) =>
+    ({ nodeInstanceNumber, members: [{ memory: "b" }, { memory }] }) as unknown as StatusResult;
+  const reports = [null, report(1, null), report(3, "a")];
   const status = (name: string) => Promise.resolve(name === "A" ? reports.shift()! : report(3, "a"));
   assertEquals([await awaitBootstrap({ status }, ["A", "B"], Infinity), reports], [3, []]);
   assertEquals(await awaitBootstrap({ status: () => Promise.resolve(report(1, null)) }, ["A"], 0), null);

@@ -100,7 +100,7 @@ systemTest("errors name the variable, and never a credential", async () => {
 });
 
 systemTest(
-  "a file hides the variables with a warning, which a child node and 0.4's permissions leave out",
+  "a file hides the variables with a warning, which a child node and a process that may read only PAXOS_CONFIG leave out",
   async () => {
     using directory = temporaryDirectory("paxos-test-");
     const cwd = directory.path;

@@ -90,11 +90,6 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: WARNING,
     next: "Check it for an endless loop, or raise `timeLimitMs`.",
   },
-  cannot_hold_quota: {
-    meaning: "The node saves all keys at every commit, which is too slow for a store with a quota.",
-    fails: UNHEALTHY,
-    next: "Run it with `paxos serve` or `runNode`, and with no machine that overrides `save` or `restore`.",
-  },
   checking_items: {
     meaning: "The node is comparing a new build of its machine with the stored items.",
     fails: NOT_READY,
@@ -247,8 +242,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
       "timer with `paxos machine cancel`, or make room.",
   },
   migration_mistake: {
-    meaning: "The node's file lacks a migration, has `previous` although the data uses `migrations`, or " +
-      "changes an index or call in a way that [0.7 cannot follow](upgrades.md#from-07-or-earlier).",
+    meaning: "The node's file lacks a migration, or the steps of one that is unfinished.",
     fails: NOT_READY,
     next: "Correct the file as the finding says, or go back to the old one. The data is unchanged.",
   },
@@ -338,12 +332,6 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: NOT_READY,
     next: "Start it with the same `--node` file as the others.",
   },
-  other_machine_code: {
-    meaning: "Nodes have different code for one version of the state machine. A node with other commands or " +
-      "collections is also kept out of decisions, and so has `no_quorum`.",
-    fails: UNHEALTHY,
-    next: "Start all with the same file, and make each change in a new version.",
-  },
   other_schema: {
     meaning: "Stored items fail this node's schema or unique index, but not another node's.",
     fails: [],
@@ -351,7 +339,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   },
   other_source: {
     meaning:
-      "Nodes on the same runtime have different commands, queries or indexes for one version of a machine with `migrations`.",
+      "Nodes on the same runtime have different commands, queries or indexes for one version of the state machine.",
     fails: [],
     next: "Finish the deploy, or roll it back.",
   },
@@ -391,12 +379,6 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   out_of_upload_bytes: TOO_MANY_TRANSFERS,
   out_of_watchers: TOO_MANY_READERS,
   out_of_writes: TOO_MANY_WRITES,
-  outdated_release: {
-    meaning: "The node's release is too old for the cluster's protocol version. `/readyz` still passes if its old " +
-      "state file lists it as a voter.",
-    fails: NOT_READY,
-    next: "Stop it, and [upgrade](compatibility.md#upgrade) it.",
-  },
   outvoted: {
     meaning: "The node's state differs from a majority's, so it neither votes nor serves clients.",
     fails: NOT_READY,
@@ -505,19 +487,14 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Delete it, unless you still want to recover from that file.",
   },
   unversioned_timers: {
-    meaning: "Timers that 0.8 or 0.7 has stored without a version may be older than their command's entry in `calls`.",
+    meaning: "Timers that were stored without a version may be older than their command's entry in `calls`.",
     fails: [],
-    next: "[State their version](upgrades.md#timers-without-a-version) before they are due, or cancel them.",
+    next: "[State their version](upgrading.md#timers-without-a-version) before they are due, or cancel them.",
   },
   unwritable_directory: {
     meaning: "The local state directory cannot be written, or a state in it cannot be read.",
     fails: ["doctor"],
     next: "Check its owner and permissions.",
-  },
-  upgrade_failed: {
-    meaning: "The state machine's migration to its next version has failed. The node's log says why.",
-    fails: UNHEALTHY,
-    next: "Go back to the old file on all nodes, then bring in a corrected one.",
   },
   volatile_state: {
     meaning: "The state is on tmpfs, ramfs or overlayfs, and will not last. It is reported on Linux, and not under " +

@@ -73,7 +73,6 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   blocked_tcp: null,
   busy_machine: refused,
   call_suspended: refused,
-  cannot_hold_quota: about("A"),
   checking_items: about("A"),
   clock_jump: about("A"),
   credentials: having({
@@ -134,10 +133,8 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   other_configuration: about("C"),
   other_file: refused,
   other_machine: about("A", NO_VOTE),
-  other_machine_code: about("A"),
   other_schema: noticed,
   other_source: refused,
-  outdated_release: about("A", NO_VOTE),
   outvoted: about("A", { ...NO_VOTE, outvoted: true }),
   port_in_use: down({}),
   proposals_exhausted: about(null),
@@ -159,7 +156,6 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   unused_segments: null,
   unversioned_timers: noticed,
   unwritable_directory: null,
-  upgrade_failed: about("A"),
   volatile_state: having({ volatileFileSystem: "tmpfs" }),
   waiting: about("A", NO_VOTE),
   waiting_timers: having({ timers: { ...TIMERS, waiting: [{ name: "a", reason: "no_room" }] } }),
@@ -220,28 +216,24 @@ systemTest("each finding fails exactly the checks that its row names", async () 
 
 const reporting = (found: Diagnostic): NodeReport[] => reportsOf({ status: { troubles: [found] } });
 
-Deno.test("doctor labels a diagnostic with its code and gives its advice once, also for a node of 0.6", () => {
+Deno.test("doctor labels a diagnostic with its code and gives its advice once", () => {
   const found = diagnostic("newer_copy", "C", "writes may be lost", "keep the file");
-  const { next: _, ...released } = found;
-  for (const one of [found, released]) {
-    assertEquals(findingLines(findingsOf(reporting(one), {})[0]!, false), [
-      "newer copy: writes may be lost",
-      "  next: keep the file",
-      `  code: newer_copy (see ${FINDINGS_PAGE})`,
-    ]);
-  }
+  assertEquals(findingLines(findingsOf(reporting(found), {})[0]!, false), [
+    "newer copy: writes may be lost",
+    "  next: keep the file",
+    `  code: newer_copy (see ${FINDINGS_PAGE})`,
+  ]);
 });
 
 Deno.test("the wording of a migration's error affects neither its code, its advice nor its redaction", () => {
-  const reports = reporting(diagnostic("upgrade_failed", "A", "swordfish: bootstrapped separately", "go back"));
-  assertEquals(findingsOf(reports, {}).map(({ code, next }) => [code, next]), [["upgrade_failed", "go back"]]);
-  const shown = publicStatus({ ...reports[0]!.status!, machine: { name: "m", version: 1, next: 2, lacking: [] } });
+  const reports = reporting(diagnostic("switch_failed", "A", "swordfish: bootstrapped separately", "go back"));
+  assertEquals(findingsOf(reports, {}).map(({ code, next }) => [code, next]), [["switch_failed", "go back"]]);
+  const shown = publicStatus(reports[0]!.status!);
   assert(!JSON.stringify(shown).includes("swordfish"));
   assertEquals(nodeFindings("A", shown), [{
-    code: "other",
-    detail: "upgrade_failed",
+    code: "switch_failed",
     level: "problem",
-    text: "the state machine of node A cannot be upgraded to version 2: the node's log says why",
+    text: "a migration of the state machine cannot go on: the node's log says why",
     next: "go back",
   }]);
 });

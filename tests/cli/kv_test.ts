@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
-import { limitedTo, Servers } from "../support/servers.ts";
+import { Servers } from "../support/servers.ts";
 import { startStore } from "../support/store.ts";
 import { until } from "../support/until.ts";
 import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
@@ -217,19 +217,4 @@ longTest("restore fills the store in one commit or not at all, and doctor then w
   const doctor = await run(`doctor --json --state-dir ${servers.directory}`);
   assertEquals(doctor.code, 1);
   assert(JSON.parse(doctor.printed[0]!).findings.some(({ kind }: { kind: string }) => kind === "full_store"));
-});
-
-systemTest("a cluster without transactions is backed up and restored with single reads and writes", async () => {
-  await using servers = new Servers();
-  await servers.start("A", { config: { foundingMs: 1 } });
-  await servers.start("C", { config: { foundingMs: 1 }, nodeClass: limitedTo(1) });
-  Deno.writeTextFileSync(`${servers.directory}/paxos.json`, JSON.stringify({ cluster: "test", nodes: servers.nodes }));
-  const run = commandsFor(servers);
-  await run("propose A old --key a");
-  assertMatch(
-    (await run("restore -", '{"values":{"c":"3"},"binary":{"d":"/w=="}}')).noted[0]!,
-    /need protocol version 3/,
-  );
-  assertEquals((await run("restore -", '{"a":"1","b":"2"}')).code, 1);
-  assertEquals(JSON.parse((await run("backup -")).printed[0]!).values, { a: "old", b: "2" });
 });

@@ -22,7 +22,7 @@ import { FakeTerminal, paxos } from "./fake_terminal.ts";
 /** Returns a cluster whose store takes several slices. C is stopped, and has lost its disk. */
 function withWipedNode(): VirtualCluster {
   const cluster = new VirtualCluster({ founded: false });
-  for (const name of ["A", "B", "C"]) cluster.start(name, { logsChanges: true });
+  for (const name of ["A", "B", "C"]) cluster.start(name);
   cluster.run(5000);
   for (const key of ["a", "b"]) cluster.propose("A", "x".repeat(700_000), { key });
   cluster.run(500);
@@ -32,7 +32,7 @@ function withWipedNode(): VirtualCluster {
 
 Deno.test("a member that receives the store shows its progress, is not ready, and logs only short lines", async () => {
   const cluster = new VirtualCluster({ founded: false });
-  for (const name of ["A", "B", "C"]) cluster.start(name, { logsChanges: true });
+  for (const name of ["A", "B", "C"]) cluster.start(name);
   cluster.run(5000);
   cluster.isolate("C");
   for (const key of ["a", "b", "c", "d"]) cluster.propose("A", "x".repeat(700_000), { key });
@@ -77,7 +77,7 @@ Deno.test("a member that receives the store shows its progress, is not ready, an
 Deno.test("a wiped member does not call its peers unreachable while it receives the store", () => {
   const cluster = withWipedNode();
   cluster.isLost = (_from, _to, message) => "fetch" in message;
-  cluster.start("C", { logsChanges: true });
+  cluster.start("C");
   const changes: string[] = [];
   const log = new ClusterLog(cluster.node("C"), (change) => changes.push(change));
   assert(cluster.runUntil(() => cluster.node("C").transfer.report !== null));
@@ -128,7 +128,7 @@ Deno.test("kv put refuses text that would fit only as bytes", async () => {
 Deno.test("an empty node sends clients elsewhere, blames no peer as its transfer ends, and votes soon after", () => {
   const cluster = withWipedNode();
   cluster.isLost = (from) => from === "C";
-  cluster.start("C", { logsChanges: true });
+  cluster.start("C");
   const write = cluster.propose("C", null, { steps: [{ op: "delete", key: "a" }] });
   cluster.run(100);
   assertMatch(JSON.stringify(write), /has not joined its cluster yet/);

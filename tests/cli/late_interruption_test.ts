@@ -9,7 +9,7 @@ import { withFiles } from "./user_files.ts";
  * The second reading of the clock after a command is the last one under the timer. A native sort cannot be interrupted,
  * like a pause.
  */
-const PAUSING = `import { collection, defineMachine } from "${import.meta.resolve("../../src/machine/machine.ts")}";
+const PAUSING = `import { collection, machine } from "${import.meta.resolve("../../src/machine/machine.ts")}";
 const [now, numbers] = [performance.now.bind(performance), Float64Array.from({ length: 1e7 }, Math.random)];
 let readings = 0;
 performance.now = () => {
@@ -17,7 +17,7 @@ performance.now = () => {
   if (--readings === 0) numbers.sort();
   return ms;
 };
-export default defineMachine({
+export default machine({
   name: "pausing",
   timeLimitMs: 200,
   collections: { marks: collection() },

@@ -1,12 +1,13 @@
-import { collection, defineMachine } from "@paxos/paxos/machine";
+import { collection, machine } from "@paxos/paxos/machine";
 import { planWrites } from "../../src/client/backup/plan.ts";
 import { Health } from "../../src/server/http/health.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
+import { until } from "../support/until.ts";
 import { fileOf, start } from "./backup_cluster.ts";
 
 const collections = { ids: collection<string, string>() };
-const First = defineMachine({
+const First = machine({
   name: "log",
   collections,
   commands: {
@@ -18,15 +19,12 @@ const First = defineMachine({
     },
   },
 });
-const Second = defineMachine({
+const Second = machine({
   name: "log",
-  version: 2,
-  previous: First,
+  buildId: "second",
   collections,
   commands: {},
-  upgrade({ ids }) {
-    ids.set("upgraded", "yes");
-  },
+  versions: { 2: { data: ({ ids }) => ids!.set("migrated", "yes"), calls: { add: null, remove: null } } },
 });
 
 const RUNS = { name: "log", version: 1 };
@@ -37,10 +35,11 @@ const SAVED = { "_machine/": HEADER.value, "_machine/ids/a": '"4998.0"', "_machi
 const BACKUP = fileOf(SAVED, { backup_machine: "log" });
 const instanceOf = (id: string | undefined): number => parseInt(JSON.parse(id!));
 
-systemTest("a keyed machine's items are loaded as a whole", async (t) => {
+systemTest("a machine's items are loaded as a whole", async (t) => {
   await using cluster = await start(First, undefined, 2);
   const { client, run, restore, call, values, backup, restorer } = cluster;
   const empty = await backup();
+  const running = (await client.status("A"))!.machine!;
   const revision = async () => Object(await client.kv.list("")).revision;
 
   await t.step("an import into an empty machine needs no option, and IDs do not repeat", async () => {
@@ -68,7 +67,7 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
     const named = (runs: object) => fileOf({ "_machine/": JSON.stringify({ ...RUNS, ...runs }), other: "1" });
     assertStringIncludes(await restore(1, BACKUP, ...REPLACE, "--prefix", "_machine/ids/"), "only as a whole");
     assertStringIncludes(await restore(1, named({ name: "bank" }), ...REPLACE), "version 1 of bank");
-    assertStringIncludes(await restore(1, named({ version: 2 }), ...REPLACE), "upgrade the machine first");
+    assertStringIncludes(await restore(1, named({ version: 2 }), ...REPLACE), "deploy that version first");
     assertStringIncludes(await restore(0, empty, ...REPLACE, "--dry-run"), "would delete _machine/ids/a");
     assertEquals(await revision(), before);
   });
@@ -77,7 +76,8 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
     assertStringIncludes(await restore(0, fileOf({ plain: "2" }), ...REPLACE), "keeps the state machine's keys");
     assertEquals(await values(), { ...SAVED, plain: "2" });
     await restore(0, empty, ...REPLACE);
-    assertEquals(await values(), { "_machine/": HEADER.value });
+    const layout = JSON.parse(empty).values["_machine/.layout"];
+    assertEquals(await values(), { "_machine/": HEADER.value, "_machine/.layout": layout });
   });
 
   await t.step("kept answers do not block a restore, which replaces them with its own", async () => {
@@ -90,7 +90,7 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
 
   await t.step("an interrupted restore stays closed until it is repeated, and cannot write afterwards", async () => {
     const first = restorer();
-    first.check(RUNS, HEADER);
+    first.check(running, HEADER);
     await first.close();
     await first.txn([{ op: "set", key: "_machine/ids/a", value: SAVED["_machine/ids/a"] }]);
     await first[Symbol.asyncDispose]();
@@ -124,7 +124,7 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
     const txn = client.kv.txn.bind(client.kv);
     client.kv.txn = (...given) => call("add", "a").then(() => (client.kv.txn = txn)(...given));
     await using late = restorer();
-    late.check(RUNS, HEADER);
+    late.check(running, HEADER);
     await assertRejects(() => late.close({ count: items.length, items: () => items }), Error, "cannot be merged");
   });
 
@@ -162,7 +162,7 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
   });
 });
 
-systemTest("recover continues a keyed machine from a backup and from state files, with rising IDs", async () => {
+systemTest("recover continues a machine from a backup and from state files, with rising IDs", async () => {
   await using cluster = await start(First, BACKUP);
   await cluster.call("add", "c");
   const saved = await cluster.run(0, ["backup", "-", "--checksum"]);
@@ -175,12 +175,32 @@ systemTest("recover continues a keyed machine from a backup and from state files
   assert(b! < c! && c! < d!);
 });
 
-systemTest("an older version's backup is refused by restore, and upgraded after recover", async () => {
+systemTest("an older version's backup without a layout is migrated after recover, and after restore", async () => {
   // With a quota, the state has segments.
   await using cluster = await start(Second, fileOf(SAVED, { backup_machine: "log", quota: 1e6 }));
-  assertStringIncludes(await cluster.restore(1, BACKUP, ...REPLACE), "recover --from");
-  const upgraded = { "_machine/": '{"name":"log","version":2}', "_machine/ids/upgraded": '"yes"' };
-  assertEquals(await cluster.values(), { ...SAVED, ...upgraded });
+  const items = async () => {
+    const { "_machine/.layout": _, ...values } = await cluster.values();
+    return values;
+  };
+  const migrated = () => until("the items are migrated", items, { holds: (found) => "_machine/ids/migrated" in found });
+  const expected = { ...SAVED, "_machine/": '{"name":"log","version":2}', "_machine/ids/migrated": '"yes"' };
+  assertEquals(await migrated(), expected);
+  assertStringIncludes(await cluster.restore(0, BACKUP, ...REPLACE), "from version 1 to 2");
+  assertEquals(await migrated(), expected);
+});
+
+systemTest("a backup without a layout is restored into a machine that has indexes and the same version", async () => {
+  const Indexed = machine({
+    name: "log",
+    buildId: "indexed",
+    collections: { ids: collections.ids.index("byId", (id) => [id]) },
+    commands: {},
+    queries: { keyOf: ({ ids }, id: string) => ids.byId.scan({ prefix: [id] })[0]?.[0] },
+    versions: { 3: { calls: {} } },
+  });
+  await using cluster = await start(Indexed, undefined, 2);
+  await cluster.restore(0, fileOf({ ...SAVED, "_machine/": '{"name":"log","version":3}' }));
+  assertEquals(await cluster.client.connect(Indexed).ask("keyOf", "4999.0"), "b");
 });
 
 systemTest("_machine/ is an ordinary prefix in a plain cluster, even with a valid header", async () => {
@@ -193,7 +213,7 @@ systemTest("_machine/ is an ordinary prefix in a plain cluster, even with a vali
 
 systemTest("a fresh machine's recurrence blocks no restore, and the commands page through its timers", async () => {
   const recurring = { tick: { everyMs: 1e12 } };
-  await using cluster = await start(defineMachine({ ...First.definition, commands: { tick() {} }, recurring }));
+  await using cluster = await start(machine({ name: "log", collections, commands: { tick() {} }, recurring }));
   const { servers, restore, run } = cluster;
   const timers = () => [...servers.running.get("A")!.node.state.store!.keys("_machine/.timers/")];
   await servers.until("the recurrence is scheduled", () => timers().length === 1);

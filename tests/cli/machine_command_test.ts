@@ -1,13 +1,9 @@
-import { defineMachine } from "@paxos/paxos/machine";
 import { argumentOf } from "../../src/cli/machine/call_argument.ts";
-import { runNode } from "../../src/embed/run_node.ts";
-import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { UsageError } from "../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import { failOnce, Hall, HOSTILE } from "../machine/actions/hall.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { startWithTokens } from "../server/http/token_cluster.ts";
-import Counter from "../support/counter.ts";
 import { until } from "../support/until.ts";
 import { start } from "./backup_cluster.ts";
 import { paxos } from "./fake_terminal.ts";
@@ -114,27 +110,6 @@ systemTest("paxos machine writes nothing to a cluster without a state machine", 
     assertStringIncludes(await cluster.run(1, ["machine", ...words]), "runs no state machine");
   }
   assertEquals(JSON.parse(await cluster.backup()).value, null);
-});
-
-systemTest("paxos machine calls a machine without collections, but none that lacks named calls", async () => {
-  const Total = defineMachine({
-    name: "total",
-    initial: { sum: 0 },
-    commands: { add: (state, amount: number) => state.sum += amount },
-    queries: { sum: ({ sum }) => sum },
-  });
-  const outputs = [];
-  for (const machine of [Total, Counter]) {
-    using directory = temporaryDirectory("paxos-test-");
-    await using node = await runNode({ machine });
-    const config = `${directory.path}/paxos.json`;
-    Deno.writeTextFileSync(config, JSON.stringify({ cluster: "embedded", nodes: { A: node.address } }));
-    for (const line of ["do add 2", "ask sum"]) {
-      const { code, printed, noted } = await paxos(["machine", ...line.split(" "), "--config", config]);
-      outputs.push(code === 0 ? printed.join() : noted.join().includes("has no named calls"));
-    }
-  }
-  assertEquals(outputs, ["2", "2", true, true]);
 });
 
 longTest("paxos machine shows a token only what it may read", async () => {

@@ -1,7 +1,5 @@
-import { defineMachine } from "@paxos/paxos/machine";
-import { RESTORES } from "../../src/client/calls/writes.ts";
 import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
-import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
+import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { boardWith } from "../machine/indexes/boards.ts";
 import { ByPrice, Euros } from "../machine/shops.ts";
 import { longTest, systemTest } from "../permissions.ts";
@@ -20,7 +18,7 @@ const layoutOf = (step: object) => ({
 const ORDERS = { [keyOf(1)]: '{"email":"ann","euros":1}', [keyOf(2)]: '{"email":"bob","euros":2}' };
 const STEP = { id: "2 1/1 each orders", version: 2, kind: "each", target: "orders" };
 
-systemTest("a machine with migrations is restored and repaired in place", async (t) => {
+systemTest("a machine with versions is restored and repaired in place", async (t) => {
   await using cluster = await start(ByPrice);
   const { servers, client, run, restore, restorer } = cluster;
   const read = async (key: string) => Object(await client.get({ key })).value;
@@ -60,7 +58,7 @@ systemTest("a machine with migrations is restored and repaired in place", async 
   await t.step("a backup that the file cannot use is refused before any change", async () => {
     const before = await revision();
     const refusals = {
-      "upgrade the machine first": backupOf(4, {}),
+      "deploy that version first": backupOf(4, {}),
       "migration 2 is unfinished": backupOf(2, layoutOf({ ...STEP, id: "2 1/2 each orders" })),
       "is damaged": backupOf(2, { "_machine/.layout": "{" }),
     };
@@ -72,25 +70,13 @@ systemTest("a machine with migrations is restored and repaired in place", async 
       restorer().check({ ...machine, file: { ...machine.file!, oldest: 2 } }, { key: "_machine/", value: headerOf(1) })
     );
     await assertRejects(() => check, Error, "a migration is missing");
-    const machine = await running();
-    const { derived: _, ...file } = machine.file!;
-    const checkWithStoredIndexes = () =>
-      restorer().check({ ...machine, file }, { key: "_machine/", value: headerOf(3) });
-    assertThrows(checkWithStoredIndexes, Error, "was added without a new version");
     assertEquals(await revision(), before);
   });
 
-  await t.step("neither a switch, a killed restore nor one of 0.6 changes the version of the items", async () => {
-    const closeAsBefore = async () => {
-      const options = { timeoutMs: 5000, [RESTORES]: true };
-      const sent = await client.kv.txn([{ op: "set", key: "_machine/", value: "comparing 0123abcd   " }], options);
-      assertStringIncludes(Object(sent).reason, "0.7 or later");
-    };
-    await closeAsBefore();
+  await t.step("neither a switch nor a killed restore changes the version of the items", async () => {
     const killed = restorer();
     killed.check({ ...await running(), version: 2 }, { key: "_machine/", value: headerOf(1) });
     await killed.close();
-    await closeAsBefore();
     await restore(1, backupOf(1, ORDERS));
     assertEquals([await read("_machine/"), await ask("cents")], [headerOf(3), 900]);
   });
@@ -128,16 +114,6 @@ systemTest("a machine with migrations is restored and repaired in place", async 
     assertEquals([await ask("cents"), await read("_machine/"), hasStopped()], [300, headerOf(1), false]);
     await deploy(ByPrice);
     await migrated();
-  });
-
-  await t.step("a file without migrations gets its own backup back after a switch", async () => {
-    const Old = defineMachine({ name: "shop", collections: {}, commands: {}, queries: { one: () => 1 } });
-    for (const name of "ABC") {
-      await servers.stop(name);
-      await servers.start(name, { createMachine: () => new Old() });
-    }
-    await restore(0, backupOf(1, ORDERS), ...REPLACE);
-    assertEquals([await ask("one"), await cluster.values()], [1, { "_machine/": headerOf(1), ...ORDERS }]);
   });
 });
 

@@ -1,6 +1,6 @@
 // The command line with the configuration of one embedded node.
 import { load, runNode } from "../../src/embed/run_node.ts";
-import { action, collection, collectionsOf, defineMachine, type Key } from "../../src/machine/machine.ts";
+import { action, collection, collectionsOf, type Key, machine } from "../../src/machine/machine.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -9,14 +9,13 @@ import { Servers } from "../support/servers.ts";
 import { fileOf } from "./backup_cluster.ts";
 import { paxos } from "./fake_terminal.ts";
 
-const Board = defineMachine({
+const Board = machine({
   name: "board",
-  migrations: {},
   collections: { cards: collection<Key, number>() },
   actions: { mail: action<number>() },
   commands: {
     add: ({ cards }, key: Key) => cards.set(key, 0),
-    notify: (_, card: number, { now }, timers) => timers.schedule(now, "mail", card),
+    notify: (_, card: number, { now, timers }) => timers.schedule(now, "mail", card),
   },
 });
 
@@ -37,7 +36,7 @@ async function start() {
     Deno.writeTextFileSync(file, fileOf({ "_machine/": '{"name":"board","version":1}', ...values }));
     return run(0, "restore", file);
   }
-  return Object.assign(owned.move(), { board: client.machine(Board), file, run, restore });
+  return Object.assign(owned.move(), { board: client.connect(Board), file, run, restore });
 }
 
 systemTest("restore, kv, status, doctor and backup work with one node", async () => {

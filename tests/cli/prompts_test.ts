@@ -14,7 +14,7 @@ const ROOT = fromFileUrl(new URL("../../", import.meta.url));
 async function runMachine(program: string, command: string, line: string): Promise<{ code: number; text: string }> {
   using directory = temporaryDirectory("paxos-prompts-");
   const file = `${directory.path}/machine.ts`;
-  const machine = '{ name: "m", initial: 0, commands: { add: (count) => count + 1 }, sample: () => ["add"] }';
+  const machine = '{ name: "m", collections: {}, commands: { add: () => 1 }, sample: () => ["add"] }';
   Deno.writeTextFileSync(file, `${line}\nexport default ${machine};`);
   await using terminal = new TerminalProcess(`${program} ${command} --node ${quoted(file)}`, { cwd: ROOT });
   return { code: await terminal.exited, text: terminal.lines.join("\n") };

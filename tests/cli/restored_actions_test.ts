@@ -1,5 +1,5 @@
 import { load } from "../../src/embed/run_node.ts";
-import { defineMachine, setTime, type StateMachine } from "../../src/machine/machine.ts";
+import { action, collection, machine, setTime } from "../../src/machine/machine.ts";
 import type { Row } from "../../src/node/state/store/steps.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
@@ -13,13 +13,19 @@ const HOLD = "--hold-actions";
 const REPLACE = ["--overwrite", "--delete"];
 const HEADER = { key: "_machine/", value: '{"name":"post","version":1}' };
 
-const Sweeper = defineMachine({
-  ...Post.definition,
-  commands: { ...Post.definition.commands, sweep: ({ log }) => log.set(log.count(), "swept") },
+const Sweeper = machine({
+  name: "post",
+  collections: { log: collection<number, string>() },
+  actions: { mail: action<string>() },
+  commands: {
+    order: (_, { inMs = 0 }: { inMs?: number }, { now, timers }) => [timers.schedule(now + inMs, "mail", "hi")],
+    sweep: ({ log }) => log.set(log.count(), "swept"),
+  },
+  queries: { log: ({ log }) => log.scan().map(([, text]) => text) },
   recurring: { sweep: { everyMs: HOUR_MS } },
 });
 
-function postAt(now: number, machine: StateMachine = new Post()): StandalonePost {
+function postAt(now: number, machine: StandalonePost["machine"] = new Post()): StandalonePost {
   const post = new StandalonePost(machine);
   post.wait(now - post.now);
   return post;
@@ -59,10 +65,11 @@ function busyAt(now: number): StandalonePost {
 
 async function startPost(from?: string) {
   const cluster = await start(Post, from, 2);
-  const send = async (name: string, argument: object) =>
-    Object(await cluster.client.machine(Post).do(name as "order", argument));
-  const claim = async (): Promise<number | undefined> =>
-    (await send(".actions.claim", { name: "mail", limit: 9 })).answer?.actions.length;
+  const send = (name: string, argument: object) => cluster.client.propose(JSON.stringify([name, argument]));
+  const claim = async (): Promise<number | undefined> => {
+    const claimed = await send(".actions.claim", { name: "mail", limit: 9 });
+    return claimed.outcome === "chosen" ? JSON.parse(claimed.result!).actions.length : undefined;
+  };
   return { ...cluster, send, claim };
 }
 
@@ -79,28 +86,9 @@ systemTest("a restore counts the actions that will run, and can hold them until 
     assertEquals(JSON.parse(json!).actions, [counts("mail", 3), counts("ping", 1)]);
   });
 
-  await t.step("the option is refused before protocol version 8", () => {
-    const status = { rules: { version: 7, next: 8, lacking: ["B"] } };
-    const prepare = () => cluster.restorer().prepare({ count: 0, items: () => [] }, status, true);
-    assertThrows(prepare, Error, "needs protocol version 8");
-  });
-
-  await t.step("before that version, held actions are refused, and the IDs of results are left out", () => {
-    const prepare = (post: StandalonePost) => {
-      const items = Object.entries(valuesOf(post)).map(([key, value]) => ({ key, value }));
-      const status = { rules: { version: 7, next: 8, lacking: ["B"] } };
-      return [...cluster.restorer().prepare({ count: items.length, items: () => items }, status, false).items()];
-    };
-    assertThrows(() => prepare(reloaded(busyAt(START_MS), true).post), Error, "the file has held actions");
-    const post = new StandalonePost();
-    post.finish(post.begin(), recording("sent"));
-    const resultKeys = (keys: string[]) => keys.filter((key) => key.includes("result")).length;
-    assertEquals([resultKeys(Object.keys(valuesOf(post))), resultKeys(prepare(post).map(({ key }) => key))], [2, 1]);
-  });
-
   await t.step("a restore that was killed without the option gives workers nothing, and goes on with it", async () => {
     const killed = cluster.restorer();
-    killed.check({ name: "post", version: 1 }, HEADER);
+    killed.check((await cluster.client.status("A"))!.machine!, HEADER);
     await killed.close();
     const written = Object.entries(valuesOf(old)).filter(([key]) => key.includes("actions/"));
     await killed.txn(written.map(([key, value]) => ({ op: "set", key, value })));

@@ -107,7 +107,7 @@ Deno.test("a clone logs once why it has no vote, and doctor says which process t
   assertEquals(findingsOf(ask(cluster), {}).map(({ next }) => next), ["stop the copy at X"]);
 });
 
-/** Like a node of 0.5, it goes on beside a recovered cluster. */
+/** It goes on beside a recovered cluster. */
 const NeverEndsNode = withParts(FollowingNode, {
   Succession: class extends Succession {
     protected override reasonToEnd(): null {
@@ -117,7 +117,7 @@ const NeverEndsNode = withParts(FollowingNode, {
 });
 
 Deno.test("after two recoveries, neither cluster is taken for the successor of the other", () => {
-  const cluster = new VirtualCluster({ logsChanges: false, nodeClass: NeverEndsNode });
+  const cluster = new VirtualCluster({ nodeClass: NeverEndsNode });
   for (const name of "ABC") cluster.crash(name);
   for (const [name, nowMs] of [["A", 1.8e12], ["B", 1.8e12 + 60_000]] as const) {
     const owner = { name, cluster: "test" };

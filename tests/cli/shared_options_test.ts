@@ -1,12 +1,8 @@
 // The options that many commands share do their job in each of them.
-import { askNodes, programOf } from "../../src/client/diagnosis/reports.ts";
-import { FollowingNode, type NodeOptions } from "../../src/mod.ts";
 import { VERSION } from "../../src/version.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
-import { Servers } from "../support/servers.ts";
 import { startStore } from "../support/store.ts";
-import { HANG_MS, until } from "../support/until.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 systemTest("shared options work against a cluster", async (t) => {
@@ -117,25 +113,4 @@ systemTest("shared options work against a cluster", async (t) => {
     assert(performance.now() - startedMs > 1400);
     assertEquals(nodes.map((node) => node.program_version), [VERSION, VERSION, null]);
   });
-});
-
-systemTest("status learns the versions of older nodes from their peers", async () => {
-  await using servers = new Servers();
-  for (const [name, newestVersion] of [["B", 2], ["C", 3]] as const) {
-    const nodeClass = class extends FollowingNode {
-      constructor(options: NodeOptions) {
-        super({ ...options, newestVersion, program: "0.1.0" });
-      }
-    };
-    await servers.start(name, { nodeClass });
-  }
-  const { node } = await servers.start("A");
-  await until("A has both heartbeats", () => ["B", "C"].every((name) => node.heartbeats.of(name)));
-  const reports = await askNodes(await servers.client(), { timeoutMs: HANG_MS, reach: true });
-  const older = reports.slice(1).map(({ name, status }) => {
-    const { programs: _, ...rest } = status!;
-    return { name, status: rest };
-  });
-  assertEquals(reports.map(({ name }) => programOf(name, [reports[0]!, ...older])), [VERSION, "0.2.0", "0.3.0"]);
-  assertEquals(programOf("B", older), null);
 });

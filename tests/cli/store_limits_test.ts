@@ -1,16 +1,12 @@
-// Commands at the edges of a store: the largest value, unprintable keys, and clusters without a quota.
+// Commands at the edges of a store: the largest value, unprintable keys, and a store that is written all the time.
 import { copyStore, InconsistentCopy } from "../../src/client/backup/store_copy.ts";
-import { checkSmallStore } from "../../src/cli/shared/cluster.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
 import { entryOf } from "../../src/client/kv/encoding.ts";
-import { UsageError } from "../../src/system/platform/errors.ts";
 import { MAX_UPDATE_BYTES } from "../../src/node/state/limits.ts";
 import { revisionAt } from "../../src/node/state/store/steps.ts";
-import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
-import { VirtualNetwork, withSessions } from "../client/virtual.ts";
+import { assert, assertEquals, assertRejects } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
-import { RESPONSES } from "../node/wire/samples.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 longTest("the commands continue, resume and restore whatever a store holds", async (t) => {
@@ -59,24 +55,6 @@ longTest("the commands continue, resume and restore whatever a store holds", asy
   });
 });
 
-Deno.test("a long key or a large value is a usage error only if the cluster is known to have no quota", async () => {
-  const answering = (found: object) => ({ quota: () => Promise.resolve(found) }) as unknown as PaxosClient;
-  for (const given of [{ key: "k".repeat(201) }, { bytes: 300_001 }]) {
-    for (const found of [{ outcome: "value", quota: null }, { outcome: "refused", unsupported: true }]) {
-      assertMatch((await assertRejects(() => checkSmallStore(answering(found), given), UsageError)).message, /quota/);
-    }
-    await checkSmallStore(answering({ outcome: "value", quota: 1000 }), given);
-    await checkSmallStore(answering({ outcome: "unknown" }), given);
-  }
-});
-
-Deno.test("a value that the first release cannot receive is not chosen, instead of unknown", async () => {
-  const { status } = RESPONSES;
-  using network = new VirtualNetwork({ A: withSessions(({ operation }) => operation === "status" ? status : null) });
-  using client = await network.client();
-  assertEquals((await network.run(client.propose("x".repeat(400_000)))).outcome, "not_chosen");
-});
-
 /** A store with a small quota, in which 1 MB is written to one key between every two of its 30 pages. */
 function busyStore(keyAt: (instance: number) => string): PaxosClient {
   const value = "x".repeat(1_000_000);
@@ -104,11 +82,4 @@ longTest("a copy keeps one change of a busy key, and fails before its file outgr
   using copy = await copyStore(busyStore(() => "a"), {}, listener);
   assertEquals(copy.size, 31);
   await assertRejects(() => copyStore(busyStore((instance) => `a${instance}`), {}, listener), InconsistentCopy);
-});
-
-Deno.test("a released node's refusal of a long key is explained", async () => {
-  const reason = "the datagram.requests[0].key must be a text of 0 to 200 characters";
-  using network = new VirtualNetwork({ A: () => ({ result: "refused", reason }) });
-  using client = await network.client();
-  assertMatch(JSON.stringify(await network.run(client.get({ key: "k".repeat(300) }))), /use a shorter one/);
 });

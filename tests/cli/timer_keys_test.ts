@@ -1,14 +1,14 @@
 // What the commands for keys do beside the timers of a state machine.
-import { collection, defineMachine } from "@paxos/paxos/machine";
+import { collection, machine } from "@paxos/paxos/machine";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { fileOf, start } from "./backup_cluster.ts";
 
-const Billing = defineMachine({
+const Billing = machine({
   name: "billing",
   collections: { bills: collection() },
   commands: {
-    plan(_, __, { now }, timers) {
+    plan(_, __, { now, timers }) {
       for (const inMs of [1, 3_600_000]) timers.schedule(now + inMs, "bill", "x".repeat(8000));
     },
     bill() {

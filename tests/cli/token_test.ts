@@ -60,7 +60,6 @@ systemTest("a running node follows add, rotate, set, retire and remove", async (
 systemTest("limits are added, changed and lifted one by one, and a running node follows", async () => {
   using it = setUp();
   const added = await it.run("add", "app", "--write", "a/", "--max-bytes", "10MB", "--max-leases", "1");
-  assertStringIncludes(added.noted.join(), "limits need release 0.6 or later");
   const after = async (...options: string[]) => {
     if (options.length > 0) assertEquals((await it.run("set", "app", ...options)).code, 0);
     it.node.poll();
@@ -75,7 +74,7 @@ systemTest("limits are added, changed and lifted one by one, and a running node 
   assertStringIncludes((await it.run("list", "--json")).printed.join(), '"maxBytes":10000000,"maxLeases":0');
   assertEquals(await after("--max-bytes", "none"), [undefined, 0, 'app writes "b/", up to 0 leases']);
   assertEquals(await after("--max-leases", "none"), [undefined, undefined, 'app writes "b/"']);
-  assert(!Deno.readTextFileSync(it.file).includes("max"), "older nodes can read the file again");
+  assert(!Deno.readTextFileSync(it.file).includes("max"), "a lifted limit leaves no field");
 });
 
 systemTest("a mistaken token command explains itself and leaves the file as it was", async () => {

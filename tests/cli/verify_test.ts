@@ -3,7 +3,7 @@ import { systemTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
-/** The checksum is written out, because saved files must stay intact for later releases. */
+/** The checksum is written out, because saved files must stay valid. */
 const SAVED = JSON.stringify({
   cluster: "c",
   cluster_id: "i",
@@ -69,7 +69,7 @@ systemTest("backups and exports with bytes, flags and odd keys are intact", asyn
   }
 });
 
-systemTest("a backup has only the fields that 0.3 accepts by default", async () => {
+systemTest("a backup has no quota or checksum by default", async () => {
   await using servers = await startStore();
   const config = `${servers.directory}/paxos.json`;
   const { printed } = await paxos(["backup", "-", "--config", config]);

@@ -7,7 +7,6 @@ import { Random } from "../../../src/machine/random.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../../assert.ts";
 import { HttpCluster, pollsOf } from "../http/service.ts";
 import { longTest, systemTest } from "../../permissions.ts";
-import Counter from "../../support/counter.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { ask } from "./programs.ts";
 import { fullAccess } from "../http/access.ts";
@@ -190,17 +189,6 @@ systemTest("the access rules cover every store route, and Consul routes take Con
     assertEquals((await guarded.ask("PUT", "/v1/kv/k", { authorization: `Bearer ${token}` }))[0], status);
   }
   assertEquals((await guarded.ask("GET", "/values?token=right"))[0], 401);
-});
-
-systemTest("a custom state machine has no store, which every store route reports with 501", async () => {
-  await using http = await HttpCluster.start({ createMachine: () => new Counter() });
-  for (
-    const request of ["PUT /v1/kv/k", "GET /v1/kv/k", "PUT /v1/session/create", "PUT /values/k?ttl=1s", "GET /leases"]
-  ) {
-    const [method = "", path = ""] = request.split(" ");
-    const [status, , body] = await http.ask(method, path);
-    assertEquals(status, 501, `${request}: ${body}`);
-  }
 });
 
 longTest("without a quorum, reads, writes and the end of a blocking query fail with 500", async () => {

@@ -123,13 +123,10 @@ for (const condition of ["empty", "lagging"]) {
 
 Deno.test("an empty node proposes no transaction with a get if the others cannot tell it the results", async () => {
   const unknown = () => Promise.resolve({ outcome: "unknown", reason: "no answer" });
-  const found = () => Promise.resolve({ outcome: "value", entries: [], node: "B", nodeInstanceNumber: 1 });
-  for (const list of [unknown, found]) {
-    const client = { kv: { list }, changes: unknown };
-    const response = await transactAt(emptyNode(), client, { Verb: "set", Key: "k" }, { Verb: "get", Key: "k" });
-    assertEquals(response.status, 500);
-    assertStringIncludes(await response.text(), "was not applied");
-  }
+  const client = { kv: { list: unknown } };
+  const response = await transactAt(emptyNode(), client, { Verb: "set", Key: "k" }, { Verb: "get", Key: "k" });
+  assertEquals(response.status, 500);
+  assertStringIncludes(await response.text(), "was not applied");
 });
 
 systemTest("flags that the results could not echo are refused before the transaction writes", async () => {

@@ -1,6 +1,6 @@
 // Captures all of a cluster's traffic to check what an eavesdropper can read.
-import type { Applied, Command, StateMachine } from "../../../src/node/state/state_machine.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
 import { newSecret } from "../../../src/system/security/secret.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -65,36 +65,40 @@ class Recorder implements Disposable {
 }
 
 /** A state machine whose results are easy to spot in a capture. */
-class EchoMachine implements StateMachine {
-  #last = "";
-  apply({ value }: Command): Applied {
-    this.#last = `parrot-says-${value}`;
-    return { applied: true, result: this.#last };
-  }
-  read = () => this.#last;
-  save = () => this.#last;
-  restore = (saved: unknown) => void (this.#last = String(saved));
-}
+const Parrot = machine({
+  name: "parrot",
+  collections: { said: collection<"last", string>() },
+  commands: {
+    say({ said }, text: string) {
+      said.set("last", `parrot-says-${text}`);
+      return said.get("last");
+    },
+  },
+  queries: { last: ({ said }) => said.get("last") },
+});
 
 const VALUES = ["name-of-a-value", "text-of-a-value", "changed-value"];
 const COMMANDS = ["sing-a-song", "parrot-says"];
 const WORDS = ["propose", "accept", "snapshot", "operation", '"value"', "cluster"];
 
 /** Writes, reads and watches while C joins late. Returns the marker words found in the traffic. */
-async function record(secretFile: string | undefined, createMachine?: () => StateMachine): Promise<string[]> {
+async function record(
+  secretFile: string | undefined,
+  createMachine?: () => InstanceType<typeof Parrot>,
+): Promise<string[]> {
   using recorder = new Recorder();
   await using servers = new Servers();
   const path = secretFile && `${servers.directory}/${secretFile}`;
   if (path !== undefined) Deno.writeTextFileSync(path, newSecret(), { mode: 0o600 });
   const config = { foundingMs: 50, ...(path && { secretFile: path }) };
   const options = { config, ...(createMachine && { createMachine }) };
-  // While C is absent the protocol version cannot be upgraded, so this also covers encryption probes.
   await Promise.all(["A", "B"].map((name) => servers.start(name, options)));
   const open = () => PaxosClient.open({ cluster: servers.cluster, nodes: servers.nodes, secretFile: path });
-  const [first, key, value, second] = ["sing-a-song", ...VALUES];
+  const [key, value, second] = VALUES;
   const client = await open();
   assertEquals(
-    (await client.propose(createMachine ? first! : value!, createMachine ? {} : { key: key! })).outcome,
+    (await client.propose(createMachine ? '["say","sing-a-song"]' : value!, createMachine ? {} : { key: key! }))
+      .outcome,
     "chosen",
   );
   await servers.start("C", options);
@@ -106,7 +110,7 @@ async function record(secretFile: string | undefined, createMachine?: () => Stat
     assertEquals(changed.outcome, "chosen");
     for await (const event of client.watch({ key: key!, from: 0 })) if (event.kind === "update") break;
   }
-  assertEquals((await connected.get(createMachine ? {} : { key: key! })).outcome, "value");
+  assertEquals((await connected.get({ key: createMachine ? '["last"]' : key! })).outcome, "value");
   assert(recorder.lines > 0, "something went over a connection");
   for (const one of [client, connected]) one.close();
   return recorder.has([...VALUES, ...COMMANDS, ...WORDS]);
@@ -114,6 +118,6 @@ async function record(secretFile: string | undefined, createMachine?: () => Stat
 
 systemTest("with a secret, captured traffic reveals no keys, values or commands", async () => {
   assertEquals(await record("secret"), []);
-  assertEquals(await record("secret", () => new EchoMachine()), []);
+  assertEquals(await record("secret", () => new Parrot()), []);
   assertEquals(await record(undefined), [...VALUES, ...WORDS], "without one, it has them all");
 });

@@ -1,5 +1,5 @@
 import { runNode } from "../../../src/embed/run_node.ts";
-import { defineMachine } from "../../../src/machine/machine.ts";
+import { machine } from "../../../src/machine/machine.ts";
 import { FatalCalls } from "../../../src/server/host/fatal_calls.ts";
 import { statePath } from "../../../src/system/storage/state_store.ts";
 import { temporaryDirectory } from "../../../src/system/storage/temporary_directory.ts";
@@ -146,14 +146,13 @@ systemTest("a node without peers runs its suspects one by one, and answers them 
   const path = statePath(directory.path, "embedded", "A").replace(/json$/, "calls");
   const marks: string[] = [];
   const mark = (_: unknown, _index: number) => void marks.push(Deno.readTextFileSync(path));
-  const machine = defineMachine({ name: "marks", collections: {}, commands: { mark }, queries: { look: mark } });
+  const Marks = machine({ name: "marks", collections: {}, commands: { mark }, queries: { look: mark } });
   for (const hasDied of [false, true]) {
     if (hasDied) Deno.writeTextFileSync(path, marks.at(-1)!);
-    await using node = await runNode({ machine, stateDir: directory.path });
-    const calls = node.client.machine<typeof machine>();
+    await using node = await runNode({ machine: Marks, stateDir: directory.path });
     const results = [1, 2].flatMap((
       index,
-    ) => [node.client.get({ key: `["look",${index}]`, local: true }), calls.do("mark", index)]);
+    ) => [node.client.get({ key: `["look",${index}]`, local: true }), node.client.propose(`["mark",${index}]`)]);
     assertEquals((await Promise.all(results)).map(({ outcome }) => outcome), ["value", "chosen", "value", "chosen"]);
     assertEquals(marks.some((text) => JSON.parse(text.split("\n")[0]!).trial !== null), hasDied);
   }

@@ -1,6 +1,5 @@
 // Two hosts under one name, on real sockets.
 import { cpSync } from "node:fs";
-import { FollowingNode, type NodeOptions } from "../../../src/mod.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { Servers } from "../../support/servers.ts";
@@ -48,30 +47,4 @@ longTest("a clone of the master has no vote, and status names it", async () => {
   assert(!clone.voter.hasVote);
   assertStringIncludes((await client.status(peer.name))!.troubles[0]!.text, `a copy of the state file of node ${name}`);
   assertEquals((await client.propose("y")).outcome, "chosen");
-});
-
-longTest("a node that follows a dead cluster reaches a live member that its configuration does not list", async () => {
-  class WithoutClusterId extends FollowingNode {
-    constructor(options: NodeOptions) {
-      super({ ...options, newestVersion: 2 });
-    }
-  }
-  await using live = new Servers();
-  for (const name of "ABC") await live.start(name, { nodeClass: WithoutClusterId });
-  await live.admitted("A", "B", "C");
-  const { node: late } = await live.start("D", { nodeClass: WithoutClusterId, join: true });
-  await live.until("D has joined", () => late.voter.hasVote);
-  await live.stop("C");
-  await using dead = new Servers();
-  await bootstrap(dead);
-  for (const name of "AB") await dead.stop(name);
-  await using own = new Servers();
-  const join = ({ nodes }: Servers) => own.start("E", { join: true, config: { nodes: { ...nodes, E: own.nodes.A } } });
-  const { node: misled } = await join(dead);
-  await own.until("E follows the dead cluster", () => misled.state.clusterId !== undefined);
-  await own.stop("E");
-  const { node } = await join(live);
-  assertEquals(node.state.clusterId, misled.state.clusterId);
-  await own.until("E has joined the live cluster", () => node.voter.isMember);
-  assertEquals([...node.state.members.names], [..."ABCDE"]);
 });

@@ -1,7 +1,7 @@
 // The timer of the time limit can terminate any code, without running a `catch` or `finally`.
 import vm from "node:vm";
 import { runNode } from "../../../src/embed/run_node.ts";
-import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { Table } from "../../../src/node/state/store/table.ts";
 import { Messenger } from "../../../src/server/host/messenger.ts";
 import { ignoreErrors } from "../../../src/system/platform/errors.ts";
@@ -10,7 +10,7 @@ import { temporaryDirectory } from "../../../src/system/storage/temporary_direct
 import { assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { longTest, systemTest } from "../../permissions.ts";
 
-const Bank = defineMachine({
+const Bank = machine({
   name: "bank",
   collections: { accounts: collection<string, number>() },
   commands: {
@@ -66,14 +66,14 @@ for (const next of ["query", "stop"]) {
   longTest(`a ${next} after an interrupted step ends the node, which restarts with a whole state`, async () => {
     using directory = temporaryDirectory("paxos-test-");
     using steps = interrupter();
-    const machine = new Bank();
-    await using node = await runNode({ machine, stateDir: directory.path, log() {} });
+    const bank = new Bank();
+    await using node = await runNode({ machine: bank, stateDir: directory.path, log() {} });
     await node.client.propose("move");
     const answers: Promise<unknown>[] = [];
     const query = () => node.client.get({ key: '["total"]', local: true }).then((found) => Object(found).value);
     const interrupted = new Promise<void>((resolve) =>
       steps.arm(() => {
-        answers.push(Promise.resolve(ignoreErrors(() => machine.ask("total")) ?? undefined));
+        answers.push(Promise.resolve(ignoreErrors(() => bank.ask("total")) ?? undefined));
         if (next === "stop") node.stop();
         else answers.push(query());
         resolve();
@@ -84,7 +84,7 @@ for (const next of ["query", "stop"]) {
     for (const answer of answers) assertEquals(await answer, undefined);
     assertStringIncludes(String(await node.finished), "interrupted the node's own code");
     assertEquals((await moved).outcome, "unknown");
-    assertThrows(() => machine.ask("total"), Error, "in the middle of a step");
+    assertThrows(() => bank.ask("total"), Error, "in the middle of a step");
     await using restarted = await runNode({ machine: Bank, stateDir: directory.path });
     assertEquals(Object(await restarted.client.get({ key: '["total"]' })).value, "100");
   });

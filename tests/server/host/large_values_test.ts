@@ -24,7 +24,6 @@ function emulateOs(os: string, change: (socket: DatagramSocket) => void): Dispos
 async function writeAndRecover(servers: Servers, value: string): Promise<void> {
   const [a] = await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
   await servers.admitted("A", "B", "C");
-  await servers.until("the protocol version is upgraded", () => a!.node.state.version > 1);
   await servers.stop("C");
   Deno.removeSync(servers.stateFile("C"));
   const client = await servers.client();

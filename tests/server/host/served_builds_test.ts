@@ -1,5 +1,5 @@
 import { runNode } from "../../../src/embed/run_node.ts";
-import { collection, defineMachine, machine, type StandardSchema } from "../../../src/machine/machine.ts";
+import { collection, machine, type StandardSchema } from "../../../src/machine/machine.ts";
 import { programOf } from "../../../src/node/machine/replicated/program.ts";
 import { ServedBuilds } from "../../../src/server/host/served_builds.ts";
 import { statePath } from "../../../src/system/storage/state_store.ts";
@@ -55,12 +55,4 @@ systemTest("a node without peers starts with a file that does not fit, and logs 
   assert(String(text).includes("_machine/orders/#a1: tax is missing"), String(text));
   const builds = Deno.readTextFileSync(statePath(directory.path, "embedded", "A").replace(/json$/, "builds"));
   assertEquals(builds.trim().split("\n").length, 2);
-});
-
-systemTest("a machine without schemas from defineMachine leaves no file of builds", async () => {
-  using directory = temporaryDirectory("paxos-test-");
-  const Plain = defineMachine({ name: "plain", migrations: {}, collections: {}, commands: {} });
-  await using _node = await runNode({ machine: Plain, stateDir: directory.path });
-  const files = [...Deno.readDirSync(`${directory.path}/embedded`)].map(({ name }) => name);
-  assert(files.includes("A.calls") && !files.includes("A.builds"), files.join());
 });

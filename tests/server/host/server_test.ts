@@ -23,7 +23,7 @@ systemTest(
     assertEquals(await servers.stop("A"), null);
     const again = await servers.start("A");
     assert(again.node.instanceNumber >= instanceNumber);
-    assertEquals(again.node.state.machine.read(""), "hello");
+    assertEquals(again.node.state.read(""), "hello");
   },
 );
 
@@ -42,7 +42,7 @@ systemTest(
       const { node } = await servers.start(name);
       assert(node.voter.storageId !== memory);
       await servers.until(`${name} has a vote`, () => node.voter.hasVote);
-      assertEquals(node.state.machine.read(""), "precious");
+      assertEquals(node.state.read(""), "precious");
     }
     assertEquals((await client.propose("still here")).outcome, "chosen");
   },
@@ -196,10 +196,6 @@ systemTest(
     const client = await servers.client();
     const masters = () => [...servers.running].filter(([, { node }]) => node.isMaster).map(([name]) => name);
     assertEquals((await client.propose("0")).outcome, "chosen");
-    await servers.until(
-      "all nodes have upgraded the protocol version",
-      () => names.every((name) => servers.running.get(name)!.node.state.version > 1),
-    );
     assertEquals(masters(), []);
     for (const master of [true, false]) {
       for (const name of names) {
@@ -217,13 +213,10 @@ systemTest(
   },
 );
 
-systemTest("from protocol version 3, a node with another lease window is admitted and reports no trouble", async () => {
+systemTest("a node with another lease window is admitted and reports no trouble", async () => {
   await using servers = new Servers();
   await Promise.all(["A", "B", "C"].map((name) => servers.start(name, { master: true })));
-  await servers.until(
-    "all have version 3",
-    () => [...servers.running.values()].every(({ node }) => node.state.version >= 3),
-  );
+  await servers.admitted("A", "B", "C");
   const other = await servers.start("D", { master: true, join: true, config: { leaseWindowMs: 3000 } });
   await servers.until("D is a member", () => other.node.voter.isMember);
   assertEquals(servers.events.filter(([, event]) => event.kind === "trouble" && /has leases/.test(event.text)), []);
@@ -287,11 +280,12 @@ systemTest("a server tells its peers how long its saves take", async () => {
 
 systemTest("a node that fails in its first step leaves no timer behind", async () => {
   await using servers = new Servers();
-  class Clashing extends PlainNode {
+  class Failing extends PlainNode {
     override start(): void {
       super.start();
-      Object.defineProperty(this, "voters", { value: new Set() });
+      throw new Error("planted");
     }
   }
-  await assertRejects(() => servers.start("A", { nodeClass: Clashing }), ConfigurationError, "voters");
+  const { finished } = await servers.start("A", { nodeClass: Failing });
+  assertStringIncludes(String(await finished), "planted");
 }, { sanitizeOps: true });

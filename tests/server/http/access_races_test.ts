@@ -7,8 +7,7 @@ import { relay } from "../../../src/server/http/access/protocol.ts";
 import { withoutValues } from "../../../src/server/http/event_redaction.ts";
 import { Health } from "../../../src/server/http/health.ts";
 import { leaseRoute } from "../../../src/server/http/store_routes.ts";
-import { MachineVersions } from "../../../src/node/machine/deploys/machine_versions.ts";
-import { Values } from "../../../src/node/state/values.ts";
+import { diagnostic } from "../../../src/node/protocol/diagnostic.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "../../assert.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { TestTokens } from "./access.ts";
@@ -26,7 +25,7 @@ function lagging({ isTooLarge = false } = {}) {
   const contents = { keysByLease: new Map(LEASES.map(({ id, keys }) => [id, new Set(keys)])) };
   const store = { lease: () => undefined, leases: { withPrefix: () => LEASES }, contents };
   const health = { isInTouch: false, status: () => ({ peers: [], uptimeMs: 0 }) };
-  const node = { health, stateChecksums: {}, state: { store, machine: new Values(), members: {} } };
+  const node = { health, stateChecksums: {}, state: { store, members: {} } };
   const kv = {
     leases: ({ lease = "" }) =>
       Promise.resolve(
@@ -123,11 +122,9 @@ Deno.test("the copies of an update share a session and an ID in the log, which n
   assertEquals(log.map(({ outcome, update }) => [outcome, update]), sessions.map((id) => ["redirected", `${id}/1`]));
 });
 
-Deno.test("the errors of a custom state machine reach neither health checks nor redacted events", async () => {
-  const upgradeFailure = 'cannot be upgraded to version 2: "swordfish" is not valid JSON';
-  const troubles = Reflect.get(MachineVersions.prototype, "troubles", {
-    node: { name: "A", state: { runner: { upgradeFailure } } },
-  });
+Deno.test("the errors of a migration reach neither health checks nor redacted events", async () => {
+  const failure = 'migration 2 has failed: "swordfish" is not valid JSON';
+  const troubles = [diagnostic("switch_failed", "A", failure)];
   const health = new Health(
     { status: () => Promise.resolve({ troubles, members: ["A"], voters: ["A"] }) } as never,
     "A",
@@ -135,10 +132,10 @@ Deno.test("the errors of a custom state machine reach neither health checks nor 
   for (const response of [await health.healthz(), await health.readyz(false)]) {
     assertMatch(
       await received(response).text(),
-      /^the state machine of node A cannot be upgraded to version 2: the node's log says why\n$/,
+      /^a migration of the state machine cannot go on: the node's log says why\n$/,
     );
   }
-  assert(!JSON.stringify(withoutValues("trouble", { text: upgradeFailure })).includes("swordfish"));
+  assert(!JSON.stringify(withoutValues("trouble", { text: failure })).includes("swordfish"));
 });
 
 Deno.test("a write that has waited for its turn is not sent once its token or its client is gone", async () => {

@@ -28,7 +28,6 @@ Deno.test("each level of the store becomes a finding at its threshold", () => {
     "full_keys",
   ]);
   assertEquals(codesAt({}, { noRoom: [{ name: "B", resource: "disk" }] }), ["no_room"]);
-  assertEquals(shortageFindings("A", {}), [], "an older node reports no usage");
 
   const refusals = [refusal(WRITE_REFUSED), refusal("token_bytes", "a")];
   assertEquals(codesAt({}, { refusals }), [WRITE_REFUSED, "token_bytes"]);

@@ -1,4 +1,4 @@
-import { PaxosClient } from "../../../src/client/client.ts";
+import { type CallError, PaxosClient } from "../../../src/client/client.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { till } from "../../machine/till.ts";
 import { systemTest } from "../../permissions.ts";
@@ -37,23 +37,14 @@ systemTest("a repeated request gets its token's first answer, by the header or t
   assertEquals(status, 403);
 
   using client = await PaxosClient.open({ urls: [cluster.url("")], token: "ann" });
-  const machine = client.machine<typeof Till>();
-  const answerOf = (outcome: object) => Object(outcome).answer ?? Object(outcome).kind;
-  assertEquals(answerOf(await machine.do("add", "a", { idempotencyKey: "k\\1" })), first.answer);
+  const machine = client.connect(Till);
+  const answerOf = (call: Promise<unknown>) => call.catch((error: CallError) => error.kind);
+  assertEquals(await answerOf(machine.do("add", "a", { idempotencyKey: "k\\1" })), first.answer);
   const { answer } = await post("ann", "k3", "", "B", "/commands/tick");
-  assertEquals(answerOf(await machine.do("tick", undefined, { idempotencyKey: "k3" })), answer);
-  assertEquals(answerOf(await machine.do("add", "a", { idempotencyKey: "" })), "argument");
+  assertEquals(await answerOf(machine.do("tick", undefined, { idempotencyKey: "k3" })), answer);
+  assertEquals(await answerOf(machine.do("add", "a", { idempotencyKey: "" })), "argument");
   // @ts-expect-error: the option is misspelt.
-  assertEquals(answerOf(await machine.do("add", "a", { idempotenceKey: "k4" })), "argument");
+  assertEquals(await answerOf(machine.do("add", "a", { idempotenceKey: "k4" })), "argument");
   await machine.do("add", "b", { idempotencyKey: undefined });
-  assertEquals(answerOf(await machine.ask("counts")), { a: 2, b: 1 });
-});
-
-systemTest("a machine without idempotencyTtlMs ignores the header, even an invalid one", async () => {
-  const Till = till({});
-  await using cluster = await HttpCluster.start({ createMachine: () => new Till() });
-  for (const key of ["k", "k", '"']) {
-    await cluster.ask("POST", "/commands/add", { body: '"a"', "idempotency-key": key });
-  }
-  assertEquals(JSON.parse((await cluster.ask("GET", "/queries/counts"))[2]), { a: 3 });
+  assertEquals(await answerOf(machine.ask("counts")), { a: 2, b: 1 });
 });

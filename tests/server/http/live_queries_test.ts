@@ -1,21 +1,19 @@
 // Live queries on real nodes: in the client, over HTTP and in `paxos watch`.
-import { PaxosClient, WatchRefusedError } from "../../../src/client/client.ts";
+import { CallError, PaxosClient } from "../../../src/client/client.ts";
 import { queryAdvice } from "../../../src/cli/watch/watch.ts";
 import { LiveNode } from "../../../src/client/calls/live_node.ts";
 import { namesQuery } from "../../../src/client/calls/live_query.ts";
 import { routerOf } from "../../../src/client/calls/drain.ts";
-import { codeOfResponse } from "../../../src/node/protocol/legacy_wording.ts";
 import { PARTS } from "../../../src/node/replica/context.ts";
-import { collection, defineMachine, Refusal } from "../../../src/machine/machine.ts";
-import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "../../assert.ts";
+import { collection, machine, Refusal } from "../../../src/machine/machine.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { FakeTerminal, paxos } from "../../cli/fake_terminal.ts";
 import { systemTest } from "../../permissions.ts";
-import { limitedTo, Servers } from "../../support/servers.ts";
 import { HANG_MS, until } from "../../support/until.ts";
 import { TestTokens } from "./access.ts";
 import { HttpCluster } from "./service.ts";
 
-const Seats = defineMachine({
+const Seats = machine({
   name: "seats",
   collections: { seats: collection<string, string>() },
   commands: { book: ({ seats }, guest: string) => seats.set("7C", guest) },
@@ -35,10 +33,9 @@ systemTest("live queries", async (t) => {
   await using cluster = await HttpCluster.start({ createMachine, tokens });
   const { servers } = cluster;
   const nodes = [...servers.running.values()].map(({ node }) => node);
-  await until("the protocol is the newest", () => nodes.every(({ state }) => state.rules.hasBuiltIns));
   const client = await servers.client();
-  const seats = client.machine<typeof Seats>();
-  const book = async (guest: string) => assertEquals((await seats.do("book", guest)).outcome, "chosen");
+  const seats = client.connect(Seats);
+  const book = (guest: string) => seats.do("book", guest);
   const parked = (name: string) =>
     until(`node ${name} has a poll`, () => servers.running.get(name)!.node.watchers.size > 0);
 
@@ -71,18 +68,18 @@ systemTest("live queries", async (t) => {
 
   await t.step("a client with a token gets large answers, and the data of a refusal", async () => {
     using relayed = await PaxosClient.open({ urls: [cluster.url("")], token: "viewer" });
-    const both = [seats, relayed.machine<typeof Seats>()].map((machine) => machine.watch("guest", "7C"));
+    const both = [seats, relayed.connect(Seats)].map((connection) => connection.watch("guest", "7C"));
     for (const guest of ["Cy", "x".repeat(100_000)]) {
       await book(guest);
       for (const answers of both) assertEquals((await answers.next()).value, guest);
     }
     await book("closed");
     for (const answers of both) {
-      const { kind, data } = await assertRejects(() => answers.next(), WatchRefusedError);
+      const { kind, data } = await assertRejects(() => answers.next(), CallError);
       assertEquals([kind, data], ["refusal", { seat: "7C" }]);
     }
-    await assertRejects(() => relayed.machine<typeof Seats>().watch("all").next(), WatchRefusedError);
-    assertThrows(() => seats.watch("guest", { signal: AbortSignal.abort() } as never), TypeError);
+    await assertRejects(() => relayed.connect(Seats).watch("all").next(), CallError);
+    await assertRejects(() => seats.watch("guest", { signal: AbortSignal.abort() } as never).next(), TypeError);
   });
 
   await t.step("the check of a node needs no rights, and leaves one that cannot read", async () => {
@@ -133,7 +130,7 @@ systemTest("live queries", async (t) => {
     await until("it has warned", () => warnings.length > 0).finally(() => console.warn = warn);
     end.abort();
     await watching;
-    assert(warnings[0]!.includes("client.machine().watch"));
+    assertMatch(warnings[0]!, /client\.connect\(\w*\)\.watch/);
   });
 
   await t.step(
@@ -155,21 +152,4 @@ systemTest("live queries", async (t) => {
       assert((await last).done);
     },
   );
-});
-
-Deno.test("an unknown query is recognized in the refusal of a node of 0.6", () => {
-  const reason = 'the state machine cannot read "[\\"user\\"]": ["user"] is no query of this machine: it has no query';
-  assertEquals(codeOfResponse({ result: "refused", reason }), "unknown_name");
-});
-
-systemTest("before protocol version 6, a live query reads periodically", async () => {
-  await using servers = new Servers();
-  await Promise.all(["A", "B", "C"].map((name) => servers.start(name, { createMachine, nodeClass: limitedTo(5) })));
-  await servers.admitted("A", "B", "C");
-  const seats = (await servers.client()).machine<typeof Seats>({ timeoutMs: 30_000 });
-  const answers = seats.watch("guest", "7C");
-  for (const guest of ["Ann", "Bob"]) {
-    await seats.do("book", guest);
-    assertEquals((await answers.next()).value, guest);
-  }
 });

@@ -1,6 +1,5 @@
-// Between a lost step and the node's exit, its machine may hold the changes of a command that was never chosen.
+// Between a lost step and the node's exit, its store may hold the changes of a command that was never chosen.
 import type { PaxosClient } from "../../../src/client/client.ts";
-import { defineMachine } from "../../../src/machine/machine.ts";
 import { STEP } from "../../../src/node/state/step_status.ts";
 import { PriorState } from "../../../src/server/consul/prior_state.ts";
 import type { Access } from "../../../src/server/http/access/access.ts";
@@ -10,14 +9,12 @@ import { defaultValueOf, hasCopy, hasHistoryOf, type ServerView } from "../../..
 import type { HttpRequest } from "../../../src/server/http/requests.ts";
 import { createShares } from "../../../src/server/http/shares.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";
-import { MachineCluster } from "../../machine/machine_cluster.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 
-const Counter = defineMachine({ name: "counter", initial: { n: 0 }, commands: { add: (state) => ++state.n } });
-
-function counting() {
-  const cluster = new MachineCluster(Counter);
-  cluster.command("add");
+function withValue() {
+  const cluster = new VirtualCluster();
+  cluster.run(5000);
+  cluster.propose("A", "chosen");
   cluster.run(1000);
   const node = cluster.node("A");
   const loseStep = () => node.state[STEP] = "running";
@@ -25,14 +22,14 @@ function counting() {
 }
 
 Deno.test("/status shows no value after a lost step", () => {
-  const { observed, loseStep } = counting();
-  assertEquals(defaultValueOf(observed)?.value, '{"n":1}');
+  const { observed, loseStep } = withValue();
+  assertEquals(defaultValueOf(observed)?.value, "chosen");
   loseStep();
   assertEquals(defaultValueOf(observed), null);
 });
 
 Deno.test("/events is refused after a lost step, and the refused reader holds no place", () => {
-  const { observed, loseStep } = counting();
+  const { observed, loseStep } = withValue();
   const shares = createShares("A", { add() {} });
   const feed = new EventFeed("A");
   const monitoring = new Monitoring({ name: "A", observed, feed }, {} as PaxosClient, shares, null);

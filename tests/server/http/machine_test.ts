@@ -1,20 +1,16 @@
-import { PaxosClient } from "../../../src/client/client.ts";
+import { CallError, PaxosClient } from "../../../src/client/client.ts";
 import type { AuditRecord } from "../../../src/server/http/access/audit.ts";
-import { Access } from "../../../src/server/http/access/access.ts";
-import { Gate } from "../../../src/server/http/access/gate.ts";
-import { relay } from "../../../src/server/http/access/protocol.ts";
-import { collection, defineMachine } from "../../../src/machine/machine.ts";
-import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { collection, machine } from "../../../src/machine/machine.ts";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
-import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { TestTokens } from "./access.ts";
-import { HttpCluster, pollsOf } from "./service.ts";
+import { HttpCluster } from "./service.ts";
 import { keyedRuntimeOf } from "../../../src/node/machine/keyed/keyed_runtime.ts";
 
 /** Takes 100,000 bytes as JSON, and twice that in a response. */
 const LONGEST = '"'.repeat(49_999);
 
-const Notes = defineMachine({
+const Notes = machine({
   name: "notes",
   collections: { notes: collection<string, string>() },
   commands: {
@@ -35,7 +31,7 @@ const Notes = defineMachine({
   queries: { all: ({ notes }) => notes.scan({ limit: 1000 }).length, echo: (_, given: unknown) => given },
 });
 
-systemTest("HTTP beside a keyed machine", async (test) => {
+systemTest("HTTP beside a state machine", async (test) => {
   const records: AuditRecord[] = [];
   await using cluster = await HttpCluster.start({
     createMachine: () => new Notes(),
@@ -167,48 +163,13 @@ systemTest("HTTP beside a keyed machine", async (test) => {
     const count = async () => Number((await ask("machine", "GET /queries/all")).text);
     const before = await count();
     for (const client of [relayed, await cluster.servers.client()]) {
-      const notes = client.machine<typeof Notes>({ node: "B" });
-      for (const done of await Promise.all([notes.do("long"), notes.do("long")])) {
-        assert(done.outcome === "chosen" && done.answer === LONGEST, done.outcome);
-      }
-      const refused = await notes.ask("echo", LONGEST);
-      assert(refused.outcome === "refused" && refused.reason.includes("4000 is the limit"));
+      const notes = client.connect(Notes, { node: "B" });
+      const answers = await Promise.all([notes.do("long"), notes.do("long")]);
+      assert(answers.every((answer) => answer === LONGEST));
+      await assertRejects(() => notes.ask("echo", LONGEST), CallError, "4000 is the limit");
     }
     assertEquals(await count(), before + 4);
   });
-});
-
-systemTest("HTTP calls a single-object machine, with the right on every key", async () => {
-  const Sum = defineMachine({
-    name: "sum",
-    initial: { sum: 0 },
-    commands: { add: (state, count: number) => state.sum += count },
-    queries: { sum: ({ sum }) => sum },
-  });
-  const tokens = new TestTokens({ root: { write: [""] }, machine: { write: ["_machine/"] } });
-  await using cluster = await HttpCluster.start({ createMachine: () => new Sum(), tokens });
-  assertEquals((await cluster.ask("POST", "/commands/add", { body: "1", authorization: "Bearer machine" }))[0], 403);
-  await cluster.ask("POST", "/commands/add", { body: "2", authorization: "Bearer root" });
-  for (const path of ["/queries/sum", '/values/["sum"]']) {
-    assertEquals((await cluster.ask("GET", path, { authorization: "Bearer root" }))[2].trim(), "2");
-  }
-});
-
-Deno.test("/rpc withholds what a node on a single-object version computes for an ordinary key", async () => {
-  const Old = defineMachine({ name: "notes", initial: {}, commands: {}, queries: { all: () => 7 } });
-  const [lagging, current] = [Old, Notes].map((Machine) => new VirtualCluster({ createMachine: () => new Machine() }));
-  const answers = lagging!.get("A", { key: "all" });
-  lagging!.runUntil(() => answers.length > 0);
-  const tokens = new TestTokens({ root: { read: [""] }, keys: { read: ["a"] } });
-  const gate = new Gate(pollsOf(current!.node("A")), { isLocal: true, isEncrypted: false, mayWrite: true, tokens });
-  const request = { operation: "get", key: "all", local: true, requestId: "1", timeoutMs: 1000 } as const;
-  const ask = (secret: string) =>
-    relay(
-      new Access(gate, { secret, from: null, path: "", mayBeStale: false }),
-      request,
-      () => Promise.resolve(answers[0]!),
-    );
-  assertEquals([Object(await ask("root")).value, await ask("keys")], ["7", null]);
 });
 
 systemTest("each route charges a call to the caller's token, whichever one the request names", async () => {

@@ -45,8 +45,8 @@ systemTest("Machine-Version binds commands and queries, but not built-in calls",
     assertEquals((await http.as("root", "GET /queries/visitors", version)).status, 400, version);
   }
   using client = await PaxosClient.open({ urls: [http.url("")], token: "payer" });
-  assertEquals(Object(await client.machine(Wallet1).do("pay", 1)).answer, 3);
-  assertEquals(Object(await client.machine(Wallet1).ask("balance")).answer, 3);
+  assertEquals(await client.connect(Wallet1).do("pay", 1), 3);
+  assertEquals(await client.connect(Wallet1).ask("balance"), 3);
 });
 
 systemTest("a request from a version without a conversion fails with the kind unavailable", async () => {

@@ -1,4 +1,4 @@
-import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { TestTokens } from "./access.ts";
@@ -10,9 +10,8 @@ for (const master of [false, true]) {
   systemTest(`a paused HTTP call ends with its connection or its token's right (master: ${master})`, async () => {
     let isBroken = false;
     const attempts: string[] = [];
-    const Users = defineMachine({
+    const Users = machine({
       name: "users",
-      migrations: {},
       collections: { users: collection<string, number>().index("all", () => [isBroken ? NaN : 0]) },
       commands: {
         add({ users }) {

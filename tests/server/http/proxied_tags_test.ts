@@ -1,7 +1,6 @@
-import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
-import { until } from "../../support/until.ts";
 import { HttpCluster } from "./service.ts";
 
 /** What real proxies make of the tag `"TAG"` when they compress an answer. Caddy 2.6 leaves it as it is. */
@@ -12,7 +11,7 @@ const FORMS = {
   "Caddy 2.11 with zstd": '"TAG-zstd"',
 };
 
-const Notes = defineMachine({
+const Notes = machine({
   name: "notes",
   collections: { notes: collection<string, string>() },
   commands: { write: ({ notes }, text: string) => notes.set("only", text) },
@@ -21,8 +20,6 @@ const Notes = defineMachine({
 
 systemTest("every route takes back a tag that a compressing proxy has altered", async (t) => {
   await using http = await HttpCluster.start({ createMachine: () => new Notes() });
-  const nodes = [...http.servers.running.values()].map(({ node }) => node);
-  await until("the protocol is the newest", () => nodes.every(({ state }) => state.rules.hasBuiltIns));
   for (const [proxy, form] of Object.entries(FORMS)) {
     await t.step(proxy, async () => {
       const tagAt = async (path: string) => form.replace("TAG", JSON.parse((await http.ask("GET", path))[1]!));

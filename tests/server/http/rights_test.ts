@@ -5,7 +5,6 @@ import { makeLinksRelative } from "../../../src/server/http/http_router.ts";
 import { HttpResponse } from "../../../src/server/http/responses.ts";
 import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
 import { revisionAt } from "../../../src/node/state/store/steps.ts";
-import { Values } from "../../../src/node/state/values.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { HANG_MS, until } from "../../support/until.ts";
@@ -117,17 +116,6 @@ systemTest("a lease belongs to the name of its token, on every node and in every
     403,
     403,
   ]);
-});
-
-systemTest("prefixes grant nothing on a state machine that computes its own reads", async () => {
-  class Aliases extends Values {
-    override read(key: string) {
-      return super.read(key.replace("a/", "b/"));
-    }
-  }
-  await using http = await HttpCluster.start({ tokens: new TestTokens(TOKENS), createMachine: () => new Aliases() });
-  assertEquals((await http.ask("PUT", "/values/b/k", as("root")))[0], 200);
-  assertMatch((await http.ask("GET", "/values/a/k", as("a"))).join(), /^403.*custom state machine/);
 });
 
 systemTest("links and redirects stay under a proxy's path", async () => {

@@ -227,10 +227,6 @@ systemTest("a full store's refusal does not repeat the whole value", async () =>
 
 systemTest("/changes waits for whole transactions, resumes on another node, and reports a gap", async () => {
   await using http = await HttpCluster.start();
-  await http.servers.until(
-    "version 4",
-    () => [...http.servers.running.values()].every(({ node }) => node.state.version >= 4),
-  );
   const changes = (query: string, name = "A") => call(http, "GET", `/changes?${query}`, { name });
   const start = (await changes("prefix=p/")).json.revision;
   const waiting = changes(`prefix=p/&after=${start}`, "B");

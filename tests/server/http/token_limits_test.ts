@@ -1,5 +1,5 @@
 // `--max-bytes`, `--max-leases`, and each token's part of the reserve for locks.
-import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { LEASED_RESERVE_BYTES } from "../../../src/node/state/limits.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
@@ -194,7 +194,7 @@ systemTest("a token far beyond its limit can fail over, but cannot leak through 
 
 systemTest("neither commands nor writes under a lifted limit use up a token's reserve for locks", async () => {
   const value = LARGE.repeat(10);
-  const Machine = defineMachine({
+  const Machine = machine({
     name: "m",
     collections: { jobs: collection<number, string>() },
     commands: { add: ({ jobs }) => void jobs.set(1, value) },
@@ -204,7 +204,7 @@ systemTest("neither commands nor writes under a lifted limit use up a token's re
   const client = await it.library("a");
   const lock = async (key: string) => (await client.kv.put(key, "me", { ttlMs: 60_000, ifExists: false })).outcome;
   assertEquals(await lock("first"), "chosen");
-  await client.machine<typeof Machine>().do("add");
+  await client.connect(Machine).do("add");
   assertEquals(await lock("second"), "chosen");
   it.tokens.replace({ a: { write: [""] } });
   assertEquals((await it.ask("a", "PUT /values/leak", value)).status, 200);

@@ -1,10 +1,9 @@
 import { assertEquals, assertMatch } from "../../assert.ts";
 import type { PaxosClient, ProposeOutcome } from "../../../src/client/client.ts";
+import { machine, Refusal } from "../../../src/machine/machine.ts";
 import type { StoreOptions } from "../../../src/server/http/store.ts";
 import { createShares } from "../../../src/server/http/shares.ts";
 import { ValueService } from "../../../src/server/http/value_service.ts";
-import type { Command } from "../../../src/node/state/state_machine.ts";
-import { Values } from "../../../src/node/state/values.ts";
 import { read } from "../../support/documents.ts";
 import { systemTest } from "../../permissions.ts";
 import { HttpCluster } from "./service.ts";
@@ -57,7 +56,16 @@ systemTest("preconditions accept weak tags, tag lists and *, and unchanged reads
 systemTest(
   "status codes distinguish a failed precondition, an oversized value, a full store and a refused command",
   async () => {
-    await using http = await HttpCluster.start({ createMachine: () => new RejectingValues() });
+    const Picky = machine({
+      name: "picky",
+      collections: {},
+      commands: {
+        bad() {
+          throw new Refusal({}, "it is bad");
+        },
+      },
+    });
+    await using http = await HttpCluster.start({ createMachine: () => new Picky() });
     const put = async (path: string, body: string, headers = {}) => {
       const response = await fetch(http.url(path), { method: "PUT", body, headers });
       await response.body?.cancel();
@@ -68,7 +76,7 @@ systemTest(
     assertEquals(await put("/values/a", "1", { "if-none-match": "*" }), [412, null], "the condition does not hold");
     assertEquals(await put("/values/b", "x".repeat(2_000_000)), [413, null], "the value is too long");
     assertEquals(await put("/values/b", "x".repeat(2000)), [507, null], "there is no room for it");
-    assertEquals(await put("/values/b", "bad"), [409, null], "the state machine refuses it");
+    assertEquals(await put("/value", "bad"), [409, null], "the state machine refuses it");
   },
 );
 
@@ -85,7 +93,7 @@ systemTest("every write outcome maps to a documented status code, with Retry-Aft
   ];
   for (const [result, status, retryAfter] of cases) {
     const client = { propose: () => Promise.resolve(result) } as unknown as PaxosClient;
-    const node = { state: { machine: {}, runner: { program: null } } };
+    const node = { state: { runner: { program: null } } };
     const service = new ValueService(
       {
         client,
@@ -93,7 +101,7 @@ systemTest("every write outcome maps to a documented status code, with Retry-Aft
         name: "A",
         shares: createShares("A", { add() {} }),
         stopping: new AbortController().signal,
-      } as StoreOptions,
+      } as unknown as StoreOptions,
     );
     const url = new URL("http://localhost/value");
     const response = received(
@@ -103,12 +111,6 @@ systemTest("every write outcome maps to a documented status code, with Retry-Aft
     assertMatch(read("src/docs/reference/http.md").text, new RegExp(`^\\| ${status} `, "m"));
   }
 });
-
-class RejectingValues extends Values {
-  protected override refusal(command: Command): string | null {
-    return command.value === "bad" ? "it is bad" : super.refusal(command);
-  }
-}
 
 systemTest("?after= long-polls until a key is created or deleted", async () => {
   await using http = await HttpCluster.start();

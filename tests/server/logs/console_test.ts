@@ -12,7 +12,6 @@ import { describeApplied } from "../../../src/node/state/entry_text.ts";
 import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { describeEntry, type Entry, type Update } from "../../../src/node/state/entry.ts";
 import { Members } from "../../../src/node/state/members.ts";
-import { withoutLaterKeys } from "../../../src/node/wire/protocol_v1.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { FakeSystem } from "../../system/platform/fake_system.ts";
 import { assertShows, loggedCluster } from "./logged_cluster.ts";
@@ -300,7 +299,7 @@ Deno.test("a description quotes only the keys and values that could pass for its
     { lease: { node: "A", memory: "" } },
     { expired: [["L", 1]] },
     { updates: [{ value: null, steps: [{ op: "renew", lease: "L" }], session: [0, "s", 1] }] },
-    ...["version", "machineVersion", "skipTo", "leaseClockMs", "quota", "clusterId", "idleUpTo"].map((part) => ({
+    ...["skipTo", "leaseClockMs", "clusterId", "idleUpTo"].map((part) => ({
       [part]: 4,
     })),
   ];
@@ -400,17 +399,4 @@ Deno.test("the lab's live view shows a condition, and that the update had no eff
   const lab = new LiveCluster();
   lab.take(logLine("A", "chosen", eventFields({ kind: "chosen", instanceNumber: 5, ...chosen })));
   assertMatch(lab.lines[0]!, /chose b if the value is "a" \(no effect: /);
-});
-
-Deno.test("a client of protocol version 1 gets a decision without the description, which it would reject", () => {
-  const proposalId = { number: 1, node: "A" };
-  const decision = { instanceNumber: 1, proposalId, text: "b", acceptedBy: [], promises: null, promisedEarlier: false };
-  const response = { result: "explained", requestId: "1", node: "A", nodeInstanceNumber: 2, decision } as const;
-  assertEquals(withoutLaterKeys({ ...response, decision: { ...decision, description: "b if" } }), response);
-});
-
-Deno.test("a client that rejects unknown keys gets no count of deleted keys", () => {
-  const outcome = { result: "proposed", outcome: "chosen", instanceNumber: 1, text: null } as const;
-  const response = { ...outcome, requestId: "1", node: "A" };
-  assertEquals(withoutLaterKeys({ ...response, revision: 4096, deletedCount: 2 }), response);
 });

@@ -1,4 +1,4 @@
-import { defineMachine } from "../../../src/machine/machine.ts";
+import { machine } from "../../../src/machine/machine.ts";
 import { assertEquals } from "../../assert.ts";
 import { TestTokens } from "../http/access.ts";
 import { chromiumTest, closeBrowser } from "../../learn/lab/browser.ts";
@@ -34,10 +34,10 @@ chromiumTest("the page says what is running short, and what each token uses", as
 });
 
 chromiumTest("the page shows the calls that the token may make, with their names as text", async () => {
-  const Machine = defineMachine({ name: "m", initial: {}, commands: { "<b>add": () => 1, hidden: () => 2 } });
+  const Machine = machine({ name: "m", collections: {}, commands: { "<b>add": () => 1, hidden: () => 2 } });
   const tokens = new TestTokens({ shop: { write: ["_machine/commands/<b>add/"] } });
   await using tab = await visit({ tokens, createMachine: () => new Machine() });
-  await tab.client.machine<typeof Machine>().do("<b>add");
+  await tab.client.connect(Machine).do("<b>add");
   await tab.page.goto(tab.http.url("/ui/"));
   await tab.signIn("shop");
   await tab.sees("#machine tr", "<b>addcommand1");

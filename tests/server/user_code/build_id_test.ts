@@ -10,11 +10,12 @@ import { serveHere } from "../../support/serve_here.ts";
 
 /** The last item is beyond the first page, so the switch succeeds. */
 const MACHINE = `
-  import { collection, defineMachine, each } from "${import.meta.resolve("../../../src/machine/machine.ts")}";
+  import { collection, each, machine } from "${import.meta.resolve("../../../src/machine/machine.ts")}";
   import { buildId, version } from "./release.ts";
-  export default defineMachine({
-    name: "items", buildId, version,
-    migrations: version === 1 ? {} : { 2: each("items", (value, id) => id === 1999 ? undefined : value + 1) },
+  const increment = each("items", (value, id) => id === 1999 ? undefined : value + 1);
+  export default machine({
+    name: "items", buildId,
+    versions: version === 1 ? {} : { 2: { data: increment, calls: {} } },
     collections: { items: collection() },
     commands: { fill({ items }, count) { for (let id = 0; id < count; id++) items.set(id, 0); } },
   });`;

@@ -11,11 +11,11 @@ type Files = Readonly<Record<string, string | object>>;
 const PASSED = "no rule was broken";
 const STORE = "node_modules/.pnpm/linked@1/node_modules";
 
-const MACHINE = `import { collection, defineMachine } from "@paxos/client/machine";
+const MACHINE = `import { collection, machine } from "@paxos/client/machine";
 import { values } from "./helper.ts";
 import { addBallast } from "${import.meta.resolve("../../cli/ballast.ts")}";
 if (values.some((value) => value !== 1)) throw new Error("wrong values: " + values);
-export default defineMachine({
+export default machine({
   name: "shop",
   collections: { fees: collection<string, unknown>() },
   commands: { charge: ({ fees }) => addBallast(fees) },
@@ -79,8 +79,8 @@ const COMPILED_PROJECT: Files = {
 exports.fee = () => (setTimeout(() => {}), one);`,
   "shop.js": `Object.defineProperty(exports, "__esModule", { value: true });
 const { fee } = require("./fees");
-const commands = { charge: (state) => void (state.fee = fee()) };
-exports.default = { name: "shop", initial: {}, commands, sample: () => ["charge"] };`,
+const commands = { charge: () => fee() };
+exports.default = { name: "shop", collections: {}, commands, sample: () => ["charge"] };`,
 };
 
 systemTest("sim loads a machine that was compiled to CommonJS, and stubs the timers of its files", async () => {
