@@ -30,8 +30,7 @@ const KEYS: Readonly<Record<Key, string>> = {
   waitForAll: "true: a new cluster starts only when every initial member has answered (default: false)",
   stateDir: "the state directory (default: a per-user directory, see `paxos help`)",
   secretFile: "the file with the secret of the cluster (default: no secret)",
-  node:
-    "the source file of a state machine, for `serve` and `sim` without --node (default: the key-value store)",
+  node: "the source file of a state machine, for `serve` and `sim` without --node (default: the key-value store)",
 };
 
 /** All in milliseconds. */
