@@ -30,7 +30,6 @@ export async function start(Machine?: MachineClass, from?: string, size: 2 | 3 =
     await recover("--from", `${directory}/from.json`);
   }
   await servers.admitted(...Object.keys(nodes));
-  await servers.until("all have a quota", () => servers.running.values().every(({ node }) => node.state.quota));
   const client = await servers.client();
   const backup = () => run(0, ["backup", "-"]);
   return {

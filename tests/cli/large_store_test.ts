@@ -149,10 +149,6 @@ Deno.test("an empty node sends clients elsewhere, blames no peer as its transfer
 
 longTest("large values pass through the commands, and doctor understands their segments", async () => {
   await using servers = await startStore();
-  await servers.until(
-    "a quota is chosen",
-    () => [...servers.running.values()].every(({ node }) => node.state.quota !== undefined),
-  );
   const run = (input: string, ...args: string[]) =>
     paxos(args, new FakeTerminal(new TextEncoder().encode(input), { PAXOS_CONFIG: `${servers.directory}/paxos.json` }));
   const key = "k".repeat(1024);

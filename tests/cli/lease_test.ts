@@ -33,10 +33,6 @@ systemTest("lease commands refuse bad arguments before they contact a node", asy
 
 systemTest("the commands manage leases and their keys", async (t) => {
   await using servers = await startStore();
-  await servers.until(
-    "all have a quota",
-    () => [...servers.running.values()].every(({ node }) => node.state.quota !== undefined),
-  );
   const terminalOf = () =>
     new FakeTerminal(new TextEncoder().encode("input"), { PAXOS_CONFIG: `${servers.directory}/paxos.json` });
   const run = (line: string, terminal = terminalOf()) => paxos(line.split(" "), terminal);

@@ -215,7 +215,7 @@ systemTest("a fresh machine's recurrence blocks no restore, and the commands pag
   const recurring = { tick: { everyMs: 1e12 } };
   await using cluster = await start(machine({ name: "log", collections, commands: { tick() {} }, recurring }));
   const { servers, restore, run } = cluster;
-  const timers = () => [...servers.running.get("A")!.node.state.store!.keys("_machine/.timers/")];
+  const timers = () => [...servers.running.get("A")!.node.state.store.keys("_machine/.timers/")];
   await servers.until("the recurrence is scheduled", () => timers().length === 1);
   const id = "009000000000000-every-1000000000000-tick";
   const failure = JSON.stringify({ call: ["tick", "x".repeat(9000)], failed_at: 1, error: "no" });
@@ -225,7 +225,7 @@ systemTest("a fresh machine's recurrence blocks no restore, and the commands pag
     [`_machine/.timers/${id}`]: '["tick"]',
     ...Object.fromEntries(Array.from({ length: 30 }, (_, index) => [`_machine/.timers_failed/${index}`, failure])),
   }, { backup_machine: "log" });
-  const row = () => servers.running.get("A")!.node.state.store!.rows.get(timers()[0]!);
+  const row = () => servers.running.get("A")!.node.state.store.rows.get(timers()[0]!);
   const before = row();
   await run(0, ["quota", "100kB"]);
   await restore(1, backup);

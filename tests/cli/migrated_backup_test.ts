@@ -1,10 +1,14 @@
+import { machine } from "../../src/machine/machine.ts";
 import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { boardWith } from "../machine/indexes/boards.ts";
-import { ByPrice, Euros } from "../machine/shops.ts";
+import { BY_PRICE, Euros } from "../machine/shops.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { fileOf, start } from "./backup_cluster.ts";
 import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
+
+/** An embedded node deploys a version only with a `buildId`. */
+const ByPrice = machine({ ...BY_PRICE, buildId: "by price" });
 
 const REPLACE = ["--overwrite", "--delete"];
 const headerOf = (version: number) => JSON.stringify({ name: "shop", version });
@@ -29,7 +33,7 @@ systemTest("a machine with versions is restored and repaired in place", async (t
     servers.until("the migration has ended", () =>
       servers.running.values().every(({ node: { state } }) => {
         const { version, layout, isRestoring } = state[DATA_VERSION]!;
-        return version === 3 && !isRestoring && layout.steps.length === 0 && !state.store!.rows.get(timer);
+        return version === 3 && !isRestoring && layout.steps.length === 0 && !state.store.rows.get(timer);
       }));
   const timer = "_machine/.timers/000000000000001-1-1";
   await migrated();
@@ -66,8 +70,8 @@ systemTest("a machine with versions is restored and repaired in place", async (t
       assertStringIncludes(await restore(1, file, ...REPLACE), reason);
     }
     assertStringIncludes(await restore(1, backupOf(1, ORDERS)), "cannot be merged");
-    const check = running().then((machine) =>
-      restorer().check({ ...machine, file: { ...machine.file!, oldest: 2 } }, { key: "_machine/", value: headerOf(1) })
+    const check = running().then((found) =>
+      restorer().check({ ...found, file: { ...found.file!, oldest: 2 } }, { key: "_machine/", value: headerOf(1) })
     );
     await assertRejects(() => check, Error, "a migration is missing");
     assertEquals(await revision(), before);

@@ -33,10 +33,6 @@ Deno.test("any text is either a valid quota or a usage error", () => {
 
 systemTest("a quota below the present use refuses growth with advice, and loses nothing", async () => {
   await using servers = await startStore();
-  await servers.until(
-    "a quota is chosen",
-    () => [...servers.running.values()].every(({ node }) => node.state.quota !== undefined),
-  );
   const run = (line: string) =>
     paxos(line.split(" "), new FakeTerminal(null, { PAXOS_CONFIG: `${servers.directory}/paxos.json` }));
   const client = await servers.client();

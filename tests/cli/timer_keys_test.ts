@@ -21,7 +21,7 @@ systemTest("the command line beside a pending and a failed timer", async (t) => 
   await using cluster = await start(Billing);
   const { servers, run } = cluster;
   await cluster.call("plan");
-  const stores = () => servers.running.values().map(({ node }) => node.state.store!);
+  const stores = () => servers.running.values().map(({ node }) => node.state.store);
   await servers.until("a timer has failed", () => stores().every(({ contents }) => contents.failedTimers.count === 1));
   const timerKeys = async () => Object.keys(await cluster.values()).filter((key) => key.includes(".timers"));
 

@@ -21,7 +21,7 @@ export function withoutIndexRows(source: Items): Items {
  * Removes the steps that fill index rows from a layout, and marks its indexes as having no rows. Any other text stays
  * as it is, including a damaged one.
  */
-export function layoutWithoutIndexRows(text: string): string {
+function layoutWithoutIndexRows(text: string): string {
   const { indexes, steps, deploy } = Object(tryParse(text));
   if (!(indexes instanceof Object) || !Array.isArray(steps)) return text;
   const unfilled = Object.keys(indexes);

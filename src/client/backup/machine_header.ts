@@ -4,7 +4,6 @@ import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/mach
 import { blockerOf, NO_LAYOUT, parseClosedHeader, parseLayout } from "../../node/machine/deploys/replicated/layout.ts";
 import type { RunningMachine } from "../../node/state/state_machine.ts";
 import { tryParse } from "../../node/state/json.ts";
-import { layoutWithoutIndexRows } from "./index_rows.ts";
 import type { Backup, Item, Items } from "./item.ts";
 import { isRecurrenceKey } from "../../node/machine/timers/replicated/recurrences.ts";
 import { DROPPED_KEY } from "../../node/machine/timers/replicated/timer_rows.ts";
@@ -54,8 +53,8 @@ export function layoutProblem(
   version: number,
   layoutText: string | undefined,
 ): string | null {
-  const layout = parseLayout(layoutText && layoutWithoutIndexRows(layoutText));
+  const layout = parseLayout(layoutText);
   if (layoutText !== undefined && layout === NO_LAYOUT) return `its key ${LAYOUT_KEY} is damaged: use another backup`;
-  const found = blockerOf(build, version, layout, true);
+  const found = blockerOf(build, version, layout);
   return found?.kind === "mistake" ? `${user} could not use it, because ${found.text}: ${found.next}` : null;
 }

@@ -31,7 +31,7 @@ export interface KeyState {
 export async function inspectKey(access: Access, key: string, mayBeStale: boolean): Promise<KeyState> {
   const options = access.read({ key });
   const isLocal = mayBeStale && hasCopy(options.node);
-  const row = isLocal ? options.node.state.store!.rows.get(key) : undefined;
+  const row = isLocal ? options.node.state.store.rows.get(key) : undefined;
   const found = isLocal ? row && keyValueOf(row) : await readKey(options, key);
   const condition = { ifRevision: found?.revision ?? 0 };
   if (found && keyLeaseOf(found) !== undefined) return { condition: { ifLease: found.lease! }, election: "none" };

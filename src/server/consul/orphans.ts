@@ -24,11 +24,11 @@ export function orphanReaper(node: NodeView, client: PaxosClient, log: (text: st
     if (list === searched || !hasCopy(node) || !node.health.isInTouch) return;
     searched = list;
     for (const { name, since } of list.removed) removedAt.set(name, revisionAt(since + 1));
-    const orphans = removedAt.size === 0 ? [] : [...node.state.store!.leases.withPrefix("")].filter(isOrphan);
+    const orphans = removedAt.size === 0 ? [] : [...node.state.store.leases.withPrefix("")].filter(isOrphan);
     let ended = 0;
     while (orphans.length > 0 && searched === list) {
       await Promise.all(
-        orphans.splice(-BATCH).filter(({ id }) => node.state.store?.lease(id)).map(async ({ id }) => {
+        orphans.splice(-BATCH).filter(({ id }) => node.state.store.lease(id)).map(async ({ id }) => {
           const result = await client.kv.revoke(id).catch(() => null);
           if (result?.outcome === "chosen") ended++;
           else if (result?.outcome !== "not_chosen" || result.failure !== "no_lease") searched = null;

@@ -33,7 +33,7 @@ export class PriorState {
   /** Starts from the local copy; `null` if that may be far behind. Throws if the operations read too much. */
   static fromCopy(options: StoreOptions, operations: readonly Operation[]): PriorState | null {
     const { state, health, instanceNumber } = options.node;
-    if (state.store === null || !isIntact(state) || !health.isInTouch) return null;
+    if (!isIntact(state) || !health.isInTouch) return null;
     return new PriorState(options, operations, state.store.rows, instanceNumber);
   }
 
@@ -94,7 +94,7 @@ export class PriorState {
     const { instanceNumber, state: { store } } = this.options.node;
     const first = instanceOf(this.#cursor.position + 1);
     const last = instanceOf(revision);
-    if (store === null || !hasHistoryOf(this.options.node, this.#clusterId)) return false;
+    if (!hasHistoryOf(this.options.node, this.#clusterId)) return false;
     if (last < first || instanceNumber <= last || store.history.from(instanceNumber) > first) return false;
     for (const [[instanceNumber, changes]] of store.history.since(first)) {
       if (instanceNumber > last) break;

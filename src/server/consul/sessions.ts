@@ -174,7 +174,7 @@ function readLocalSessions(
   { node, lease, viewer }: Filter,
 ): ReturnType<typeof readSessions> {
   return () => {
-    const { leases, leasesRevision } = state.store!;
+    const { leases, leasesRevision } = state.store;
     const all = Iterator.from(lease === undefined ? leases.withPrefix("") : [leases.get(lease) ?? []].flat());
     // Only the leases that the caller may see count towards the size limit.
     const shown = all.flatMap((one) => one.delayedKeys ? [] : viewer.shown([one]));

@@ -9,7 +9,7 @@ import { PriorState } from "./prior_state.ts";
 import { parseBody, read } from "./protocol.ts";
 import { failedAt, partialResultsOf, resultsOf } from "./results.ts";
 import { readAs } from "./stale.ts";
-import { withoutFailedStep } from "../../node/protocol/legacy_wording.ts";
+import { withoutFailedStep } from "../../node/protocol/result_text.ts";
 import type { Access, Route } from "../http/access/access.ts";
 
 const MAX_OPERATIONS = 128;

@@ -1,7 +1,6 @@
 // All that HTTP and Consul's API know of the local node. Their requests go through their client, except those of
 // `DirectReads`.
 import type { LocalNode } from "../../client/api/local_node.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../node/state/limits.ts";
 import { STEP } from "../../node/state/step_status.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { ValueResult } from "../../node/protocol/requests.ts";
@@ -56,7 +55,7 @@ export function connectionMemory({ node }: ServerView): number {
 
 /** Returns the memory that a full store would leave. */
 export function surplusMemory({ node }: ServerView): number {
-  return connectionMemoryOf({ quota: DEFAULT_QUOTA_BYTES, ...node.health.size.usage! }, knownMemory()).surplusBytes;
+  return connectionMemoryOf(node.health.size.usage!, knownMemory()).surplusBytes;
 }
 
 /** Keeps the node free of slow queries and timers until a refused client has retried. */
@@ -84,13 +83,13 @@ export function isIntact(state: NodeView["state"]): boolean {
  * values.
  */
 export function hasCopy({ state, stateChecksums }: NodeView): boolean {
-  return isIntact(state) && state.store !== null && !state.members.isFounding &&
+  return isIntact(state) && !state.members.isFounding &&
     stateChecksums.outvotedAt === undefined;
 }
 
 /** Returns whether the node's history of changes is that of this cluster. */
 export function hasHistoryOf({ state, stateChecksums }: NodeView, clusterId: string | undefined): boolean {
-  return isIntact(state) && state.store !== null && state.clusterId === clusterId &&
+  return isIntact(state) && state.clusterId === clusterId &&
     stateChecksums.outvotedAt === undefined;
 }
 

@@ -182,7 +182,7 @@ export class ValueService {
     const { reads, node } = this.options;
     const wouldRunQuery = isQuery(key) && hasMachine(node);
     // Skip the text read for a binary value, because its refusal would show in the log.
-    const isBinary = attributesOf(node.state.store?.rows.get(key)).binary;
+    const isBinary = attributesOf(node.state.store.rows.get(key)).binary;
     const asText = format === "text" && !wouldRunQuery && !isBinary ? await reads.text(key, isLocal) : null;
     // If the text read is refused, the value may have become binary. Read the entry then, because conditions need
     // its instance.

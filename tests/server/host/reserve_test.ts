@@ -26,7 +26,6 @@ systemTest("a node that gives up its reserve logs that, and measures its room at
   await Promise.all(["B", "C"].map((name) => servers.start(name)));
   const client = await servers.client();
   await client.propose("first", { node: "A" });
-  await servers.until("there is a quota", () => servers.running.get("A")!.node.state.quota !== undefined);
   await client.propose("second", { node: "A" });
   Deno.writeTextFileSync(servers.stateFile("A").replace(/json$/, "reserve"), "");
   failures = 2;

@@ -22,7 +22,6 @@ longTest("a transfer survives kill -9 of its receiver and of its donor, and leav
   await using cluster = await Cluster.create();
   await cluster.start();
   await cluster.founded();
-  await cluster.until("C", "the store has a quota", ({ usage }) => usage?.quota !== undefined, WAIT_MS);
   for (let index = 0; index < KEYS; index++) {
     const written = await cluster.client.kv.put(`k${index}`, "v".repeat(VALUE_BYTES), { timeoutMs: WAIT_MS });
     assertEquals(written.outcome, "chosen");

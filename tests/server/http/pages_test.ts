@@ -15,7 +15,6 @@ import { received } from "./messages.ts";
 async function start() {
   const http = await HttpCluster.start();
   const { servers } = http;
-  await servers.until("there is a quota", () => [...servers.running.values()].every(({ node }) => node.state.quota));
   const config = `${servers.directory}/paxos.json`;
   Deno.writeTextFileSync(config, JSON.stringify({ cluster: servers.cluster, nodes: servers.nodes }));
   const { kv } = await servers.client();

@@ -9,7 +9,7 @@ import { HttpCluster } from "./service.ts";
 export const TOKEN_A = { write: ["a/"] };
 export const TOKEN_B = { write: ["b/"] };
 
-/** Starts three nodes with a quota. By default, tokens a and b each write their own folder. */
+/** Starts three nodes. By default, tokens a and b each write their own folder. */
 export async function startWithTokens(
   given: Record<string, Partial<Token>> = { a: TOKEN_A, b: TOKEN_B },
   options: Parameters<typeof HttpCluster.start>[0] = {},
@@ -19,7 +19,6 @@ export async function startWithTokens(
   const http = stack.use(await HttpCluster.start({ ...options, tokens }));
   const { servers } = http;
   const states = () => [...servers.running.values()].map(({ node }) => node.state);
-  await servers.until("all have a quota", () => states().every(({ quota }) => quota !== undefined));
   const config = `${servers.directory}/paxos.json`;
   const { cluster, nodes, directory: stateDir } = servers;
   Deno.writeTextFileSync(config, JSON.stringify({ cluster, nodes, stateDir }));

@@ -16,7 +16,6 @@ chromiumTest("the page says what is running short, and what each token uses", as
   const { http, http: { servers }, page, sees } = tab;
   const config = `${servers.directory}/paxos.json`;
   Deno.writeTextFileSync(config, JSON.stringify({ cluster: servers.cluster, nodes: servers.nodes }));
-  await servers.until("there is a quota", () => servers.running.get("A")!.node.state.quota !== undefined);
   assertEquals((await paxos(["quota", "10kB"], new FakeTerminal(null, { PAXOS_CONFIG: config }))).code, 0);
   await http.ask("PUT", "/values/shop/k?ttl=1h", { body: "x".repeat(10_000), authorization: "Bearer shop" });
 

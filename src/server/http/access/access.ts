@@ -300,7 +300,7 @@ export class Access {
       // A lease that this transaction grants needs no check: if its ID is taken, the transaction fails at the grant.
       if (step.op === "grant") granted.add(step.lease);
       if (granted.has(step.lease)) continue;
-      const lease = this.#gate.store.node.state.store?.lease(step.lease) ?? await this.#readLease(step.lease);
+      const lease = this.#gate.store.node.state.store.lease(step.lease) ?? await this.#readLease(step.lease);
       if (lease === undefined) return step;
       const use = step.op === "set" ? "attach keys to" : step.op === "renew" ? "renew" : "end";
       if (this.#mayUse(this.authenticate(), use, lease)) continue;
@@ -317,7 +317,7 @@ export class Access {
   }
 
   #mayUse(token: Token, use: LeaseUse, lease: KeyLease): boolean {
-    const keys = this.#gate.store.node.state.store?.contents.keysByLease.get(lease.id) ?? NO_KEYS;
+    const keys = this.#gate.store.node.state.store.contents.keysByLease.get(lease.id) ?? NO_KEYS;
     return mayUseLease(token, use, lease, keys);
   }
 

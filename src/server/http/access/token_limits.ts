@@ -2,7 +2,7 @@
 import type { ShortageCode } from "../../../node/protocol/diagnostic.ts";
 import type { NamedToken, Token, TokenSource } from "../../../system/security/token.ts";
 import { formatBytes } from "../../../node/state/byte_sizes.ts";
-import { DEFAULT_QUOTA_BYTES, LEASED_RESERVE_BYTES, MAX_KEYS, maxLeaseBytesOf } from "../../../node/state/limits.ts";
+import { LEASED_RESERVE_BYTES, MAX_KEYS, maxLeaseBytesOf } from "../../../node/state/limits.ts";
 import { bytesByToken } from "../../../node/machine/replicated/command_bytes.ts";
 import { leaseBytes } from "../../../node/state/sizes.ts";
 import { attributesOf, isElectionFlags, pickAttributes, rowBytes, storedBytes } from "../../../node/state/store/row.ts";
@@ -51,7 +51,7 @@ export class TokenLimits {
 
   /** Returns the ledger, and starts a new one if a transfer has replaced the store. Call this periodically. */
   review(): Ledger | null {
-    const contents = this.#tokens.length === 0 ? undefined : this.node.state.store?.contents;
+    const contents = this.#tokens.length === 0 ? undefined : this.node.state.store.contents;
     if (this.#ledger?.contents !== contents) this.close();
     if (contents !== undefined) this.#ledger ??= new Ledger(contents, this.#tokens);
     this.#ledger?.review(this.#reserves().from);
@@ -60,7 +60,7 @@ export class TokenLimits {
 
   usage(): TokenUsage[] {
     const ledger = this.review();
-    const added = new Map(bytesByToken(this.node.state.store?.commandBytes));
+    const added = new Map(bytesByToken(this.node.state.store.commandBytes));
     return this.#tokens.map((token) => ({
       ...token,
       ...ledger?.accounts.get(token.name)?.stored ?? zeroAmounts(),
@@ -121,7 +121,7 @@ export class TokenLimits {
   }
 
   #reserves(): { readonly from: Amounts; readonly size: Amounts } {
-    const { quota = DEFAULT_QUOTA_BYTES } = this.node.state;
+    const { quota } = this.node.state;
     const leaseReserve = LEASE_RESERVE * maxLeaseBytesOf(quota);
     const leaseBytes = maxLeaseBytesOf(quota) - leaseReserve;
     return {
