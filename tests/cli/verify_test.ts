@@ -81,9 +81,6 @@ systemTest("verify recognizes a state file, instead of advising to correct its J
   assertStringIncludes((await verify(Deno.readTextFileSync(file))).noted[0]!, "is a node's state file");
 });
 
-systemTest("verify names the likely cause for a truncated or garbled backup", async () => {
+systemTest("verify names the likely cause for a truncated backup", async () => {
   assertStringIncludes((await verify(SAVED.slice(0, -1))).noted[0]!, "seems truncated");
-  const units = Uint16Array.from(`\ufeff${SAVED.replace("é", "├⌐")}`, (one) => one.charCodeAt(0));
-  const { noted } = await paxos(["verify", "-"], new FakeTerminal(new Uint8Array(units.buffer)));
-  assertStringIncludes(noted.at(-1)!, "after the repair");
 });

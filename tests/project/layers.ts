@@ -126,9 +126,8 @@ const USES_NODE_MODULES = [
 
 /** Each package is imported by one typed wrapper, because the npm copy of the standard library has no types. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
-  "src/client/backup/import/yaml_parser.ts": ["@std/yaml/parse"],
+  "src/client/backup/import/yaml_parser.ts": ["js-yaml"],
   "src/cli/shared/arguments.ts": ["@std/cli/parse-args"],
-  "src/system/config/json_document.ts": ["@std/jsonc/parse"],
   // The starter files are copied into a user's project.
   "src/learn/exercises/starters/1_acceptor.ts": ["@paxos/paxos/core"],
   "src/learn/exercises/starters/2_resolution.ts": ["@paxos/paxos"],

@@ -117,7 +117,7 @@ interface Module {
   readonly dependencies?: readonly Partial<Record<"code" | "type", { readonly specifier?: string }>>[];
 }
 
-systemTest("the entry points depend only on the standard library", async () => {
+systemTest("the entry points depend only on the standard library and js-yaml", async () => {
   const all = ENTRIES.map(([, path]) => `import "${new URL(path, root)}";`).join("");
   const program = `data:text/javascript,${encodeURIComponent(all)}`;
   const { stdout } = await run("info", "--json", "--import-map=src/npm_import_map.json", program);
@@ -133,7 +133,7 @@ systemTest("the entry points depend only on the standard library", async () => {
     assert(reached.size >= 5, name);
   }
   const others = [...bySpecifier.keys()].filter((specifier) =>
-    !specifier.startsWith(root.href) && !specifier.startsWith("node:") && !/^npm:\/?deno-std@/.test(specifier)
+    !specifier.startsWith(root.href) && !specifier.startsWith("node:") && !/^npm:\/?(deno-std|js-yaml)@/.test(specifier)
   );
   assertEquals(others, [program]);
 });

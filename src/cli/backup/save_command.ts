@@ -1,7 +1,7 @@
 // What `backup` and `kv export` do.
 import { isArchive } from "../../client/backup/archive/database.ts";
 import { decodeChunks, fileInput } from "../../client/backup/input.ts";
-import { JsonScanner } from "../../client/backup/json_scanner.ts";
+import { JsonScanner } from "../../system/config/json_scanner.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { ConfigurationError, osReason, ReportedError, UsageError } from "../../system/platform/errors.ts";
 import { checksumOf } from "../../client/backup/checksum.ts";
@@ -155,7 +155,7 @@ async function newestNode(client: PaxosClient, timeoutMs: number): Promise<strin
 export function isOfOtherCluster(path: string, origin: Origin): boolean {
   const header = new Map<string, unknown>();
   try {
-    using text = decodeChunks(fileInput(path, "the backup", ""), () => {});
+    using text = decodeChunks(fileInput(path, "the backup", ""));
     const scanner = new JsonScanner(text, path);
     for (const [name] of scanner.members().take(HEADER_FIELDS)) {
       // The values come before any header. Assume another cluster: keeping the file once is cheaper than reading

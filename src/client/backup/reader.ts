@@ -1,6 +1,6 @@
 // Reads a backup, which may have been written or edited by hand. `writer.ts` describes the format.
 import { excerpt } from "../../system/config/json_document.ts";
-import type { JsonScanner } from "./json_scanner.ts";
+import type { JsonScanner } from "../../system/config/json_scanner.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import type { Draft } from "../../node/state/draft.ts";
 import { keyError, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../../node/state/limits.ts";
@@ -31,7 +31,6 @@ const NO_INSTANCE = "is ignored, because it is no integer: fencing tokens and ET
 const NO_QUOTA = `is ignored, because it is no number of bytes from ${MIN_QUOTA_BYTES} to ${MAX_QUOTA_BYTES}`;
 const NOTE = 'is ignored: to restore it as a key, move it into "values"';
 const IF_DAMAGED = "unless you have edited it, it is damaged, so use another copy";
-const GARBLED = "garbled text would explain that, so verify it again after the repair";
 const REPEATED = "appears twice, and only the last one counts";
 const USE_STRING = "values are strings, so put it in double quotes, or remove the key";
 const USE_IMPORT = "values are strings, so put it in double quotes, or use paxos kv import";
@@ -40,10 +39,10 @@ const USE_IMPORT = "values are strings, so put it in double quotes, or use paxos
  * Reads and checks the whole input. Also accepts a flat JSON object, such as the output of `paxos get --all --json`.
  * Notes and repeated keys only cause a warning, because people edit backups.
  */
-export function readBackup(scanner: JsonScanner, options: ReadOptions, isGarbled?: () => boolean): Backup {
+export function readBackup(scanner: JsonScanner, options: ReadOptions): Backup {
   const members = new Spool<Member>();
   try {
-    return readInto(members, scanner, options, isGarbled);
+    return readInto(members, scanner, options);
   } catch (error) {
     members[Symbol.dispose]();
     throw error;
@@ -54,7 +53,6 @@ function readInto(
   members: Spool<Member>,
   scanner: JsonScanner,
   { warn, onProgress }: ReadOptions,
-  isGarbled?: () => boolean,
 ): Backup {
   const { source } = scanner;
   const document = new BackupDocument(source, members);
@@ -70,7 +68,7 @@ function readInto(
   const { backup_checksum: saved } = origin;
   const isIntact = saved === undefined ? undefined : saved === checksumOf(origin, document.items());
   if (isIntact === false) {
-    warn(`warning: ${source} does not match its checksum: ${isGarbled?.() ? GARBLED : IF_DAMAGED}`);
+    warn(`warning: ${source} does not match its checksum: ${IF_DAMAGED}`);
   }
   const dispose = (): void => members[Symbol.dispose]();
   return { source, origin, isIntact, count, items: () => document.items(), [Symbol.dispose]: dispose };

@@ -10,7 +10,7 @@ import { readIfArchive } from "./archive/reader.ts";
 import { withoutIndexRows } from "./index_rows.ts";
 import { decodeChunks, fileInput } from "./input.ts";
 import type { Backup, Origin } from "./item.ts";
-import { JsonScanner } from "./json_scanner.ts";
+import { JsonScanner } from "../../system/config/json_scanner.ts";
 import { firstOfMachine, headerProblem, layoutProblem, machineOf } from "./machine_header.ts";
 import { readBackup } from "./reader.ts";
 import { type RestoredWork, restoredWork } from "./restored_work.ts";
@@ -31,7 +31,7 @@ export function readSavedStore(
   options: { readonly now?: number; readonly holdActions?: boolean; readonly at?: string | undefined },
 ): SavedStore {
   const input = fileInput(path, "the backup", "Name a file that `paxos backup` wrote");
-  const text = decodeChunks({ ...input, ifCompressed: "Unpack it with gunzip first" }, () => {});
+  const text = decodeChunks({ ...input, ifCompressed: "Unpack it with gunzip first" });
   let backup: Backup | undefined;
   let work: RestoredWork | undefined;
   try {

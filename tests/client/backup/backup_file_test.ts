@@ -1,10 +1,10 @@
+import { parse } from "@std/jsonc/parse";
 import { fileInput, type Input } from "../../../src/client/backup/input.ts";
 import type { Item } from "../../../src/client/backup/item.ts";
 import { Spool } from "../../../src/client/backup/spool.ts";
 import { writeBackup } from "../../../src/client/backup/writer.ts";
 import { readAs } from "../../../src/client/backup/import/formats.ts";
-import { parseJson } from "../../../src/system/config/json_document.ts";
-import { JsonScanner } from "../../../src/client/backup/json_scanner.ts";
+import { JsonScanner } from "../../../src/system/config/json_scanner.ts";
 import { MAX_FILE_BYTES } from "../../../src/system/config/text_file.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { ConfigurationError } from "../../../src/system/platform/errors.ts";
@@ -90,13 +90,13 @@ Deno.test("a backup is read as UTF-8 or UTF-16, and another encoding is refused 
   }
 });
 
-Deno.test("the scanner accepts and returns the same as parseJson, for damaged documents in random chunks", () => {
+Deno.test("the scanner accepts and returns the same as @std/jsonc, for damaged documents in random chunks", () => {
   const document = '/* c */{"a\\\\": [1, -2.5e3, true, null,], // "d\r\n"b\\"": {"": "\\u00e9😀", "c": {},},}\n';
-  const outcome = (parse: () => unknown) => {
+  const outcome = (read: () => unknown, expected: new (message: string) => Error) => {
     try {
-      return JSON.stringify(parse());
+      return JSON.stringify(read());
     } catch (error) {
-      assert(error instanceof ConfigurationError, String(error));
+      assert(error instanceof expected, String(error));
       return null;
     }
   };
@@ -109,8 +109,8 @@ Deno.test("the scanner accepts and returns the same as parseJson, for damaged do
       text = text.slice(0, at) + (document[random.below(2 * document.length)] ?? "") + text.slice(at + random.below(3));
     }
     const scanner = new JsonScanner(text.match(new RegExp(`[^]{1,${1 + random.below(9)}}`, "g"))!.values(), "b.json");
-    const found = outcome(() => [scanner.value(), scanner.end()][0]);
-    assertEquals(found, outcome(() => parseJson(text, "b.json").value), text);
+    const found = outcome(() => [scanner.value(), scanner.end()][0], ConfigurationError);
+    assertEquals(found, outcome(() => parse(text), SyntaxError), text);
     if (found !== null) accepted++;
   }
   assert(accepted > 100, `only ${accepted} documents were valid`);

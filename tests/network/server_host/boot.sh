@@ -19,7 +19,7 @@ hostname localhost
 copy=/usr/local/lib/paxos
 mkdir -p $copy/cache/npm
 cp -r "$checkout/main.ts" "$checkout/src" $copy
-(cd "$npm_cache" && cp -r --parents ./*/deno-std $copy/cache/npm)
+(cd "$npm_cache" && cp -r --parents ./*/deno-std ./*/js-yaml ./*/argparse $copy/cache/npm)
 chmod -R a+rwX $copy
 touch $copy/deno
 mount --bind -o ro "$deno" $copy/deno

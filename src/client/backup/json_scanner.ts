@@ -1,1 +1,0 @@
-export { JsonScanner } from "../../system/config/json_scanner.ts";
