@@ -2,7 +2,9 @@
 import type { Finding } from "../../src/client/diagnosis/findings.ts";
 import { fingerprintsOf } from "../../src/cli/secret/steps.ts";
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
+import { linesOf } from "../../src/cli/shared/lines.ts";
 import { platform } from "../../src/system/platform/platform.ts";
+import { MessageSecurity } from "../../src/system/security/message_security.ts";
 import { newSecret, readSecrets } from "../../src/system/security/secret.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
@@ -76,10 +78,12 @@ class Site extends Servers {
   /** Copies the operator's secret file to the nodes, and waits until they reload it. */
   async distribute(...names: string[]): Promise<void> {
     this.copy(...names);
+    const { allowsSigned } = readSecrets(this.fileOf("paxos"));
     for (const name of names) {
       await this.reports(
         name,
-        ({ secrets }) => `${secrets?.fingerprints}` === `${this.fingerprints}`,
+        ({ secrets }) =>
+          `${secrets?.fingerprints}` === `${this.fingerprints}` && secrets?.allowsSigned === allowsSigned,
       );
     }
   }
@@ -180,6 +184,25 @@ longTest(
   },
 );
 
+systemTest("a client that only signs gets signed replies, except under forbid-signed", async () => {
+  await using site = await Site.withSecret();
+  const seal = await MessageSecurity.create("@small", readSecrets(site.fileOf("paxos")));
+  const request = new TextEncoder().encode('{"cluster":"test","requests":[{"operation":"open","requestId":"r"}]}');
+  const ask = async () => {
+    const connection = await Deno.connect({ hostname: "127.0.0.1", port: site.nodes.A!.port });
+    await connection.write(Uint8Array.of(...seal.seal("A", request, seal.signedProtection)!, 0x0a));
+    for await (const line of linesOf(connection.readable)) return line;
+    return "";
+  };
+  assertStringIncludes(await ask(), "sealed A ");
+  assertStringIncludes(await site.run(1, "secret", "forbid-signed"), "a client at 127.0.0.1 only signed");
+  await site.step("forbid-signed", "--force");
+  assertStringIncludes(await ask(), "this message has only a signature");
+  await site.run(0, "propose", "A", "x");
+  await site.step("allow-signed");
+  assertStringIncludes(await ask(), "sealed A ");
+});
+
 systemTest("a watch over TCP continues after its secret is retired", async () => {
   await using site = await Site.withSecret();
   const { listen } = platform;
@@ -225,3 +248,16 @@ longTest(
     ]);
   },
 );
+
+systemTest("the log tells a node that asks to join without encryption to upgrade", async () => {
+  await using site = await Site.withSecret();
+  const seal = await MessageSecurity.create("D", readSecrets(site.fileOf("paxos")));
+  const message = { type: "join", memory: "d", address: "", instead: null };
+  const join = new TextEncoder().encode(JSON.stringify({ cluster: "test", from: "D", leaseWindowMs: 0, message }));
+  using connection = await Deno.connect({ hostname: "127.0.0.1", port: site.nodes.A!.port });
+  await connection.write(Uint8Array.of(...seal.seal("A", join, seal.signedProtection)!, 0x0a));
+  await site.until(
+    "A logs it",
+    () => site.events.some(([, event]) => event.kind === "trouble" && event.text.includes("upgrade node D")),
+  );
+});

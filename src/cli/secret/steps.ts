@@ -10,6 +10,8 @@ export const STEPS = {
   add: "first step: add a new secret, used only to decrypt for now",
   promote: "second step: encrypt with the secret that has FINGERPRINT (default: the second one in the file)",
   retire: "third step: remove the secret of this FINGERPRINT (default: all but the first one)",
+  "forbid-signed": "reject messages that are signed but not encrypted",
+  "allow-signed": "accept signed messages again",
 } as const;
 
 export type Step = keyof typeof STEPS;
@@ -28,6 +30,7 @@ export function secretsAfter(step: Step, secrets: Secrets, fingerprint?: string)
   const refuse = (why: string): never => {
     throw new ReportedError(`Cannot ${step} a secret: ${why}.`);
   };
+  if (step === "forbid-signed" || step === "allow-signed") return { ring, allowsSigned: step === "allow-signed" };
   if (step === "add") {
     if (ring.length > 1) {
       refuse(`the file has ${fingerprints.join(" and ")}, so a rotation is in progress; see: paxos secret`);
@@ -60,8 +63,8 @@ export function lockoutsAfter(next: Secrets, reports: readonly NodeReport[]): st
     if (!theirs.includes(first)) return [`node ${name} does not have ${first} yet`];
     return fingerprints.includes(theirs[0]!) ? [] : [`node ${name} still has ${theirs[0]} as its first secret`];
   });
-  const clients = staleKeyClientsOf(reports).filter(({ fingerprint, heardMs }) =>
-    heardMs < RUNNING_MS && !fingerprints.includes(fingerprint)
+  const clients = staleKeyClientsOf(reports).filter(({ fingerprint, signs, heardMs }) =>
+    heardMs < RUNNING_MS && (!fingerprints.includes(fingerprint) || (signs && !next.allowsSigned))
   );
   const authFailures = reports.flatMap(({ objection }) => objection?.text ?? []);
   return [...authFailures, ...nodes, ...clients.map(describeStaleKeyClient)];
