@@ -128,12 +128,15 @@ export class HealthMonitor {
     const text = `node ${peer} has ${theirs}, and cannot work with node ${this.name}, which has ${PROTOCOL_VERSION}`;
     const older = (protocol ?? 0) < PROTOCOL_VERSION ? peer : this.name;
     const next = `upgrade node ${older}: the nodes of one release serve whenever they are a majority`;
-    this.#record("other_protocol", peer, `${text}: ${next}`, next);
+    this.#record("other_protocol", older, text, next);
+  }
+
+  onSameProtocol(peer: string): void {
+    this.#seen.delete(`other_protocol ${peer}`);
   }
 
   onMatch(peer: string): void {
     this.#dropped.delete(peer);
-    this.#seen.delete(`other_protocol ${peer}`);
   }
 
   onLookupFailure(peer: string, why: string): void {
@@ -181,7 +184,7 @@ export class HealthMonitor {
     const before = this.#seen.get(key);
     const isNew = before === undefined || atMs - before.atMs > (RETENTION_MS[found.kind] ?? 0);
     setBounded(this.#seen, key, { ...found, atMs }, MAX_RECORDS);
-    if (isNew) this.warn(text);
+    if (isNew) this.warn(code === "other_protocol" ? `${text}: ${next}` : text);
   }
 }
 

@@ -25,7 +25,10 @@ import type { Origin, Transport, TransportOptions } from "./transport.ts";
 export interface InboundOptions extends TransportOptions {
   /** This node's identity, which heads every message it sends. */
   readonly sender: Sender;
-  readonly monitor: Pick<HealthMonitor, "onAuthFailure" | "onMismatch" | "onMatch" | "onOtherProtocol">;
+  readonly monitor: Pick<
+    HealthMonitor,
+    "onAuthFailure" | "onMismatch" | "onMatch" | "onOtherProtocol" | "onSameProtocol"
+  >;
   /** Returns whether a name is that of a member. */
   readonly isMember?: (peer: string) => boolean;
   /** Returns whether to accept a peer's message although its `--master` or `leaseWindowMs` differs. */
@@ -135,6 +138,7 @@ export class InboundFilter {
         }
         this.#recordRoute(decoded, origin);
         this.#unknownSinceMs.delete(decoded.from);
+        this.options.monitor.onSameProtocol(decoded.from);
         // Heartbeats are accepted in any mode, so they do not show that a mismatch is resolved.
         if (decoded.message.type !== "sync") this.options.monitor.onMatch(decoded.from);
         if (log.showsMessages && !flowOf(decoded.message)) log.received(decoded.from, decoded.message);

@@ -95,7 +95,10 @@ export class Health {
     // of service.
     const isWrong = status.outvoted || status.troubles.some(isDivergence) || status.troubles.some(isLaterCluster);
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
-    if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
+    if (!hasQuorum(status)) {
+      const awaitsUpgrade = check === "readyz" && awaitsUpgradeOfPeers(status, this.name);
+      return awaitsUpgrade ? text(200, "ok") : text(503, noQuorum(status), TRY_AGAIN);
+    }
     const isReady = status.votes && !status.troubles.some((trouble) => isStall(trouble) || stopsRollout(trouble));
     const unusable = isReady && check === "serving" && noUsableFile(status);
     if (unusable) return text(503, `${unusable.text}: ${unusable.next}`, TRY_AGAIN);
@@ -138,6 +141,16 @@ export class Health {
     const status = await this.client.status(this.name, { timeoutMs: STATUS_TIMEOUT_MS });
     return status !== null && hasQuorum(status) ? status : await complete;
   }
+}
+
+/**
+ * Returns whether the node would have a quorum with the running members that have an earlier protocol. Only their
+ * upgrade can give it one, so a rolling restart must go on.
+ */
+function awaitsUpgradeOfPeers({ members, troubles }: StatusResult, self: string): boolean {
+  const older = troubles.filter(({ code, about }) => code === "other_protocol" && about !== self);
+  const running = members.filter(({ name }) => name === self || older.some(({ about }) => about === name));
+  return older.length > 0 && 2 * running.length > members.length;
 }
 
 function noUsableFile({ refusals }: StatusResult): ShortageReport | undefined {
