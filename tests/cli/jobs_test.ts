@@ -5,7 +5,7 @@ import { systemTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
-systemTest("jobs describes the records since release 0.2, and leaves out data", async () => {
+systemTest("jobs describes records with and without flags, and leaves out data", async () => {
   await using servers = await startStore();
   const { kv } = await servers.client();
   const jobs = async (...args: string[]) => {
@@ -21,8 +21,8 @@ systemTest("jobs describes the records since release 0.2, and leaves out data", 
   const rows = [
     ["", record("over"), exited(0)],
     ["status", "failed 3 times", "0"],
-    ["0.3", record("failed"), "0"],
-    ["0.4", record("over"), ELECTION_FLAGS],
+    ["bare", record("failed"), "0"],
+    ["flagged", record("over"), ELECTION_FLAGS],
     ["data", "x".repeat(600_000), exited(0)],
     ["slow", record("done"), exited(124)],
     ["web", "h\n", ELECTION_FLAGS],
@@ -32,8 +32,8 @@ systemTest("jobs describes the records since release 0.2, and leaves out data", 
     0,
     "KEY|KIND|HOLDER|STATE|LAST RUN|RESULT",
     `(no --key)|job|h|idle|${due}|succeeded`,
-    `0.3|job|h|idle|${due}|failed, exit code unknown`,
-    `0.4|job|h|idle|${due}|finished, exit code unknown`,
+    `bare|job|h|idle|${due}|failed, exit code unknown`,
+    `flagged|job|h|idle|${due}|finished, exit code unknown`,
     `slow|job|h|idle|${due}|failed with exit code 124 (timed out)`,
     "web|service|h\\n|claimed, may be dead|-|-",
   ]);

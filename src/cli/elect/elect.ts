@@ -9,7 +9,7 @@ import { quoted } from "../../system/platform/shell.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
 import { duration, refuseGarbled } from "../shared/arguments.ts";
-import { checkSmallStore, type ClientContext, withClient } from "../shared/cluster.ts";
+import { type ClientContext, withClient } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, connectionOf, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { commandLine, type StartOptions } from "../../client/diagnosis/findings.ts";
@@ -61,8 +61,6 @@ export const elect: Command = command({
     "a job may be repeated if its success could not be recorded.",
     "Without --wait, a service waits without limit. A job waits for its --once time or 10m, whichever is shorter, but at least twice its --ttl. " +
     "It waits longer if that is needed to replace a dead holder.",
-    "If a job succeeds quickly, elect keeps running until 10 s after it was started, or for the --once time if " +
-    "that is shorter. Hosts with release 0.1 need that time to see the result.",
     "Times are in seconds, or have a unit: 10m, 1h, 1d. `paxos jobs` shows the holder of each job and service.",
     "COMMAND gets these environment variables: PAXOS_KEY, PAXOS_NAME, PAXOS_RUN (when the job was due; unchanged on a retry) and PAXOS_FENCE, " +
     "a fencing token that increases with each new holder. Your storage should reject tokens below the highest it has seen.",
@@ -114,7 +112,6 @@ export const elect: Command = command({
   // Only a service without --wait waits for DNS, because the other limits count from when the client is open.
   using stop = waitMs === Infinity ? abortOnStopSignal() : null;
   const contend = async (client: PaxosClient, { configuration }: ClientContext): Promise<number> => {
-    await checkSmallStore(client, { key, bytes });
     if (stop?.signal.aborted) return EXIT.done;
     const configHint = missingConfiguration([], configuration) ?? `asked the nodes of ${configuration.source}`;
     const deleteCommand = commandLine(`propose ${client.nodes[0]} --delete`, { key, ...connectionOf(given) });
@@ -127,7 +124,6 @@ export const elect: Command = command({
         identity: JSON.stringify(given.job ?? program),
         unlabelled: JSON.stringify(program),
         keyAdvice,
-        isNameAmbiguous: key === undefined && given.NAME !== undefined,
         onceMs,
         retries: !given["no-retry"],
         name: value,
@@ -219,10 +215,7 @@ function unnamedValueWarning(value: string): string {
   return `without --key, elect replaces the unnamed value ${shown} unless another elect renews it; to keep it, add the same --key on all hosts`;
 }
 
-/**
- * Warns of a value without a claim, which may also be a service before release 0.4. `target` has the key and the
- * connection options.
- */
+/** Warns of a value without a claim. `target` has the key and the connection options. */
 function keyWarning(target: StartOptions, isJob: boolean): Warning {
   return (_value, { unclaimedRevision: revision }) => {
     if (revision === undefined) return null;

@@ -14,7 +14,7 @@ import type { KnownProcesses } from "../../system/processes/lineage.ts";
 import { OrphanKiller } from "../shared/orphan_killer.ts";
 import { signalGroup } from "../../system/processes/process_group.ts";
 import { Subreaper } from "../../system/processes/subreaper.ts";
-import { type CommandLimits, EXPIRED, TAKES_ORDERS, TERMINATE } from "./guarded.ts";
+import { type CommandLimits, EXPIRED, TERMINATE } from "./guarded.ts";
 import { flushNotes, type Terminal } from "../shared/terminal.ts";
 import { Deadline, SleepClock } from "../../client/leases/clock.ts";
 import { leaseMs } from "../../client/leases/election.ts";
@@ -26,8 +26,11 @@ const MAX_TICK_MS = 250;
 const TIMEOUT_GRACE_MS = 10_000;
 /** The exit code of timeout(1). */
 const TIMED_OUT = 124;
-/** After an upgrade the parent may be of an older release, which sends no limits. */
-const NO_LIMITS: CommandLimits = { timeoutMs: null, keepsDaemons: "always" };
+/**
+ * The last word of the guard's first line. The executable can be replaced while `paxos elect` waits, and a parent that
+ * is already running may send the limits only after this word.
+ */
+const TAKES_ORDERS = "orders";
 
 /**
  * `paxos elect-guard`: runs the command of `paxos elect` in its own session, and kills all its descendants and then
@@ -95,9 +98,11 @@ class Guard {
   async run(command: readonly string[], marker: string): Promise<number | null> {
     const { terminal } = this;
     const orders = this.parent.orders();
-    let first = await orders.next();
-    const limits: CommandLimits = !first.done && first.value.startsWith("{") ? JSON.parse(first.value) : NO_LIMITS;
-    if (limits !== NO_LIMITS) first = await orders.next();
+    const greeting = await orders.next();
+    // The parent has died or given up.
+    if (greeting.done) return null;
+    const limits: CommandLimits = JSON.parse(greeting.value);
+    const first = await orders.next();
     const keepsDaemons = limits.keepsDaemons === "always";
     const subreaper = keepsDaemons ? null : Subreaper.start();
     await using killer = new OrphanKiller();
@@ -128,7 +133,7 @@ class Guard {
     if (!hasTimedOut) timeoutMs = Infinity;
     const result = this.#causes.has("lease") ? null : hasTimedOut ? TIMED_OUT : code;
     const sparesDaemons = code === 0 && limits.keepsDaemons === "on-success" && this.#causes.size === 0;
-    if (this.#causes.size === 0 && keepsDaemons && limits !== NO_LIMITS) await this.#warnOfBackgroundProcesses(all);
+    if (this.#causes.size === 0 && keepsDaemons) await this.#warnOfBackgroundProcesses(all);
     if (this.#causes.size > 0 || keepsDaemons) await all.stop(hasTimedOut ? TIMEOUT_GRACE_MS : GRACE_MS);
     else await this.#cleanUp(all, origin, sparesDaemons);
     if (keepsDaemons || sparesDaemons) return result;

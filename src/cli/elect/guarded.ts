@@ -16,11 +16,6 @@ export interface CommandLimits {
   readonly keepsDaemons: "always" | "on-success" | "never";
 }
 
-/**
- * The last word of the guard's first line if it understands limits and `TERMINATE`. After a downgrade, the guard may be
- * too old for them.
- */
-export const TAKES_ORDERS = "orders";
 /** The line that tells the guard to stop the command, while the lease is still renewed. */
 export const TERMINATE = "terminate";
 /**
@@ -48,7 +43,6 @@ export class GuardedCommand {
   #offsetMs = 0;
   #killTimer: ReturnType<typeof setTimeout> | undefined;
   #killed: Promise<void> | null = null;
-  #takesOrders = false;
   #wasSignalled = false;
   #isStopping = false;
 
@@ -81,7 +75,7 @@ export class GuardedCommand {
       terminal,
     });
     this.#lease = lease;
-    this.#acceptGuard(limits, terminal).catch(() => {});
+    this.#acceptGuard(limits).catch(() => {});
     this.ended = this.#end(terminal);
     this.extend(lease);
   }
@@ -106,15 +100,15 @@ export class GuardedCommand {
   signal(signal: "SIGTERM" | "SIGKILL"): void {
     this.#wasSignalled = true;
     if (signal === "SIGKILL") this.#kill();
-    else if (this.#takesOrders) this.#send(TERMINATE);
+    else if (this.#deadlines !== null) this.#send(TERMINATE);
     else signalGroup(this.#guard.pid, signal);
   }
 
   /** Accepts the guard's connection, measures the offset between the two clocks, and reads its reports. */
-  async #acceptGuard(limits: CommandLimits, terminal: Terminal): Promise<void> {
+  async #acceptGuard(limits: CommandLimits): Promise<void> {
     for await (const connection of this.#listener) {
       const lines = linesOf(connection.readable);
-      const [token, guardMs, ability] = ((await lines.next()).value || "").split(" ");
+      const [token, guardMs] = ((await lines.next()).value || "").split(" ");
       // After a signal, close the connection too. The guard then gets no deadline, and so never starts the command.
       if (token !== this.#token || this.#wasSignalled) {
         connection.close();
@@ -125,11 +119,7 @@ export class GuardedCommand {
       this.#deadlines = connection.writable.getWriter();
       this.#deadlines.closed.catch(() => {});
       this.#closeListener();
-      this.#takesOrders = ability === TAKES_ORDERS;
-      if (this.#takesOrders) this.#send(JSON.stringify(limits));
-      else if (limits.timeoutMs !== null) {
-        terminal.note("warning: --timeout has no effect, because paxos was downgraded");
-      }
+      this.#send(JSON.stringify(limits));
       this.#sendDeadline();
       for await (const line of lines) {
         if (line === EXPIRED) this.#isStopping = true;
@@ -154,8 +144,8 @@ export class GuardedCommand {
     // A guard that exits by itself has stopped the command's descendants, unless it cannot list processes.
     if (signal === null) signalGroup(this.#guard.pid, "SIGKILL");
     else await this.#kill();
-    // The guard's last reports have been read during the kill. An older guard sends none.
-    if (signal !== null && heldLease && this.#takesOrders && !this.#isStopping && !this.#wasSignalled) {
+    // The guard's last reports have been read during the kill.
+    if (signal !== null && heldLease && this.#deadlines !== null && !this.#isStopping && !this.#wasSignalled) {
       terminal.note(
         `warning: the guard process (PID ${this.#guard.pid}) was ended by ${signal}, so the command was killed and ` +
           "the lease is left to expire. If nobody sent that signal, check whether this host ran out of memory",

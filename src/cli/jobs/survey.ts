@@ -10,7 +10,7 @@ const PARALLEL_READS = 64;
 
 type Found = Elected<StoredItem>;
 
-/** Scans the values too, because jobs before release 0.4 have no flags. Throws a `ReadError`. */
+/** Scans the values too, because a job's record may have been stored without flags. Throws a `ReadError`. */
 export async function findElected(
   client: PaxosClient,
   options: PageOptions,

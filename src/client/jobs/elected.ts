@@ -21,7 +21,7 @@ export interface Elected<Item extends Key = Key> {
 export function decode<Item extends Key>(item: Item, held: Elected["state"]): Elected<Item> | null {
   const parsed = parseRecord(item.value);
   const claim = claimOf(item.value, item);
-  // A record of release 0.1 has no run, and cannot be told from data such as "failed 3 times".
+  // A record without a run cannot be told from data such as "failed 3 times".
   const record = parsed?.run ? parsed : null;
   if (record === null && (claim === undefined || claim.fingerprint !== undefined)) return null;
   return { item, record, claim, state: record === null || record.state === "running" ? held : "idle" };

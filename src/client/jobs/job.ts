@@ -196,21 +196,19 @@ export class Job implements Contender {
 
   #contend(found: ClaimRead & { outcome: "value" }, record: JobRecord | null, nowMs: number): void {
     const { value, instanceNumber, claim } = found;
-    const { ttlMs, waitMs, log, key, name, isNameAmbiguous, keyAdvice } = this.options;
+    const { ttlMs, waitMs, log, key, name } = this.options;
     const isOtherJob = belongsToOtherJob(record, claim, this.options);
     const isService = record === null && claim !== undefined;
-    const stored = this.#classifier.classify(value, instanceNumber, nowMs);
+    const stored = this.#classifier.classify(value, nowMs);
     const status = isService ? { kind: "busy", isOurs: false } as const : stored;
     const before = this.#lastRead;
     this.#lastRead = { instanceNumber, record, status, isOtherJob, isService, atMs: nowMs };
     if (isService && !before?.isService && claim.keyLease === undefined) log(keyOfServiceNotice(key, value!), true);
     if (status.kind === "done") {
-      // Without a fingerprint, which releases up to 0.4 do not write, the record may belong to a different job.
-      const isDoubtful = isNameAmbiguous && claim?.fingerprint === undefined && record!.name !== name;
       if (isOtherJob) log(otherJobNotice("was skipped", record!.name, this.options), true);
-      else log(`${record!.name} has the job${isDoubtful ? `, or a different one. ${keyAdvice}` : ""}`, false);
+      else log(`${record!.name} has the job`, false);
       // Only the holder's host warns, to avoid duplicate cron mail.
-      if (record!.run !== null && record!.name === name) this.#warnIfSkipped(record!.run.dueMs);
+      if (record!.name === name) this.#warnIfSkipped(record!.run!.dueMs);
       this.#exitCode = 0;
       return;
     }
@@ -292,10 +290,8 @@ export class Job implements Contender {
     const claim: Claim = { ttlMs: 0, fingerprint: fingerprintOf(identity, token), ...result };
     const run = { dueMs: this.#claimedDueMs, token };
     const untilMs = nowMs + timeoutMs;
-    this.#resultWriter = new ResultWriter(
-      { ...this.options, run, claim, isFailed, instanceNumber: this.#instance, untilMs },
-      nowMs,
-    );
+    const instanceNumber = this.#instance;
+    this.#resultWriter = new ResultWriter({ ...this.options, run, claim, isFailed, instanceNumber, untilMs });
   }
 
   #noteFailure(reason: string): void {

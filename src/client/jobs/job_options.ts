@@ -17,8 +17,6 @@ export interface JobOptions extends ContenderOptions, ClassifierOptions {
   readonly unlabelled?: string;
   /** What to type if another job uses the same key. */
   readonly keyAdvice: string;
-  /** Whether the user gave a name but no key, and so may have meant to name the lock. */
-  readonly isNameAmbiguous?: boolean;
   /** Random ID by which this process recognizes its own writes. */
   readonly token: string;
 }

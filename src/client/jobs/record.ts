@@ -2,12 +2,12 @@
 
 /** A run of a job, as its holder reports it. */
 export interface JobRecord {
-  /** `done`: needs no retry. `over`: likewise, and the holder has exited. `failed`: another host should retry. */
+  /** `over`: needs no retry. Stored records may say `done` instead. `failed`: another host should retry. */
   readonly state: "running" | "done" | "over" | "failed";
   /** How long `paxos elect` has been running on the holder, in milliseconds. */
   readonly ageMs: number;
   readonly name: string;
-  /** `null` if written by release 0.1, which records no due time. */
+  /** `null` for a stored record without a due time and a token. */
   readonly run: RunId | null;
 }
 

@@ -28,20 +28,19 @@ export type RunStatus =
 export class RunClassifier {
   /** Due time of this invocation's run. */
   readonly dueMs: number;
-  /** The instance of the first value that was read; `undefined` before that. */
-  #firstInstance: number | null | undefined;
 
   constructor(readonly options: ClassifierOptions) {
     this.dueMs = dueTime(options.wallMs);
   }
 
-  classify(value: string | null, instanceNumber: number | null, nowMs: number): RunStatus {
-    const isFresh = this.#firstInstance !== undefined && this.#firstInstance !== instanceNumber;
-    if (this.#firstInstance === undefined) this.#firstInstance = instanceNumber;
+  classify(value: string | null, nowMs: number): RunStatus {
     if (value === null) return { kind: "free", dueMs: null };
     const record = parseRecord(value);
     if (record === null) return { kind: "busy", isOurs: false };
-    if (record.run === null) return this.#classifyLegacy(record, isFresh, nowMs);
+    if (record.run === null) {
+      // A stored record without a due time cannot show that this run is done.
+      return record.state === "running" ? { kind: "busy", isOurs: true } : { kind: "free", dueMs: null };
+    }
     const { onceMs, retries, wallMs } = this.options;
     const { state, run: { dueMs } } = record;
     const isAhead = dueMs > wallMs + nowMs + onceMs;
@@ -72,13 +71,5 @@ export class RunClassifier {
    */
   isOlderThan({ run, ageMs }: JobRecord, ms: number, nowMs: number): boolean {
     return run !== null && this.options.wallMs + nowMs > run.dueMs + this.options.onceMs + ageMs + ms + CLOCK_SKEW_MS;
-  }
-
-  /** Release 0.1 records the holder's uptime instead of a due time, which is only usable in a fresh record. */
-  #classifyLegacy({ state, ageMs }: JobRecord, isFresh: boolean, nowMs: number): RunStatus {
-    if (state === "running") return { kind: "busy", isOurs: true };
-    if (state === "failed") return { kind: "free", dueMs: null };
-    if (isFresh && Math.abs(nowMs - ageMs) < this.options.onceMs) return { kind: "done" };
-    return state === "over" ? { kind: "free", dueMs: null } : { kind: "busy", isOurs: false };
   }
 }

@@ -1,8 +1,7 @@
-// What a holder publishes in the attributes of its key. The value cannot carry it, because users and older releases
-// read that.
+// What a holder publishes in the attributes of its key. The value cannot carry it, because users read that.
 //
-// A job uses the flags. A service cannot: `restore --delete` of release 0.4 would delete its key unless the flags are
-// exactly `ELECTION_FLAGS`. So it attaches the key to a key lease whose ID states the ttl.
+// A job uses the flags. A service's flags are exactly `ELECTION_FLAGS`, by which a restore recognizes its key. So it
+// attaches the key to a key lease whose ID states the ttl.
 import { addText, finish } from "../../node/state/store/digest.ts";
 import { ELECTION_FLAGS, JOB_FLAGS } from "../../node/state/store/row.ts";
 import type { GrantStep, KeyAttributes } from "../../node/state/store/steps.ts";
@@ -20,7 +19,7 @@ export interface Claim extends HolderTtl {
 export type ClaimRead = GetOutcome & {
   readonly claim?: Claim | undefined;
   readonly sinceMs?: number;
-  /** Set when a write without a claim is first read, if the cluster has revisions. */
+  /** Set when a write without a claim is first read. */
   readonly unclaimedRevision?: number;
 };
 
@@ -61,10 +60,7 @@ export function keyLeaseOf({ lease }: KeyAttributes): string | undefined {
   return LEASE_ID.test(lease ?? "") ? undefined : lease;
 }
 
-/**
- * Returns a key's claim; `undefined` for ordinary data. A service before release 0.4 has no flags, and so looks like
- * ordinary data.
- */
+/** Returns a key's claim; `undefined` for ordinary data. */
 export function claimOf(value: string, { flags = "", lease = "" }: KeyAttributes): Claim | undefined {
   const [, seconds, fingerprint, exitCode] = JOB_FLAGS.exec(flags)?.map(Number) ?? [];
   if (seconds !== undefined) {

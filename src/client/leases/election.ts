@@ -43,7 +43,7 @@ export function leaseMs(ttlMs: number): { readonly stopMs: number; readonly kill
   return { stopMs: STOP_FRACTION * ttlMs, killMs: KILL_FRACTION * ttlMs };
 }
 
-/** Contenders up to release 0.4 ignore the holder's ttl, so `paxos elect` renews often enough for their default. */
+/** `paxos elect` renews this often even with a long ttl, so that contenders and `paxos jobs` soon notice its death. */
 export function renewalMs(ttlMs: number): number {
   return RENEW_FRACTION * Math.min(ttlMs, TTL_MS.usual);
 }
@@ -100,8 +100,6 @@ interface ObservedWrite {
   /** A healthy holder writes again well within this time. */
   readonly suspectMs?: number;
   readonly isLibrary?: true | undefined;
-  /** The intervals between the last writes; absent if the previous write was not seen. */
-  readonly gapsMs?: readonly number[];
 }
 
 /**
@@ -168,19 +166,12 @@ export class Election {
 
   #observeNewWrite(instanceNumber: number | null, nowMs: number, holder: HolderTtl | undefined): ObservedWrite {
     if (holder?.keyLease !== undefined) return { instanceNumber, sinceMs: nowMs, ttlMs: 0, takeAtMs: Infinity };
-    const before = this.#seen;
-    const gapsMs = before?.gapsMs === undefined ? [] : [...before.gapsMs.slice(-2), nowMs - before.sinceMs];
     const isGuess = holder === undefined || holder.isAssumed === true;
-    let ttlMs = Math.max(this.ttlMs, holder?.ttlMs ?? 0);
-    // Older releases reveal their ttl by the pace of their renewals. A gap beyond our own ttl was an outage.
-    const paceMs = Math.min(...gapsMs);
-    if (isGuess && paceMs > RENEW_FRACTION * ttlMs + this.#pollMs && paceMs < ttlMs) {
-      ttlMs = (paceMs + this.#pollMs) / RENEW_FRACTION;
-    }
+    const ttlMs = Math.max(this.ttlMs, holder?.ttlMs ?? 0);
     const suspectMs = STOP_FRACTION * (isGuess || holder.isLibrary ? ttlMs : Math.min(holder.ttlMs, TTL_MS.usual));
     const takeAtMs = nowMs + ttlMs;
     const isLibrary = holder?.isLibrary;
-    return { instanceNumber, sinceMs: nowMs, ttlMs, takeAtMs, suspectMs, isLibrary, ...(before && { gapsMs }) };
+    return { instanceNumber, sinceMs: nowMs, ttlMs, takeAtMs, suspectMs, isLibrary };
   }
 
   /** How long the observed holder may stay silent; 0 if there is none. */

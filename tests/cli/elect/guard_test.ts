@@ -1,5 +1,6 @@
 // Tests the guard process in isolation, with the test acting as `paxos elect`.
 import { leaseMs } from "../../../src/client/leases/election.ts";
+import type { CommandLimits } from "../../../src/cli/elect/guarded.ts";
 import { linesOf } from "../../../src/cli/shared/lines.ts";
 import { selfCommand } from "../../../src/cli/shared/self.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -8,6 +9,7 @@ import { systemTest } from "../../permissions.ts";
 /** With this TTL, deadlines are at most 6 s ahead, and SIGKILL follows SIGTERM after 2 s. */
 const TTL_MS = 10_000;
 const LONGEST_MS = leaseMs(TTL_MS).stopMs;
+const LIMITS: CommandLimits = { timeoutMs: null, keepsDaemons: "always" };
 /** Prints a line every 20 ms. */
 const STEADY = ["sh", "-c", "echo runs; while :; do sleep 0.02; echo runs; done"];
 const IGNORES_SIGTERM = ["sh", "-c", "trap '' TERM; echo runs; while :; do sleep 0.5; echo runs; done"];
@@ -36,6 +38,7 @@ class GuardProcess implements AsyncDisposable {
     const { value } = await linesOf(connection.readable).next();
     const [token, guardMs] = value!.split(" ");
     assertEquals(token, "secret");
+    await connection.write(new TextEncoder().encode(`${JSON.stringify(LIMITS)}\n`));
     return { connection, offsetMs: performance.now() - Number(guardMs) };
   }
 

@@ -11,7 +11,6 @@ import { Volume } from "../../operator/volume.ts";
 import { Servers } from "../../support/servers.ts";
 import { VirtualRuntime } from "../../support/virtual_runtime.ts";
 import { BEGIN_MS, JOB } from "./job_storm.ts";
-import { Candidacy as Candidacy01 } from "./older/candidacy.ts";
 
 /** The scripted behaviour of a fake command. */
 export interface Plan {
@@ -87,7 +86,7 @@ export class Elect {
   constructor(readonly hosts: Hosts, readonly name: string, readonly plan: Plan, readonly ttlMs: number) {}
 
   /** Wraps the client so that requests hang once the host has died. */
-  clientOf(client: PaxosClient | HolderWrites): Pick<PaxosClient, "get" | "propose"> {
+  clientOf(client: HolderWrites): Pick<PaxosClient, "get" | "propose"> {
     const never = new Promise<never>(() => {});
     return {
       get: (options) => this.#isDead ? never : client.get(options as object),
@@ -170,19 +169,6 @@ export class Hosts implements AsyncDisposable {
 
   #count = 0;
 
-  /** Starts a job or service with the implementation from commit ed101d4. */
-  async older(name: string, plan: Plan, onceMs: number | null, ttlMs = 10_000): Promise<Older> {
-    const elect = new Elect(this, name, plan, ttlMs);
-    const client = elect.clientOf(await this.runtime.run(this.servers.client()));
-    const power = new AbortController();
-    const candidacy = new Candidacy01({
-      ...{ client, key: "it", value: name, ttlMs, onceMs, interrupted: power.signal },
-      start: (lease) => elect.start(lease, null),
-      note: (text) => elect.log(text, false),
-    });
-    return Object.assign(elect, { interrupt: () => power.abort(), left: candidacy.run() });
-  }
-
   async #start(elect: Elect, contender: Job | Service): Promise<Candidate> {
     const client = elect.clientOf(
       new HolderWrites(await this.runtime.run(this.servers.client()), (text) => elect.log(text, true)),
@@ -197,8 +183,6 @@ export class Hosts implements AsyncDisposable {
     this.runtime[Symbol.dispose]();
   }
 }
-
-export type Older = Elect & { readonly left: Promise<number>; interrupt(): void };
 
 /** `left` resolves with the exit code. */
 export type Candidate = Elect & { readonly candidacy: Candidacy; readonly left: Promise<number> };

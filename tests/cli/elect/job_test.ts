@@ -74,7 +74,9 @@ Deno.test("invocations do not pile up during an outage, and the waiting ones sha
   for (const report of storms({ slots: 40, outages: [outageMs] }, 10)) {
     assert(report.peakConcurrency <= 12, `${report.peakConcurrency} at once`);
     const after = report.started.filter(({ startMs }) => startMs > outageMs[1] && startMs < outageMs[1] + MINUTE_MS);
-    assert(after.length <= 2, `${after.length} runs in the minute after the outage`);
+    // The regular run of minute 33 is not part of the backlog.
+    const late = after.filter(({ run }) => run !== "2026-01-31T00:33:00Z");
+    assert(late.length <= 2, `${late.length} late runs in the minute after the outage`);
     const gaveUp = report.left.filter(({ code }) => code === 124);
     assert(gaveUp.length > 50 && gaveUp.every(({ warnings }) => warnings.length === 1));
     const replaced = report.left.flatMap(({ warnings }) => warnings.filter((text) => text.includes("takes its place")));
@@ -113,7 +115,7 @@ Deno.test("dueTime rounds the first 10 seconds of a minute down to that minute",
   assertEquals([0, 1, 9999, 10_000].map((ms) => dueTime(minuteMs + ms) - minuteMs), [0, 0, 0, 10_000]);
 });
 
-Deno.test("job records round-trip, and the older format still parses", () => {
+Deno.test("job records round-trip, and one without a due time parses", () => {
   const run = { dueMs: Date.UTC(2026, 0, 31, 3), token: "5f3a91c2" };
   const record = { state: "done", ageMs: 12_000, name: "host 1", run } as const;
   assertEquals(formatRecord(record), "done 12 host 1 2026-01-31T03:00:00Z 5f3a91c2");

@@ -31,14 +31,14 @@ systemTest("a service waits for a dead holder's longer TTL, also the default one
   }
 });
 
-systemTest("an older contender with the default TTL spares a live holder, and a displaced holder says so", async () => {
+systemTest("a contender with the default TTL spares a live holder, and a displaced holder says so", async () => {
   await using hosts = await start();
   const holder = await hosts.service("a", {}, { ttlMs: 60_000 });
   await hosts.advance(1000);
-  await hosts.older("b", {}, null);
+  await hosts.service("b");
   await hosts.advance(25_000);
   assertEquals(hosts.started(), ["a"]);
-  await hosts.older("c", {}, null, 2000);
+  await hosts.run(hosts.client.propose("by hand", { key: "it" }));
   await hosts.advance(10_000);
   assert(holder.infos.includes(DISPLACED));
 });
@@ -133,6 +133,8 @@ systemTest("a listing tells a live holder from a dead one, and shows the failure
   };
   await run((await hosts.job("a", { tookMs: 100, code: 3 }, { retries: false })).left);
   assertEquals(await list(), ["a", "idle", "failed", 3]);
+  // The next run is due only after the window of the last.
+  await hosts.advance(10_000);
   const holder = await hosts.job("b", {}, { onceMs: 1000 });
   await hosts.advance(1000);
   assertEquals(await list(), ["b", "running", null, null]);
@@ -231,22 +233,29 @@ systemTest(
   },
 );
 
-systemTest("the pace of an older holder's renewals prevents an overlap when it is cut off", async () => {
+systemTest("a job runs after a stored record without a due time, and waits a TTL if that says running", async () => {
+  for (const [state, waitsMs] of [["over", 0], ["done", 0], ["failed", 0], ["running", 10_000]] as const) {
+    await using hosts = await start();
+    await hosts.run(hosts.client.propose(`${state} 10 b`, { key: "it" }));
+    const beganMs = hosts.runtime.nowMs;
+    assertEquals(await hosts.run((await hosts.job("a", { tookMs: 100 }, { ttlMs: 10_000 })).left), 0);
+    const waitedMs = hosts.runs[0]!.startMs - beganMs;
+    assert(waitedMs >= waitsMs && waitedMs < waitsMs + 2000, `${state}: ${waitedMs} ms`);
+  }
+});
+
+systemTest("a job is skipped after a stored record of its run that says done, and has no flags", async () => {
   await using hosts = await start();
-  const holder = await hosts.older("a", {}, null, 24_000);
-  await hosts.advance(1000);
-  await hosts.service("b");
-  await hosts.advance(18_000);
-  holder.cutOff();
-  await hosts.advance(30_000);
-  assert(hosts.runs[1]!.startMs > hosts.runs[0]!.endMs);
+  await hosts.run(hosts.client.propose("done 10 b 2026-01-31T00:00:00Z 5f3a91c2", { key: "it" }));
+  const skipped = await hosts.job("a");
+  assertEquals([await hosts.run(skipped.left), skipped.warnings, hosts.started()], [0, [], []]);
 });
 
 systemTest(
-  "a different job warns as soon as it waits or retries, and hints at --key after an older release",
+  "a different job warns as soon as it waits or retries",
   async () => {
     await using hosts = await start();
-    const { client, run } = hosts;
+    const { run } = hosts;
     await hosts.job("a", { tookMs: 5000, code: 1 });
     await hosts.advance(1000);
     const waiting = await hosts.job("b", { tookMs: 100, code: 1 }, { identity: "report" });
@@ -256,10 +265,6 @@ systemTest(
     const retrying = await hosts.job("c", { tookMs: 100 }, { identity: "cleanup" });
     await run(retrying.left);
     assertMatch(retrying.warnings.join("\n"), /^warning: the command counts as a retry.*$/);
-    await run(client.propose("over 10 backup 2026-01-31T00:00:00Z 5f3a91c2", { key: "it" }));
-    const skipped = await hosts.job("report", {}, { isNameAmbiguous: true });
-    assertEquals([await run(skipped.left), skipped.warnings], [0, []]);
-    assertMatch(skipped.infos.join(), /or a different one.*--key/);
   },
 );
 

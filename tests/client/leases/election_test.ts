@@ -171,15 +171,6 @@ Deno.test("terms never overlap if hosts have different ttls and publish them", (
   assert(takeovers > 200, `${takeovers} takeovers`);
 });
 
-Deno.test("a contender infers an unpublished ttl from the pace of renewals, but not from one late renewal", () => {
-  const ttlAfter = (...seconds: number[]) => {
-    const election = new Election(10_000);
-    for (const [instance, second] of seconds.entries()) election.observed(instance, 1000 * second);
-    return Math.round(election.holderTtlMs / 1000);
-  };
-  assertEquals([ttlAfter(0, 1, 9), ttlAfter(0, 1, 5), ttlAfter(0, 1, 4, 12), ttlAfter(0, 1, 500)], [27, 10, 10, 10]);
-});
-
 Deno.test("a contender stays beyond its deadline for a silent elect, but not between the renewals of a library lock", () => {
   for (const [holder, stays] of [[{ ttlMs: 90_000 }, true], [{ ttlMs: 90_000, isLibrary: true }, false]] as const) {
     const election = new Election(2000);
