@@ -1,17 +1,16 @@
-// Types that the entry point re-exports.
+// The types that the entry point's signatures mention.
 export type { ComposedCalls } from "./calls/composed.ts";
-export type { CallErrorKind, Connection, ListedTimer, TimerCalls, TimerSelection } from "./calls/connection.ts";
+export type { CallErrorKind, CallFailure } from "./calls/call_error.ts";
 export type {
-  CommandOutcome,
+  Connection,
   ConnectionOptions,
-  MachineClient,
+  ListedTimer,
   MachineOptions,
-  MachineProxy,
   MachineType,
   QueryOptions,
-  QueryOutcome,
-} from "./calls/machine_proxy.ts";
-export type { Condition, ConditionOptions, DeprecatedCalls, FormerOptions } from "./api/deprecated.ts";
+  TimerCalls,
+  TimerSelection,
+} from "./calls/connection.ts";
 export type {
   CallOptions,
   ClientOptions,

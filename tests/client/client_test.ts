@@ -1,4 +1,4 @@
-import { ConfigurationError, type ProposeOutcome, type StatusResult } from "../../src/client/client.ts";
+import { ConfigurationError, PaxosClient, type ProposeOutcome, type StatusResult } from "../../src/client/client.ts";
 import type { ClientResult } from "../../src/node/protocol/requests.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { RESPONSES } from "../node/wire/samples.ts";
@@ -142,7 +142,7 @@ Deno.test("updates beyond 64 in flight are queued, and are not chosen if no slot
 Deno.test("a session refused by a full session table is not reused", async () => {
   const text = "too many clients are at work (the limit is 10000 sessions)";
   using network = new VirtualNetwork({
-    A: withSessions(() => ({ result: "proposed", outcome: "not_chosen", instanceNumber: 4, text })),
+    A: withSessions(() => ({ result: "proposed", outcome: "not_chosen", instanceNumber: 4, text, cause: "busy" })),
   });
   const client = await network.client();
   for (const value of ["x", "y"]) {
@@ -276,14 +276,29 @@ Deno.test("a client follows several redirections in a row", async () => {
 });
 
 Deno.test("a large write gets more time before a second node receives it too", async () => {
-  const status = { ...RESPONSES.status, rules: { version: 4, next: null, lacking: [] } };
   for (const [value, nodes] of [["x", ["A", "B"]], ["x".repeat(1_000_000), ["A"]]] as const) {
     using network: VirtualNetwork = new VirtualNetwork({
-      A: withSessions(({ operation }) => operation === "status" ? status : network.nowMs < 600 ? null : CHOSEN),
+      A: withSessions(({ operation }) =>
+        operation === "status" ? RESPONSES.status : network.nowMs < 600 ? null : CHOSEN
+      ),
       B: withSessions(() => null),
     });
     using client = await network.client();
     assertEquals((await network.run(client.propose(value))).outcome, "chosen");
     assertEquals([...new Set(network.asked.map(({ node }) => node))], [...nodes]);
   }
+});
+
+Deno.test("a name in place of the options is a TypeError, and the empty key is not used", async () => {
+  using network = new VirtualNetwork({ A: withSessions(() => CHOSEN) });
+  using client = await network.client();
+  await assertRejects(() => client.propose("A", "x" as never), TypeError, "pass { key } or { node }");
+  await assertRejects(() => client.get("A" as never), TypeError, "pass { key } or { node }");
+  await assertRejects(() => Promise.try(() => client.watch("A" as never)), TypeError, "pass { key } or { node }");
+  assertEquals(network.asked, []);
+});
+
+Deno.test("open refuses nodes without the name of their cluster", async () => {
+  const nodes = { A: { host: "127.0.0.1", port: 1 } };
+  await assertRejects(() => PaxosClient.open({ nodes } as never), ConfigurationError, "cluster is missing");
 });

@@ -1,22 +1,22 @@
 // Real servers and clients in virtual time, with queries that block their node and count their runs.
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import type { NodeOptions } from "../../src/node/replica/ports.ts";
 import { Server } from "../../src/server/host/server.ts";
 import { Site } from "../operator/site.ts";
 import type { Volume } from "../operator/volume.ts";
-import { loadBatching, loadBinding } from "../../src/client/calls/machine_proxy.ts";
+import { loadBatching } from "../../src/client/calls/call_sender.ts";
 
 // Virtual time would not wait for these.
-await Promise.all([loadBinding(), loadBatching(), import("../../src/client/calls/live_query.ts")]);
+await Promise.all([loadBatching(), import("../../src/client/calls/live_query.ts")]);
 
 /** `id` keeps queries from sharing a run. */
 export type Cost = Readonly<{ ms?: number; length?: number; id?: number }>;
 
 let onRun = (_ms: number): void => {};
 
-export const Tally = defineMachine({
+export const Tally = machine({
   name: "tally",
-  migrations: {},
+  timeLimitMs: 5000,
   collections: { counts: collection<string, number>() },
   commands: { add: ({ counts }) => counts.set("all", (counts.get("all") ?? 0) + 1) },
   queries: {
@@ -71,8 +71,7 @@ export class QuerySite extends Site {
   override async bootstrap(): Promise<void> {
     await super.bootstrap();
     using client = await this.client();
-    await this.until("queries can be watched", () => this.node("A").server.node.state.rules.checksDeploys === true);
-    await client.machine<typeof Tally>().do("add");
+    await client.connect(Tally).do("add");
   }
 
   freeze(name: string, ms: number): void {

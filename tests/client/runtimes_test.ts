@@ -13,7 +13,6 @@ const second = client.acquire("turn");
 const outcome = await client.update(() => process.argv[3], { key: "runtime" });
 await first[Symbol.asyncDispose]();
 await (await second).release();
-await client.proposeWithoutAnswer("A", "as in the first version");
 const read = await client.get({ key: "runtime" });
 console.log(outcome.outcome, read.value);
 client.close();

@@ -4,6 +4,8 @@ import type { ClientRequest, ClientResult } from "../../src/node/protocol/reques
 import { decodeDatagram, encodeResponses } from "../../src/node/wire/datagram.ts";
 import { VirtualRuntime } from "../support/virtual_runtime.ts";
 
+const CLUSTER_ID = "0123456789abcdef";
+
 /** A fake node: returns the response to a request, or `null` to drop it. */
 export type Script = (request: ClientRequest) => ClientResult | null;
 
@@ -55,7 +57,7 @@ export class VirtualNetwork extends VirtualRuntime {
       this.asked.push({ atMs: this.nowMs, node, request });
       const result = this.nodes[node]!(request);
       if (result === null) return [];
-      return encodeResponses([{ ...result, requestId: request.requestId, node }], "test");
+      return encodeResponses([{ clusterId: CLUSTER_ID, ...result, requestId: request.requestId, node }], "test");
     });
   }
 }

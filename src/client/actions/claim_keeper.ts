@@ -20,8 +20,6 @@ const keepers = new Set<ClaimKeeper>();
 /** Renews a worker's claims, and reports their ends, in batches. Both are safe to repeat. */
 export class ClaimKeeper {
   readonly held = new Set<HeldClaim>();
-  /** Whether the cluster lets a renewal choose its length, which needs protocol version 8. */
-  mayExtend = false;
   #isClosed = false;
   readonly #blocks = new BlockMeter();
   /** The latest renewal that must be answered before another handler starts. */
@@ -76,7 +74,7 @@ export class ClaimKeeper {
   }
 
   get #claimMs(): number {
-    return this.mayExtend ? this.#blocks.claimMsFor(this.held.size) : CLAIM_MS;
+    return this.#blocks.claimMsFor(this.held.size);
   }
 
   #renewDue(): Promise<unknown> | undefined {

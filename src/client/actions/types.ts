@@ -24,7 +24,7 @@ export interface RunningAttempt extends Attempt {
   readonly signal: AbortSignal;
 }
 
-/** What the proxy of a machine with `actions` has besides its calls. */
+/** What the connection to a machine with `actions` has besides its calls. */
 export interface ActionClient<Actions, Calls> {
   /**
    * Runs the due actions of one name, until `signal` aborts or the client closes. It waits out outages and deploys.
@@ -41,9 +41,3 @@ export interface ActionClient<Actions, Calls> {
     options?: WorkOptions,
   ): Promise<void>;
 }
-
-/** The {@link ActionClient} of a machine. Without actions, its proxy has the members that test doubles implement. */
-export type ActionsOf<Machine> = Machine extends
-  { readonly definition: { readonly actions?: infer Actions; readonly commands: infer Calls } }
-  ? [Names<Actions>] extends [never] ? unknown : ActionClient<Actions, Calls>
-  : unknown;

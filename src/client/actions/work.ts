@@ -1,6 +1,7 @@
 // Checks the arguments of `work`. The client loads this module with its first worker.
 import type { WorkOptions } from "./types.ts";
 import { ActionWorker, type Calls } from "./worker.ts";
+import type { MachineOutline } from "../calls/machine_connection.ts";
 import type { Handler } from "./attempt.ts";
 import { isActionName } from "../../node/machine/actions/replicated/rows.ts";
 
@@ -15,21 +16,15 @@ const OPTIONS: Readonly<Record<string, readonly [expected: string, isValid: (val
   onError: ["a function", (callback: unknown) => typeof callback === "function"],
 };
 
-/** `definition` is absent if the proxy has only the machine's type. */
+/** `definition` is absent if the connection has only the machine's type. */
 export function work(
-  { proxy, definition, version }: Readonly<
-    { proxy: object; definition: object | undefined; version: number | undefined }
-  >,
+  { calls, definition, version }: Readonly<{ calls: Calls; definition: MachineOutline | undefined; version: number }>,
   name: string,
   handler: Handler,
   options: WorkOptions = {},
 ): Promise<void> {
-  if (!isActionName(name) || (definition !== undefined && !Object.hasOwn(Object(definition).actions ?? {}, name))) {
+  if (!isActionName(name) || (definition !== undefined && !Object.hasOwn(definition.actions ?? {}, name))) {
     throw new TypeError(`${JSON.stringify(name)} is no action of this machine: add it to actions`);
-  }
-  // A deploy would give an unbound worker arguments of another shape, and it cannot undo what it does with them.
-  if (version === undefined) {
-    throw new TypeError("a worker needs its version: pass the machine or { version } to machine()");
   }
   if (typeof handler !== "function") throw new TypeError("work needs a function after the name of the action");
   for (const [option, value] of Object.entries(options)) {
@@ -39,11 +34,6 @@ export function work(
     const [expected, isValid] = OPTIONS[option]!;
     if (value !== undefined && !isValid(value as never)) throw new TypeError(`${option} of work must be ${expected}`);
   }
-  const { commands, version: declared = 1 } = Object(definition);
-  return new ActionWorker(
-    proxy as Calls,
-    { name, version, commands: version === declared ? commands : undefined },
-    handler,
-    options,
-  ).run();
+  const commands = version === (definition?.version ?? 1) ? definition?.commands : undefined;
+  return new ActionWorker(calls, { name, version, commands }, handler, options).run();
 }

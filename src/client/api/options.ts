@@ -156,6 +156,12 @@ function isRestriction(name: string, value: unknown): boolean {
   return (name === "condition" || EXPIRY.test(name)) && Boolean(value);
 }
 
+/** Throws a `TypeError` for a key or a node in place of the options. The call would otherwise use the empty key. */
+export function requireOptions(method: string, options: unknown): void {
+  if (typeof options === "object" && options !== null) return;
+  throw new TypeError(`the options of ${method} must be an object: to name a key or a node, pass { key } or { node }`);
+}
+
 /**
  * Throws a `TypeError` if a call would ignore a condition, an expiry or a filter. JavaScript callers get no type error.
  * Programs share one object between calls, so all other unknown options are harmless, and so are those in `allowed`.

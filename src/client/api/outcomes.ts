@@ -23,16 +23,13 @@ export type ProposeOutcome =
     readonly outcome: "chosen";
     /** The instance that chose it. */
     readonly instanceNumber: number;
-    /**
-     * Identifies this write, as a condition for `kv` calls. Absent before protocol version 3 and for custom state
-     * machines.
-     */
+    /** Identifies a write of the store, as a condition for `kv` calls. */
     readonly revision?: number;
     /** Whether a later write in the same instance replaced the value. Only `revision` is a safe condition then. */
     readonly replaced?: boolean;
     /**
-     * How many keys a transaction with a `delete` or `revoke` step has deleted. Absent if the node runs 0.3, or has no
-     * history of the write.
+     * How many keys a transaction with a `delete` or `revoke` step has deleted. Absent if the node has no history of
+     * the write.
      */
     readonly deletedCount?: number;
     /** The state machine's result; `null` if there is none, as with the built-in key-value store. */
@@ -48,7 +45,7 @@ export type ProposeOutcome =
     readonly cause?: RefusalCause;
     /** The instance in which the update was rejected, if it reached the chain. */
     readonly instanceNumber?: number;
-    /** Set if the operation needs a newer protocol version or the built-in store. `cause` is then `refused`. */
+    /** Set if the cluster does not support the operation. `cause` is then `refused`. */
     readonly unsupported?: true;
     /** Set if the client's token is not valid, or lacks the right. `cause` is then `refused`. */
     readonly denied?: true;
@@ -110,7 +107,7 @@ export type GetOutcome =
     readonly reason: string;
     /** The machine-readable counterpart of `reason`, if there is one. */
     readonly cause?: RefusalCause;
-    /** Set if the operation needs a newer protocol version or the built-in store. `cause` is then `refused`. */
+    /** Set if the cluster does not support the operation. `cause` is then `refused`. */
     readonly unsupported?: true;
     /** Set if the client's token is not valid, or lacks the right. `cause` is then `refused`. */
     readonly denied?: true;
@@ -134,16 +131,14 @@ export type QuotaOutcome =
   /** The limit was read. */
   | {
     readonly outcome: "value";
-    /** The quota in bytes; `null` if the store has none. */
-    readonly quota: number | null;
-    /** The size of all keys and values, or of a custom state machine's state. */
+    /** The quota in bytes. */
+    readonly quota: number;
+    /** The size of all keys and values. */
     readonly bytes: number;
-    /** The size beyond which writes that add data are refused: the quota, or else a small fixed limit. */
+    /** The size beyond which writes that add data are refused, which is the quota. */
     readonly maxBytes: number;
     /** The number of keys. */
     readonly keys: number;
-    /** Why the store has no quota, and what to do; `null` if it has one. */
-    readonly reason: string | null;
     /** The node that answered. */
     readonly node: string;
   }

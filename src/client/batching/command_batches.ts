@@ -8,7 +8,6 @@ import { idempotencyKeyError, MAX_BATCH_BYTES } from "../../node/state/limits.ts
 import { judgeProposed } from "../transport/answers.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
-import type { Support } from "./support.ts";
 import { type Job, TurnQueue } from "./turn_queue.ts";
 import { valueBytes } from "../../node/state/sizes.ts";
 import { within } from "../../system/platform/within.ts";
@@ -30,10 +29,9 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
 
   constructor(
     router: Router,
-    support: Support,
     protected readonly sendAlone: (text: string, options: CallOptions) => Promise<ProposeOutcome>,
   ) {
-    super(router, support, MAX_BATCH_BYTES);
+    super(router, MAX_BATCH_BYTES);
   }
 
   /** The first command of a name goes alone, because its result may be too long for a batch. */

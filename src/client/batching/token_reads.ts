@@ -1,14 +1,11 @@
 // A query with the token of a command sees that command, and may miss later ones. So any node that has applied the
 // command can answer it without asking its peers.
-import { AT_LEAST, withTimeLeft } from "../api/on_behalf.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
+import { AT_LEAST } from "../api/on_behalf.ts";
+import type { CallOptions } from "../api/options.ts";
 import type { DirectReads } from "./direct_reads.ts";
 import type { Found, QueryBatches } from "./query_batches.ts";
 import type { Router } from "../routing/router.ts";
-import type { Support } from "./support.ts";
-import { within } from "../../system/platform/within.ts";
 
-const MAX_STATUS_WAIT_MS = 1000;
 const TOKEN = /^([\w-]*)\.(\d{1,15})$/;
 
 const INVALID = "the option atLeast is invalid: pass a connection's token unchanged, or undefined";
@@ -20,7 +17,6 @@ export class TokenReads {
 
   constructor(
     private readonly router: Router,
-    private readonly support: Support,
     private readonly queries: QueryBatches,
     private readonly direct: DirectReads,
   ) {}
@@ -52,15 +48,9 @@ export class TokenReads {
     instance: number,
     isOnlyCall: boolean,
   ): Promise<Found | string> {
-    const { router: { tracker }, support: { pending } } = this;
-    if (pending !== null) {
-      const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-      const startMs = performance.now();
-      await within(Math.min(timeoutMs / 2, MAX_STATUS_WAIT_MS), pending);
-      options = withTimeLeft(options, timeoutMs, Math.max(timeoutMs - (performance.now() - startMs), 1));
-    }
+    const { tracker } = this.router;
     // Without `AT_LEAST`, the read is linearizable. That also lets the client find a cluster that has replaced its own.
-    const mayBeLocal = this.support.features.takesTokens && (tracker.id ?? clusterId) === clusterId;
+    const mayBeLocal = (tracker.id ?? clusterId) === clusterId;
     const all = mayBeLocal ? { ...options, [AT_LEAST]: instance } : options;
     const found = await this.queries.add(name, text, all, isOnlyCall);
     if (found.outcome !== "value") {

@@ -3,7 +3,6 @@ import { COMPLETES, withTimeLeft } from "../api/on_behalf.ts";
 import { MAX_BATCH_CALLS } from "../../node/state/limits.ts";
 import { nextTurn } from "../../system/platform/steady_timers.ts";
 import type { Router } from "../routing/router.ts";
-import type { Support } from "./support.ts";
 
 /** After a batch has failed, calls go alone for this long. The pause doubles with each failure in a row. */
 const FIRST_PAUSE_MS = 500;
@@ -32,11 +31,7 @@ export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
   readonly #answerUnits = new Map<string, number>();
 
   /** `maxWeight` limits the sum of `weightOf` in a batch. */
-  constructor(
-    protected readonly router: Router,
-    protected readonly support: Support,
-    private readonly maxWeight: number,
-  ) {}
+  constructor(protected readonly router: Router, private readonly maxWeight: number) {}
 
   protected abstract weightOf(job: Job<Outcome>, answerUnits: number | undefined): number;
   protected abstract sendAlone(text: string, options: CallOptions): Promise<Outcome>;
@@ -53,7 +48,7 @@ export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
     if (this.router.isStopping) return this.sendAlone(text, options);
     if (this.#jobs.length === 0) {
       const goesAlone = (isOnlyCall && !this.#wasCrowded) || performance.now() < this.#pausedUntilMs;
-      if (goesAlone || !this.support.features.takesBatches) return this.sendAlone(text, options);
+      if (goesAlone) return this.sendAlone(text, options);
       // A node that is told to stop now must wait for these calls.
       this.router.compoundWrite({}, () => new Promise<void>(nextTurn).then(() => this.#flush()));
     }
@@ -125,7 +120,6 @@ export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
   /** Call this after each batch. If batches keep failing, as where TCP is blocked, they would only add a delay. */
   protected noteBatch(hasWorked: boolean): void {
     if (hasWorked) return void (this.#pauseMs = FIRST_PAUSE_MS);
-    this.support.doubt();
     if (performance.now() < this.#pausedUntilMs) return;
     this.#pausedUntilMs = performance.now() + this.#pauseMs;
     this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);

@@ -1,43 +1,28 @@
-import { DeprecatedCalls } from "../api/deprecated.ts";
 import type { CompoundWrite } from "../api/on_behalf.ts";
 import type { HeldLease, LeaseOptions } from "../leases/lease.ts";
 import type { LastRead } from "../leases/holder_writes.ts";
 import { Term, warnOfMisspeltTimeout } from "../leases/term.ts";
 import {
-  type CallOptions,
   type GetOptions,
+  type ProposeOptions,
   refuseMisspeltTtl,
   type UpdateOptions,
   type WatchOptions,
 } from "../api/options.ts";
-import type { GetOutcome, UpdateOutcome, WatchEvent } from "../api/outcomes.ts";
+import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "../api/outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
 import { ALL_VALUES, keyError } from "../../node/state/limits.ts";
-import type { ActionsOf } from "../actions/types.ts";
-import {
-  type ConnectionOptions,
-  createProxy,
-  type MachineClient,
-  type MachineProxy,
-  type MachineType,
-  type Transport,
-} from "./machine_proxy.ts";
-import { type Connection, createConnection, requireVersion, type UntypedProxy } from "./connection.ts";
-import type { ProtocolSource } from "./binding.ts";
-
-/** The method that follows the answers of a query. It is a symbol, because it is not part of the API. */
-export const WATCH_QUERY: unique symbol = Symbol("watch query");
+import type { KvClient } from "../kv/kv.ts";
 
 const CLOSED = "the client is closed";
 
-/** Higher-level client operations built on `get`, `propose` and `watch`. */
-export abstract class ComposedCalls extends DeprecatedCalls {
+/** Higher-level client operations built on `get`, `propose`, `watch` and `kv`. */
+export abstract class ComposedCalls {
   readonly #terms = new Set<Term>();
   readonly #lastReads = new Map<string, LastRead>();
   readonly #updates: UpdateQueues = new UpdateQueues(this);
   readonly #limitOutage: (giveUp: (reason: string) => void) => () => void;
   readonly #compoundWrite: CompoundWrite;
-  readonly #transport: Transport;
   #isClosed = false;
 
   /**
@@ -46,29 +31,19 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    *
    * @internal
    */
-  constructor(
-    limitOutage: (giveUp: (reason: string) => void) => () => void = () => () => {},
-    compoundWrite: CompoundWrite = (options, write) => write(options),
-    protocol: ProtocolSource = { ask: () => Promise.resolve(1) },
-  ) {
-    super();
+  constructor(limitOutage: (giveUp: (reason: string) => void) => () => void, compoundWrite: CompoundWrite) {
     this.#limitOutage = limitOutage;
     this.#compoundWrite = compoundWrite;
-    this.#transport = {
-      protocol,
-      propose: (value, options) => this.propose(value, options),
-      get: (options) => this.get(options),
-      watch: (key, options) => this[WATCH_QUERY](key, options),
-      openCalls: 0,
-    };
   }
 
+  /** The built-in store. */
+  abstract readonly kv: KvClient;
+  /** Sets a value. */
+  abstract propose(value: string | null, options?: ProposeOptions): Promise<ProposeOutcome>;
   /** Reads a value. */
   abstract get(options?: GetOptions): Promise<GetOutcome>;
   /** Returns the updates of a value. */
   abstract watch(options?: WatchOptions): AsyncIterable<WatchEvent>;
-  /** @internal */
-  abstract [WATCH_QUERY](key: string, options: WatchOptions): AsyncIterable<{ readonly value: string | null }>;
 
   /**
    * Atomically replaces a value with the result of `change`, which is called again after a conflicting write. It never
@@ -166,97 +141,4 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   [Symbol.dispose](): void {
     this.close();
   }
-
-  /**
-   * Returns the typed calls of the cluster's state machine. They return the answer, or throw a `CallError`. They are
-   * bound to the machine's version, so no other version can misread them. This sends no request, and needs no closing.
-   *
-   * ```ts
-   * import { collection, machine } from "@paxos/paxos/machine";
-   * import { runNode } from "@paxos/paxos/server";
-   *
-   * const Votes = machine({
-   *   name: "votes",
-   *   collections: { votes: collection<string, number>() },
-   *   commands: { vote: ({ votes }, drink: string) => votes.set(drink, (votes.get(drink) ?? 0) + 1) },
-   *   queries: { count: ({ votes }, drink: string) => votes.get(drink) ?? 0 },
-   * });
-   * await using node = await runNode({ machine: Votes });
-   * const votes = node.client.connect(Votes);
-   *
-   * await votes.do("vote", "tea");
-   * console.log(await votes.ask("count", "tea")); // 1
-   * console.log(await votes.timers.list({ state: "failed" })); // []
-   * ```
-   *
-   * @throws {TypeError} If the machine has no versions, like one from `defineMachine` without `migrations`.
-   */
-  connect<Machine extends MachineType>(machine: Machine, options?: ConnectionOptions): Connection<Machine>;
-  /** Needs only the machine's type: `client.connect<typeof Votes>({ version: 2 })`. */
-  connect<Machine extends MachineType>(options: ConnectionOptions & { readonly version: number }): Connection<Machine>;
-  connect<Machine extends MachineType>(
-    given: Machine | ConnectionOptions,
-    more: ConnectionOptions = {},
-  ): Connection<Machine> {
-    const [definition, options] = definitionAndOptions(given, more);
-    requireVersion(definition, options);
-    const batchCommands = options.batchCommands ?? true;
-    const proxy: unknown = createProxy(definition, { ...options, batchCommands }, this.#transport);
-    return createConnection(proxy as UntypedProxy);
-  }
-
-  /**
-   * Like {@link ComposedCalls.connect}, but its calls return an outcome, which you must check. Prefer `connect`, unless
-   * you need a command's instance number, or the machine comes from `defineMachine` and has no `migrations`. The calls
-   * of such a machine are not bound to a version.
-   *
-   * ```ts
-   * import { collection, machine } from "@paxos/paxos/machine";
-   * import { runNode } from "@paxos/paxos/server";
-   *
-   * const Notes = machine({
-   *   name: "notes",
-   *   collections: { notes: collection<string, string>() },
-   *   commands: { write: ({ notes }, text: string) => notes.set("last", text) },
-   * });
-   * await using node = await runNode({ machine: Notes });
-   *
-   * const written = await node.client.machine(Notes).do("write", "hello");
-   * console.log(written.outcome); // chosen
-   * ```
-   *
-   * @throws {TypeError} If the machine's `calls` do not list what its version has changed.
-   */
-  machine<Machine extends MachineType, Client = MachineProxy<Machine> & ActionsOf<Machine>>(
-    machine: Machine,
-    options?: ConnectionOptions,
-  ): Client;
-  /**
-   * Needs only the machine's type: `client.machine<typeof Stock>({ version: 2 })`.
-   */
-  machine<Machine extends MachineType, Client = MachineProxy<Machine> & ActionsOf<Machine>>(
-    options: ConnectionOptions & { readonly version: number },
-  ): Client;
-  /** Without `version`, the calls are unbound, and run in whichever version the data has. */
-  machine<Machine extends MachineType, Client = MachineProxy<Machine>>(
-    options?: ConnectionOptions | CallOptions,
-  ): Client;
-  /**
-   * The signature that wrappers and test doubles must match. They also match the others, because TypeScript ignores
-   * the type parameters of overloads when it compares them.
-   */
-  machine<Machine extends MachineType>(options?: CallOptions): MachineClient<Machine>;
-  machine<Machine extends MachineType>(
-    given: Machine | ConnectionOptions = {},
-    more: ConnectionOptions = {},
-  ): MachineProxy<Machine> {
-    return createProxy(...definitionAndOptions(given, more), this.#transport);
-  }
-}
-
-function definitionAndOptions(
-  given: MachineType | ConnectionOptions,
-  more: ConnectionOptions,
-): [definition: object | undefined, options: ConnectionOptions] {
-  return typeof given === "function" ? [(given as MachineType).definition, more] : [undefined, { ...given as object }];
 }

@@ -16,7 +16,7 @@ const RETRY_MS = 1000;
 
 /** Where a watch stands. */
 export interface AnswerCursor extends SeenAnswer {
-  /** The cluster of `ranAt`. Absent if its nodes cannot wait for a change, as before protocol version 6. */
+  /** The cluster of `ranAt`. Absent if the node has not said when the query ran, so that no poll can wait for it. */
   readonly clusterId: string | undefined;
 }
 

@@ -9,8 +9,7 @@ const PATIENCE_MS = 1000;
 
 /**
  * Chooses the node that runs a client's live queries. Its silence means "unchanged" only while it is up, reaches a
- * quorum and has caught up. One linearizable read shows all three, for all the queries, and needs nothing new of a
- * node.
+ * quorum and has caught up. One linearizable read shows all three, for all the queries.
  *
  * @internal
  */
@@ -73,8 +72,6 @@ export class LiveNode {
   }
 }
 
-/** A machine without the store refuses the read, but only after a quorum has answered. */
 function judge(response: ClientResponse): Verdict<null> {
-  const isCurrent = response.result === "leases" || (response.result === "refused" && response.cause === "unsupported");
-  return { kind: isCurrent ? "final" : "refusal", value: null };
+  return { kind: response.result === "leases" ? "final" : "refusal", value: null };
 }

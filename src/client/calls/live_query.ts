@@ -47,12 +47,9 @@ export async function namesQuery(router: Router, key: string, options: WatchOpti
   }
   if (status?.result !== "status" || status.machine === undefined) return false;
   const found = await LiveAnswers.of(router).next(key, null, options);
-  // Only a keyed machine has a quota. Any other may be a class with keys of its own, so it needs more evidence.
-  const isKeyed = Boolean(status.usage?.quota);
-  if (found?.outcome === "value") return isKeyed || found.cursor.clusterId !== undefined;
+  if (found?.outcome === "value") return true;
   // A token may have the right to the key, and none to queries.
-  if (found === null || found.denied) return false;
-  return found.code !== "unknown_name" && (isKeyed || found.code === "argument" || "data" in found);
+  return found !== null && !found.denied && found.code !== "unknown_name";
 }
 
 const warned = new WeakSet<Router>();
@@ -63,6 +60,6 @@ export async function warnIfQuery(router: Router, key: string, options: WatchOpt
   warned.add(router);
   console.warn(
     "paxos: client.watch was given a query as its key, and will not report its answers: " +
-      "use client.machine().watch(NAME, ARGUMENT)",
+      "use client.connect(MACHINE).watch(NAME, ARGUMENT)",
   );
 }

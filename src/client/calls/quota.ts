@@ -1,15 +1,12 @@
 // Reads and sets the limit on the size of the store.
-import { isMalformedRequest } from "../../node/protocol/legacy_wording.ts";
 import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../../node/state/limits.ts";
-import { BRIEF_STATUS, type StatusResult } from "../../node/protocol/requests.ts";
+import { BRIEF_STATUS, type StoreUsage } from "../../node/protocol/requests.ts";
 import { noAnswer, refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
 import type { GetOutcome, ProposeOutcome, QuotaOutcome } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
 import { proposeUpdate } from "./writes.ts";
-
-const OLD_NODE = "a quota needs protocol version 4: upgrade all nodes, and see paxos status";
 
 /** `read` is a linearizable read. The node that answers it has applied every earlier change of the quota. */
 export async function readQuota(
@@ -20,7 +17,7 @@ export async function readQuota(
   const untilMs = performance.now() + timeoutMs;
   const current = await read();
   if (current.outcome === "unknown" || (current.outcome === "refused" && router.isStopping)) return current;
-  // A custom state machine may refuse the read.
+  // The read is refused if its key has a binary value.
   const nodes = await router.candidates(current.outcome === "value" ? current.node : node);
   const found = await router.ask(
     nodes,
@@ -28,16 +25,14 @@ export async function readQuota(
     untilMs,
     (response): Verdict<QuotaOutcome> =>
       response.result === "status"
-        ? { kind: response.votes ? "final" : "inconclusive", value: quotaOf(response, response.node) }
+        ? { kind: response.votes ? "final" : "inconclusive", value: quotaOf(response.usage!, response.node) }
         : refusedRead(response),
   );
   return found?.value ?? { outcome: "unknown", reason: noAnswer(nodes, router.waitedMs(timeoutMs, untilMs)) };
 }
 
-function quotaOf({ usage, noQuota = OLD_NODE }: StatusResult, node: string): QuotaOutcome {
-  if (usage === undefined) return { outcome: "refused", reason: OLD_NODE, cause: "refused", unsupported: true };
-  const { bytes, maxBytes, keys, quota = null } = usage;
-  return { outcome: "value", quota, bytes, maxBytes, keys, reason: quota === null ? noQuota : null, node };
+function quotaOf({ bytes, maxBytes, keys }: StoreUsage, node: string): QuotaOutcome {
+  return { outcome: "value", quota: maxBytes, bytes, maxBytes, keys, node };
 }
 
 export async function setQuota(router: Router, bytes: number, options: CallOptions): Promise<ProposeOutcome> {
@@ -47,8 +42,5 @@ export async function setQuota(router: Router, bytes: number, options: CallOptio
     );
   }
   const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  const outcome = await proposeUpdate(router, null, { timeoutMs, ...(node !== undefined && { node }) }, [], bytes);
-  // Nodes before 0.4 refuse the request as malformed.
-  const isOld = outcome.outcome === "not_chosen" && isMalformedRequest(outcome.reason);
-  return isOld ? { ...outcome, reason: OLD_NODE, cause: "refused", unsupported: true } : outcome;
+  return await proposeUpdate(router, null, { timeoutMs, ...(node !== undefined && { node }) }, [], bytes);
 }

@@ -17,14 +17,13 @@ const RECHECK_MS = 1000;
 export async function* watchEvents(
   router: Router,
   { node, key, prefix, signal, from: start }: WatchOptions,
-  hint: string,
   epoch: number = router.tracker.epoch,
 ): AsyncGenerator<WatchEvent, void, void> {
   const { tracker, nodes, exchange } = router;
   const target = { ...(key !== undefined && { key }), ...(prefix && asksForPrefix({ key, prefix }) && { prefix }) };
   let from = start ?? null;
   let isReplaced = false;
-  await router.candidates(node, hint);
+  await router.candidates(node);
   if (key?.startsWith("[") && !prefix) {
     const options = { ...(node && { node }), ...(signal && { signal }) };
     // The watch itself reports any error.

@@ -1,7 +1,7 @@
 // The requests that change the cluster: updates, removals of members, and moves of the instance number.
 import type { Update } from "../../node/state/entry.ts";
 import { BRIEF_STATUS, type ClientResponse, type StatusResult } from "../../node/protocol/requests.ts";
-import { idempotencyKeyError, MAX_COMMAND_BYTES, stepsTooLarge, tooLarge } from "../../node/state/limits.ts";
+import { idempotencyKeyError, stepsTooLarge, tooLarge } from "../../node/state/limits.ts";
 import { isRenewal, type Step } from "../../node/state/store/steps.ts";
 import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
@@ -12,7 +12,6 @@ import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
 import { OTHER_CLUSTER } from "./same_cluster.ts";
 import { MAX_OUTSTANDING } from "../routing/sessions.ts";
-import { unknownFieldIn } from "../../node/protocol/legacy_wording.ts";
 
 const MAY_BE_CHOSEN = "the value may still be chosen";
 const MAY_BE_REMOVED = "the member may still be removed";
@@ -24,8 +23,6 @@ export const RESTORES: unique symbol = Symbol("restores");
 
 /** The option with further fields of a command's update. */
 export const COMMAND_FIELDS: unique symbol = Symbol("command fields");
-const PROTOCOL_TIMEOUT_MS = 1000;
-const OLD_NODE = "idempotency keys need release 0.7: upgrade all nodes";
 
 type CommandFields = Pick<Update, "idempotencyKey" | "mayIgnoreKey" | "batch">;
 
@@ -85,18 +82,10 @@ export async function proposeUpdate(
       if ("outcome" in tag) return allRefused || tag.denied ? tag : { ...tag, cause: "busy" };
       session = [...tag, 1];
     }
-    // Check the node's version first if the request is large: a node of 0.1 cannot receive it, and so could not even
-    // refuse it.
-    const mayBeTooLarge = largeBytes > MAX_COMMAND_BYTES && router.tracker.id === undefined;
     // Find the master before sending a large update, because after a redirect it would cross the link a second time.
     const mayBeRedirected = largeBytes >= LARGE_BYTES &&
       ![router.lastWriter, router.exchange.options.local?.name].includes(nodes[0]);
-    const status = mayBeTooLarge || mayBeRedirected ? await firstStatus(router, nodes, untilMs) : null;
-    // Nodes from 0.2 on report their protocol version.
-    if (mayBeTooLarge && status !== null && status.rules === undefined) {
-      const reason = tooLarge(largeBytes, MAX_COMMAND_BYTES)!;
-      return { outcome: "not_chosen", reason, cause: "too_large", node: null };
-    }
+    const status = mayBeRedirected ? await firstStatus(router, nodes, untilMs) : null;
     const namesWrite = expectInstance !== undefined || steps?.some((step) => "ifRevision" in step && step.ifRevision);
     if (namesWrite && epoch !== router.tracker.epoch) return OTHER_CLUSTER;
     if (router.isStopping && router.exchange.closed) return await notSent(router);
@@ -115,9 +104,7 @@ export async function proposeUpdate(
     // Discard the session after "unknown" (it may have expired) and after overload (it may be permanently refused).
     isReusable = outcome.outcome === "chosen" ||
       (outcome.outcome === "not_chosen" && (outcome.cause !== "busy" || outcome.code === "unavailable"));
-    const isOldNode = outcome.outcome === "not_chosen" && outcome.instanceNumber === undefined &&
-      unknownFieldIn(outcome.reason) === "idempotencyKey";
-    return isOldNode ? { ...outcome, reason: OLD_NODE, unsupported: true } : outcome;
+    return outcome;
   } finally {
     router.sessions.release(isReusable ? session : null, performance.now() - enteredMs);
   }
@@ -127,14 +114,7 @@ async function notSent(router: Router): Promise<ProposeOutcome> {
   return { outcome: "not_chosen", ...await router.stopRefusal(), node: null };
 }
 
-/** Returns `undefined` if no node answers soon, and 1 if the answer does not tell. */
-export async function askProtocolVersion(router: Router): Promise<number | undefined> {
-  const untilMs = performance.now() + PROTOCOL_TIMEOUT_MS;
-  const status = await firstStatus(router, await router.candidates(), untilMs);
-  return status?.rules?.version ?? (untilMs - performance.now() < PROTOCOL_TIMEOUT_MS / 2 ? undefined : 1);
-}
-
-export async function firstStatus(
+async function firstStatus(
   router: Router,
   nodes: readonly string[],
   untilMs: number,

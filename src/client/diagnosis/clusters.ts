@@ -83,8 +83,8 @@ function clustersOf(answers: readonly Cluster[0][]): Cluster[] {
 }
 
 /**
- * Returns whether two nodes are in the same cluster. Without cluster IDs, a storage ID that both member lists have
- * shows that.
+ * Returns whether two nodes are in the same cluster. If one has no cluster ID yet, a storage ID that both member
+ * lists have shows that.
  */
 function areTogether(a: Cluster[0], b: Cluster[0]): boolean {
   if (a.clusterId !== undefined && b.clusterId !== undefined) return a.clusterId === b.clusterId;

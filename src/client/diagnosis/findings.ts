@@ -4,9 +4,9 @@ import { type Diagnostic, type DiagnosticKind, isStall } from "../../node/protoc
 import { timeNotices } from "./cluster_time.ts";
 import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
 import { credentialNotices } from "./credentials.ts";
-import { diagnosticsOf, outdatedNames } from "./diagnostics.ts";
+import { diagnosticsOf } from "./diagnostics.ts";
 import { withDivergence } from "./divergence.ts";
-import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, silenceOf } from "./reports.ts";
+import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, silenceOf } from "./reports.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { shortageFindingsOf } from "./usage.ts";
 
@@ -82,10 +82,7 @@ export function findingsOf(
   if (split !== null) return [{ kind: "separate_clusters", node: null, text: split.text, next: split.next }];
   const reported = reportedProblems(reports, options, absentMembers(reports, diagnoseUnresponsive));
   // A node that its peers ignore also appears partitioned and waiting. Those symptoms are not reported.
-  const outdated = outdatedNodes(reports, options);
-  const incompatible = new Set(
-    [...reported.filter(({ kind }) => MUTUAL.includes(kind)), ...outdated].map(({ node }) => node),
-  );
+  const ignored = new Set(reported.filter(({ kind }) => MUTUAL.includes(kind)).map(({ node }) => node));
   const lost = lostMajority(reports, options);
   const unresponsive = unresponsiveMembers(reports).map((name) => {
     const objection = reports.find((report) => report.name === name)?.objection;
@@ -100,16 +97,15 @@ export function findingsOf(
   return withDivergence(reports, [
     ...disagreements(answersOf(reports).filter(({ outvoted }) => !outvoted)),
     ...lost,
-    ...outdated,
     ...unresponsive,
     ...reported.filter(isDistinct).filter(({ kind, node }) =>
-      kind !== "waiting" || (lost.length === 0 && !incompatible.has(node))
+      kind !== "waiting" || (lost.length === 0 && !ignored.has(node))
     )
       // Waiting is a symptom, so list the causes first.
       .sort((a, b) => Number(a.kind === "waiting") - Number(b.kind === "waiting")),
     // Skip nodes in a transfer: peers ignore an empty node's probes until it has the store and the cluster ID, which is
     // no broken link.
-    ...linkFindings(reports.filter(({ name, status }) => !incompatible.has(name) && status?.transfer === undefined)),
+    ...linkFindings(reports.filter(({ name, status }) => !ignored.has(name) && status?.transfer === undefined)),
     ...shortageFindingsOf(answersOf(reports), "warning"),
   ]);
 }
@@ -161,23 +157,6 @@ function disagreements(answers: readonly Answer[]): Finding[] {
   });
 }
 
-/** Reports the nodes that do not support the cluster's protocol version. Their peers ignore them. */
-function outdatedNodes(reports: readonly NodeReport[], options: StartOptions): Finding[] {
-  const names = outdatedNames(reports);
-  // Take the cluster's protocol version from the nodes that are not outdated. It is still 1 if they have only voted for
-  // a later one.
-  const version = protocolOf(reports.filter(({ name }) => !names.has(name)))?.version ?? 1;
-  const used = version === 1 ? "a later protocol version" : `protocol version ${version}`;
-  return [...names].map((name) => ({
-    kind: "other",
-    code: "outdated_release",
-    node: name,
-    text: `node ${name} needs an upgrade: the cluster uses ${used}`,
-    next: `stop ${name} now, install the same version as the other nodes on the host of ${name}, ` +
-      `and start it again: ${startCommand(name, reports, options)}`,
-  }));
-}
-
 function startCommand(name: string, reports: readonly NodeReport[], options: StartOptions): string {
   const hasMaster = answersOf(reports).some((answer) => answer.name !== name && answer.mode === "master");
   return `${commandLine(`serve ${name}`, options)}${hasMaster ? " --master" : ""}`;
@@ -224,11 +203,7 @@ export function backupSteps(name: string, options: StartOptions): string {
 const MUTUAL: readonly Finding["kind"][] = ["other_configuration", "wrong_secret"];
 
 function reportedProblems(reports: readonly NodeReport[], options: StartOptions, absent: readonly string[]): Finding[] {
-  // An outdated node cannot read its peers' messages, and both sides take that for other problems.
-  const outdated = outdatedNames(reports);
-  const reported = diagnosticsOf(reports).filter(({ kind, code, by, about }) =>
-    code !== "outdated_release" && !(MUTUAL.includes(kind) && (outdated.has(by) || outdated.has(about ?? by)))
-  );
+  const reported = diagnosticsOf(reports);
   const complaints = (kind: Finding["kind"], about: string | null) =>
     reported.filter((problem) => problem.kind === kind && problem.about === about).length;
   const found = new Map<string, Finding>();

@@ -3,7 +3,7 @@ import type { AuthFailure, PaxosClient, StatusResult } from "../client.ts";
 import { within } from "../../system/platform/within.ts";
 import { REACH_MS } from "../../node/service/health.ts";
 import type { Member } from "../../node/state/members.ts";
-import { isHeard, PING, type VersionReport } from "../../node/protocol/requests.ts";
+import { isHeard, PING } from "../../node/protocol/requests.ts";
 import { routerOf } from "../calls/drain.ts";
 
 /** The status of a node; `null` if it does not answer. */
@@ -86,30 +86,10 @@ export function membersOf(reports: readonly NodeReport[]): readonly Member[] {
   return newest?.members ?? [];
 }
 
-/** Returns the voters that this node can reach, including itself. */
-export function votersOf({ name: self, votes, voters, peers }: Answer, answers: readonly Answer[]): readonly string[] {
-  if (voters !== undefined) return voters;
-  // Protocol version 1 reports only which peers answered, not whether they vote.
-  const mayVote = (name: string) => answers.find((answer) => answer.name === name)?.votes ?? true;
-  const others = peers.filter(({ name, answers }) => answers === true && mayVote(name)).map(({ name }) => name);
-  return votes ? [self, ...others] : others;
-}
-
-/**
- * Returns the report with the highest protocol version, preferring a node that knows the next; `null` if all nodes are
- * too old to send one.
- */
-export function protocolOf(reports: readonly NodeReport[]): VersionReport | null {
-  const known = answersOf(reports).flatMap(({ rules }) => rules ?? []);
-  return known.sort((a, b) => b.version - a.version || (b.next ?? 0) - (a.next ?? 0))[0] ?? null;
-}
-
-/** Returns the program version of a node that answers. Before 0.5, a node tells it only to its peers. */
+/** Returns the program version of a node that answers. */
 export function programOf(name: string, reports: readonly NodeReport[]): string | null {
-  const answers = answersOf(reports);
-  const own = answers.find((answer) => answer.name === name);
-  return (own &&
-    [own, ...answers].flatMap(({ programs = [] }) => programs).find((one) => one.name === name)?.version) ?? null;
+  const status = reports.find((report) => report.name === name)?.status;
+  return status?.programs?.find((program) => program.name === name)?.version ?? null;
 }
 
 /** A link that drops messages in one direction. */

@@ -7,7 +7,7 @@ import { backupSteps, type Finding } from "./findings.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { latest } from "./usage.ts";
 import { secretUses } from "./secret_uses.ts";
-import { type Answer, answersOf, membersOf, type NodeReport, protocolOf, votersOf } from "./reports.ts";
+import { type Answer, answersOf, membersOf, type NodeReport } from "./reports.ts";
 
 /** Describes the quorum, the master, lagging nodes, versions and secrets. */
 export function summaryOf(reports: readonly NodeReport[]): string[] {
@@ -18,7 +18,6 @@ export function summaryOf(reports: readonly NodeReport[]): string[] {
     quorum(reports),
     ...master(answers),
     ...describeLaggingNodes(answers),
-    ...protocolUpgrade(reports),
     ...secretUses(reports),
     ...machine(answers),
     ...migration(answers),
@@ -36,7 +35,7 @@ function quorum(reports: readonly NodeReport[]): string {
   const needed = Math.floor(members.length / 2) + 1;
   const answers = answersOf(reports);
   const reached = Math.max(
-    ...answers.map((answer) => votersOf(answer, answers).filter((name) => members.includes(name)).length),
+    ...answers.map(({ voters = [] }) => voters.filter((name) => members.includes(name)).length),
   );
   if (reached === 1 && needed === 1) return "quorum: yes, the only member votes";
   if (reached >= needed) return `quorum: yes, ${votingText(reached, members)} and ${needed} are needed`;
@@ -78,19 +77,7 @@ function describeLaggingNodes(answers: readonly Answer[]): string[] {
   });
 }
 
-/** Describes a pending protocol upgrade, and the members that block it. */
-function protocolUpgrade(reports: readonly NodeReport[]): string[] {
-  const report = protocolOf(reports);
-  if (report === null || report.next === null) return [];
-  // An initial member that has never started needs no upgrade.
-  const admitted = membersOf(reports).filter(({ memory }) => memory !== null).map(({ name }) => name);
-  const names = report.lacking.filter((name) => admitted.includes(name));
-  if (names.length === 0) return [];
-  const who = `${names.join(" and ")} ${names.length === 1 ? "has" : "have"}`;
-  return [`rules: protocol version ${report.version}; version ${report.next} takes effect once ${who} been upgraded`];
-}
-
-/** Describes the state machine version. Only an upgraded node knows which peers lack the new one. */
+/** Describes the state machine version. Only a node with the new file knows which peers lack it. */
 function machine(answers: readonly Answer[]): string[] {
   const [report] = answers.flatMap(({ machine, votes }) => votes && machine ? [machine] : [])
     .sort((a, b) => b.version - a.version || (b.next ?? 0) - (a.next ?? 0));
@@ -101,17 +88,12 @@ function machine(answers: readonly Answer[]): string[] {
     return [`${runs}; a majority has a new file, but the switch to it has failed`];
   }
   if (lacking.length === 0) return [runs];
-  if (report.file !== undefined) {
-    return [`${runs}; version ${next} needs the new file on a majority (not yet on ${lacking.join(", ")})`];
-  }
-  const who = `${lacking.join(" and ")} ${lacking.length === 1 ? "has" : "have"}`;
-  return [`${runs}; version ${next} takes effect once ${who} the new file`];
+  return [`${runs}; version ${next} needs the new file on a majority (not yet on ${lacking.join(", ")})`];
 }
 
 const ACTIVITIES: Readonly<Record<string, string>> = {
   each: "converting",
   eachTimer: "converting the timers of",
-  index: "indexing",
   walk: "walking",
 };
 

@@ -10,7 +10,7 @@ export function latest<Part extends keyof Answer>(answers: readonly Answer[], pa
   return answers.toSorted((a, b) => b.nodeInstanceNumber - a.nodeInstanceNumber).find((one) => one[part])?.[part];
 }
 
-/** Describes the store, unless it is empty. A custom state machine has no keys to count. */
+/** Describes the store, unless it is empty. */
 export function usageSummary(answers: readonly Answer[]): string[] {
   const { bytes = 0, maxBytes = 1, keys = 0, leases = 0 } = latest(answers, "usage") ?? {};
   // In master mode say "key lease", because the line printed above this one is about the master's lease.

@@ -10,9 +10,6 @@ import type { GetOutcome } from "../api/outcomes.ts";
 import { entryOf } from "./encoding.ts";
 import type { KvUpdate } from "./types.ts";
 
-/** From this protocol version on, all members know the request. */
-export const CHANGES_VERSION = 4;
-
 /** @internal */
 export interface ChangesOptions extends CallOptions {
   readonly key: string;

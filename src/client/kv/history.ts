@@ -4,10 +4,9 @@ import { POSITIONS, revisionAt, revisionOf } from "../../node/state/store/steps.
 import type { PaxosClient } from "../client.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import { ChangeCursor } from "./change_cursor.ts";
-import { CHANGES_VERSION, oldestRevision, REPLACED } from "./changes.ts";
+import { oldestRevision, REPLACED } from "./changes.ts";
 import { entryOf } from "./encoding.ts";
 import type { KvEntry } from "./types.ts";
-import { BRIEF_STATUS } from "../../node/protocol/requests.ts";
 
 export const DEFAULT_VERSIONS = 100;
 /** Maximum size of the versions in one result. It has room for two of the largest values. */
@@ -56,10 +55,6 @@ export async function readHistory(
   const startOf = (node: string): Promise<number | null> =>
     oldestRevision(client, { ...target, node, timeoutMs: node === found.node ? timeoutMs : PATIENCE_MS });
   const nodes = await longestFirst([...new Set([found.node, ...client.nodes])], startOf);
-  if (nodes.length === 0 && await lacksChanges(client, found.node, timeoutMs)) {
-    const reason = `the history needs protocol version ${CHANGES_VERSION}: upgrade all members, and see paxos status`;
-    return { outcome: "refused", reason, cause: "refused", unsupported: true };
-  }
 
   const newest = new NewestChanges(limit);
   let since = after;
@@ -93,11 +88,6 @@ export async function readHistory(
 async function longestFirst(nodes: string[], startOf: (node: string) => Promise<number | null>): Promise<string[]> {
   const logs = await Promise.all(nodes.map(async (node) => ({ node, start: await startOf(node) })));
   return logs.filter(({ start }) => start !== null).sort((a, b) => a.start! - b.start!).map(({ node }) => node);
-}
-
-async function lacksChanges(client: PaxosClient, node: string, timeoutMs: number): Promise<boolean> {
-  return ((await client.status(node, { ...BRIEF_STATUS, timeoutMs }))?.rules?.version ?? CHANGES_VERSION) <
-    CHANGES_VERSION;
 }
 
 function versionOf(change: KeyChange): Version {

@@ -14,19 +14,19 @@ import { deleteInBatches } from "./prefix_deletion.ts";
 import { BUSY_PAUSE_MS } from "../transport/retry_timing.ts";
 import type { Transport } from "./transport.ts";
 import { KvWatch } from "./watch.ts";
-import { withoutFailedStep } from "../../node/protocol/legacy_wording.ts";
 import type * as Kv from "./types.ts";
 
-/** The protocol version that introduced transactions and listings. */
-const MIN_VERSION = 3;
 /** How long to wait for the other nodes before asking a busy one again. */
 const FIRST_GRACE_MS = 250;
+
+/** The start of the reason for a failed transaction. */
+const FAILED_STEP = /^steps\[\d+\] failed \(\w+\): /;
 
 const CONDITIONS = ["ifRevision", "ifValue", "ifExists", "ifLease"];
 const USE_CONDITIONS = `the conditions are ${CONDITIONS.join(", ")}`;
 
 /**
- * The methods of `client.kv`. They are refused as `unsupported` until all members run protocol version 3.
+ * The methods of `client.kv`.
  *
  * `put`, `delete` and `grant` return `not_chosen` for an option that they do not know. An `undefined` option counts as
  * absent, but is refused if it is a condition or the `ttlMs` of a grant. A lease that never expires takes `grant({})`.
@@ -112,7 +112,7 @@ export interface KvClient {
   txn(steps: readonly Kv.KvStep[], options?: CallOptions): Promise<Kv.KvWriteOutcome>;
   /**
    * Yields every transaction above the revision `from`, in order; for 0, first the keys that exist. To resume, pass the
-   * last `revision`. Needs protocol version 4, and a store whose subclass does not override `read`.
+   * last `revision`.
    *
    * ```ts
    * const listed = await client.kv.list("app/");
@@ -206,38 +206,38 @@ export interface KvClient {
 }
 
 export function createKvClient(transport: Transport): KvClient {
-  let isSupported = false;
+  let hasSeenCluster = false;
+  const isBootstrapped = () => hasSeenCluster || transport.tracker.id !== undefined;
   const lists = new Lists((request, options, judge) =>
-    ifSupported(options, (options) => transport.ask(request(options.timeoutMs), options, judge))
+    onceBootstrapped(options, (options) => transport.ask(request(options.timeoutMs), options, judge))
   );
   const leases = new LeaseLists(lists);
 
   /**
-   * Runs `call` once the cluster is known to support the store. Nodes of 0.1 and 0.2 would ignore it, and it would end
-   * as "unknown".
+   * Runs `call` once a node is known to have joined a cluster. One that has not may refuse a transaction, whose outcome
+   * would then be unknown if another node is down.
    */
-  async function ifSupported<T>(
+  async function onceBootstrapped<T>(
     options: Kv.KvReadOptions,
     call: (options: { readonly timeoutMs: number }) => Promise<T>,
   ): Promise<T | ReadFailure> {
     const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-    if (isSupported) return await call({ ...options, timeoutMs });
+    if (isBootstrapped()) return await call({ ...options, timeoutMs });
     const untilMs = performance.now() + timeoutMs;
     let leftMs = timeoutMs;
     // A node that is busy now may be ready long before a silent one answers. The wait doubles, so that distant nodes
     // get their turn.
-    for (let graceMs = FIRST_GRACE_MS; !isSupported; graceMs = Math.min(2 * graceMs, leftMs / 2)) {
+    for (let graceMs = FIRST_GRACE_MS; !isBootstrapped(); graceMs = Math.min(2 * graceMs, leftMs / 2)) {
       const failure = await transport.ask(
         BRIEF_STATUS,
         withTimeLeft(options, timeoutMs, leftMs),
         (response) => {
-          if (response.result === "status" && response.usage?.quota !== undefined) lists.hasQuota = true;
-          const verdict = judgeSupport(response, options.local ?? false);
+          const verdict = judgeJoined(response);
           const isBusy = verdict.value?.outcome === "refused" && verdict.value.cause === "busy";
           return isBusy && !options.local ? { ...verdict, graceMs } : verdict;
         },
       );
-      if (failure === null) isSupported = true;
+      if (failure === null) hasSeenCluster = true;
       else if (failure.outcome === "unknown" || failure.cause !== "busy" || options.local) return failure;
       // The client's own node is stopping.
       else if (failure.code === "unavailable") return failure;
@@ -257,7 +257,9 @@ export function createKvClient(transport: Transport): KvClient {
     const propose = (options: CallOptions) => transport.propose(encoded, options);
     const timed = { ...options, timeoutMs };
     const outcome =
-      await (isSupported ? propose(timed) : transport.compoundWrite(timed, (timed) => ifSupported(timed, propose)));
+      await (isBootstrapped()
+        ? propose(timed)
+        : transport.compoundWrite(timed, (timed) => onceBootstrapped(timed, propose)));
     if (outcome.outcome === "refused") return { ...outcome, outcome: "not_chosen", node: null };
     return { node: null, ...outcome } as Kv.KvWriteOutcome;
   }
@@ -267,7 +269,7 @@ export function createKvClient(transport: Transport): KvClient {
     const outcome = await txn(steps, options);
     if (outcome.outcome !== "not_chosen") return outcome;
     const { failedStep, reason, ...rest } = outcome;
-    return { ...rest, reason: failedStep === undefined ? reason : withoutFailedStep(reason) };
+    return { ...rest, reason: failedStep === undefined ? reason : reason.replace(FAILED_STEP, "") };
   }
 
   async function withNewLease(settings: KeyLeaseOptions, steps: (lease: string) => Kv.KvStep[], options?: CallOptions) {
@@ -356,23 +358,13 @@ function withoutUndefined<Fields extends object>(fields: Fields): Fields {
   return Object.fromEntries(given) as Fields;
 }
 
-/** Returns `null` if the cluster supports the store's operations, and the cause `busy` if it may soon. */
-function judgeSupport(response: ClientResponse, isLocal: boolean): Verdict<ReadFailure | null> {
+/** Returns `null` if the node has joined a cluster, and otherwise the cause `busy`. */
+function judgeJoined(response: ClientResponse): Verdict<ReadFailure | null> {
   if (response.result !== "status") return refusedRead(response);
-  const { node, votes, usage, rules: { version, lacking } = { version: 1, lacking: [] } } = response;
-  if (version >= MIN_VERSION) return { kind: "final", value: null };
-  // Only programs that support the version report their usage.
-  const isOld = usage === undefined;
-  const behind = isOld ? [node] : lacking;
-  const reason = response.transfer !== undefined
-    ? `node ${node} is still receiving the store: try again later, or ask another node`
-    : !votes && !isOld
+  const { node, clusterId, transfer } = response;
+  if (clusterId !== undefined) return { kind: "final", value: null };
+  const reason = transfer === undefined
     ? `no quorum has admitted node ${node} yet: start the other nodes, or see paxos status`
-    : `this needs protocol version ${MIN_VERSION}, and node ${node} uses version ${version}: ` +
-      (behind.length === 0 ? "try again" : `start ${behind.join(" and ")} with this release, or use propose and get`);
-  const cause = isOld || (votes && (isLocal || behind.length > 0))
-    ? { cause: "refused", unsupported: true } as const
-    : { cause: "busy" } as const;
-  // A node without a vote may not have the cluster's state yet.
-  return { kind: votes ? "final" : "refusal", value: { outcome: "refused", reason, ...cause } };
+    : `node ${node} is still receiving the store: try again later, or ask another node`;
+  return { kind: "refusal", value: { outcome: "refused", reason, cause: "busy" } };
 }

@@ -1,9 +1,8 @@
 // Reads keys, in pages if there are many.
 import { CALL_TIMEOUT, withTimeLeft } from "../api/on_behalf.ts";
-import { unknownFieldIn } from "../../node/protocol/legacy_wording.ts";
 import type { ClientResponse, LeasesResult, ListedResult } from "../../node/protocol/requests.ts";
 import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
-import { MAX_LIST_BYTES, seekIn, type Selection, takeRows } from "../../node/state/store/listing.ts";
+import { MAX_LIST_BYTES, type Selection } from "../../node/state/store/listing.ts";
 import { revisionAt, type Row } from "../../node/state/store/steps.ts";
 import { nodeTimeoutMs, refusedRead } from "../transport/answers.ts";
 import type { Question } from "../transport/exchange.ts";
@@ -22,7 +21,7 @@ type Options = Kv.KvReadOptions & Decoding & { readonly signal?: AbortSignal };
 export type Answer<Result> = Result & Pick<ClientResponse, "node" | "clusterId"> & { readonly outcome: "value" };
 type Page = Kv.KvReadOutcome<Kv.KvPage>;
 
-/** Asks nodes that have the built-in store. `request` receives the time that remains. */
+/** Asks the nodes. `request` receives the time that remains. */
 export type Ask = <T>(
   request: (timeoutMs: number) => Question,
   options: Options,
@@ -34,7 +33,7 @@ export const MAX_LIMIT = 1_000_000_000;
 /** The pause before busy nodes are asked again. They limit their large answers in windows of 50 ms. */
 const BUSY_MS = 25;
 
-/** Replaces the node's own reason, which is worded for clients of release 0.3. Those cannot read in pages. */
+/** Replaces the node's own reason with advice for callers of `kv`. */
 const TOO_LARGE: ReadFailure = {
   outcome: "refused",
   cause: "too_large",
@@ -48,14 +47,7 @@ export const REPLACED: ReadFailure = {
 };
 
 export class Lists {
-  /**
-   * Whether the store has a quota, which means that all members take requests for pages. A node of 0.3 discards such a
-   * request together with the others in its datagram. A store without a quota fits in one answer, from which the client
-   * cuts the page.
-   */
-  hasQuota = false;
-
-  constructor(readonly ask: Ask) {}
+  constructor(private readonly ask: Ask) {}
 
   /** Reads a key or a prefix with one request. Without a limit, that is refused as `too_large` above 2 MB. */
   async read(selection: Selection, options: Options): Promise<Page> {
@@ -98,37 +90,19 @@ export class Lists {
   }
 
   #rows(selection: Selection, options: Options): Promise<Answer<ListedResult> | ReadFailure> {
-    const { key, prefix, ...page } = selection;
     const { local = false, keysOnly = false } = options;
-    return this.page<ListedResult>(
-      "listed",
-      { operation: "list", key, prefix, keysOnly, local },
-      page,
-      options,
-      (all) => {
-        const { items: rows, next } = takeRows(seekIn([...all.rows]), selection, Infinity);
-        return { rows, more: next !== undefined };
-      },
-    );
+    return this.page<ListedResult>("listed", { operation: "list", ...selection, keysOnly, local }, options);
   }
 
-  /** Sends the fields of `page` if the nodes know them, and otherwise lets `cut` apply them. */
+  /** Sends one request for keys or leases, and repeats it while the nodes are busy. */
   async page<Result extends ListedResult | LeasesResult>(
     result: Result["result"],
     request: object,
-    page: object,
     options: Options,
-    cut: (all: Result) => Partial<Result>,
   ): Promise<Answer<Result> | ReadFailure> {
-    const isPartial = Object.keys(page).length > 0;
     const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
     const untilMs = performance.now() + timeoutMs;
-    let isPaged = false;
-    let hasSwitched = false;
-    const question = (timeoutMs: number) => {
-      isPaged = isPartial && this.hasQuota;
-      return { ...request, ...(isPaged && page), timeoutMs: nodeTimeoutMs(timeoutMs) } as Question;
-    };
+    const question = (timeoutMs: number) => ({ ...request, timeoutMs: nodeTimeoutMs(timeoutMs) }) as Question;
     const judge = (response: ClientResponse): Verdict<Answer<Result> | ReadFailure> => {
       if (response.result === result) {
         return { kind: "final", value: { ...response, outcome: "value" } as unknown as Answer<Result> };
@@ -139,21 +113,9 @@ export class Lists {
     while (true) {
       const leftMs = Math.max(Math.ceil(untilMs - performance.now()), 1);
       const found = await this.ask(question, withTimeLeft(options, timeoutMs, leftMs), judge);
-      if (found.outcome === "value") {
-        this.hasQuota = isPaged || found.more !== undefined;
-        return isPartial && !isPaged ? { ...found, ...cut(found) } : found;
-      }
-      if (found.outcome === "unknown") return found;
-      // Switch between paged and whole reads once: the store has got a quota since the last answer, or a cluster of 0.3
-      // has replaced it.
-      if (isPartial && !hasSwitched && (isPaged ? unknownFieldIn(found.reason) !== undefined : isTooLarge(found))) {
-        [this.hasQuota, hasSwitched] = [!isPaged, true];
-      } else if (
-        found.cause === "busy" && found.code !== "unavailable" && this.hasQuota &&
-        untilMs - performance.now() > 4 * BUSY_MS
-      ) {
-        await pause(BUSY_MS);
-      } else return found;
+      const isBusy = found.outcome === "refused" && found.cause === "busy" && found.code !== "unavailable";
+      if (!isBusy || untilMs - performance.now() <= 4 * BUSY_MS) return found;
+      await pause(BUSY_MS);
     }
   }
 }

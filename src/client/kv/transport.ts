@@ -6,7 +6,7 @@ import type { Verdict } from "../transport/failover.ts";
 import type { CompoundWrite } from "../api/on_behalf.ts";
 import type { CallOptions, WatchOptions } from "../api/options.ts";
 import type { OutageMonitor } from "../calls/outages.ts";
-import type { ProposeOutcome, ReadFailure, WatchEvent } from "../api/outcomes.ts";
+import type { ProposeOutcome, ReadFailure } from "../api/outcomes.ts";
 import type { ChangesOptions, ChangesOutcome } from "./changes.ts";
 
 /** What the store's methods need from a client. */
@@ -18,7 +18,6 @@ export interface Transport {
     judge: (response: ClientResponse) => Verdict<T>,
   ): Promise<T | ReadFailure>;
   propose(steps: readonly Step[], options: CallOptions): Promise<ProposeOutcome>;
-  watch(options: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
   changes(options: ChangesOptions): Promise<ChangesOutcome>;
   isClosed(): boolean;
   readonly compoundWrite: CompoundWrite;

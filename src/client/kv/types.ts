@@ -90,9 +90,7 @@ export interface KvChange extends KvListing {
   readonly written: readonly KvEntry[];
   /** The keys that no longer exist. */
   readonly deleted: readonly string[];
-  /**
-   * Set after skipped states, whose combined effect this is. Before protocol version 4, they are skipped without it.
-   */
+  /** Set after skipped states, whose combined effect this is. */
   readonly gap?: true;
 }
 

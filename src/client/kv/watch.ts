@@ -1,26 +1,20 @@
 // `kv.watch`: lists once, and then follows the changes of the store.
-import { BRIEF_STATUS, type ClientResponse } from "../../node/protocol/requests.ts";
-import { instanceOf, revisionAt } from "../../node/state/store/steps.ts";
-import { refusedRead } from "../transport/answers.ts";
-import type { Verdict } from "../transport/failover.ts";
+import { instanceOf } from "../../node/state/store/steps.ts";
 import { type ReadFailure, WatchGapError, WatchRefusedError } from "../api/outcomes.ts";
 import { pause } from "../transport/call_timers.ts";
 import { BUSY_PAUSE_MS, WATCH_MS } from "../transport/retry_timing.ts";
 import { ChangeCursor, type ChangeSource } from "./change_cursor.ts";
-import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, oldestRevision, REPLACED, updatesOf } from "./changes.ts";
+import { gapText, NO_HISTORY, notReached, oldestRevision, REPLACED, updatesOf } from "./changes.ts";
 import type { Transport } from "./transport.ts";
 import type { Lists } from "./lists.ts";
 import { difference, Mirror } from "./mirror.ts";
 import type * as Kv from "./types.ts";
 
-/** Without `from`, a loop that has fallen this far behind skips to the latest state, as programs for 0.3 expect. */
+/** Without `from`, a loop that has fallen this far behind skips to the latest state. */
 const MAX_LAG_MS = 1000;
 
 /** Ends the generators once the watch is cancelled. */
 class WatchEnded {}
-
-/** The changes cannot be read, although a list may be. */
-class ChangesRefusedError extends WatchRefusedError {}
 
 export class KvWatch {
   readonly #call: { readonly node?: string; readonly signal?: AbortSignal };
@@ -44,10 +38,6 @@ export class KvWatch {
   async *updates(from: number): AsyncGenerator<Kv.KvUpdate, void, void> {
     try {
       const last = this.#cursor.position = await this.#lastRevision();
-      if (!await this.#hasChanges()) {
-        const reason = `that needs protocol version ${CHANGES_VERSION}: upgrade all members, and see paxos status`;
-        throw new WatchRefusedError(`The keys cannot be watched from a revision: ${reason}.`);
-      }
       if (from > last) throw await this.#gapError(from, notReached(last));
       this.#cursor.position = from;
       if (from === 0) yield { written: (await this.#list()).view()(), deleted: [], revision: this.#cursor.position };
@@ -65,27 +55,17 @@ export class KvWatch {
   /** Yields the keys, and then their state after each transaction. After a gap, it lists them again. */
   async *states(): AsyncGenerator<Kv.KvChange, void, void> {
     let mirror: Mirror | undefined;
-    let hasGap = false;
     try {
       while (true) {
         const before = mirror?.view()();
         mirror = await this.#list();
-        const canFollow = await this.#hasChanges();
-        const from = instanceOf(this.#cursor.position + 1);
-        // Created before the yield, so that it notices if the cluster is replaced while the caller is busy.
-        const events = this.transport.watch({ ...this.#call, key: this.key, prefix: this.#prefix, from });
         const change = this.#changeSince(before, mirror);
-        if (change !== null) yield hasGap ? { ...change, gap: true } : change;
-        hasGap = false;
+        if (change !== null) yield before === undefined ? change : { ...change, gap: true };
         try {
-          if (canFollow) yield* this.#follow(mirror);
+          yield* this.#follow(mirror);
         } catch (error) {
-          if (!(error instanceof WatchGapError || error instanceof ChangesRefusedError)) throw error;
-          hasGap = error instanceof WatchGapError;
+          if (!(error instanceof WatchGapError)) throw error;
         }
-        // Without changes to follow, as on nodes of 0.3, wait until something has changed, and list again.
-        if (!hasGap) await events.next();
-        await events.return();
       }
     } catch (error) {
       if (!(error instanceof WatchEnded)) throw error;
@@ -184,20 +164,6 @@ export class KvWatch {
     });
   }
 
-  /**
-   * Returns whether the cluster's protocol version can serve changes. A lagging node may not know it yet, so others are
-   * asked too.
-   */
-  #hasChanges(): Promise<boolean> {
-    const judge = (response: ClientResponse): Verdict<boolean | ReadFailure> => {
-      if (response.result !== "status") return refusedRead(response);
-      const value = (response.rules?.version ?? 1) >= CHANGES_VERSION;
-      const isCurrent = revisionAt(response.nodeInstanceNumber) > this.#cursor.position && response.votes;
-      return { kind: value || isCurrent ? "final" : "inconclusive", value };
-    };
-    return this.#retry(() => this.transport.ask(BRIEF_STATUS, this.#call, judge));
-  }
-
   async #receiveUpTo(revision: number): Promise<Kv.KvUpdate[]> {
     const batches = [];
     while (this.#cursor.position < revision) batches.push(await this.#receive(false));
@@ -208,7 +174,7 @@ export class KvWatch {
   async #receive(waits: boolean): Promise<Kv.KvUpdate[]> {
     this.#checkOpen();
     const found = await this.#cursor.next(this.#call, waits ? WATCH_MS : 0);
-    if (found.kind === "refused") throw new ChangesRefusedError(`The changes cannot be read: ${found.reason}.`);
+    if (found.kind === "refused") throw new WatchRefusedError(`The changes cannot be read: ${found.reason}.`);
     if (found.kind === "gap") throw await this.#gapError(this.#cursor.position, NO_HISTORY, found.oldest);
     if (found.kind === "replaced") throw await this.#gapError(this.#cursor.position, REPLACED);
     const updates = updatesOf(found.changes);

@@ -10,21 +10,16 @@ import { type Claim, claimOf, type ClaimRead, flagsFor, grantFor, keyLeaseOf } f
 
 export { ELECTION_FLAGS };
 
-/**
- * After this many fallbacks to plain writes in a row, transactions are no longer tried. A subclass of `Values` may
- * refuse them all.
- */
-const MAX_FALLBACKS = 3;
 const MAX_LAST_READS = 1000;
 
 const UNPUBLISHED_TTL_WARNING =
-  "cannot publish this holder's TTL, because the cluster has no transactions or no room: a contender with a shorter one could overlap with it. Use the same TTL on all hosts, and check `paxos status` and `paxos lease list`";
+  "cannot publish this holder's TTL, because the cluster has no room: a contender with a shorter one could overlap with it. Use the same TTL on all hosts, and check `paxos status` and `paxos lease list`";
 
 /**
- * Why a write falls back from a transaction to a plain write. `rejected` may be a real conflict, or a subclass that
- * treats transactions differently.
+ * Why a write falls back from a transaction to a plain write. After `rejected`, the plain write decides by the caller's
+ * own condition, and gives the reason for a conflict.
  */
-type Fallback = "unsupported" | "no_room" | "rejected";
+type Fallback = "no_room" | "rejected";
 
 type WriteOptions = Parameters<ValueCalls["propose"]>[1];
 type TimeLeft = () => { readonly timeoutMs: number };
@@ -49,8 +44,6 @@ export interface LastRead extends Version {
  * Sends the conditional writes of one election as transactions with the flags, and as plain writes where those fail.
  */
 export class HolderWrites implements ValueCalls {
-  #hasTransactions = true;
-  #fallbacks = 0;
   #last: Version & { readonly revision?: number; readonly lease?: string } | null = null;
   #isPublished = true;
 
@@ -59,7 +52,7 @@ export class HolderWrites implements ValueCalls {
    * holder.
    */
   constructor(
-    private readonly client: ValueCalls & { readonly kv?: Pick<KvClient, "get" | "txn"> },
+    private readonly client: ValueCalls & { readonly kv: Pick<KvClient, "get" | "txn"> },
     private readonly warn?: (text: string) => void,
     private readonly lastReads: Map<string, LastRead> = new Map(),
   ) {}
@@ -68,10 +61,7 @@ export class HolderWrites implements ValueCalls {
     return this.client.clusterId;
   }
 
-  /**
-   * Reads the key, and for each new write also its claim. That takes a second read, because only the plain one works in
-   * every cluster.
-   */
+  /** Reads the key, and for each new write also its claim. That takes a second read, which returns the attributes. */
   async get(options: GetOptions): Promise<ClaimRead> {
     const left = countDown(options);
     const found = await this.client.get(options);
@@ -81,13 +71,13 @@ export class HolderWrites implements ValueCalls {
     const { value, instanceNumber } = found;
     const last = lastReads.get(key) ?? null;
     if (this.#isVersionAt(last, instanceNumber)) return { ...found, claim: last!.claim, sinceMs: last!.sinceMs };
-    const row = await kv?.get(key, { keysOnly: true, ...left() });
+    const row = await kv.get(key, { keysOnly: true, ...left() });
     // Fail the whole read if the second one fails. Without the claim, this contender might wait less than the holder's
     // ttl.
-    if (row?.outcome === "unknown" || (row?.outcome === "refused" && (row.cause === "busy" || row.denied))) return row;
+    if (row.outcome === "unknown" || (row.outcome === "refused" && (row.cause === "busy" || row.denied))) return row;
     // The row may be from a later write than `found`. That is safe: a takeover conditional on the earlier write then
     // fails anyway.
-    const entry = row?.outcome === "value" ? row.entry : null;
+    const entry = row.outcome === "value" ? row.entry : null;
     const holder = `${entry?.createRevision} ${value}`;
     // A key that merely expires is ordinary data.
     const keyLease = entry?.lockIndex ? keyLeaseOf(entry) : undefined;
@@ -123,9 +113,6 @@ export class HolderWrites implements ValueCalls {
     const exceedsAssumed = (claim?.ttlMs ?? 0) > (claimOf(value, {})?.ttlMs ?? 0);
     if (this.#isPublished && !outcome.isPublished && exceedsAssumed) this.warn?.(UNPUBLISHED_TTL_WARNING);
     this.#isPublished = outcome.isPublished ?? false;
-    // Only clusters with transactions report a revision, so this also detects an upgrade.
-    this.#hasTransactions = outcome.revision !== undefined;
-    this.#fallbacks = marked === "rejected" && !outcome.isPublished ? this.#fallbacks + 1 : 0;
     return outcome;
   }
 
@@ -137,14 +124,12 @@ export class HolderWrites implements ValueCalls {
     left: TimeLeft,
   ): Promise<Written | Fallback> {
     const { client: { kv }, clusterId } = this;
-    if (kv === undefined || !this.#hasTransactions) return "unsupported";
-    if (this.#fallbacks >= MAX_FALLBACKS) return "rejected";
     const isOwn = this.#isVersionAt(this.#last, expectInstance);
     let ifRevision = expectInstance === undefined ? 0 : isOwn ? this.#last!.revision : undefined;
     if (ifRevision === undefined) {
       const found = await kv.get(key, { keysOnly: true, ...left() });
       if (found.outcome === "unknown") return { ...found, node: null };
-      if (found.outcome === "refused") return found.unsupported ? "unsupported" : "rejected";
+      if (found.outcome === "refused") return "rejected";
       const { entry } = found;
       if (entry === null || entry.instanceNumber !== expectInstance || clusterId !== this.clusterId) return "rejected";
       ifRevision = entry.revision;
@@ -162,7 +147,7 @@ export class HolderWrites implements ValueCalls {
     }
     if (outcome.outcome === "chosen") return { ...outcome, ...attached, isPublished: !step || attached !== null };
     if (outcome.outcome !== "not_chosen" || outcome.cause === "busy") return outcome;
-    return outcome.unsupported ? "unsupported" : outcome.cause === "no_room" ? "no_room" : "rejected";
+    return outcome.cause === "no_room" ? "no_room" : "rejected";
   }
 
   #isVersionAt(version: Version | null, instanceNumber: number | null | undefined): boolean {

@@ -9,6 +9,7 @@ import { type ValueCalls, withinOneCluster } from "../calls/same_cluster.ts";
 import { within } from "../../system/platform/within.ts";
 import { Deadline } from "./clock.ts";
 import { type Condition, DISPLACED, Election, keyLeaseNotice, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
+import type { KvClient } from "../kv/kv.ts";
 import { HolderWrites, type LastRead } from "./holder_writes.ts";
 import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
 
@@ -16,9 +17,10 @@ import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
 const SUSPEND_CHECK_MS = 100;
 /** Longer delays overflow the timers of all runtimes. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
-const NEEDS_VALUES = "a lease needs a named value, in a cluster that runs without --node";
+const NEEDS_VALUES = "a lease needs a named value, whose key is not a query of the state machine";
 
 interface Calls extends ValueCalls {
+  readonly kv: Pick<KvClient, "get" | "txn">;
   watch(options: WatchOptions): AsyncIterable<WatchEvent>;
 }
 

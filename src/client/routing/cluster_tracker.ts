@@ -1,6 +1,5 @@
 // Keeps a long-running client attached to the live cluster when members move, or when the cluster is recovered or
 // re-created.
-import { unknownFieldIn } from "../../node/protocol/legacy_wording.ts";
 import type { NodeAddress } from "../../system/net/addresses.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { type ClientResponse, hasQuorum, type StatusResult } from "../../node/protocol/requests.ts";
@@ -33,7 +32,7 @@ export interface TrackerOptions {
 
 /** Keeps the first cluster ID that it sees, until no quorum has that ID and a quorum has another. */
 export class ClusterTracker {
-  /** `undefined` before the first answer, and for clusters below protocol version 3. */
+  /** `undefined` before the first answer from a cluster that has been bootstrapped. */
   id: string | undefined;
   /** How often the cluster was replaced. Instance numbers and sessions are valid within one epoch only. */
   epoch = 0;
@@ -54,9 +53,7 @@ export class ClusterTracker {
     const provesNothing = result === "status" || result === "refused" || (result === "opened" && response.stale);
     if (!provesNothing) this.id ??= clusterId;
     if (result === "refused") {
-      // Nodes of 0.1 and 0.2 do not know the field `clusterId`, and refuse the request as invalid.
-      const isUnknownKey = clusterId === undefined && unknownFieldIn(response.reason) === "clusterId";
-      if (response.cause !== "other_cluster" && !isUnknownKey) return true;
+      if (response.cause !== "other_cluster") return true;
     } else if (this.id === undefined || clusterId === this.id) return true;
     if (result === "status") return false;
     if (this.hasSurveyed) this.doubt();
@@ -87,7 +84,7 @@ export class ClusterTracker {
       if (response.result !== "status" || !hasQuorum(response)) return { kind: "refusal", value: null };
       if (this.accepts(response)) return { kind: "final", value: response };
       // A cluster that is still bootstrapping is about to choose an ID.
-      const isUnfinished = response.clusterId === undefined && Boolean(response.rules?.next);
+      const isUnfinished = response.clusterId === undefined;
       return isUnfinished ? { kind: "refusal", value: null } : { kind: "inconclusive", value: response };
     });
     const status = found?.value;

@@ -44,13 +44,13 @@ export class NodeList {
   }
 
   /** Returns the nodes to ask, in order: only the given one, or all. Throws a `ConfigurationError` if it is unknown. */
-  candidates(name?: string, hint = ""): readonly string[] {
+  candidates(name?: string): readonly string[] {
     const { names } = this;
     if (name === undefined) {
       const first = Math.max(names.indexOf(this.preferred), 0);
       return first === 0 ? names : [...names.slice(first), ...names.slice(0, first)];
     }
     if (this.has(name)) return [name];
-    throw unknownNode(name, names, hint);
+    throw unknownNode(name, names, "");
   }
 }

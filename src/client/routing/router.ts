@@ -1,15 +1,13 @@
-import { codeOfResponse } from "../../node/protocol/legacy_wording.ts";
 import { BRIEF_STATUS, type ClientResponse, isLiveCheck, type StatusResult } from "../../node/protocol/requests.ts";
 import { resolveAddress } from "../../system/net/addresses.ts";
 import { lazySocket, openSocket } from "../../system/net/datagram_socket.ts";
 import { MessageSecurity } from "../../system/security/message_security.ts";
 import { randomClientName } from "../../system/security/secret.ts";
 import { SecretFile } from "../../system/security/secret_file.ts";
-import { ANY_CLUSTER } from "../../node/wire/datagram.ts";
-import { localAddress } from "../transport/answers.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import { codeOf, localAddress } from "../transport/answers.ts";
 import { pause } from "../transport/call_timers.ts";
 import { ClusterTracker, SURVEY_MS } from "./cluster_tracker.ts";
-import type { FormerOptions } from "../api/deprecated.ts";
 import { Exchange, type Question } from "../transport/exchange.ts";
 import { askWithFailover, type BestResponse, type Verdict } from "../transport/failover.ts";
 import { LongTask } from "../transport/long_task.ts";
@@ -59,8 +57,7 @@ export class Router {
   #returnAtMs = 0;
   #task: LongTask | null = null;
 
-  static async open(options: FormerOptions | UrlOptions): Promise<Router> {
-    // Programs for earlier releases may pass an object that has `urls` of its own.
+  static async open(options: ClientOptions | UrlOptions): Promise<Router> {
     const router =
       await ("nodes" in options && options.nodes ? Router.#atNodes(options) : Router.#atUrls(options as UrlOptions));
     const { taskTimeoutMs } = options;
@@ -75,8 +72,11 @@ export class Router {
     return new Router(list, {}, (exchange) => new HttpLink(exchange, endpoints));
   }
 
-  static async #atNodes(options: FormerOptions): Promise<Router> {
-    const { cluster = ANY_CLUSTER, nodes, secretFile, localNode } = options;
+  static async #atNodes(options: ClientOptions): Promise<Router> {
+    const { cluster, nodes, secretFile, localNode } = options;
+    if (typeof cluster !== "string") {
+      throw new ConfigurationError("The option cluster is missing: pass the name of the cluster, as in paxos.json.");
+    }
     const list = new NodeList(nodes);
     if (localNode) list.preferred = localNode.name;
     const { book } = list;
@@ -145,7 +145,7 @@ export class Router {
   }
 
   /** Returns the nodes to ask. If the name is unknown, looks for it in the list of members. */
-  async candidates(node?: string, hint?: string): Promise<readonly string[]> {
+  async candidates(node?: string): Promise<readonly string[]> {
     if (node !== undefined && !this.nodes.has(node)) {
       const judge = (response: ClientResponse): Verdict<null> => {
         this.learnMembers(response);
@@ -153,7 +153,7 @@ export class Router {
       };
       await this.ask(this.nodes.candidates(), STATUS, performance.now() + DISCOVERY_MS, judge);
     }
-    return this.nodes.candidates(node, hint);
+    return this.nodes.candidates(node);
   }
 
   /** Returns the response if it is a status, and records the addresses of its members. */
@@ -205,7 +205,7 @@ export class Router {
     while (true) {
       let isThrottled = false;
       const found = await this.ask(nodes, request, untilMs, (response) => {
-        if (codeOfResponse(response) !== "over_budget") return judge(response);
+        if (codeOf(response) !== "over_budget") return judge(response);
         isThrottled = true;
         // Wait only briefly for the other nodes: they may be down, and this one will soon have budget again.
         return { ...judge(response), graceMs: 2 * BUDGET_MS };

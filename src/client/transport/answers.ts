@@ -1,7 +1,7 @@
 // Converts node responses and timeouts into client outcomes.
 import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../../node/protocol/requests.ts";
 import { isIpv6, isLoopback } from "../../system/net/addresses.ts";
-import { codeOfResponse, isKeyTooLong, legacyCauseOf } from "../../node/protocol/legacy_wording.ts";
+import type { ReplyCode } from "../../node/protocol/responses.ts";
 import { tryParse } from "../../node/state/json.ts";
 import { isRefusalCode, kindOfCode } from "../../node/state/refusals.ts";
 import { isDenial } from "./link.ts";
@@ -23,8 +23,6 @@ const MAX_ANSWER_MARGIN_MS = 100;
  * the refusal.
  */
 const THROWN_GRACE_MS = 200;
-
-const USE_SHORTER_KEY = "the key has more than 200 UTF-16 code units: use a shorter one, or upgrade all nodes";
 
 export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome> {
   const { node } = response;
@@ -55,7 +53,7 @@ type NotChosen = Extract<ProposeOutcome, { outcome: "not_chosen" }>;
  */
 function notChosen(response: ClientResponse): NotChosen {
   const cause = causeOf(response) ?? (wireCauseOf(response) === undefined ? "busy" : "refused");
-  const details = { ...permanentCause(response), ...(isRefusalCode(codeOfResponse(response)) && detailOf(response)) };
+  const details = { ...permanentCause(response), ...(isRefusalCode(codeOf(response)) && detailOf(response)) };
   return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node, ...details };
 }
 
@@ -68,7 +66,7 @@ function detailOf(response: ClientResponse): { code?: OutcomeCode; data?: unknow
   if ("data" in response) return { data: tryParse(response.data!) };
   // The link passes this cause on only if it could not ask again over TCP.
   if (wireCauseOf(response) === "use_tcp") return { code: "tcp_blocked" };
-  const code = codeOfResponse(response);
+  const code = codeOf(response);
   if (code === "binary_value" || code === "other_cluster_name" || code === "unavailable") return { code };
   // `kindOf` needs a code only where the cause would suggest a deliberate refusal.
   return isRefusalCode(code) && code !== "machine" && wireCauseOf(response) === "refused" ? { code } : null;
@@ -86,13 +84,17 @@ export function kindOf(failure: NotChosen | ReadFailure): FailureKind {
   return "unavailable";
 }
 
+export function codeOf(response: ClientResponse): ReplyCode | undefined {
+  return "code" in response ? response.code as ReplyCode : undefined;
+}
+
 function wireCauseOf(response: ClientResponse): string | undefined {
-  return "cause" in response ? response.cause : legacyCauseOf(response);
+  return "cause" in response ? response.cause : undefined;
 }
 
 /** Returns a response's error code, ignoring unknown ones from newer nodes. */
 function causeOf(response: ClientResponse): RefusalCause | undefined {
-  if (codeOfResponse(response) === "unavailable") return "busy";
+  if (codeOf(response) === "unavailable") return "busy";
   const code = wireCauseOf(response);
   return (["condition", "too_large", "no_room", "refused", "busy"] as const).find((cause) => cause === code);
 }
@@ -151,7 +153,7 @@ export function judgeExplained(response: ClientResponse): Verdict<ExplainedResul
 }
 
 function reasonOf(response: ClientResponse): string {
-  if (response.result === "refused") return isKeyTooLong(response.reason) ? USE_SHORTER_KEY : response.reason;
+  if (response.result === "refused") return response.reason;
   if (response.result !== "redirected") return `node ${response.node} sent an unexpected type of response`;
   return `node ${response.node} redirected to master ${response.master}, which refused the request`;
 }

@@ -13,7 +13,6 @@ import { type DatagramSocket, maxDatagramBytes } from "../../system/net/datagram
 import { encodeText } from "../../system/platform/bytes.ts";
 import { isNamed } from "../../system/platform/errors.ts";
 import type { MessageSecurity } from "../../system/security/message_security.ts";
-import { CipherNegotiation, type OutgoingMessage } from "../../system/security/version_1_negotiation.ts";
 import { encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../../node/wire/datagram.ts";
 import { LARGE_BYTES } from "./large_writes.ts";
 import { type ExchangeOptions, type Pending, withClusterId } from "./link.ts";
@@ -30,8 +29,6 @@ const TCP_RESEND_EVERY = 5;
 const BYPASS_EVERY = 4;
 /** A node cannot tell when a UDP client has left, so a watch by datagram expires soon unless it is retransmitted. */
 const UDP_WATCH_MS = 2000;
-/** How long to assume that a node only signs (protocol version 1) before checking for an upgrade. */
-const SIGNED_MS = 10_000;
 
 /**
  * A request for a page with at least this `limit` goes over TCP from the start, if the last large response came that
@@ -114,7 +111,6 @@ interface Listener {
 /** Batches requests, and chooses UDP or TCP for each transmission. */
 export class Transmitter {
   readonly connections: Connections;
-  readonly negotiation: CipherNegotiation | null;
   /** Requests to send in the next microtask, by node. */
   #outbox = new Map<string, Pending[]>();
   /** Nodes whose datagrams probably do not get through. Requests to them use TCP immediately. */
@@ -125,7 +121,6 @@ export class Transmitter {
 
   constructor(readonly options: SocketOptions, readonly listener: Listener) {
     this.connections = new Connections(listener.received, listener.closed);
-    this.negotiation = options.security && new CipherNegotiation(options.security, SIGNED_MS);
     this.#sendLocally = options.local?.connect(listener.receivedLocally);
   }
 
@@ -155,7 +150,7 @@ export class Transmitter {
 
   /** Makes the node send something on this connection. No call waits for the response. */
   ping(node: string, connection: Connection): void {
-    for (const { bytes } of this.#encode(node, [{ ...PING, requestId: `ping${TCP_ID_SUFFIX}` }], MAX_PACKED_UNITS)) {
+    for (const bytes of this.#encode(node, [{ ...PING, requestId: `ping${TCP_ID_SUFFIX}` }], MAX_PACKED_UNITS)) {
       connection.send(this.options.security?.toLine(bytes) ?? bytes);
     }
   }
@@ -180,21 +175,18 @@ export class Transmitter {
       const addresses = this.options.book.addressesOf(node);
       const maxUnits = addresses.every(({ hostname }) => isLoopback(hostname)) ? MAX_PACKED_UNITS : MAX_REMOTE_UNITS;
       const large: Uint8Array[] = [];
-      if (batch.some(({ sent }) => sent > MAX_UNANSWERED)) this.negotiation?.doubt(node);
       const isConnected = this.connections.to(node) !== null;
       const prefersTcp = isConnected && this.#prefersTcp.has(node);
       const datagrams = batch.filter((pending) => !skipsDatagram(pending, isConnected, prefersTcp))
         .map((pending) => asDatagram(withClusterId(pending, this.options)));
       const stuck = batch.filter((pending) => this.#isStuck(pending));
-      for (const { bytes, question } of this.#encode(node, datagrams, maxUnits)) {
-        const datagram = question ?? bytes;
-        const isSmall = addresses.every((address) => datagram.length <= maxDatagramBytes(address));
+      for (const bytes of this.#encode(node, datagrams, maxUnits)) {
+        const isSmall = addresses.every((address) => bytes.length <= maxDatagramBytes(address));
         if (!isSmall) large.push(bytes);
-        const bypasses = !isSmall && stuck.length > 0 && datagram.length < LARGE_BYTES;
+        const bypasses = !isSmall && stuck.length > 0 && bytes.length < LARGE_BYTES;
         for (const pending of bypasses ? stuck : []) pending.hasBypassed = true;
         if (bypasses) this.#bypassedAtMs.set(node, performance.now());
-        if (isSmall || bypasses) this.#send(addresses, datagram, batch);
-        else if (question !== null) this.#send(addresses, this.negotiation!.ask(node), batch);
+        if (isSmall || bypasses) this.#send(addresses, bytes, batch);
       }
       for (const pending of large.length === 0 ? batch : []) {
         if (pending.sent % TCP_RESEND_EVERY === 0 && mayBeDuplicate(pending)) pending.connection = null;
@@ -245,16 +237,17 @@ export class Transmitter {
     const requests = batch.map((pending) => withClusterId(pending, this.options)).map((request) =>
       isRead(request) ? { ...request, requestId: request.requestId + TCP_ID_SUFFIX } : request
     );
-    for (const { bytes } of this.#encode(node, requests, MAX_PACKED_UNITS)) {
+    for (const bytes of this.#encode(node, requests, MAX_PACKED_UNITS)) {
       const line = this.options.security?.toLine(bytes) ?? bytes;
       this.connections.send(node, () => this.options.book.allAddressesOf(node), line, refused, settle, isWanted);
     }
   }
 
-  #encode(node: string, requests: readonly ClientRequest[], maxUnits: number): OutgoingMessage[] {
+  #encode(node: string, requests: readonly ClientRequest[], maxUnits: number): Uint8Array[] {
     return encodeRequests(requests, this.options.cluster, maxUnits).map((text) => {
       const bytes = encodeText(text);
-      return this.negotiation?.write(node, bytes) ?? { bytes, question: null };
+      const { security } = this.options;
+      return security === null ? bytes : security.seal(node, bytes)!;
     });
   }
 

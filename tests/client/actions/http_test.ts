@@ -61,7 +61,7 @@ systemTest("workers over HTTP", async (test) => {
   await test.step("work needs no further right, and a forbidden result waits without its batch", async () => {
     using client = await PaxosClient.open({ urls: [http.url("")], token: "worker" });
     for (const text of ["forbidden", "by the client"]) await send("caller", "order", { text });
-    const working = client.machine(Post).work(
+    const working = client.connect(Post).work(
       "mail",
       (text) => text === "forbidden" ? ["recordType"] : ["record", text],
       { onError() {} },

@@ -1,21 +1,18 @@
 // Workers with the real client and servers, in virtual time, which would not wait for these modules.
 import "../../../src/client/actions/work.ts";
+import "../../../src/client/batching/batching.ts";
 import "../../../src/client/calls/live_query.ts";
-import { loadBinding } from "../../../src/client/calls/machine_proxy.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { Post } from "../../machine/actions/post.ts";
 import { Site } from "../../operator/site.ts";
 import { longTest } from "../../permissions.ts";
 
-await loadBinding();
-
 longTest("a worker starts actions on time, outlasts a restart of all nodes, and ends with its client", async () => {
   using site = new Site({ seed: 1, createMachine: () => new Post() });
   await site.run(async () => {
     await site.bootstrap();
-    await site.until("actions are supported", () => site.node("A").server.node.state.rules.hasActions === true);
     const client = await site.client();
-    const post = client.machine(Post);
+    const post = client.connect(Post);
     let startedMs = Infinity;
     const working = post.work("mail", (text) => {
       startedMs = site.scheduler.nowMs;
@@ -33,7 +30,7 @@ longTest("a worker starts actions on time, outlasts a restart of all nodes, and 
     await site.sleep(120_000);
     for (const name of site.names) await site.start(name);
     await site.sleep(20_000);
-    assertEquals(Object(await post.ask("log")).answer, ["hi", "hi", "hi", "after the outage"]);
+    assertEquals(await post.ask("log"), ["hi", "hi", "hi", "after the outage"]);
     client.close();
     await working;
   });

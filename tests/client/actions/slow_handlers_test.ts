@@ -1,34 +1,34 @@
 // Handlers that block their process, outlast their timeout, or may crash it.
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { sleep } from "../../support/until.ts";
-import { UNKNOWN, workerTest } from "./fake_proxy.ts";
+import { UNKNOWN, workerTest } from "./fake_connection.ts";
 
-workerTest("a batch of handlers that each compute for seconds keeps its claims", async (proxy, runtime) => {
+workerTest("a batch of handlers that each compute for seconds keeps its claims", async (connection, runtime) => {
   const lapsed: number[] = [];
-  proxy.post.order({ count: 6 });
-  proxy.work(() => void (runtime.nowMs += 4000));
-  proxy.intercept = (_, run) => {
-    if (proxy.attempts.length > 0) lapsed.push(proxy.post.listed({ state: "waiting" }).length);
+  connection.post.order({ count: 6 });
+  connection.work(() => void (runtime.nowMs += 4000));
+  connection.intercept = (_, run) => {
+    if (connection.attempts.length > 0) lapsed.push(connection.post.listed({ state: "waiting" }).length);
     return run();
   };
   await sleep(30_000);
   assertEquals(new Set(lapsed), new Set([0]));
-  assertEquals([proxy.attempts.length, proxy.post.listed(), proxy.errors], [6, [], []]);
+  assertEquals([connection.attempts.length, connection.post.listed(), connection.errors], [6, [], []]);
 });
 
 workerTest(
   "handlers that resume together and compute send the renewals of all workers in between",
-  async (proxy, runtime) => {
+  async (connection, runtime) => {
     const renewals: number[] = [];
     let last = sleep(200);
-    proxy.post.order({ count: 3 });
-    proxy.post.order({ name: "mailAll" });
-    proxy.work(() => sleep(20_000), {}, "mailAll");
-    proxy.work(() => {
+    connection.post.order({ count: 3 });
+    connection.post.order({ name: "mailAll" });
+    connection.work(() => sleep(20_000), {}, "mailAll");
+    connection.work(() => {
       // Each resumes after the previous one has ended, but before any timer can fire.
       return last = last.then(async () => {
         for (let turn = 0; turn < 50; turn++) await null;
-        renewals.push(proxy.sent.filter((name) => name === ".actions.renew").length);
+        renewals.push(connection.sent.filter((name) => name === ".actions.renew").length);
         runtime.nowMs += 3000;
       });
     });
@@ -39,88 +39,89 @@ workerTest(
 
 workerTest(
   "a new worker learns from its first handler that the others may compute in one turn",
-  async (proxy, runtime) => {
+  async (connection, runtime) => {
     let loading: Promise<void> | undefined;
-    proxy.post.order({ count: 6 });
-    proxy.work(async () => {
+    connection.post.order({ count: 6 });
+    connection.work(async () => {
       await (loading ??= sleep(50));
       loading = undefined;
       runtime.nowMs += 4000;
       await sleep(50);
     });
     await sleep(30_000);
-    assertEquals([proxy.attempts.length, proxy.post.listed(), proxy.errors], [6, [], []]);
+    assertEquals([connection.attempts.length, connection.post.listed(), connection.errors], [6, [], []]);
   },
 );
 
-for (const mayExtend of [true, false]) {
-  const effect = mayExtend ? "gets longer claims" : "runs out of attempts if the cluster has no longer claims";
-  workerTest(`a handler that blocks for longer than a claim is reported, and ${effect}`, async (proxy, runtime) => {
-    proxy.intercept = (_, run) => {
-      const reply = run();
-      if (!mayExtend) delete Object(reply).answer.max_lease_ms;
-      return reply;
-    };
-    proxy.post.order();
-    proxy.work(async (_, { signal }) => {
+workerTest(
+  "a handler that blocks for longer than a claim is reported, and gets longer claims",
+  async (connection, runtime) => {
+    connection.post.order();
+    connection.work(async (_, { signal }) => {
       runtime.nowMs += 12_000;
       await sleep(1);
       if (signal.aborted) return;
     });
     await sleep(120_000);
-    assertEquals([proxy.attempts.length, proxy.post.states()], mayExtend ? [2, []] : [5, ["failed"]]);
-    assertStringIncludes(String(proxy.errors[0]!.error), "busy or paused for 12 s");
-  });
-}
+    assertEquals([connection.attempts.length, connection.post.states()], [2, []]);
+    assertStringIncludes(String(connection.errors[0]!.error), "busy or paused for 12 s");
+  },
+);
 
-workerTest("claims are ordinary again after ten minutes of work without a block", async (proxy, runtime) => {
-  const leftMs = (): number => proxy.post.listed()[0]!.at - proxy.post.now;
-  proxy.post.order();
-  proxy.work(() => sleep(100).then(() => runtime.nowMs += 5000).then(() => sleep(700_000)));
+workerTest("claims are ordinary again after ten minutes of work without a block", async (connection, runtime) => {
+  const leftMs = (): number => connection.post.listed()[0]!.at - connection.post.now;
+  connection.post.order();
+  connection.work(() => sleep(100).then(() => runtime.nowMs += 5000).then(() => sleep(700_000)));
   await sleep(300_000);
   assert(leftMs() > 12_000, `${leftMs()} ms`);
   await sleep(330_000);
   assert(leftMs() <= 10_000, `${leftMs()} ms`);
-  assertEquals(proxy.errors, []);
+  assertEquals(connection.errors, []);
 });
 
-workerTest("a handler that returns because an outage has aborted its signal releases its action", async (proxy) => {
-  const { intercept, post } = proxy;
-  post.order();
-  proxy.work(async (_, { signal }) => {
-    if (proxy.attempts.length > 1) return ["record", "sent"];
-    while (!signal.aborted) await sleep(100);
-  });
-  await sleep(100);
-  proxy.intercept = () => UNKNOWN;
-  await sleep(15_000);
-  proxy.intercept = intercept;
-  await sleep(5000);
-  assertEquals(post.log(), ["sent"]);
-});
+workerTest(
+  "a handler that returns because an outage has aborted its signal releases its action",
+  async (connection) => {
+    const { intercept, post } = connection;
+    post.order();
+    connection.work(async (_, { signal }) => {
+      if (connection.attempts.length > 1) return ["record", "sent"];
+      while (!signal.aborted) await sleep(100);
+    });
+    await sleep(100);
+    connection.intercept = () => UNKNOWN;
+    await sleep(15_000);
+    connection.intercept = intercept;
+    await sleep(5000);
+    assertEquals(post.log(), ["sent"]);
+  },
+);
 
 for (const [tookMs, freedMs] of [[9000, 9000], [1e6, 61_000]] as const) {
-  workerTest(`a handler that takes ${tookMs} ms is reported, and keeps its slot for ${freedMs} ms`, async (proxy) => {
-    const [id] = proxy.post.order();
-    proxy.work((_, { attempt }) => sleep(attempt === 1 ? tookMs : 0), { concurrency: 1, timeoutMs: 1000 });
-    await sleep(freedMs - 100);
-    assertEquals(proxy.attempts.length, 1);
-    assertEquals(proxy.errors.map(({ attempt }) => attempt?.attempt), [1, undefined]);
-    assertStringIncludes(String(proxy.errors[1]!.error), `${id} is still running`);
-    await sleep(300);
-    assertEquals(proxy.attempts.length, 2);
-  });
+  workerTest(
+    `a handler that takes ${tookMs} ms is reported, and keeps its slot for ${freedMs} ms`,
+    async (connection) => {
+      const [id] = connection.post.order();
+      connection.work((_, { attempt }) => sleep(attempt === 1 ? tookMs : 0), { concurrency: 1, timeoutMs: 1000 });
+      await sleep(freedMs - 100);
+      assertEquals(connection.attempts.length, 1);
+      assertEquals(connection.errors.map(({ attempt }) => attempt?.attempt), [1, undefined]);
+      assertStringIncludes(String(connection.errors[1]!.error), `${id} is still running`);
+      await sleep(300);
+      assertEquals(connection.attempts.length, 2);
+    },
+  );
 }
 
-workerTest("a stopping worker does not wait for a handler that has timed out", async (proxy) => {
-  proxy.post.order();
-  proxy.work(() => new Promise(() => {}), { concurrency: 1, timeoutMs: 1000 });
+workerTest("a stopping worker does not wait for a handler that has timed out", async (connection) => {
+  connection.post.order();
+  connection.work(() => new Promise(() => {}), { concurrency: 1, timeoutMs: 1000 });
   await sleep(3000);
-  assert(await proxy.stop() < 100);
+  assert(await connection.stop() < 100);
 });
 
-workerTest("a process runs one suspect at a time, also beside a worker that never rests", async (proxy) => {
-  const { post } = proxy;
+workerTest("a process runs one suspect at a time, also beside a worker that never rests", async (connection) => {
+  const { post } = connection;
   const names = ["mail", "mailAll"];
   const suspects = names.flatMap((name) => post.order({ name }));
   for (let death = 0; death < 2; death++) {
@@ -131,7 +132,7 @@ workerTest("a process runs one suspect at a time, also beside a worker that neve
   post.order({ count: 400 });
   const running: string[] = [];
   for (const name of names) {
-    proxy.work(
+    connection.work(
       (_, { id }) => suspects.includes(id) ? (running.push(id), sleep(1000)) : sleep(1),
       { concurrency: 2 },
       name,
@@ -144,33 +145,36 @@ workerTest("a process runs one suspect at a time, also beside a worker that neve
   assert(post.listed({ name: "mail" }).length > 0, "the first worker has come to rest");
 });
 
-workerTest("a cancellation reaches a handler within seconds, although its claim is long", async (proxy, runtime) => {
-  const [waiting, blocking] = proxy.post.order({ count: 50 });
-  let signal: AbortSignal | undefined;
-  proxy.work(async (_, attempt) => {
-    if (attempt.id === waiting) signal = attempt.signal;
-    await sleep(attempt.id === waiting ? 20_000 : 500);
-    if (attempt.id === blocking) runtime.nowMs += 6000;
-    await sleep(1000);
-  }, { concurrency: 50 });
-  await sleep(12_000);
-  assertEquals([signal!.aborted, proxy.post.do("cancel", waiting)], [false, true]);
-  await sleep(3000);
-  assert(signal!.aborted);
-  await sleep(20_000);
-});
+workerTest(
+  "a cancellation reaches a handler within seconds, although its claim is long",
+  async (connection, runtime) => {
+    const [waiting, blocking] = connection.post.order({ count: 50 });
+    let signal: AbortSignal | undefined;
+    connection.work(async (_, attempt) => {
+      if (attempt.id === waiting) signal = attempt.signal;
+      await sleep(attempt.id === waiting ? 20_000 : 500);
+      if (attempt.id === blocking) runtime.nowMs += 6000;
+      await sleep(1000);
+    }, { concurrency: 50 });
+    await sleep(12_000);
+    assertEquals([signal!.aborted, connection.post.do("cancel", waiting)], [false, true]);
+    await sleep(3000);
+    assert(signal!.aborted);
+    await sleep(20_000);
+  },
+);
 
 workerTest(
   "a worker with short jobs asks for ordinary claims again after a hundred of them",
-  async (proxy, runtime) => {
-    proxy.work(async () => {
+  async (connection, runtime) => {
+    connection.work(async () => {
       await sleep(10);
-      if (proxy.attempts.length === 1) runtime.nowMs += 5000;
+      if (connection.attempts.length === 1) runtime.nowMs += 5000;
     });
     const hasLongClaim = async () => {
       let isLong = false;
-      proxy.intercept = (call, run) => (isLong ||= call.includes("lease_ms"), run());
-      proxy.post.order();
+      connection.intercept = (call, run) => (isLong ||= call.includes("lease_ms"), run());
+      connection.post.order();
       await sleep(10_000);
       return isLong;
     };
@@ -180,8 +184,8 @@ workerTest(
   },
 );
 
-workerTest("a suspect whose result is refused does not hold up the suspects of other names", async (proxy) => {
-  const { post } = proxy;
+workerTest("a suspect whose result is refused does not hold up the suspects of other names", async (connection) => {
+  const { post } = connection;
   const names = ["mail", "mailAll"];
   for (const name of names) post.order({ name });
   for (let deaths = 0; deaths < 2; deaths++) {
@@ -190,10 +194,10 @@ workerTest("a suspect whose result is refused does not hold up the suspects of o
     await sleep(10_000);
   }
   const denied = { outcome: "not_chosen", kind: "bug", reason: "the token lacks the right" } as const;
-  proxy.intercept = (call, run) => call.includes('finish",{"name":"mail",') ? denied : run();
+  connection.intercept = (call, run) => call.includes('finish",{"name":"mail",') ? denied : run();
   const ran: string[] = [];
-  for (const name of names) proxy.work(() => (ran.push(name), ["record", name]), {}, name);
+  for (const name of names) connection.work(() => (ran.push(name), ["record", name]), {}, name);
   await sleep(5000);
   assertEquals(ran, names);
-  proxy.intercept = (_, run) => run();
+  connection.intercept = (_, run) => run();
 });

@@ -1,15 +1,14 @@
 // This file is only type-checked.
 import type { PaxosClient } from "../../../src/client/client.ts";
-import { action, claimActions, defineMachine } from "../../../src/machine/machine.ts";
+import { action, claimActions, machine } from "../../../src/machine/machine.ts";
 import { Post } from "../../machine/actions/post.ts";
 
-export const Scheduling = defineMachine({
+export const Scheduling = machine({
   name: "scheduling",
-  migrations: {},
   collections: {},
   actions: { mail: action<string>({ sample: (_, text) => ["run", text.length] }), ping: action() },
   commands: {
-    run(_, __: number, { now }, timers) {
+    run(_, __: number, { now, timers }) {
       timers.schedule(now, "mail", "hi");
       timers.schedule(now, "ping");
       timers.schedule(now, "run", 1);
@@ -21,14 +20,14 @@ export const Scheduling = defineMachine({
   },
 });
 
-export const Plain = defineMachine({ name: "plain", collections: {}, commands: {} });
+export const Plain = machine({ name: "plain", collections: {}, commands: {} });
 
 export function workers(client: PaxosClient): void {
-  const post = client.machine(Post);
+  const post = client.connect(Post);
   post.work("mail", (text, { id, signal }) => signal.aborted ? undefined : ["record", text.concat(id)]);
   post.work("mail", async (text) => ["record", await Promise.resolve(text)]);
   post.work("ping", () => ["recordType"]);
-  client.machine<typeof Post>({ version: 1 }).work("ping", async () => {});
+  client.connect<typeof Post>({ version: 1 }).work("ping", async () => {});
   // @ts-expect-error A command is no action.
   post.work("record", () => {});
   // @ts-expect-error An action is no command.
@@ -38,7 +37,7 @@ export function workers(client: PaxosClient): void {
   // @ts-expect-error A response is no command.
   post.work("mail", () => Promise.resolve(new Response()));
   // @ts-expect-error The machine has no actions.
-  client.machine(Plain).work;
+  client.connect(Plain).work("mail", () => {});
 }
 
 export function unitTest(): void {

@@ -1,11 +1,11 @@
 // A machine whose calls have every kind of outcome, and a way to see the requests that a client sends.
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { routerOf } from "../../../src/client/calls/drain.ts";
-import { loadBatching, loadBinding } from "../../../src/client/calls/machine_proxy.ts";
-import { collection, defineMachine, Refusal } from "../../../src/machine/machine.ts";
+import { loadBatching } from "../../../src/client/calls/call_sender.ts";
+import { collection, machine, Refusal } from "../../../src/machine/machine.ts";
 
-// Virtual time would not wait for these.
-await Promise.all([loadBinding(), loadBatching()]);
+// Virtual time would not wait for this.
+await loadBatching();
 
 const ROWS = Array.from({ length: 30 }, (_, id) => ({ id, tags: [`tag ${id}`], note: null }));
 const cycle = (): unknown => {
@@ -44,10 +44,8 @@ export const ODD: Record<string, () => unknown> = {
   tooLong: () => "\0".repeat(400_000),
 };
 
-export const Bank = defineMachine({
+export const Bank = machine({
   name: "bank",
-  migrations: {},
-  idempotencyTtlMs: 3_600_000,
   timeLimitMs: 200,
   collections: { accounts: collection<string, number>() },
   commands: {
@@ -108,5 +106,22 @@ export function requestSizes(client: PaxosClient): number[] {
   return sizes;
 }
 
-/** Makes `client.machine` send commands together, as `client.connect` does. */
-export const BATCHES = { batchCommands: true };
+/** Returns a list that gets the node and the kind of read of each later answer to the client's queries. */
+export function answerSources(client: PaxosClient): string[] {
+  const { exchange } = routerOf(client);
+  const ask = exchange.ask.bind(exchange);
+  const sources: string[] = [];
+  exchange.ask = async (...given) => {
+    const response = await ask(...given);
+    if (response?.result === "value") sources.push(`${response.node} ${response.read}`);
+    return response;
+  };
+  return sources;
+}
+
+/** Runs a command, and returns a token that covers it. */
+export async function tokenOf(client: PaxosClient): Promise<string> {
+  const bank = client.connect(Bank);
+  await bank.do("add", ["a", 1]);
+  return bank.token!;
+}

@@ -1,10 +1,11 @@
 // Batches and tokens with the real client and servers, in virtual time.
 import { assert, assertEquals } from "../../assert.ts";
-import { Bank, BATCHES, requestSizes } from "./bank.ts";
+import { answerSources, Bank, requestSizes, tokenOf } from "./bank.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { routerOf } from "../../../src/client/calls/drain.ts";
 import { maxDatagramBytes } from "../../../src/system/net/datagram_socket.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
+import { settled } from "../outcomes.ts";
 import { Site } from "../../operator/site.ts";
 import { systemTest } from "../../permissions.ts";
 
@@ -17,10 +18,6 @@ function siteTest(name: string, scenario: (site: Site, client: PaxosClient, size
       using site = new Site({ seed: 1, master, secret: true, createMachine: () => new Bank() });
       await site.run(async () => {
         await site.bootstrap();
-        await site.until(
-          "batches work",
-          () => site.names.every((name) => site.node(name).server.node.state.rules.hasBatches),
-        );
         // On a busy host, real time would end batches early.
         const runWithin = (_: number, run: (elapsedMs: () => number) => void) => (run(() => 0), 0);
         for (const { server } of site.nodes.values()) Object.assign(server.node.options, { runWithin });
@@ -50,35 +47,36 @@ siteTest("the calls of one turn take few requests, and queries share one poll", 
 });
 
 siteTest("a node that is cut off answers only the tokens that it has reached", async (site, client) => {
-  const bank = client.machine(Bank, BATCHES);
-  const old = Object(await bank.do("add", ["a", 1])).token;
+  const bank = client.connect(Bank);
+  const old = await tokenOf(client);
   await site.sleep(3000);
   site.partition([site.node("C")]);
   await site.sleep(20_000);
-  const recent = Object(await bank.do("add", ["a", 1], { node: "A" })).token;
+  await bank.do("add", ["a", 1], { node: "A" });
+  const recent = bank.token;
   using fresh = await site.client();
-  const askC = async (atLeast?: string) =>
-    Object(await fresh.machine(Bank).ask("balance", "a", { node: "C", atLeast, timeoutMs: 2000 }));
-  const { answer, read, node } = await askC(old);
-  assertEquals([answer, read, node], [1, "local", "C"]);
+  const sources = answerSources(fresh);
+  const askC = (atLeast?: string) =>
+    settled(fresh.connect(Bank).ask("balance", "a", { node: "C", atLeast, timeoutMs: 2000 }));
+  assertEquals([(await askC(old)).answer, sources], [1, ["C local"]]);
   for (const atLeast of [recent, undefined]) assertEquals((await askC(atLeast)).answer, undefined);
   // A batch needs the latest of its tokens.
   for (const tokens of [[old, recent, old], [undefined, undefined, undefined]]) {
     await times(4, () => bank.ask("all"));
     routerOf(client).nodes.preferred = "C";
     const found = await Promise.all(tokens.map((atLeast) => bank.ask("balance", "a", { atLeast })));
-    assertEquals(found.map((one) => Object(one).answer), [2, 2, 2]);
+    assertEquals(found, [2, 2, 2]);
   }
 });
 
 siteTest("the refusal of a query with a token asks no other node", async (_, client) => {
-  const bank = client.machine(Bank, BATCHES);
-  const atLeast = Object(await bank.do("add", ["a", 1])).token;
+  const bank = client.connect(Bank);
+  const atLeast = await tokenOf(client);
   const { exchange } = routerOf(client);
   const ask = exchange.ask.bind(exchange);
   const asked: string[] = [];
   exchange.ask = (node, question, options) => (asked.push(question.operation), ask(node, question, options));
-  assertEquals(Object(await bank.ask("balance", "secret", { atLeast })).kind, "refusal");
+  assertEquals((await settled(bank.ask("balance", "secret", { atLeast }))).kind, "refusal");
   assertEquals(asked.filter((operation) => operation === "get").length, 1);
 });
 
@@ -135,14 +133,20 @@ siteTest("each command takes effect once, although datagrams are lost", async (s
 siteTest(
   "without a quorum, the calls of a batch end on time, and batches resume afterwards",
   async (site, client, sizes) => {
-    const bank = client.machine(Bank, { ...BATCHES, timeoutMs: 1000 });
+    const bank = client.connect(Bank, { timeoutMs: 1000 });
     site.partition([site.node("A")], [site.node("B")]);
     await site.sleep(20_000);
     const beganMs = site.scheduler.nowMs;
-    const outcomes = await Promise.all([times(5, () => bank.do("add", ["a", 1])), times(5, () => bank.ask("all"))]);
-    assertEquals(new Set(outcomes.flat().map(({ outcome }) => outcome)), new Set(["unknown"]));
+    const outcomes = await Promise.all([
+      times(5, () => settled(bank.do("add", ["a", 1]))),
+      times(5, () => settled(bank.ask("all"))),
+    ]);
+    assertEquals(new Set(outcomes.flat().map(({ outcome }) => outcome)), new Set(["unknown"] as const));
     assert(site.scheduler.nowMs - beganMs < 1100);
     site.partition();
-    await site.until("batches resume", async () => (await times(5, (at) => bank.ask("rows", at)), sizes.at(-1) === 5));
+    await site.until(
+      "batches resume",
+      async () => (await times(5, (at) => settled(bank.ask("rows", at))), sizes.at(-1) === 5),
+    );
   },
 );

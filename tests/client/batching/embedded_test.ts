@@ -1,11 +1,12 @@
 // Batches and tokens at a real embedded node. A call that names a node always goes alone.
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
 import { AsyncLocalStorage } from "node:async_hooks";
-import { Bank, BATCHES, ODD, requestSizes, slowAndLong } from "./bank.ts";
-import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { answerSources, Bank, ODD, requestSizes, slowAndLong, tokenOf } from "./bank.ts";
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { type EmbeddedNode, runNode } from "../../../src/embed/run_node.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
 import { Random } from "../../../src/machine/random.ts";
+import { type Settled, settled } from "../outcomes.ts";
 import { systemTest } from "../../permissions.ts";
 import { until } from "../../support/until.ts";
 
@@ -14,8 +15,8 @@ const times = <T>(length: number, call: (at: number) => Promise<T>) =>
   Promise.all(Array.from({ length }, (_, at) => call(at)));
 
 /** Leaves out what depends on the instance. */
-function essenceOf(outcome: object) {
-  const { instanceNumber, nodeInstanceNumber: _, revision: __, token: ___, read: ____, ...rest } = Object(outcome);
+async function essenceOf(call: Promise<unknown>) {
+  const { instanceNumber, ...rest } = Object(await settled(call));
   return { ...rest, hasInstance: typeof instanceNumber === "number" };
 }
 
@@ -45,7 +46,7 @@ for (const seed of [1, 2, 3]) {
     await using alone = await runNode({ machine: Bank });
     const sizes = requestSizes(together.client);
     const call = (node: EmbeddedNode, [name, argument, options]: typeof calls[0], more = {}) =>
-      Object(node.client.machine(Bank, BATCHES)).do(name, argument, { ...options, ...more }).then(essenceOf);
+      essenceOf(Object(node.client.connect(Bank)).do(name, argument, { ...options, ...more }));
     const expected: unknown[] = [];
     for (const one of calls) expected.push(await call(alone, one, ALONE));
     const found: unknown[] = [];
@@ -66,35 +67,38 @@ for (const seed of [1, 2, 3]) {
 systemTest("a query has the same outcome in a batch and with a token as alone, whatever it returns", async () => {
   await using node = await runNode({ machine: Bank });
   using remote = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
-  const { token } = Object(await node.client.machine(Bank).do("add", ["a", 1]));
+  const token = await tokenOf(node.client);
   const calls = [
     ...Object.keys(ODD).flatMap((name) => [["odd", [name, false]], ["odd", [name, true]]]),
     ...[["balance", "a"], ["balance", "secret"], ["mistake"], ["unknown"], ["balance", "x".repeat(5000)]],
   ];
   for (const client of [node.client, remote]) {
-    const bank = Object(client.machine(Bank));
+    const bank = Object(client.connect(Bank));
     const sizes = requestSizes(client);
     await until(
       "the client sends batches",
       async () => (await times(3, (at) => bank.ask("rows", at)), sizes.at(-1)! > 1),
     );
     for (const [name, argument] of calls) {
-      const expected = essenceOf(await bank.ask(name, argument, ALONE));
-      const [, batched] = await Promise.all([bank.ask("balance", "b"), bank.ask(name, argument), bank.ask("all")]);
-      assertEquals(essenceOf(batched), expected, `${name} ${argument}`);
-      assertEquals(essenceOf(await bank.ask(name, argument, { atLeast: token })), expected, `${name} ${argument}`);
+      const expected = await essenceOf(bank.ask(name, argument, ALONE));
+      const [, batched] = await Promise.all([
+        bank.ask("balance", "b"),
+        essenceOf(bank.ask(name, argument)),
+        bank.ask("all"),
+      ]);
+      assertEquals(batched, expected, `${name} ${argument}`);
+      assertEquals(await essenceOf(bank.ask(name, argument, { atLeast: token })), expected, `${name} ${argument}`);
     }
   }
 });
 
-systemTest("a caller who changes an answer changes neither its text, nor the answer of another", async () => {
+systemTest("a caller who changes an answer does not change the answer of another", async () => {
   await using node = await runNode({ machine: Bank });
-  const bank = node.client.machine(Bank, BATCHES);
-  const expected = Object(await bank.ask("rows", 0));
-  const [, first, second] = (await times(3, () => bank.ask("rows", 0))).map(Object);
-  first.answer[0].tags.push("changed");
-  assertEquals([first.value, second.answer], [expected.value, expected.answer]);
-  assertEquals(Object(await bank.ask("rows", 0)).answer, expected.answer);
+  const bank = node.client.connect(Bank);
+  const expected = await bank.ask("rows", 0);
+  const [, first, second] = await times(3, () => bank.ask("rows", 0));
+  Object(first)[0].tags.push("changed");
+  assertEquals([second, await bank.ask("rows", 0)], [expected, expected]);
 });
 
 const UNUSUAL_COMMANDS: Record<string, (at: number) => object> = {
@@ -119,33 +123,24 @@ for (const [condition, argumentOf] of Object.entries(UNUSUAL_COMMANDS)) {
   });
 }
 
-for (const how of ["client.machine", "batchCommands: false"]) {
-  systemTest(`with ${how}, each concurrent command has its own revision, and no later write overtakes it`, async () => {
+systemTest(
+  "without batchCommands, each concurrent command has its own revision, and no later write overtakes it",
+  async () => {
     await using node = await runNode({ machine: Bank });
     const { client } = node;
-    const bank = how === "client.machine" ? client.machine(Bank) : client.connect(Bank, { batchCommands: false });
+    const bank = client.connect(Bank, { batchCommands: false });
     // Batches would start only after a few concurrent calls.
-    for (let round = 0; round < 4; round++) await times<unknown>(3, () => bank.do("add", ["warm", 1]));
+    for (let round = 0; round < 4; round++) await times(3, () => bank.do("add", ["warm", 1]));
     const from = Object(await client.kv.put("start", "")).revision;
-    await Promise.all([times<unknown>(3, () => bank.do("add", ["a", 1])), client.kv.put("end", "")]);
+    await Promise.all([times(3, () => bank.do("add", ["a", 1])), client.kv.put("end", "")]);
     const changed = [];
     for await (const { written } of client.kv.watch("", { prefix: true, from })) {
       changed.push(...written.map(({ key }) => key.split("/").at(-1)).filter((key) => key === "a" || key === "end"));
       if (changed.includes("end")) break;
     }
     assertEquals(changed, ["a", "a", "a", "end"]);
-  });
-}
-
-systemTest("the text of a long answer can be read through a proxy, and replaced", async () => {
-  await using node = await runNode({ machine: Bank });
-  const bank = node.client.machine(Bank, BATCHES);
-  const { value } = Object(await bank.ask("rows", 0));
-  const outcome = Object((await times(3, () => bank.ask("rows", 0)))[2]);
-  assertEquals([new Proxy(outcome, {}).value, structuredClone(outcome).value], [value, value]);
-  outcome.value = "changed";
-  assertEquals({ ...outcome }.value, "changed");
-});
+  },
+);
 
 for (const master of [false, true]) {
   systemTest(`an unguarded query has the same outcome and count as a guarded one (master: ${master})`, async () => {
@@ -157,15 +152,16 @@ for (const master of [false, true]) {
       ...[["balance", "a"], ["balance", "secret"], ["mistake"], ["unknown"]],
     ];
     const run = async ({ client }: EmbeddedNode) => {
-      await client.machine(Bank).do("add", ["a", 1]);
-      return await times(calls.length, (at) => Object(client.machine(Bank)).ask(...calls[at]!).then(essenceOf));
+      await client.connect(Bank).do("add", ["a", 1]);
+      return await times(calls.length, (at) => essenceOf(Object(client.connect(Bank)).ask(...calls[at]!)));
     };
     assertEquals(await run(node), await run(guarded));
     const failuresOf = async (one: EmbeddedNode) => (await countsOf(one)).filter((line) => !line.includes('"odd"'));
     assertEquals(await failuresOf(node), await failuresOf(guarded));
     sizes.length = 0;
-    const { answer, read } = Object(await node.client.machine(Bank).ask("balance", "a"));
-    assertEquals([answer, read, sizes], [1, "linearizable", master ? [] : [1]]);
+    const sources = answerSources(node.client);
+    assertEquals(await node.client.connect(Bank).ask("balance", "a"), 1);
+    assertEquals([sources, sizes], master ? [[], []] : [["A linearizable"], [1]]);
   });
 }
 
@@ -178,7 +174,7 @@ systemTest("guardQueries: false lifts the time limit only for the node's own cli
     300,
     0,
   ]]);
-  assertEquals(Object(await remote.machine(Bank).ask("wait", 300)).code, "overlong");
+  assertEquals((await settled(remote.connect(Bank).ask("wait", 300))).code, "overlong");
 });
 
 systemTest("a loop of unguarded queries lets a master work", async () => {
@@ -202,37 +198,31 @@ systemTest("each command of a batch has its own ID and random numbers", async ()
 
 systemTest("an endless query among 63 good ones fails alone, and so does an endless command", async () => {
   await using node = await runNode({ machine: Bank, log() {} });
-  const bank = node.client.machine(Bank, BATCHES);
+  const bank = node.client.connect(Bank);
   const sizes = requestSizes(node.client);
-  const failedOf = (outcomes: object[]) =>
-    outcomes.flatMap((one, at) => "reason" in one ? [[at, Object(one).code]] : []);
-  assertEquals(failedOf(await times(64, (at) => bank.ask("balance", at === 20 ? "endless" : `${at}`))), [[
+  const failedOf = (outcomes: Settled[]) => outcomes.flatMap((one, at) => "reason" in one ? [[at, one.code]] : []);
+  assertEquals(failedOf(await times(64, (at) => settled(bank.ask("balance", at === 20 ? "endless" : `${at}`)))), [[
     20,
     "overlong",
   ]]);
   assert(sizes.splice(0).includes(63));
   await times(4, () => bank.do("loop", false));
-  assertEquals(failedOf(await times(64, (at) => bank.do("loop", at === 20))), [[20, "overlong"]]);
+  assertEquals(failedOf(await times(64, (at) => settled(bank.do("loop", at === 20)))), [[20, "overlong"]]);
   assert(sizes.some((size) => size > 20));
-  assertEquals(Object(await bank.ask("balance", "loops")).answer, 67);
+  assertEquals(await bank.ask("balance", "loops"), 67);
   assertEquals((await countsOf(node)).filter((line) => line.includes('"bug"')).map((line) => line.at(-1)), ["1", "1"]);
 });
 
 systemTest("stop finishes the calls that wait for the end of their turn, and refuses later ones", async () => {
   const node = await runNode({ machine: Bank });
-  const bank = node.client.machine(Bank, BATCHES);
-  const { token } = Object(await bank.do("add", ["a", 1]));
+  const bank = node.client.connect(Bank);
+  const token = await tokenOf(node.client);
   await times(4, () => bank.do("report", 1));
   const early = [times(100, (at) => bank.do("report", at % 7 === 6 ? 1000 : 1)), times(100, () => bank.ask("all"))];
   const stopped = node.stop();
   const late = [bank.do("report", 1), bank.ask("all"), bank.ask("all", undefined, { atLeast: token })];
-  const kinds = async (
-    outcomes: Promise<{ outcome: string }[]>,
-  ) => [...new Set((await outcomes).map((one) => one.outcome))];
-  assertEquals(await Promise.all([...early, Promise.all(late)].map(kinds)), [["chosen"], ["value"], [
-    "not_chosen",
-    "refused",
-  ]]);
+  const [, failures] = await Promise.all([Promise.all(early), Promise.all(late.map(settled))]);
+  assertEquals(failures.map(({ outcome }) => outcome), ["not_chosen", "refused", "refused"]);
   await stopped;
 });
 
@@ -252,17 +242,17 @@ systemTest(
 
 systemTest("a query with a token that throws a refusal runs once, as a function call", async () => {
   await using node = await runNode({ machine: Bank });
-  const bank = node.client.machine(Bank, BATCHES);
-  const atLeast = Object(await bank.do("add", ["a", 1])).token;
+  const bank = node.client.connect(Bank);
+  const atLeast = await tokenOf(node.client);
   const sizes = requestSizes(node.client);
-  const { kind, data } = Object(await bank.ask("balance", "secret", { atLeast }));
+  const { kind, data } = await settled(bank.ask("balance", "secret", { atLeast }));
   assertEquals([kind, data, sizes], ["refusal", { name: "secret" }, []]);
   assert((await countsOf(node)).some((line) => line.includes('"refusal"') && line.endsWith(" 1")));
 });
 
 systemTest("a backlog of slow direct queries shares runs, times out, and outlasts a stop", async () => {
   const node = await runNode({ machine: Bank, master: true, guardQueries: false });
-  const bank = node.client.machine(Bank, BATCHES);
+  const bank = node.client.connect(Bank);
   await bank.do("add", ["a", 1]);
   await times(64, () => bank.ask("wait", 5));
   const runs = (await countsOf(node)).find((line) => line.includes('"wait"'))!.split(" ").at(-1);
@@ -271,10 +261,10 @@ systemTest("a backlog of slow direct queries shares runs, times out, and outlast
   slowAndLong.runs = 0;
   await times(20, () => bank.ask("odd", ["slowAndLong", false]));
   assert(slowAndLong.runs < 10, `${slowAndLong.runs}`);
-  const late = await times(30, (at) => bank.ask("wait", 20 + at / 100, { timeoutMs: 100 }));
+  const late = await times(30, (at) => settled(bank.ask("wait", 20 + at / 100, { timeoutMs: 100 })));
   assert(late.some(({ outcome }) => outcome === "unknown"));
   const [early] = await Promise.all([times(600, () => bank.ask("all")), node.stop()]);
-  assertEquals(new Set(early.map(({ outcome }) => outcome)), new Set(["value"]));
+  assertEquals(early, Array(600).fill([["a", 1]]));
 });
 
 systemTest("runNode refuses a guardQueries that is no boolean", async () => {
@@ -293,56 +283,38 @@ systemTest("a loop of queries with a token lets the node work", async () => {
 
 systemTest("a query with a token does not see its caller's context", async () => {
   const storage = new AsyncLocalStorage<string>();
-  const Spy = defineMachine({
+  const Spy = machine({
     name: "spy",
     collections: { items: collection<string, number>() },
     commands: { touch() {} },
     queries: { store: () => storage.getStore() ?? "none" },
   });
   await using node = await runNode({ machine: Spy });
-  const spy = node.client.machine<typeof Spy>();
-  const { token } = Object(await spy.do("touch"));
-  const found = Object(await storage.run("user", () => spy.ask("store", undefined, { atLeast: token })));
-  assertEquals([found.answer, found.read], ["none", "local"]);
+  const spy = node.client.connect(Spy);
+  await spy.do("touch");
+  const sizes = requestSizes(node.client);
+  const answer = await storage.run("user", () => spy.ask("store", undefined, { atLeast: spy.token }));
+  assertEquals([answer, sizes], ["none", []]);
 });
 
 systemTest("a token is refused if it is malformed, from another cluster, or from the future", async () => {
   await using node = await runNode({ machine: Bank });
   await using other = await runNode({ machine: Bank });
-  const tokenOf = async ({ client }: EmbeddedNode) => Object(await client.machine(Bank).do("add", ["a", 1])).token;
-  const own = await tokenOf(node);
-  const wrong = [[await tokenOf(other), "not from this cluster"], [`${own}000`, "not from this cluster"]];
+  const own = await tokenOf(node.client);
+  const wrong = [[await tokenOf(other.client), "not from this cluster"], [`${own}000`, "not from this cluster"]];
   for (
     const [atLeast, text] of [...wrong, ...["", "7", "a.b", `${own} `, 7, {}].map((token) => [token, "is invalid"])]
   ) {
     using fresh = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
     for (const client of [node.client, fresh]) {
-      const { outcome, kind, reason } = Object(await client.machine(Bank).ask("all", undefined, { atLeast }));
+      const { outcome, kind, reason } = await settled(
+        client.connect(Bank).ask("all", undefined, { atLeast: atLeast as string }),
+      );
       assertEquals([outcome, kind], ["refused", "argument"]);
-      assertStringIncludes(reason, text);
+      assertStringIncludes(reason!, text as string);
     }
   }
-  const { read } = Object(await node.client.machine(Bank).ask("all", undefined, { atLeast: null }));
-  assertEquals(read, "linearizable");
-});
-
-systemTest("other kinds of machines get no batches, but take tokens", async () => {
-  const commands = { add: (state: { n: number }) => ++state.n };
-  const Plain = defineMachine({ name: "plain", initial: { n: 0 }, commands, queries: { n: (state) => state.n } });
-  const Everywhere = defineMachine({
-    name: "everywhere",
-    everyNode: true,
-    collections: { items: collection<string, number>() },
-    commands: { add: ({ items }) => items.set("n", (items.get("n") ?? 0) + 1) },
-    queries: { n: ({ items }) => items.get("n") },
-  });
-  for (const machine of [Plain, Everywhere]) {
-    await using node = await runNode({ machine });
-    const counter = node.client.machine<typeof Plain>(BATCHES);
-    const sizes = requestSizes(node.client);
-    const atLeast = Object((await times(10, () => counter.do("add"))).at(-1)).token;
-    const found = await times(3, () => counter.ask("n", undefined, { atLeast }));
-    assertEquals(found.map((one) => [Object(one).answer, Object(one).read]), Array(3).fill([10, "local"]));
-    assertEquals(new Set(sizes), new Set([1]));
-  }
+  const sources = answerSources(node.client);
+  await node.client.connect(Bank).ask("all", undefined, { atLeast: null });
+  assertEquals(sources, ["A linearizable"]);
 });

@@ -1,10 +1,11 @@
 import { assert, assertEquals } from "../../assert.ts";
-import { Bank, BATCHES, requestSizes } from "./bank.ts";
+import { Bank, requestSizes } from "./bank.ts";
 import { batchCommand } from "../../../src/node/state/calls.ts";
 import { COMMAND_FIELDS } from "../../../src/client/calls/writes.ts";
 import { HttpCluster } from "../../server/http/service.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
 import { routerOf } from "../../../src/client/calls/drain.ts";
+import { settled } from "../outcomes.ts";
 import { systemTest } from "../../permissions.ts";
 import { TestTokens } from "../../server/http/access.ts";
 import { until } from "../../support/until.ts";
@@ -16,12 +17,12 @@ systemTest("over HTTP, each call of a turn needs its own right", async () => {
   });
   await using http = await HttpCluster.start({ size: 2, createMachine: () => new Bank(), tokens });
   using client = await PaxosClient.open({ urls: [http.url("")], token: "teller" });
-  const bank = client.machine(Bank, BATCHES);
+  const bank = client.connect(Bank);
   const sizes = requestSizes(client);
   const balances = () => ["a", "b", "c"].map((name) => bank.ask("balance", name));
   await until("queries are batched", async () => (await Promise.all(balances()), sizes.at(-1) === 3));
-  const resultsOf = async (calls: Promise<object>[]) =>
-    (await Promise.all(calls)).map((one) => "denied" in one ? "denied" : Object(one).answer);
+  const resultsOf = async (calls: Promise<unknown>[]) =>
+    (await Promise.all(calls.map(settled))).map((one) => "denied" in one ? "denied" : one.answer);
   assertEquals(await resultsOf([...balances(), bank.ask("all")]), [0, 0, 0, "denied"]);
   assertEquals(await resultsOf([bank.do("add", ["a", 1]), bank.do("close", "a"), bank.do("add", ["b", 2])]), [
     1,
@@ -29,7 +30,8 @@ systemTest("over HTTP, each call of a turn needs its own right", async () => {
     2,
   ]);
 
-  const { token } = Object(await bank.do("add", ["a", 1]));
+  await bank.do("add", ["a", 1]);
+  const { token } = bank;
   assertEquals(
     await resultsOf([bank.ask("balance", "a", { atLeast: token }), bank.ask("all", undefined, { atLeast: token })]),
     [2, "denied"],

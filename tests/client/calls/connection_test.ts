@@ -1,7 +1,8 @@
 import { CallError, PaxosClient, WatchRefusedError } from "../../../src/client/client.ts";
-import { createConnection, type UntypedProxy } from "../../../src/client/calls/connection.ts";
+import type { CallSender } from "../../../src/client/calls/call_sender.ts";
+import { MachineConnection } from "../../../src/client/calls/machine_connection.ts";
 import { runNode } from "../../../src/embed/run_node.ts";
-import { action, collection, defineMachine, machine, Refusal } from "../../../src/machine/machine.ts";
+import { action, collection, machine, Refusal } from "../../../src/machine/machine.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { TestTokens } from "../../server/http/access.ts";
@@ -52,6 +53,11 @@ systemTest("a connection to an embedded node", async (test) => {
 
   await test.step("do and ask return the answer, and null for none", async () => {
     assertEquals([await shop.do("buy", "A1"), await shop.ask("count"), await shop.do("forget", "A1")], [1, 1, null]);
+  });
+
+  await test.step("the calls work without their connection as receiver", async () => {
+    const { do: run, ask, watch } = shop;
+    assertEquals([await run("forget", "A1"), await ask("count"), (await watch("count").next()).value], [null, 1, 1]);
   });
 
   await test.step("a refusal has its message, its data and its outcome", async () => {
@@ -132,13 +138,11 @@ systemTest("a connection to an embedded node", async (test) => {
   });
 
   await test.step("connect refuses to make unbound calls", () => {
-    const Old = defineMachine({ name: "old", initial: {}, commands: {} });
     for (const options of [undefined, null, {}, { version: undefined }]) {
       assertThrows(() => node.client.connect(options as never), TypeError, "pass the machine");
     }
     assertThrows(() => node.client.connect({ version: "1.4.0" as never }), TypeError, "a whole number");
     assertThrows(() => node.client.connect(Shop, { version: 0 }), TypeError, "a whole number");
-    assertThrows(() => node.client.connect(Old), TypeError, "define it with machine()");
   });
 
   await test.step("a call that precedes stop is finished", async () => {
@@ -188,7 +192,7 @@ Deno.test("a watch that ends in an outage is unavailable, and other errors pass 
     const watch = (): never => {
       throw error;
     };
-    return createConnection<typeof Shop>({ watch } as unknown as UntypedProxy).watch("count").next();
+    return new MachineConnection({ watch } as unknown as CallSender, Shop.definition, {}).watch("count").next();
   };
   assertEquals(await failureOf(firstAnswer(new WatchRefusedError("The watch has ended."))), "unavailable 503");
   await assertRejects(() => firstAnswer(new TypeError("a mistake")), TypeError, "a mistake");

@@ -12,7 +12,7 @@ import { Connection } from "../../../src/system/net/connection.ts";
 import { assert, assertEquals, assertRejects } from "../../assert.ts";
 import { CLUSTER } from "../../operator/site.ts";
 import { longTest, systemTest } from "../../permissions.ts";
-import { type Cost, QuerySite, type Tally } from "../query_site.ts";
+import { type Cost, QuerySite, Tally } from "../query_site.ts";
 
 /** The manual's bound for leaving a node. */
 const MOVE_MS = 3500;
@@ -24,8 +24,8 @@ async function run(scenario: Scenario, seed = 1): Promise<void> {
   await site.run(async () => {
     await site.bootstrap();
     using writer = await site.client();
-    const tally = writer.machine<typeof Tally>({ timeoutMs: 30_000 });
-    await scenario(site, async () => assertEquals((await tally.do("add")).outcome, "chosen"));
+    const tally = writer.connect(Tally, { timeoutMs: 30_000 });
+    await scenario(site, async () => void await tally.do("add"));
   });
 }
 
@@ -33,7 +33,7 @@ async function run(scenario: Scenario, seed = 1): Promise<void> {
 function watch(site: QuerySite, client: PaxosClient, cost: Cost = {}): number[] {
   const counts: number[] = [];
   const collect = async () => {
-    for await (const count of client.machine<typeof Tally>().watch("count", cost)) {
+    for await (const count of client.connect(Tally).watch("count", cost)) {
       assert(count > (counts.at(-1) ?? 0), `seed ${site.options.seed}: went back in time, to ${count} after ${counts}`);
       counts.push(count);
     }
@@ -121,7 +121,7 @@ systemTest("a live query that blocks its node for longer than a check gets its a
 systemTest("an embedded node runs its own live queries, except while it is cut off", () =>
   run(async (site, add) => {
     const configuration = parseConfiguration(JSON.stringify({ ...site.config, cluster: CLUSTER }), "paxos.json");
-    using client = await openLocalClient(site.node("C").server, configuration, site.fail);
+    using client = await openLocalClient(site.node("C").server, configuration);
     const counts = watch(site, client);
     await site.sleep(500);
     assertEquals([...new Set(site.runs)], ["C"]);

@@ -3,7 +3,6 @@ import type { PaxosClient } from "../../../src/client/client.ts";
 import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
 import type { ClientRequest, ClientResult } from "../../../src/node/protocol/requests.ts";
 import { assertStringIncludes } from "../../assert.ts";
-import { Wallet1 } from "../../machine/deploys/wallets.ts";
 import { RESPONSES } from "../../node/wire/samples.ts";
 import { value, VirtualNetwork, withSessions } from "../virtual.ts";
 
@@ -11,16 +10,10 @@ type Answers = Partial<Record<ClientRequest["operation"], ClientResult>>;
 
 const TIMED = { timeoutMs: 2000 };
 const UNAVAILABLE = { cause: "busy", code: "unavailable" } as const;
-const STATUS = {
-  ...RESPONSES.status,
-  rules: { version: 7, next: null, lacking: [] },
-  usage: { bytes: 0, maxBytes: 1, quota: 1, keys: 0, leases: 0, leaseBytes: 0, maxLeaseBytes: 1 },
-} as ClientResult;
+const STATUS = RESPONSES.status;
 
 /** The node gives these answers after 200 ms, and only during the first second. */
 const CALLS: Record<string, [Answers, (client: PaxosClient) => Promise<object>]> = {
-  "a command that waits for the protocol version": [{}, (client) => client.machine(Wallet1).do("pay", 1, TIMED)],
-  "a query that waits for the protocol version": [{}, (client) => client.machine(Wallet1, TIMED).ask("balance")],
   "a write that waits for a deploy": [
     { propose: { result: "proposed", outcome: "not_chosen", instanceNumber: 1, text: "", ...UNAVAILABLE } },
     (client) => client.propose("x", TIMED),
@@ -50,8 +43,6 @@ const CALLS: Record<string, [Answers, (client: PaxosClient) => Promise<object>]>
 
 for (const [name, [answers, call]] of Object.entries(CALLS)) {
   Deno.test(`${name} reports the timeout of the whole call`, async () => {
-    // Virtual time would run on while the client loaded this.
-    await import("../../../src/client/calls/binding.ts");
     const script = withSessions(({ operation }) => answers[operation] ?? null);
     using network: VirtualNetwork = new VirtualNetwork({
       A: (request) => network.nowMs < 800 ? script(request) : null,

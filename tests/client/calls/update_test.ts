@@ -13,10 +13,10 @@ Deno.test("concurrent update() calls are all applied, and each returns the value
   assertEquals(network.tags("A").length, 4, "one client's updates are serialized");
   using other = await network.client();
   await network.run(Promise.all([client, other].map((one) => one.update(increment, { key: "n" }))));
-  assertEquals([store.values.read("n"), network.tags("A").length], ["6", 7]);
+  assertEquals([store.read("n"), network.tags("A").length], ["6", 7]);
   await assertRejects(() => network.run(client.update(() => 5 as never)), TypeError, "return a string");
   await network.run(client.update(() => Promise.resolve(null), { key: "n" }));
-  assertEquals(store.values.save(), []);
+  assertEquals(store.items.size, 0);
 });
 
 Deno.test("update() does not retry an unknown outcome, or write after a failed read", async () => {
@@ -25,7 +25,7 @@ Deno.test("update() does not retry an unknown outcome, or write after a failed r
     A: (request) => request.operation === "propose" ? store.answer(request) && UNKNOWN : store.answer(request),
   });
   using client = await network.client();
-  assertEquals([(await network.run(client.update(increment))).outcome, store.values.read("")], ["unknown", "1"]);
+  assertEquals([(await network.run(client.update(increment))).outcome, store.read("")], ["unknown", "1"]);
   network.nodes.A = silent;
   assertEquals((await network.run(client.update(increment))).outcome, "not_chosen");
 });

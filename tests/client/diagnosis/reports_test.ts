@@ -1,5 +1,4 @@
 // The findings and summaries derived from status reports taken right after a fault.
-import { withoutLaterKeys } from "../../../src/node/wire/protocol_v1.ts";
 import { diagnoseUnresponsive } from "../../../src/cli/doctor/diagnosis.ts";
 import type { GetOutcome } from "../../../src/client/client.ts";
 import { findingsOf } from "../../../src/client/diagnosis/findings.ts";
@@ -13,10 +12,8 @@ import {
 } from "../../../src/client/diagnosis/summary.ts";
 import { usageSummary } from "../../../src/client/diagnosis/usage.ts";
 import { REACH_MS } from "../../../src/node/service/health.ts";
-import type { VersionReport } from "../../../src/node/protocol/requests.ts";
 import { MasterNode, PlainNode } from "../../../src/mod.ts";
 import { builtInConfiguration, parseConfiguration } from "../../../src/system/config/configuration.ts";
-import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 
@@ -78,12 +75,6 @@ Deno.test("the reports of the members decide the quorum, even if the client is c
   const cluster = new VirtualCluster();
   const yes = "quorum: yes, 3 of 3 members vote and 2 are needed";
   assertEquals(summaryOf(cutOff(ask(cluster), "B", "C")), [yes]);
-  // Protocol version 1 reports only which peers answered.
-  const first = ask(cluster).map(({ name, status }) => {
-    const { voters: _, ...rest } = status!;
-    return { name, status: rest };
-  });
-  assertEquals(summaryOf(cutOff(first, "B", "C")), [yes]);
 
   // Two nodes are up, but partitioned from each other.
   cluster.crash("C");
@@ -95,21 +86,6 @@ Deno.test("the reports of the members decide the quorum, even if the client is c
   assertEquals(summaryOf(ask(cluster)), [
     "quorum: no, 3 of 3 members vote, but none of them reaches a majority, so no value can be chosen",
   ]);
-});
-
-Deno.test("an outdated node is reported both before and after a protocol upgrade", () => {
-  const reports = (rules: VersionReport) =>
-    ask(new VirtualCluster()).map(({ name, status }) => {
-      const { rules: _, ...first } = status!;
-      return { name, status: name === "C" ? first : { ...first, rules } };
-    });
-  const during = reports({ version: 1, next: 2, lacking: ["C"] });
-  assertEquals(findingsOf(during, {}), []);
-  assertEquals(summaryOf(during)[1], "rules: protocol version 1; version 2 takes effect once C has been upgraded");
-  const [finding, ...others] = findingsOf(reports({ version: 2, next: null, lacking: ["C"] }), {});
-  assertEquals([finding?.node, others], ["C", []]);
-  assert(finding?.text.startsWith("node C needs an upgrade"));
-  assert(finding?.next.endsWith("paxos serve C"));
 });
 
 Deno.test("state loss on a majority of the members is reported as permanent", () => {
@@ -258,44 +234,7 @@ Deno.test("if only some new nodes have join, the one remedy is that of the node 
   assertEquals(adviceOf(reports, configuration).map((line) => line.split(":")[0]), ["no node has any data"]);
 });
 
-Deno.test("a pending upgrade is reported even if the first node is one that does not know of it", () => {
-  const reports = ask(new VirtualCluster()).map(({ name, status }) => {
-    const rules = name === "B" ? { version: 3, next: 4, lacking: ["A", "C"] } : { version: 3, next: null, lacking: [] };
-    return { name, status: { ...status!, rules } };
-  });
-  assertEquals(
-    summaryOf(reports)[1],
-    "rules: protocol version 3; version 4 takes effect once A and C have been upgraded",
-  );
-});
-
-function withLateOldNode(): NodeReport[] {
-  const cluster = new VirtualCluster({ founded: false });
-  for (const name of "AB") cluster.start(name);
-  cluster.run(5000);
-  cluster.start("C", { newestVersion: 3 });
-  cluster.run(5000);
-  return ask(cluster);
-}
-
-Deno.test("an older node that arrives late is the only finding, even if it alone was asked", () => {
-  const reports = withLateOldNode();
-  assertEquals(findingsOf(reports, {}).map(({ text }) => text), [
-    `node C needs an upgrade: the cluster uses protocol version ${NEWEST_VERSION}`,
-  ]);
-  assertEquals(findingsOf(reports.slice(2), {}).map(({ text }) => text), [
-    "node C needs an upgrade: the cluster uses a later protocol version",
-  ]);
-});
-
-Deno.test("a client of 0.1 gets diagnostics without the code, which it would reject", () => {
-  const status = withLateOldNode()[0]!.status!;
-  const codes = (requestId: string) =>
-    Object(withoutLaterKeys({ ...status, node: "A", requestId })).troubles.map((one: object) => "code" in one);
-  assertEquals([codes("+1"), codes("1")], [[true], [false]]);
-});
-
-Deno.test("the advice follows a diagnostic's code, or the wording of a release without codes", () => {
+Deno.test("the advice follows a diagnostic's code, and otherwise is that of the node", () => {
   const [first, ...others] = ask(new VirtualCluster());
   const adviceFor = (fields: object) => {
     const status = {
@@ -304,13 +243,10 @@ Deno.test("the advice follows a diagnostic's code, or the wording of a release w
     };
     return findingsOf([{ name: "A", status }, ...others], {})[0]!.next;
   };
-  const released = {
-    outvoted: "node B and a majority of the members have different states after instance 7",
-    separate_clusters: "they were bootstrapped separately or one was recovered",
-    outdated_release: "node B supports up to 3: install the program of the other nodes",
-  };
-  for (const [code, text] of Object.entries(released)) assertEquals(adviceFor({ code }), adviceFor({ text }));
-  assertEquals(new Set([...Object.keys(released), "unknown"].map((code) => adviceFor({ code }))).size, 4);
+  assertMatch(adviceFor({ code: "outvoted" }), /^stop node B and move its state file away/);
+  assertMatch(adviceFor({ code: "separate_clusters" }), /^find out which cluster has your data/);
+  assertEquals(adviceFor({ code: "unknown", next: "upgrade node B" }), "upgrade node B");
+  assertEquals(adviceFor({ code: "unknown" }), "read the log of node B");
 });
 
 Deno.test("a stopped node is said to need --node, unless the configuration names the machine", () => {

@@ -2,9 +2,9 @@
 import { CallTimers } from "../../../src/client/transport/call_timers.ts";
 import type { KvChange, KvWriteOutcome, PaxosClient } from "../../../src/client/client.ts";
 import { encodeValue, entryOf } from "../../../src/client/kv/encoding.ts";
-import { assert, assertEquals, assertMatch } from "../../assert.ts";
+import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
-import { limitedTo, Servers } from "../../support/servers.ts";
+import { Servers } from "../../support/servers.ts";
 import { startStore } from "../../support/store.ts";
 
 function chosen(outcome: KvWriteOutcome): Extract<KvWriteOutcome, { outcome: "chosen" }> {
@@ -172,17 +172,6 @@ systemTest("a put that is sent during the bootstrap of two of three nodes succee
   const client = await servers.client();
   await Promise.all(["A", "B"].map((name) => servers.start(name)));
   assertEquals((await client.kv.put("k", "x".repeat(400_000), { timeoutMs: 20_000 })).outcome, "chosen");
-});
-
-systemTest("kv is refused clearly while a member does not support it", async () => {
-  await using servers = new Servers();
-  await servers.start("A", { config: { foundingMs: 1 } });
-  await servers.start("C", { config: { foundingMs: 1 }, nodeClass: limitedTo(1) });
-  const client = await servers.client();
-  assertEquals((await client.propose("v")).outcome, "chosen");
-  const outcome = await client.kv.put("k", "v");
-  assert(outcome.outcome === "not_chosen" && outcome.unsupported, JSON.stringify(outcome));
-  assertMatch(outcome.reason, /needs protocol version 3.*start C/);
 });
 
 systemTest("a read without a quorum does not blame the node that is running", async () => {

@@ -81,27 +81,22 @@ siteTest("a watch without a revision yields each state, until its loop falls beh
 });
 
 /** A node that answers `list` with these pages, one after the other and each in the next instance. */
-function scripted(version: number, pages: Row[][], other: (request: ClientRequest) => object | null): VirtualNetwork {
-  const usage = { bytes: 0, maxBytes: 0, keys: 0, leases: 0, leaseBytes: 0, maxLeaseBytes: 0 };
-  const hasQuota = version >= 4;
+function scripted(pages: Row[][], other: (request: ClientRequest) => object | null): VirtualNetwork {
   let lists = 0;
   return new VirtualNetwork({
     A(request) {
-      const rules = { version, next: null, lacking: [] };
-      if (request.operation === "status") {
-        return { ...RESPONSES.status, rules, usage: { ...usage, ...(hasQuota && { quota: 1000 }) } };
-      }
+      if (request.operation === "status") return RESPONSES.status;
       if (request.operation !== "list") return other(request) as null;
       const rows = pages[lists++]!;
-      const more = hasQuota && { more: lists < pages.length };
-      return { result: "listed", rows, revision: 1, nodeInstanceNumber: 1 + lists, read: "linearizable", ...more };
+      const more = lists < pages.length;
+      return { result: "listed", rows, revision: 1, nodeInstanceNumber: 1 + lists, read: "linearizable", more };
     },
   });
 }
 
 Deno.test("a watch lists once, and shows no half of a transaction that falls between two pages", async () => {
   const changes: Row[][] = [[["a", "new", 2], ["z", "new", 2]], [["m", "later", 3]]];
-  using network = scripted(4, [[["a", "old", 1]], [["z", "new", 2]]], (request) => {
+  using network = scripted([[["a", "old", 1]], [["z", "new", 2]]], (request) => {
     const { after } = request as ChangesRequest;
     const at = [revisionAt(2) - 1, revisionAt(3) - 1].indexOf(after);
     return { result: "changes", changes: changes[at], through: revisionAt(3 + at) - 1 };
@@ -111,16 +106,6 @@ Deno.test("a watch lists once, and shows no half of a transaction that falls bet
   assertEquals(summary(await network.run(states.next())), "a=new,z=new");
   const next = await network.run(states.next());
   assertEquals([summary(next), next.value!.entries.map(({ key }) => key)], ["m=later", ["a", "m", "z"]]);
-});
-
-Deno.test("released nodes get no request for changes, and a watch lists again instead", async () => {
-  using network = scripted(3, [[["a", "1", 1]], [["a", "2", 2]], []], () => RESPONSES.updates);
-  using client = await network.client();
-  const states = client.kv.watch("a");
-  assertEquals([summary(await network.run(states.next())), summary(await network.run(states.next()))], ["a=1", "a=2"]);
-  const refused = await assertRejects(() => network.run(client.kv.watch("a", { from: 1 }).next()), Error);
-  assertMatch(refused.message, /needs protocol version 4/);
-  assert(network.asked.every(({ request }) => request.operation !== "changes"));
 });
 
 Deno.test("each view of a mirror shows the keys of its time, in whatever order the views are read", () => {
@@ -144,9 +129,7 @@ Deno.test("a slow loop skips to the latest state although each answer holds one 
   let next = 1;
   using network = new VirtualNetwork({
     A(request) {
-      if (request.operation === "status") {
-        return { ...RESPONSES.status, rules: { version: 4, next: null, lacking: [] } };
-      }
+      if (request.operation === "status") return RESPONSES.status;
       if (request.operation !== "changes") {
         return { result: "listed", rows: [], revision: 1, nodeInstanceNumber: next, read: "linearizable" };
       }
@@ -168,7 +151,7 @@ Deno.test("a slow loop skips to the latest state although each answer holds one 
 
 Deno.test("a watch reads the changes after each page, before they leave the history", async () => {
   const pages: Row[][] = ["a", "b", "c", "d"].map((key) => [[key, "old", 1]]);
-  using network: VirtualNetwork = scripted(4, pages, (request) => {
+  using network: VirtualNetwork = scripted(pages, (request) => {
     const instance = 1 + network.asked.filter(({ request }) => request.operation === "list").length;
     const oldest = revisionAt(instance - 1) - 1;
     if ((request as ChangesRequest).after < oldest) return { result: "gap", oldest };

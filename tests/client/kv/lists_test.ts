@@ -1,25 +1,22 @@
 // Lists and prefix deletions, against scripted nodes.
-import { LeaseLists } from "../../../src/client/kv/lease_lists.ts";
 import { type Ask, Lists } from "../../../src/client/kv/lists.ts";
 import { deleteInBatches } from "../../../src/client/kv/prefix_deletion.ts";
 import type { ClientResponse } from "../../../src/node/protocol/requests.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 
-/** Returns lists whose requests get these responses, and the limit that each request had. */
-function scripted(...responses: object[]): [Lists, unknown[]] {
-  const limits: unknown[] = [];
-  const ask: Ask = (request, _options, judge) => {
-    limits.push((request(1000) as { limit?: number }).limit);
+/** Returns lists whose requests get these responses. */
+function scripted(...responses: object[]): Lists {
+  const ask: Ask = (_request, _options, judge) => {
     return Promise.resolve(judge({ node: "A", requestId: "r", ...responses.shift() } as ClientResponse).value);
   };
-  return [new Lists(ask), limits];
+  return new Lists(ask);
 }
 
 const listed = (keys: string, more?: object) => ({
   ...{ result: "listed", rows: [...keys].map((key) => [key, "", 1]), revision: 4096, nodeInstanceNumber: 2 },
   ...more,
 });
-const refused = (cause: string, reason = "") => ({ result: "refused", cause, reason });
+const refused = (cause: string) => ({ result: "refused", cause, reason: "" });
 
 async function summary(lists: Lists, options: object): Promise<string> {
   const found = await lists.list("", options);
@@ -28,29 +25,15 @@ async function summary(lists: Lists, options: object): Promise<string> {
     : found.reason;
 }
 
-Deno.test("a client sends no limit to a store without a quota, and cuts the page itself", async () => {
-  const [lists, limits] = scripted(listed("abcd"), listed("abcd"));
-  assertEquals([await summary(lists, { after: "a", limit: 2 }), await summary(lists, { after: "b" })], ["bc+", "cd"]);
-  assertEquals(limits, [undefined, undefined]);
-});
-
-Deno.test("a client follows a store that gets a quota, and one that an older cluster replaces", async () => {
-  const unknown = refused("invalid", "the datagram.requests[0].limit is unknown");
-  const [lists, limits] = scripted(refused("too_large"), listed("a", { more: true }), unknown, listed("xy"));
-  assertEquals([await summary(lists, { limit: 1 }), await summary(lists, { limit: 1 })], ["a+", "x+"]);
-  assertEquals(limits, [undefined, 1, 1, undefined]);
-});
-
 Deno.test("a list waits for a busy node, and fails as a whole if the cluster is replaced between pages", async () => {
   const page = (keys: string, more: boolean, clusterId = "one") => listed(keys, { more, clusterId });
-  const [lists] = scripted(
+  const lists = scripted(
     page("a", true),
     refused("busy"),
     page("b", false),
     page("a", true),
     page("b", false, "two"),
   );
-  lists.hasQuota = true;
   assertEquals(await summary(lists, { limit: 5 }), "ab");
   assertMatch(await summary(lists, { limit: 5 }), /recovered or re-created/);
 });
@@ -76,15 +59,4 @@ Deno.test("a deletion in batches adds up what the nodes have counted, or gives n
     return Object(await deleteInBatches(kv as never, "", {})).deletedCount;
   };
   assertEquals([await countOf({ deletedCount: 1 }), await countOf({})], [6, undefined]);
-});
-
-Deno.test("before protocol version 4, the keys of a lease come from a list, and its remaining time is absent", async () => {
-  const lease = { id: "l", createRevision: 1, revision: 1, ttlMs: 5 };
-  const [lists] = scripted(
-    { result: "status", votes: true, rules: { version: 3 } },
-    { result: "leases", leases: [lease], revision: 1 },
-    { ...listed(""), rows: [["a", "", 1], ...[..."bc"].map((key) => [key, "", 1, 0, 1, { lease: "l" }])] },
-  );
-  const found = await new LeaseLists(lists).list({ details: true, maxKeys: 1 });
-  assertEquals(found.outcome === "value" && found.leases, [{ ...lease, keyCount: 2, keys: ["b"] }]);
 });

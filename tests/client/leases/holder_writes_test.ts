@@ -3,15 +3,14 @@ import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
 import type { ProposeOutcome } from "../../../src/client/api/outcomes.ts";
 import { assert, assertEquals } from "../../assert.ts";
 
-type Refusal = Pick<Extract<ProposeOutcome, { outcome: "not_chosen" }>, "cause" | "unsupported">;
+type Refusal = Pick<Extract<ProposeOutcome, { outcome: "not_chosen" }>, "cause">;
 
 /** A holder whose plain writes succeed, and whose transactions get `refusal` while it is set. */
 function createHolder(refusal: Refusal | null) {
   const cluster = { refusal, calls: [] as string[], warnings: 0, instanceNumber: 0 };
   const chosen = () => {
     const instanceNumber = ++cluster.instanceNumber;
-    const revision = cluster.refusal?.unsupported ? {} : { revision: instanceNumber };
-    return { outcome: "chosen", instanceNumber, result: null, node: "A", ...revision } as KvWriteOutcome;
+    return { outcome: "chosen", instanceNumber, result: null, node: "A", revision: instanceNumber } as KvWriteOutcome;
   };
   const unexpected = () => Promise.reject(new Error("a holder knows the revision of its own write"));
   const writes = new HolderWrites({
@@ -37,24 +36,11 @@ function createHolder(refusal: Refusal | null) {
   return { cluster, writes, write };
 }
 
-Deno.test("a holder writes plainly without transactions, and marks its key after the upgrade", async () => {
-  const { cluster, write } = createHolder({ cause: "refused", unsupported: true });
-  assertEquals(await write(3), "txn plain plain plain");
-  cluster.refusal = null;
-  assertEquals(await write(2), "plain txn");
-});
-
 Deno.test("a holder in a full store marks its key once there is room", async () => {
   const { cluster, write } = createHolder({ cause: "no_room" });
   await write(5);
   cluster.refusal = null;
   assertEquals(await write(1), "txn");
-});
-
-Deno.test("a holder gives up transactions if a subclass keeps rejecting only those", async () => {
-  for (const cause of ["condition", "refused"] as const) {
-    assertEquals(await createHolder({ cause }).write(5), "txn plain txn plain txn plain plain plain");
-  }
 });
 
 Deno.test("a job's probe keeps its condition on the value", async () => {

@@ -23,7 +23,7 @@ async function createFixture() {
     return request.operation === "propose" ? null : answer;
   };
   return {
-    ...{ store, network, ann, bob, wall, dropWriteResponses, holder: () => store.values.read("k") },
+    ...{ store, network, ann, bob, wall, dropWriteResponses, holder: () => store.read("k") },
     [Symbol.dispose]() {
       for (const part of [ann, bob, network]) part[Symbol.dispose]();
     },
@@ -179,8 +179,8 @@ Deno.test(
     };
     await assertRejects(() => ann.acquire("k", { ttlMs: 1000 }), LeaseError, "a write takes 400 ms");
     assertEquals(holder(), null);
-    network.nodes.A = () => ({ result: "refused", reason: 'the state machine cannot read "k": k is no query' });
-    await assertRejects(() => ann.terms("k").next(), LeaseError, "without --node");
+    network.nodes.A = () => ({ result: "refused", reason: "the state machine cannot read it", cause: "refused" });
+    await assertRejects(() => ann.terms("k").next(), LeaseError, "not a query");
   }),
 );
 

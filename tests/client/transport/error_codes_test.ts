@@ -1,6 +1,5 @@
-import { legacyCauseOf } from "../../../src/node/protocol/legacy_wording.ts";
 import type { ClientResponse } from "../../../src/node/protocol/requests.ts";
-import type { Command } from "../../../src/node/state/state_machine.ts";
+import type { Update } from "../../../src/node/state/entry.ts";
 import { decodeDatagram, encodeResponses } from "../../../src/node/wire/datagram.ts";
 import { shortAnswer } from "../../../src/node/wire/large_answers.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -9,43 +8,43 @@ import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { RESPONSES } from "../../node/wire/samples.ts";
 import { VirtualNetwork, withSessions } from "../virtual.ts";
 
-function roundTrip(response: ClientResponse, requestId: string): ClientResponse {
-  const decoded = decodeDatagram(encodeResponses([{ ...response, requestId }], "test")[0]!);
+function roundTrip(response: ClientResponse): ClientResponse {
+  const decoded = decodeDatagram(encodeResponses([{ ...response, requestId: "+r" }], "test")[0]!);
   assert(decoded.kind === "responses");
   return decoded.responses[0]!;
 }
 
-Deno.test("nodes send error codes except to version 1 clients, and the fallback infers the same codes", () => {
-  const cluster = new VirtualCluster({ logsChanges: false });
+Deno.test("each kind of refusal reaches the client with its cause", () => {
+  const cluster = new VirtualCluster();
   const custom = new VirtualCluster({ createMachine: () => new Stock() });
+  for (const one of [cluster, custom]) one.run(1000);
   cluster.propose("A", "x".repeat(200_000));
   cluster.run(100);
-  const propose = (id: string, command: Command) =>
+  const propose = (id: string, command: Omit<Update, "session">) =>
     cluster.request("A", {
       operation: "propose",
       requestId: `+${id}`,
       update: { ...command, session: [1, id, 1] },
       timeoutMs: 1000,
     });
+  propose("quota", { value: null, steps: [], quota: 300_000 });
+  cluster.run(100);
   const cases = [
     ["condition", propose("a", { value: "y", expect: null })],
     ["condition", propose("b", { value: "y", expectInstance: 99 })],
     ["no_room", propose("c", { value: "x".repeat(200_000), key: "other" })],
-    ["too_large", propose("d", { value: "x".repeat(300_000) })],
+    ["too_large", propose("d", { value: "x".repeat(2_000_000) })],
     ["refused", propose("e", { value: "y", key: "*" })],
-    ["refused", custom.request("A", { operation: "get", requestId: "+f", key: "missing", local: true, timeoutMs: 0 })],
+    [
+      "refused",
+      custom.request("A", { operation: "get", requestId: "+f", key: '["missing"]', local: true, timeoutMs: 0 }),
+    ],
     ["use_tcp", [shortAnswer(RESPONSES.value)]],
   ] as const;
   cluster.run(1000);
   for (const [cause, [response]] of cases) {
     assert(response, cause);
-    const current = roundTrip(response, "+r");
-    const legacy = roundTrip(response, "r");
-    assertEquals(["cause" in current && current.cause, "cause" in legacy, legacyCauseOf(legacy)], [
-      cause,
-      false,
-      cause,
-    ]);
+    assertEquals(Object(roundTrip(response)).cause, cause);
   }
 });
 

@@ -167,7 +167,7 @@ longTest("open explains a wrong address or token, and outlasts an outage", async
   const headers = { location: http.url("/rpc") };
   await using front = proxy(http.urls[0], (_, pass) => status ? new Response("", { status, headers }) : pass());
   const open = () => PaxosClient.open({ urls: front.urls, token });
-  for (const [code, text] of [[307, "redirects"], [404, "release 0.5"], [401, "token"], [200, "not a node"]] as const) {
+  for (const [code, text] of [[307, "redirects"], [404, "no /rpc"], [401, "token"], [200, "not a node"]] as const) {
     status = code;
     await assertRejects(open, ConfigurationError, text);
   }

@@ -1,4 +1,3 @@
-import { OVER_BUDGET } from "../../../src/node/service/replies.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { VirtualNetwork } from "../virtual.ts";
 
@@ -6,7 +5,7 @@ Deno.test("a read that a node puts off is repeated soon, although the other node
   using network: VirtualNetwork = new VirtualNetwork({
     A: () =>
       network.nowMs < 50
-        ? { result: "refused", cause: "busy", reason: OVER_BUDGET }
+        ? { result: "refused", cause: "busy", code: "over_budget", reason: "try again later" }
         : { result: "value", value: "large", instanceNumber: 1, nodeInstanceNumber: 2, read: "linearizable" },
     B: () => null,
     C: () => null,

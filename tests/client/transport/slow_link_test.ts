@@ -1,6 +1,6 @@
 // A client behind a link of 5 Mbit/s, with real servers in virtual time.
 import { copyStore } from "../../../src/client/backup/store_copy.ts";
-import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { Site, type SiteOptions } from "../../operator/site.ts";
@@ -234,7 +234,7 @@ scenario("a large read names blocked TCP, even if it was already connecting", as
 });
 
 const RESULT = "x".repeat(99_998);
-const Verbose = defineMachine({
+const Verbose = machine({
   name: "verbose",
   collections: { none: collection() },
   commands: { run: () => RESULT },
@@ -242,12 +242,12 @@ const Verbose = defineMachine({
 
 scenario("long results cross the link about once, and are unknown if TCP is blocked", async (site, link) => {
   using client = await site.client();
-  const run = () => client.machine<typeof Verbose>().do("run");
+  const run = () => client.connect(Verbose, { batchCommands: false }).do("run");
   for (const [count, bytesPerMs] of [[1, BYTES_PER_MS], [16, 10 * BYTES_PER_MS]] as const) {
     Object.assign(link, { bytes: 0, bytesPerMs });
     const results = await Promise.all(Array.from({ length: count }, run));
     await site.sleep(5000);
-    assert(results.every((done) => done.outcome === "chosen" && done.answer === RESULT));
+    assert(results.every((answer) => answer === RESULT));
     assert(link.bytes < 1.5 * count * RESULT.length, `${link.bytes} bytes`);
   }
   link.isBlocked = true;

@@ -2,7 +2,7 @@
 import { Transmitter } from "../../../src/client/transport/transmitter.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
-import { type Cost, QuerySite, type Tally } from "../query_site.ts";
+import { type Cost, QuerySite, Tally } from "../query_site.ts";
 
 type Ask = (name: "count" | "page", cost?: Cost, options?: { node: string }) => Promise<void>;
 
@@ -15,10 +15,7 @@ function siteTest(name: string, scenario: (site: QuerySite, ask: Ask) => Promise
       using client = await site.client();
       let id = 0;
       const ask: Ask = async (name, cost, options) =>
-        assertEquals(
-          (await client.machine<typeof Tally>().ask(name, { ...cost, id: ++id }, { ...options })).outcome,
-          "value",
-        );
+        void await client.connect(Tally).ask(name, { ...cost, id: ++id }, { ...options });
       await ask("count");
       site.runs = [];
       await scenario(site, ask);
@@ -117,7 +114,7 @@ for (const isMaster of [false, true]) {
         using client = await site.client();
         await client.get({ key: "absent", node: master ?? "A" });
         site.runs = [];
-        assertEquals((await client.machine<typeof Tally>().ask("page", { ms: 300 })).outcome, "value");
+        await client.connect(Tally).ask("page", { ms: 300 });
         await site.sleep(2000);
         if (isCounted) assertEquals(site.runs.length, 1);
       }

@@ -1,5 +1,4 @@
 // Sends one request to `/rpc`, and says what its answer or failure means.
-import { isPermissionDenied } from "../../../node/protocol/legacy_wording.ts";
 import { HttpConnection, NotHttp } from "../../../system/net/http_connection.ts";
 import { isNamed, osCode } from "../../../system/platform/errors.ts";
 import { platform } from "../../../system/platform/platform.ts";
@@ -95,13 +94,13 @@ function interpret(url: string, token: string | undefined, status: number, body:
     const reason = token ? UNKNOWN_TOKEN : "the token is missing: name it with tokenFile or --token-file";
     return failure("unauthorized", reason);
   }
-  if (status === 403 && isPermissionDenied(line)) return { kind: "denied", reason: line };
+  // These words tell a node's refusal from a proxy's.
+  if (status === 403 && line.startsWith("Permission denied")) return { kind: "denied", reason: line };
   if (status === 403) return failure("misconfigured");
   if (status === 400) return failure("invalid");
   if (status === 413) return failure("too_large", line || "raise the proxy's limit on request bodies to 2 MiB");
   if (status === 404 || status === 405) {
-    const advice = "check that the path leads to the --http address of a node with release 0.5 or later, " +
-      "and not to the page of an embedded one";
+    const advice = "check that the path leads to the --http address of a node, and not to the page of an embedded one";
     return failure("misconfigured", `it has no /rpc; ${advice}`);
   }
   if (status >= 300 && status < 400) return failure("misconfigured", "redirects are not followed; use the final URL");

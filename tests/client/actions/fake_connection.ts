@@ -4,6 +4,7 @@ import type { RunningAttempt, WorkOptions } from "../../../src/client/actions/ty
 import { work } from "../../../src/client/actions/work.ts";
 import type { Handler } from "../../../src/client/actions/attempt.ts";
 import type { Calls } from "../../../src/client/actions/worker.ts";
+import { callErrorOf, type CallFailure } from "../../../src/client/calls/call_error.ts";
 import type { Attempt } from "../../../src/machine/machine.ts";
 import { Post, standalone, START_MS } from "../../machine/actions/post.ts";
 import { sleep } from "../../support/until.ts";
@@ -19,7 +20,7 @@ export const NO_ROOM: Reply<never> = { outcome: "not_chosen", reason: "full", ki
 export const untilAborted: Handler = (_, { signal }) =>
   new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
 
-export class FakeProxy implements Calls {
+export class FakeConnection implements Calls {
   readonly post = standalone({ attempts: 5 });
   readonly sent: string[] = [];
   readonly attempts: RunningAttempt[] = [];
@@ -34,7 +35,7 @@ export class FakeProxy implements Calls {
 
   work(handler: Handler, options: WorkOptions = {}, name = "mail"): Promise<void> {
     const counted: Handler = (argument, attempt) => (this.attempts.push(attempt), handler(argument, attempt));
-    const working = work({ proxy: this, definition: Post.definition, version: 1 }, name, counted, {
+    const working = work({ calls: this, definition: Post.definition, version: 1 }, name, counted, {
       signal: this.#stopping.signal,
       onError: (error, attempt) => this.errors.push({ error, attempt }),
       ...options,
@@ -51,17 +52,19 @@ export class FakeProxy implements Calls {
     return performance.now() - beganMs;
   }
 
-  async do(name: string, argument: object): Promise<Reply<never>> {
+  async do(name: string, argument: object): Promise<unknown> {
     this.sent.push(name);
     await sleep(LATENCY_MS);
     this.#setTime();
-    return this.intercept(JSON.stringify([name, argument]), () => {
+    const reply = await this.intercept(JSON.stringify([name, argument]), () => {
       try {
         return { outcome: "chosen", answer: this.post.do<never>(name, argument) };
       } catch (error) {
         return { outcome: "not_chosen", kind: "argument", reason: String(error) };
       }
     });
+    if (reply.outcome === "chosen") return reply.answer;
+    throw callErrorOf(name, { ...reply, node: "A" } as CallFailure);
   }
 
   async *watch(name: string, argument: object, { signal }: { signal: AbortSignal }): AsyncIterable<unknown> {
@@ -78,10 +81,13 @@ export class FakeProxy implements Calls {
   }
 }
 
-export function workerTest(name: string, body: (proxy: FakeProxy, runtime: VirtualRuntime) => Promise<void>): void {
+export function workerTest(
+  name: string,
+  body: (connection: FakeConnection, runtime: VirtualRuntime) => Promise<void>,
+): void {
   Deno.test(name, async () => {
     using runtime = new VirtualRuntime();
-    const proxy = new FakeProxy();
-    await runtime.run(body(proxy, runtime).then(() => proxy.stop()));
+    const connection = new FakeConnection();
+    await runtime.run(body(connection, runtime).then(() => connection.stop()));
   });
 }

@@ -1,0 +1,157 @@
+// Implements `client.connect`: checks and encodes each call, binds it to a version, and throws if it fails.
+import { type CallChanges, unchangedSince } from "../../machine/migrations/call_changes.ts";
+import type { CallTable } from "../../node/machine/replicated/program.ts";
+import { bind } from "../../node/state/calls.ts";
+import { fromJson } from "../../node/state/json.ts";
+import type { Handler } from "../actions/attempt.ts";
+import type { WorkOptions } from "../actions/types.ts";
+import type { CallOptions, WatchOptions } from "../api/options.ts";
+import { FAILED_READ, WatchRefusedError } from "../api/outcomes.ts";
+import { kindOf } from "../transport/answers.ts";
+import { callErrorOf } from "./call_error.ts";
+import { type CallSender, isBuiltIn } from "./call_sender.ts";
+import type { ConnectionOptions, MachineOptions, QueryOptions, TimerCalls } from "./connection.ts";
+import { timerCalls } from "./timer_calls.ts";
+import { idempotencyOptions } from "./writes.ts";
+
+const CALL_OPTIONS = ["node", "timeoutMs", "version"];
+const COMMAND_OPTIONS = ["idempotencyKey", ...CALL_OPTIONS];
+const QUERY_OPTIONS = [...CALL_OPTIONS, "atLeast"];
+const NO_OPTIONS: QueryOptions = {};
+const WRONG_COMMAND = { outcome: "not_chosen", cause: "refused", kind: "argument", node: null } as const;
+const WRONG_QUERY = { outcome: "refused", cause: "refused", kind: "argument" } as const;
+const NO_VERSION = "connect needs the version of the calls: " +
+  "pass the machine, as in connect(Shop), or its version, as in connect<typeof Shop>({ version: 1 })";
+
+/** What a client reads of a machine's definition. */
+export interface MachineOutline {
+  readonly version?: number;
+  readonly commands: object;
+  readonly actions?: unknown;
+  readonly calls?: CallChanges;
+}
+
+/** A `Connection` without the types of its machine. The calls are arrow functions, so that they can be passed on. */
+export class MachineConnection {
+  readonly #sender: Pick<CallSender, keyof CallSender>;
+  readonly #definition: MachineOutline | undefined;
+  readonly #version: number;
+  readonly #batchesCommands: boolean;
+  readonly #options: CallOptions;
+  #token: string | undefined;
+
+  /** `definition` is absent if the caller has only the machine's type. */
+  constructor(
+    sender: Pick<CallSender, keyof CallSender>,
+    definition: MachineOutline | undefined,
+    { version = definition && (definition.version ?? 1), batchCommands, ...options }: ConnectionOptions,
+  ) {
+    if (version === undefined) throw new TypeError(NO_VERSION);
+    const mistake = versionError(version);
+    if (mistake !== null) throw new TypeError(mistake);
+    this.#sender = sender;
+    this.#definition = definition;
+    this.#version = version;
+    this.#batchesCommands = batchCommands ?? true;
+    this.#options = options;
+  }
+
+  get token(): string | undefined {
+    return this.#token;
+  }
+
+  readonly do = async (name: string, ...given: readonly unknown[]): Promise<unknown> => {
+    const { idempotencyKey, version = this.#version, ...own } = Object(given[1]);
+    const reason = optionsError(given, COMMAND_OPTIONS) ?? versionError(version);
+    if (reason !== null) throw callErrorOf(name, { ...WRONG_COMMAND, reason });
+    const options = { ...this.#options, ...own, ...idempotencyOptions(idempotencyKey ?? undefined) };
+    const text = this.#encode("commands", name, given, version);
+    const outcome = await this.#sender.command(name, text, options, this.#batchesCommands);
+    if (outcome.outcome === "unknown") throw callErrorOf(name, outcome);
+    if (outcome.outcome === "not_chosen") throw callErrorOf(name, { ...outcome, kind: kindOf(outcome) });
+    this.#token = laterToken(this.#token, `${this.#sender.clusterId ?? ""}.${outcome.instanceNumber}`);
+    return fromJson(outcome.result ?? "null");
+  };
+
+  readonly ask = async (name: string, ...given: readonly unknown[]): Promise<unknown> => {
+    const { version = this.#version, atLeast } = given[1] as QueryOptions ?? NO_OPTIONS;
+    const reason = optionsError(given, QUERY_OPTIONS) ?? versionError(version);
+    if (reason !== null) throw callErrorOf(name, { ...WRONG_QUERY, reason });
+    const key = this.#encode("queries", name, given, version);
+    const found = await this.#sender.query(name, key, withOwn(this.#options, given[1]), atLeast);
+    if (typeof found === "string") throw callErrorOf(name, { ...WRONG_QUERY, reason: found });
+    if (found.outcome !== "value") throw callErrorOf(name, { ...found, kind: kindOf(found) });
+    return "answer" in found ? found.answer : fromJson(found.value ?? "null");
+  };
+
+  readonly watch = (name: string, argument?: unknown, options: WatchOptions & MachineOptions = {}) =>
+    this.#answers(name, argument, options);
+
+  readonly work = async (name: string, handler: Handler, options?: WorkOptions): Promise<void> => {
+    const { work } = await import("../actions/work.ts");
+    await work({ calls: this, definition: this.#definition, version: this.#version }, name, handler, options);
+  };
+
+  readonly timers: TimerCalls = timerCalls(this.do, this.ask);
+
+  async *#answers(
+    name: string,
+    argument: unknown,
+    { signal, version = this.#version }: WatchOptions & MachineOptions,
+  ): AsyncGenerator<unknown, void, void> {
+    // The version may come from a web page, so an invalid one is the caller's mistake, as in `do` and `ask`.
+    const reason = versionError(version);
+    if (reason !== null) throw callErrorOf(name, { ...WRONG_QUERY, reason });
+    if ((argument as WatchOptions | undefined)?.signal instanceof AbortSignal) {
+      throw new TypeError("watch takes its options third: pass undefined first, if the query has no argument");
+    }
+    const key = this.#encode("queries", name, argument === undefined ? [] : [argument], version);
+    try {
+      for await (const { value } of this.#sender.watch(key, { ...this.#options, ...(signal && { signal }) })) {
+        yield fromJson(value ?? "null");
+      }
+    } catch (error) {
+      if (!(error instanceof WatchRefusedError)) throw error;
+      const { kind = "unavailable", message } = error;
+      throw callErrorOf(name, { outcome: "refused", reason: message, ...Reflect.get(error, FAILED_READ), kind });
+    }
+  }
+
+  /** An `undefined` before the options stands for no argument. Alone, it is an argument, which JSON makes `null`. */
+  #encode(table: CallTable, name: string, given: readonly unknown[], version: number): string {
+    const hasArgument = given.length === 1 || given[0] !== undefined;
+    const text = JSON.stringify(hasArgument ? [name, given[0]] : [name]);
+    if (isBuiltIn(name)) return text;
+    return bind(text, { since: unchangedSince(this.#definition?.calls ?? {}, table, name, version), version });
+  }
+}
+
+/** Outcomes may arrive out of order. A token of another cluster is later, because the client has moved there. */
+function laterToken(known: string | undefined, token: string): string {
+  const [knownCluster, knownInstance] = known?.split(".") ?? [];
+  const [cluster, instance] = token.split(".");
+  return cluster === knownCluster && Number(knownInstance) > Number(instance) ? known! : token;
+}
+
+/** Most queries have no node or timeout of their own, and share the options of their connection. */
+function withOwn(shared: CallOptions, given: unknown): CallOptions {
+  if (!(typeof given === "object" && given !== null && ("node" in given || "timeoutMs" in given))) return shared;
+  const { version: _version, atLeast: _atLeast, ...own } = given as QueryOptions;
+  return { ...shared, ...own };
+}
+
+function versionError(version: unknown): string | null {
+  if (Number.isSafeInteger(version) && Number(version) >= 1) return null;
+  return "the option version is invalid: give the version of the machine as a whole number from 1";
+}
+
+/** Checks what follows the argument of `do` or `ask`. */
+function optionsError(given: readonly unknown[], known: readonly string[]): string | null {
+  if (given.length < 2) return null;
+  const options = given[1] ?? NO_OPTIONS;
+  if (typeof options !== "object" || Array.isArray(options) || given.length > 2) {
+    return "a call takes one argument, and then options: put several values in an object";
+  }
+  const unknown = Object.keys(options).find((name) => !known.includes(name));
+  return unknown === undefined ? null : `there is no option ${JSON.stringify(unknown)}: use one of ${known.join(", ")}`;
+}
