@@ -4,7 +4,8 @@ import { runMaintenance } from "../machine/migrations/migrate.ts";
 import { isLimited } from "../machine/node_limits.ts";
 import type { Versions } from "../machine/versions.ts";
 import { DEFAULT_QUOTA_BYTES } from "../node/state/limits.ts";
-import { PLACE, type StateMachine } from "../node/state/state_machine.ts";
+import { PLACE } from "../node/state/state_machine.ts";
+import type { MachineInstance } from "./run_options.ts";
 
 /**
  * Replaces the data of a machine without a cluster with a backup or a point of an archive, runs its migrations, and
@@ -17,7 +18,7 @@ import { PLACE, type StateMachine } from "../node/state/state_machine.ts";
  * @throws {Error} If the file is invalid or does not fit the machine, if a migration or an index fails, or if an item
  * does not fit a schema or a unique index.
  */
-export function load<M extends StateMachine>(
+export function load<M extends MachineInstance>(
   machine: M,
   path: string,
   options: { readonly now?: number; readonly holdActions?: boolean; readonly at?: Date | string | number } = {},
@@ -33,7 +34,7 @@ export function load<M extends StateMachine>(
     build,
     { ...options, at: textOfPoint(options) },
   );
-  const versions = machine as StateMachine as Versions;
+  const versions = machine as object as Versions;
   limits.quota = isLimited(machine) ? quota : Infinity;
   // A command's `id` comes from the instance number, and must not repeat one that is in the data.
   versions[PLACE] = { instanceNumber: instance, position: 0, now };

@@ -32,7 +32,7 @@
  * @module
  */
 import { FollowingNode, MasterNode } from "../mod.ts";
-import type { StateMachine } from "../node/state/state_machine.ts";
+import { programOf } from "../node/machine/replicated/program.ts";
 import { type NodeAddress, parseAddress } from "../system/net/addresses.ts";
 import { defaultStateDir, loadConfiguration, parseConfiguration } from "../system/config/configuration.ts";
 import { forNode } from "../system/config/environment.ts";
@@ -47,36 +47,25 @@ import { serverPlatform } from "../system/platform/server_platform.ts";
 import { temporaryDirectory } from "../system/storage/temporary_directory.ts";
 import { MACHINE_NOTICE } from "../server/host/capacity_monitor.ts";
 import { ClusterLog } from "../server/host/cluster_log.ts";
-import { COMMANDS_RUN_ONCE } from "../server/host/execution_notice.ts";
 import { Server } from "../server/host/server.ts";
 import type { PaxosClient } from "../client/client.ts";
 import { drain, routerOf } from "../client/calls/drain.ts";
 import { Counts } from "../server/http/counts.ts";
 import { monitoringOf } from "./monitoring.ts";
 import { catchingErrors, openLocalClient, untilIndexed, untilReady } from "./own_node.ts";
-import { type ClusterDescription, type RunOptions, unknownOptionWarnings } from "./run_options.ts";
+import {
+  type ClusterDescription,
+  type MachineInstance,
+  type RunOptions,
+  unknownOptionWarnings,
+} from "./run_options.ts";
 
 export { load } from "./load.ts";
-export type { ClusterDescription, RunOptions } from "./run_options.ts";
-export type * from "../mod.ts";
-export type { Message, NodeEvent, NodeLog } from "../server/host/log.ts";
+export type { ClusterDescription, MachineInstance, RunOptions } from "./run_options.ts";
+export type { KeyedInstance, Schema } from "../machine/keyed/definition.ts";
+export type { Announcement, NodeState, Settings } from "../mod.ts";
+export type { NodeEvent } from "../server/host/log.ts";
 export type { NodeAddress } from "../system/net/addresses.ts";
-
-/** A running node. */
-export interface RunningNode {
-  /**
-   * Resolves once the node has exited: with `null` if it was stopped or removed, otherwise with the error. If the
-   * program neither reads this property nor passes `log`, an error or removal is printed to stderr.
-   */
-  readonly finished: Promise<Error | null>;
-  /** A readable reason for the exit: stop, removal or an error message. `null` while the node is running. */
-  readonly endReason?: string | null;
-  /**
-   * Stops the node, once the calls of its client have finished, or after 5 s. Later calls are refused with the cause
-   * `busy`.
-   */
-  stop(): Promise<Error | null>;
-}
 
 /**
  * The node that `runNode` returns.
@@ -91,7 +80,7 @@ export interface RunningNode {
  * console.log((await node.health()).status); // 503
  * ```
  */
-export interface EmbeddedNode extends RunningNode, AsyncDisposable {
+export interface EmbeddedNode extends AsyncDisposable {
   /** A client that prefers this node, and closes when it ends. */
   readonly client: PaxosClient;
   /** The address at which other nodes and clients reach it. */
@@ -106,10 +95,22 @@ export interface EmbeddedNode extends RunningNode, AsyncDisposable {
   health(check?: "readyz" | "serving" | "livez" | "healthz"): Promise<Response>;
   /** Answers like `/metrics`, for Prometheus. Pass the request's `Accept` header to offer OpenMetrics too. */
   metrics(accept?: string | null): Promise<Response>;
+  /**
+   * Resolves once the node has exited: with `null` if it was stopped or removed, otherwise with the error. If the
+   * program neither reads this property nor passes `log`, an error or removal is printed to stderr.
+   */
+  readonly finished: Promise<Error | null>;
+  /** A readable reason for the exit: stop, removal or an error message. `null` while the node is running. */
+  readonly endReason: string | null;
+  /**
+   * Stops the node, once the calls of its client have finished, or after 5 s. Later calls are refused with the cause
+   * `busy`.
+   */
+  stop(): Promise<Error | null>;
 }
 
 /** The state machines of running nodes. If two nodes shared one, it would apply every command twice. */
-const machinesInUse = new WeakSet<StateMachine>();
+const machinesInUse = new WeakSet<MachineInstance>();
 
 const SINGLE_NODE: ClusterDescription = { cluster: "embedded", nodes: { A: { host: "127.0.0.1", port: 0 } } };
 
@@ -117,21 +118,11 @@ const SINGLE_NODE: ClusterDescription = { cluster: "embedded", nodes: { A: { hos
  * Starts a node, with a client that closes when the node ends. Rejects with an error that says what to do if that
  * fails.
  */
-export function runNode(
-  options?: Partial<RunOptions>,
-): Promise<EmbeddedNode>;
-/**
- * Starts a named node. This overload is the last, because programs of 0.4 expect a name in
- * `Parameters<typeof runNode>`.
- */
-export function runNode(
-  options: RunOptions,
-): Promise<EmbeddedNode>;
-export function runNode(options: Partial<RunOptions> = {}) {
+export function runNode(options: RunOptions = {}): Promise<EmbeddedNode> {
   return withoutContext(() => Resources.acquire((resources) => start(options, resources)));
 }
 
-async function start(options: Partial<RunOptions>, resources: Resources): ReturnType<typeof runNode> {
+async function start(options: RunOptions, resources: Resources): Promise<EmbeddedNode> {
   if (serverPlatform.refusal !== null) throw new ConfigurationError(serverPlatform.refusal);
   // A name from an unset environment variable must not turn a real node into a temporary one.
   const isDefault = !("name" in options || "config" in options);
@@ -153,6 +144,9 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
         "import that file, and pass its class as the option machine.",
     );
   }
+  if (machine !== undefined && programOf(machine) === null) {
+    throw new ConfigurationError("The option machine is not from machine(): pass the class that it returns.");
+  }
   if (machine !== undefined && machinesInUse.has(machine)) {
     throw new ConfigurationError(
       `Another node of this program uses the state machine that node ${name} was given: ` +
@@ -170,7 +164,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     if (event.kind === "retired") removal = event.text;
     // Copying runs the event's getters now, before the node's state changes.
     if (options.log) log({ ...event });
-    else if (event.kind === "notice" && (event.change === COMMANDS_RUN_ONCE || event.change === MACHINE_NOTICE)) {
+    else if (event.kind === "notice" && event.change === MACHINE_NOTICE) {
       console.error(`Node ${name}: ${event.text}`);
     } else if (event.kind === "trouble" && (event.code === "query_failed" || event.code === "misfit")) {
       // Neither a caller nor a health check gets the cause.
@@ -208,7 +202,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   const pageUrl = await page?.start(server, configuration, resources);
   const warning = machine && contextWarning();
   if (warning) warn(warning);
-  const client = resources.adopt(await openLocalClient(server, configuration, warn, guardQueries), (client) => {
+  const client = resources.adopt(await openLocalClient(server, configuration, guardQueries), (client) => {
     routerOf(client).isStopping = true;
     client.close();
   });

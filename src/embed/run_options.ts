@@ -1,6 +1,6 @@
 // The options of `runNode`.
+import type { KeyedInstance, Schema } from "../machine/keyed/definition.ts";
 import type { Settings } from "../node/replica/ports.ts";
-import type { StateMachine } from "../node/state/state_machine.ts";
 import type { NodeEvent } from "../server/host/log.ts";
 import type { NodeAddress } from "../system/net/addresses.ts";
 import { didYouMean } from "../system/platform/spelling.ts";
@@ -21,16 +21,19 @@ export interface ClusterDescription extends Partial<Settings> {
   readonly secretFile?: string;
 }
 
+/** An instance of any class that `machine` returns. */
+export type MachineInstance = KeyedInstance<Schema, Record<never, never>, Record<never, never>>;
+
 /** The options of `runNode`. */
 export interface RunOptions {
   /** The name of the node to run. A one-node cluster needs none. */
-  readonly name: string;
+  readonly name?: string;
   /** The cluster, or the path of its file. With a name, the default is the file that `paxos serve` would use. */
   readonly config?: string | ClusterDescription;
   /** The directory of the state files. The default comes from the configuration or the platform. */
   readonly stateDir?: string;
   /** The state machine, as a class or as an instance that no other node uses. The default is the key-value store. */
-  readonly machine?: StateMachine | (new () => StateMachine);
+  readonly machine?: MachineInstance | (new () => MachineInstance);
   /** Whether the cluster elects a master. It must be the same on all nodes. */
   readonly master?: boolean;
   /** Whether the node only joins an existing cluster, and never bootstraps one. */
@@ -83,7 +86,7 @@ const OPTIONS: Readonly<Record<keyof RunOptions, true>> = {
 };
 
 /**
- * Returns a warning for each unknown option of `runNode` that may be a mistake. None is refused, because released
+ * Returns a warning for each unknown option of `runNode` that may be a mistake. None is refused, because
  * programs pass objects that also hold their own settings. For a temporary node, every one is suspect: it may have been
  * meant to name the state directory or the cluster.
  */

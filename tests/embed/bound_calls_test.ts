@@ -1,6 +1,6 @@
 // An embedded node whose file has another version than the data.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { runNode, type RunOptions } from "../../src/embed/run_node.ts";
+import { runNode } from "../../src/embed/run_node.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assertEquals, assertStringIncludes } from "../assert.ts";
 import { Wallet1, Wallet2 } from "../machine/deploys/wallets.ts";
@@ -8,20 +8,14 @@ import { longTest, systemTest } from "../permissions.ts";
 import { until } from "../support/until.ts";
 
 longTest(
-  "a new process does not serve before the switch, and warns once of an unbound call that has changed",
+  "a new process does not serve before the switch, and its changed calls wait for it",
   async () => {
     using directory = temporaryDirectory("paxos-test-");
     const nodes = Object.fromEntries(freePorts(2).map((port, index) => ["AB"[index]!, { host: "127.0.0.1", port }]));
-    const warnings: string[] = [];
-    const log: RunOptions["log"] = (event) => {
-      if (event.kind === "trouble" && event.text.includes("misread")) warnings.push(event.text);
-    };
-    const options = { config: { cluster: "two", nodes }, stateDir: directory.path, log };
+    const options = { config: { cluster: "two", nodes }, stateDir: directory.path };
     await using oldA = await runNode({ ...options, name: "A", machine: Wallet1 });
     await using oldB = await runNode({ ...options, name: "B", machine: Wallet1 });
-    for (const { client } of [oldA, oldB]) {
-      assertEquals((await client.machine<typeof Wallet1>().do("pay", 1)).outcome, "chosen");
-    }
+    for (const { client } of [oldA, oldB]) await client.connect(Wallet1).do("pay", 1);
     await oldA.stop();
     await using node = await runNode({ ...options, name: "A", machine: Wallet2 });
     await until("A is ready", async () => (await node.health()).ok);
@@ -29,20 +23,14 @@ longTest(
     assertEquals(response.status, 503);
     assertStringIncludes(await response.text(), "the file has version 2, and the data version 1");
 
-    const bound = node.client.machine(Wallet2);
-    const unbound = node.client.machine<typeof Wallet2>();
-    assertEquals((await unbound.do("visit")).outcome, "chosen");
-    assertEquals((await bound.do("pay", 1, { version: 1 })).outcome, "chosen");
-    assertEquals(warnings, []);
-    assertEquals(Object(await unbound.ask("balance")).answer, 3);
-    await unbound.do("pay", 0);
-    assertEquals(warnings.length, 1);
-    assertStringIncludes(warnings[0]!, "version 1 of the state machine may misread the call balance");
+    const wallet = node.client.connect(Wallet2);
+    assertEquals(await wallet.do("visit"), 1);
+    assertEquals(await wallet.do("pay", 1, { version: 1 }), 3);
 
-    const waiting = bound.do("pay", 50, { timeoutMs: 30_000 });
+    const waiting = wallet.do("pay", 50, { timeoutMs: 30_000 });
     await oldB.stop();
     await using _peer = await runNode({ ...options, name: "B", machine: Wallet2 });
-    assertEquals(Object(await waiting).answer, 350);
+    assertEquals(await waiting, 350);
     await until("A serves", async () => (await node.health("serving")).ok);
   },
 );
@@ -50,8 +38,8 @@ longTest(
 systemTest("a single node serves at once, and finishes a bound call that precedes stop", async () => {
   await using node = await runNode({ machine: Wallet2 });
   assertEquals((await node.health("serving")).status, 200);
-  const call = node.client.machine(Wallet1).do("pay", 1);
+  const call = node.client.connect(Wallet1).do("pay", 1);
   await node.stop();
-  assertEquals((await call).outcome, "chosen");
+  assertEquals(await call, 1);
   assertEquals((await node.health("serving")).status, 503);
 });

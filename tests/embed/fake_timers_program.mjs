@@ -47,14 +47,14 @@ const FAKES = { numbered: numberedFakes, all: nodeMocks, setTimeout: () => nodeM
 
 let clock = nodeMocks();
 const { runNode } = await import(`${library}/server`);
-const { collection, defineMachine } = await import(`${library}/machine`);
+const { collection, machine } = await import(`${library}/machine`);
 clock.restore();
 
-const machine = defineMachine({
+const Alarms = machine({
   name: "alarms",
   collections: { rung: collection() },
   commands: {
-    set: (_, ms, { now }, timers) => timers.schedule(now + ms, "ring", null),
+    set: (_, ms, { now, timers }) => timers.schedule(now + ms, "ring", null),
     ring: ({ rung }) => void rung.set("alarm", true),
   },
   queries: { hasRung: ({ rung }) => rung.get("alarm") ?? false },
@@ -62,7 +62,7 @@ const machine = defineMachine({
 
 /** Yields the name of each step before it runs. */
 async function* life(stateDir) {
-  const options = { machine, stateDir, log() {} };
+  const options = { machine: Alarms, stateDir, log() {} };
   yield "start";
   const node = await runNode(options);
   const { client } = node;
@@ -74,11 +74,11 @@ async function* life(stateDir) {
   yield "monitor";
   assert.deepEqual([(await node.health()).status, (await node.metrics()).status], [200, 200]);
   yield "advance";
-  await client.machine().do("set", clock?.hasDate ? 60_000 : 0);
+  await client.connect(Alarms).do("set", clock?.hasDate ? 60_000 : 0);
   const lease = client.acquire("key", { ttlMs: 3_600_000, timeoutMs: clock ? 600_000 : 1 });
   clock?.tick(600_000);
   await assert.rejects(lease, /timeoutMs/);
-  for await (const answer of client.machine().watch("hasRung")) if (answer) break;
+  for await (const answer of client.connect(Alarms).watch("hasRung")) if (answer) break;
   yield "stop";
   const [early, , late] = await Promise.all([client.kv.put("key", "early"), node.stop(), client.kv.put("key", "late")]);
   assert.deepEqual([early.outcome, late.outcome], ["chosen", "not_chosen"]);

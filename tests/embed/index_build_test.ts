@@ -11,10 +11,10 @@ longTest("a restarted node with a peer has built its indexes when runNode return
   const options = { config: { cluster: "two", nodes }, stateDir: directory.path };
   await using first = await runNode({ ...options, name: "A", machine: Board });
   await using _peer = await runNode({ ...options, name: "B", machine: Board });
-  const board = first.client.machine<typeof Board>();
-  assertEquals((await board.do("fill", 3000)).outcome, "chosen");
+  const board = first.client.connect(Board);
+  await board.do("fill", 3000);
   // Both nodes must vote for this, so they have saved the cards.
-  assertEquals((await board.do("append", "done")).outcome, "chosen");
+  await board.do("append", "done");
   await first.stop();
   const machine = new Board();
   await using _restarted = await runNode({ ...options, name: "A", machine });

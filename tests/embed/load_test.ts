@@ -1,16 +1,15 @@
 import { gzipSync } from "node:zlib";
-import { load, runNode } from "../../src/embed/run_node.ts";
+import { load, type MachineInstance, runNode } from "../../src/embed/run_node.ts";
 import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
 import {
   action,
   claimActions,
   collection,
   collectionsOf,
-  defineMachine,
   each,
   enforceLimits,
+  machine,
   setTime,
-  type StateMachine,
 } from "../../src/machine/machine.ts";
 import type { Row } from "../../src/node/state/store/steps.ts";
 import { ConfigurationError } from "../../src/system/platform/errors.ts";
@@ -19,6 +18,7 @@ import { assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { fileOf } from "../cli/backup_cluster.ts";
 import { ByPrice, Cents, Euros } from "../machine/shops.ts";
 import { systemTest } from "../permissions.ts";
+import { shopWith } from "./shop_with.ts";
 
 const SAVED_AT = Date.UTC(2030, 0);
 const keyOf = (id: number): string => `_machine/orders/${encodeKey(id)}`;
@@ -28,7 +28,7 @@ function backupOf(version: number, values: object, fields: object = {}): string 
   return fileOf({ "_machine/": JSON.stringify({ name: "shop", version }), ...values }, fields);
 }
 
-function loadText<M extends StateMachine>(machine: M, content: string | Uint8Array, options?: { now: number }): M {
+function loadText<M extends MachineInstance>(machine: M, content: string | Uint8Array, options?: { now: number }): M {
   using directory = temporaryDirectory("paxos-test-");
   const path = `${directory.path}/backup.json`;
   Deno.writeFileSync(path, typeof content === "string" ? new TextEncoder().encode(content) : content);
@@ -54,14 +54,13 @@ systemTest("load continues a migration that was running during the backup", () =
 });
 
 systemTest("a loaded machine has the backup's time and instance, and runs nothing by itself", () => {
-  const Reminders = defineMachine({
+  const Reminders = machine({
     name: "reminders",
-    migrations: {},
     collections: { runs: collection<string, number>() },
     actions: { mail: action<string>() },
     recurring: { run: { everyMs: 1000 } },
     commands: {
-      plan: (_, __: void, { now }, timers) => [timers.schedule(now, "mail", "ann"), timers.schedule(now, "run")],
+      plan: (_, __: void, { now, timers }) => [timers.schedule(now, "mail", "ann"), timers.schedule(now, "run")],
       run: ({ runs }, _: void, { id, now }) => runs.set(id, now),
     },
     queries: { now: (_, __: void, { now }) => now },
@@ -81,14 +80,14 @@ systemTest("a loaded machine has the backup's time and instance, and runs nothin
 
 systemTest("load applies the backup's quota only with enforceLimits", () => {
   const grow = each("orders", () => ({ email: "ann", cents: 1, note: "x".repeat(30_000) }));
-  const Grown = defineMachine({ ...Cents.definition, migrations: { 2: grow } });
+  const Grown = shopWith({ 2: grow });
   const file = backupOf(1, ORDERS, { quota: 20_000 });
   assertEquals(loadText(new Grown(), file).ask("cents"), 2);
   assertThrows(() => loadText(enforceLimits(new Grown()), file), Error, "is the limit");
 });
 
 systemTest("load refuses an unusable file before it changes the machine, and closes it", () => {
-  const shop = new (defineMachine({ ...ByPrice.definition, migrations: { 3: [] } }))();
+  const shop = new (shopWith({ 3: [] }))();
   shop.do("put", [1, "ann", 7]);
   const files = {
     "is empty": "",

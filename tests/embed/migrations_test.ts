@@ -1,23 +1,19 @@
 import { runNode, type RunOptions } from "../../src/embed/run_node.ts";
-import { defineMachine, each } from "../../src/machine/machine.ts";
+import { each } from "../../src/machine/machine.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertRejects } from "../assert.ts";
-import { ByPrice, Cents, Euros } from "../machine/shops.ts";
+import { ByPrice, Euros } from "../machine/shops.ts";
 import { longTest } from "../permissions.ts";
+import { type Order, shopWith } from "./shop_with.ts";
 
-const Failing = defineMachine({ ...Cents.definition, migrations: { 2: () => JSON.parse("") } });
-const Forgetful = defineMachine({ ...Cents.definition, migrations: {} });
-const Halting = defineMachine({
-  ...ByPrice.definition,
-  version: 4,
-  migrations: {
-    ...ByPrice.definition.migrations,
-    4: [
-      // The writes fill the first page before the bad item, so the switch succeeds on a host of any speed.
-      each("orders", (order: { cents: number }) => order.cents < 0 ? JSON.parse("") : { ...order, isChecked: true }),
-      () => {},
-    ],
-  },
+const Failing = shopWith({ 2: () => JSON.parse("") });
+const Forgetful = shopWith({ 3: [] });
+const Halting = shopWith({
+  4: [
+    // The writes fill the first page before the bad item, so the switch succeeds on a host of any speed.
+    each("orders", (order: Order) => order.cents < 0 ? JSON.parse("") : { ...order, isChecked: true }),
+    () => {},
+  ],
 });
 
 for (const master of [false, true]) {
@@ -27,16 +23,16 @@ for (const master of [false, true]) {
     const config = { cluster: "one", nodes, stateDir: directory.path, leaseWindowMs: 200 };
     const start = (machine: NonNullable<RunOptions["machine"]>) => runNode({ config, machine, master });
     await using first = await start(Euros);
-    await first.client.machine<typeof Euros>().do("fill", 1500);
+    await first.client.connect(Euros).do("fill", 1500);
     await first.stop();
     await assertRejects(() => start(Failing), Error, "the data is unchanged");
     await assertRejects(() => start(Forgetful), Error, "a migration is missing");
 
     const machine = new ByPrice();
     await using second = await start(machine);
-    assertEquals(machine.read('["cents"]'), "150000");
-    assertEquals(machine.read('["dearest"]'), "1499");
-    await second.client.machine<typeof ByPrice>().do("put", [1500, "ann", -1]);
+    assertEquals(machine.ask("cents"), 150_000);
+    assertEquals(machine.ask("dearest"), 1499);
+    await second.client.connect(ByPrice).do("put", [1500, "ann", -1]);
     await second.stop();
     await assertRejects(() => start(Euros), Error, "deploy the newer file");
 

@@ -50,7 +50,7 @@ systemTest("an embedded node refuses options that would leave its page open by m
   for (const [options, error] of refused) await assertRejects(() => runNode(options), ReportedError, error);
 });
 
-systemTest("options of an application that begin with http start no page, as in 0.8", async () => {
+systemTest("options of an application that begin with http start no page", async () => {
   await using node = await runNode({ httpPort: 3000, http: { port: 3000 } } as object);
   assertEquals(node.pageUrl, undefined);
 });

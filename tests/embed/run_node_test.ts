@@ -4,9 +4,20 @@ import { runNode } from "../../src/embed/run_node.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { hasPermissions, systemTest } from "../permissions.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import { SHARED_CODE_CACHE } from "../support/paxos_process.ts";
-import Counter from "../support/counter.ts";
 import { until } from "../support/until.ts";
+
+const Counter = machine({
+  name: "counter",
+  collections: { counts: collection<string, number>() },
+  commands: {
+    add({ counts }, amount: number) {
+      counts.set("all", (counts.get("all") ?? 0) + amount);
+      return counts.get("all");
+    },
+  },
+});
 
 function cluster(ports = freePorts(2)) {
   const stateDir = Deno.makeTempDirSync({ prefix: "paxos-test-" });
@@ -26,8 +37,7 @@ systemTest("runNode accepts a state machine class, and rejects an instance that 
   const two = cluster();
   const running = await Promise.all(["A", "B"].map((name) => runNode({ name, ...two, machine: Counter })));
   const client = await PaxosClient.open(two.config);
-  const outcome = await client.propose("5");
-  assertEquals(outcome.outcome === "chosen" && outcome.result, "5");
+  assertEquals(await client.connect(Counter).do("add", 5), 5);
   client.close();
   await Promise.all(running.map((node) => node.stop()));
   Deno.removeSync(two.stateDir, { recursive: true });

@@ -1,16 +1,15 @@
 // What a node does on a runtime whose internals have changed.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { runNode } from "../../src/embed/run_node.ts";
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import type { ServerPlatform } from "../../src/system/platform/runtime.ts";
 import { serverPlatform } from "../../src/system/platform/server_platform.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 
 const user = new AsyncLocalStorage<string>();
-const machine = defineMachine({
+const Audit = machine({
   name: "audit",
-  migrations: {},
   collections: { log: collection() },
   commands: { who: () => user.getStore() ?? "nobody" },
 });
@@ -23,10 +22,10 @@ async function warningsWith(changes: Partial<ServerPlatform>): Promise<string> {
   const warnings: string[] = [];
   await user.run("ann", async () => {
     await using node = await runNode({
-      machine,
+      machine: Audit,
       log: (event) => event.kind === "trouble" && warnings.push(event.text),
     });
-    assertEquals(Object(await node.client.machine(machine).do("who")).answer, "nobody");
+    assertEquals(await node.client.connect(Audit).do("who"), "nobody");
   });
   return warnings.filter((text) => text.includes("bug of paxos")).join();
 }

@@ -13,10 +13,10 @@ tenant.enterWith(1);
 console.log("the first request imports the package and starts the node");
 const { start, Machine } = await user.run("first", async () => {
   const { runNode } = await import(`${name}/server`);
-  const { collection, defineMachine } = await import(`${name}/machine`);
+  const { collection, machine } = await import(`${name}/machine`);
   const who = () => user.getStore() ?? tenant.getStore() ?? "nobody";
   const calls = { commands: { write: who, enter: () => user.enterWith("eve") }, queries: { read: who } };
-  const Machine = defineMachine({ name: "who", migrations: {}, collections: { items: collection() }, ...calls });
+  const Machine = machine({ name: "who", collections: { items: collection() }, ...calls });
   const log = ({ kind, text }) => kind === "trouble" && warnings.push(text);
   return { Machine, start: () => runNode({ machine: Machine, stateDir: `${directory}/shared`, log }) };
 });
@@ -25,12 +25,12 @@ const node = await user.run("first", start);
 assert.deepEqual(warnings.filter((text) => text.includes("AsyncLocalStorage")), []);
 
 console.log("calls see no request's store, and their callers keep theirs");
-const machine = node.client.machine(Machine);
-await machine.do("enter");
+const connection = node.client.connect(Machine);
+await connection.do("enter");
 await Promise.all(["ann", "bob"].map((name) =>
   user.run(name, async () => {
-    assert.equal((await machine.do("write")).answer, "nobody");
-    assert.equal((await machine.ask("read")).answer, "nobody");
+    assert.equal(await connection.do("write"), "nobody");
+    assert.equal(await connection.ask("read"), "nobody");
     assert.equal(user.getStore(), name);
   })
 ));

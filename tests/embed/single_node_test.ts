@@ -1,7 +1,6 @@
-import { loadComposition } from "../../src/server/user_code/node_file.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { runNode } from "../../src/embed/run_node.ts";
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, each, machine, type MigrationStep } from "../../src/machine/machine.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -9,37 +8,50 @@ import { systemTest } from "../permissions.ts";
 const SANITIZED = { sanitizeOps: true, sanitizeResources: true };
 const ANY_PORT = { host: "127.0.0.1", port: 0 };
 
-const First = defineMachine({ name: "count", initial: { n: 0 }, commands: { add: (state) => ++state.n } });
-const Second = defineMachine({ ...First.definition, version: 2, previous: First });
-const Third = defineMachine({
+const counts = collection<string, number>();
+const First = machine({
   name: "count",
-  version: 3,
-  previous: Second,
-  collections: { counts: collection<string, number>() },
-  upgrade: ({ counts }, old: { n: number }) => counts.set("n", old.n),
-  commands: { time: (_state, _: null, { now }) => now },
-  queries: { count: ({ counts }) => counts.get("n") },
+  collections: { counts },
+  commands: {
+    add({ counts }) {
+      counts.set("n", (counts.get("n") ?? 0) + 1);
+      return counts.get("n");
+    },
+  },
 });
+
+/** Version 2 has no `add`. */
+function secondWith(data: MigrationStep) {
+  return machine({
+    name: "count",
+    versions: { 2: { data, calls: { add: null } } },
+    collections: { counts },
+    commands: { time: (_state, _: null, { now }) => now },
+    queries: { count: ({ counts }) => counts.get("n") },
+  });
+}
+
+const Second = secondWith(each("counts", (count: number) => 10 * count));
 
 for (const master of [false, true]) {
   systemTest(`a single node's first command has the newest version and the time (master: ${master})`, async () => {
     const before = Date.now();
-    await using node = await runNode({ machine: Third, master });
-    const time = await node.client.machine<typeof Third>().do("time", null);
-    assert(time.outcome === "chosen" && time.answer >= before - 1, JSON.stringify(time));
+    await using node = await runNode({ machine: Second, master });
+    const time = await node.client.connect(Second).do("time", null);
+    assert(time >= before - 1, `${time}`);
   }, SANITIZED);
 
   systemTest(`a single node restarts on another port with a newer version (master: ${master})`, async () => {
     using directory = temporaryDirectory("paxos-test-");
-    // Neither the move nor the upgrade may wait for a heartbeat.
+    // Neither the move nor the migration may wait for a heartbeat.
     const timing = { syncIntervalMs: 3_600_000, leaseWindowMs: 300 };
     const config = { cluster: "one", nodes: { X: ANY_PORT }, stateDir: directory.path, ...timing };
     await using old = await runNode({ config, machine: First, master });
-    await old.client.machine<typeof First>().do("add");
+    await old.client.connect(First).do("add");
     await old.stop();
-    await using node = await runNode({ config, machine: Third, master });
-    const count = await node.client.machine<typeof Third>().ask("count");
-    assertEquals(count.outcome === "value" ? count.answer : count, 1);
+    await using node = await runNode({ config, machine: Second, master });
+    const count = await node.client.connect(Second).ask("count");
+    assertEquals(count, 10);
     assertEquals((await node.client.status("X"))!.members[0]!.address, `127.0.0.1:${node.address.port}`);
   }, SANITIZED);
 }
@@ -68,7 +80,9 @@ systemTest("changing an answer does not change the node", async () => {
 
 systemTest("a node that cannot start releases its port", async () => {
   using directory = temporaryDirectory("paxos-test-");
-  await (await runNode({ stateDir: directory.path, machine: First })).stop();
+  await using first = await runNode({ stateDir: directory.path, machine: First });
+  await first.client.connect(First).do("add");
+  await first.stop();
   await assertRejects(() => runNode({ stateDir: directory.path }), Error, 'runs the state machine "count"');
 }, SANITIZED);
 
@@ -79,26 +93,20 @@ systemTest("several nodes need a name and fixed ports", async () => {
   await assertRejects(() => runNode({ name: undefined as never }), Error, "name is missing");
 });
 
-systemTest("a single node does not start if the upgrade throws, and keeps its state", async () => {
+systemTest("a single node does not start if the migration throws, and keeps its state", async () => {
   using directory = temporaryDirectory("paxos-test-");
   const stateDir = directory.path;
-  const broken = defineMachine({ ...Third.definition, upgrade: () => assert(false, "a typo") });
-  for (const count of ["1", "2"]) {
-    await using old = await runNode({ machine: Second, stateDir });
-    assertEquals(Object(await old.client.propose("add")).result, count);
+  const broken = secondWith(() => assert(false, "a typo"));
+  for (const count of [1, 2]) {
+    await using old = await runNode({ machine: First, stateDir });
+    assertEquals(await old.client.connect(First).do("add"), count);
     await old.stop();
-    await assertRejects(() => runNode({ machine: broken, stateDir }), Error, "to version 3: a typo");
+    await assertRejects(() => runNode({ machine: broken, stateDir }), Error, "a typo");
   }
-  await using node = await runNode({ machine: Third, stateDir });
-  assertEquals(Object(await node.client.machine<typeof Third>().ask("count")).answer, 2);
+  await using node = await runNode({ machine: Second, stateDir });
+  assertEquals(await node.client.connect(Second).ask("count"), 20);
 }, SANITIZED);
 
-systemTest("a --node file may export a plain definition with collections", async () => {
-  using directory = temporaryDirectory("paxos-test-");
-  const file = `${directory.path}/plain.ts`;
-  const commands = "{ add: ({ items }) => (items.set(1, 2), items.get(1)) }";
-  Deno.writeTextFileSync(file, `export default { name: "plain", collections: { items: {} }, commands: ${commands} };`);
-  await using node = await runNode({ machine: (await loadComposition(file, false)).createMachine!() });
-  const added = await node.client.propose("add");
-  assertEquals(added.outcome === "chosen" ? added.result : added, "2");
-}, SANITIZED);
+systemTest("runNode refuses a machine that is not from machine()", async () => {
+  await assertRejects(() => runNode({ machine: class {} as never }), Error, "is not from machine()");
+});
