@@ -15,7 +15,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The upgrade tests build past releases from their commits.
+          # The upgrade test takes the previous release from its commit.
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:

@@ -16,7 +16,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The compatibility tests take past releases from their commits.
+          # The upgrade test and the benchmarks take the previous release from its commit.
           fetch-depth: 0
       # Consul, Traefik, OpenTofu and Vault come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2

@@ -20,11 +20,11 @@ export class Ballast {
     this.keys = Math.ceil(bytes / KEY_BYTES);
   }
 
-  /** Writes the keys from the given index on. The store must have its quota. Throws if that fails. */
-  async store(client: PaxosClient, from = 0): Promise<void> {
+  /** Writes the keys. Throws if that fails. */
+  async store(client: PaxosClient): Promise<void> {
     if (2 * this.bytes > DEFAULT_QUOTA_BYTES) await client.setQuota(MAX_QUOTA_BYTES, { timeoutMs: TIMEOUT_MS });
     await Promise.all(Array.from({ length: WRITERS }, async (_, writer) => {
-      const start = from + writer * KEYS_PER_TRANSACTION;
+      const start = writer * KEYS_PER_TRANSACTION;
       for (let first = start; first < this.keys; first += WRITERS * KEYS_PER_TRANSACTION) {
         const result = await this.#write(client, first, TIMEOUT_MS);
         if (result.outcome !== "chosen") throw new Error(`${keyOf(first)} could not be written: ${result.reason}`);
@@ -32,18 +32,13 @@ export class Ballast {
     }));
   }
 
-  /**
-   * Rewrites random keys with their values until `isOver`, so that nodes keep writing and deleting segments. Returns
-   * the outcomes.
-   */
-  async churn(client: PaxosClient, isOver: () => boolean): Promise<string[]> {
+  /** Rewrites random keys with their values until `isOver`, so that nodes keep writing and deleting segments. */
+  async churn(client: PaxosClient, isOver: () => boolean): Promise<void> {
     const random = new Random(1);
-    const outcomes = [] as string[];
     while (this.keys > 0 && !isOver()) {
-      outcomes.push((await this.#write(client, random.below(this.keys), 2000)).outcome);
+      await this.#write(client, random.below(this.keys), 2000);
       await sleep(100);
     }
-    return outcomes;
   }
 
   #write(client: PaxosClient, first: number, timeoutMs: number) {

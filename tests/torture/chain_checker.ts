@@ -3,10 +3,10 @@ import { ChainState } from "../../src/node/apply/chain_state.ts";
 import type { Entry, Update } from "../../src/node/state/entry.ts";
 import { Members } from "../../src/node/state/members.ts";
 import type { NodeState } from "../../src/node/replica/node_state.ts";
-import type { StateMachine } from "../../src/node/state/state_machine.ts";
 import { isCommand } from "../../src/node/state/calls.ts";
 import type { OperationOutcome } from "../../src/sim/checkers/history.ts";
 import { BALLAST_PREFIX } from "./ballast.ts";
+import type Journal from "./keyed_journal.ts";
 
 /** Consul's API writes through steps. So does the ballast, whose values are left out because they repeat. */
 function valuesOf({ value, steps = [] }: Update): string[] {
@@ -24,7 +24,10 @@ export class ChainChecker {
   /** The instance that applied each value. */
   readonly #appliedIn = new Map<string, number>();
 
-  constructor(initialMembers: Iterable<readonly [name: string, address: string]>, machine?: StateMachine) {
+  constructor(
+    initialMembers: Iterable<readonly [name: string, address: string]>,
+    machine?: InstanceType<typeof Journal>,
+  ) {
     this.#state = new ChainState(new Members(initialMembers), machine);
   }
 
@@ -45,7 +48,7 @@ export class ChainChecker {
   replay(): void {
     for (let known = this.#entries.get(this.next); known !== undefined; known = this.#entries.get(this.next)) {
       const results = this.#state.apply(JSON.parse(known.text) as Entry, this.next);
-      // A keyed machine's commands repeat, and have their own check.
+      // A machine's commands repeat, and have their own check.
       const writes = results.filter(({ update }) => this.#state.runner.program === null || !isCommand(update));
       for (const value of writes.flatMap(({ update, applied, isNew }) => applied && isNew ? valuesOf(update) : [])) {
         const instance = this.#appliedIn.get(value);

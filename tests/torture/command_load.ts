@@ -1,6 +1,6 @@
-import type { PaxosClient } from "../../src/client/client.ts";
+import type { CallError, PaxosClient } from "../../src/client/client.ts";
 import { sleep } from "../support/until.ts";
-import type Journal from "./journal.ts";
+import type Journal from "./keyed_journal.ts";
 
 /** How long a client waits between two commands, in milliseconds. */
 const THINK_MS = 5;
@@ -26,11 +26,6 @@ export class CommandLoad {
     this.#workers = clients.map((client, index) => this.#work(client, index));
   }
 
-  /** The number of commands that have been confirmed. */
-  get confirmed(): number {
-    return this.outcomes.flat().filter((outcome) => outcome === "chosen").length;
-  }
-
   async end(): Promise<void> {
     this.#isOver = true;
     await Promise.all(this.#workers);
@@ -52,10 +47,14 @@ export class CommandLoad {
   }
 
   async #work(client: PaxosClient, index: number): Promise<void> {
-    const journal = client.machine<typeof Journal>();
+    const journal = client.connect<typeof Journal>({ version: 1 });
     for (let count = 0; !this.#isOver; count++) {
       const id = `${index}.${count}`;
-      const verdict = await journal.do("append", id);
+      const verdict = await journal.do("append", id).then(
+        (answer): Verdict => ({ outcome: "chosen", answer }),
+        // Each release has its own class of errors.
+        ({ kind }: CallError): Verdict => ({ outcome: kind === "unknown" ? "unknown" : "not_chosen" }),
+      );
       this.#verdicts.set(id, verdict);
       this.outcomes[index]!.push(verdict.outcome);
       await sleep(THINK_MS);
@@ -65,13 +64,16 @@ export class CommandLoad {
 
 /** Returns the node's whole journal, or why that has failed. */
 export async function journalAt(client: PaxosClient, node: string, timeoutMs: number): Promise<Line[] | string> {
-  const journal = client.machine<typeof Journal>({ node, timeoutMs });
+  const journal = client.connect<typeof Journal>({ version: 1, node, timeoutMs });
   const lines: Line[] = [];
-  while (true) {
-    const page = await journal.ask("page", lines.at(-1)?.[0] ?? 0);
-    if (page.outcome !== "value") return `node ${node} did not return the journal: ${JSON.stringify(page)}`;
-    if (page.answer.length === 0) return lines;
-    lines.push(...page.answer);
+  try {
+    while (true) {
+      const page = await journal.ask("page", lines.at(-1)?.[0] ?? 0);
+      if (page.length === 0) return lines;
+      lines.push(...page);
+    }
+  } catch (error) {
+    return `node ${node} did not return the journal: ${(error as CallError).cause?.reason ?? error}`;
   }
 }
 

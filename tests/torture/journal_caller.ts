@@ -1,5 +1,5 @@
 // Makes the calls of `torture --commands`, in the test's process or in a node's. It runs on Node.js too.
-import type { PaxosClient } from "@paxos/paxos/client";
+import { CallError, type PaxosClient } from "@paxos/paxos/client";
 import type { Router } from "../../src/client/routing/router.ts";
 import type Journal from "./keyed_journal.ts";
 
@@ -28,8 +28,10 @@ interface Result {
   readonly error?: string;
 }
 
+type Appended = Append & Result & { readonly answer?: number; readonly token?: string };
+
 export interface CallerReport {
-  readonly appended?: readonly (Append & Result & { readonly answer?: number; readonly token?: string })[];
+  readonly appended?: readonly Appended[];
   readonly found?: readonly (Query & Result & { readonly newest?: number; readonly size?: number })[];
   /** How the calls since the last report were answered. */
   readonly paths: Readonly<Record<string, number>>;
@@ -39,7 +41,7 @@ export type Caller = (burst: Burst) => Promise<void>;
 
 /** The caller follows each confirmed command with a query that has its token. */
 export function callerOf(client: PaxosClient, report: (report: CallerReport) => void): Caller {
-  const journal = client.machine<typeof Journal>({ timeoutMs: TIMEOUT_MS, batchCommands: true });
+  const connect = () => client.connect<typeof Journal>({ version: 1, timeoutMs: TIMEOUT_MS });
   let paths: Record<string, number> = {};
   observePaths(client, (path, count) => paths[path] = (paths[path] ?? 0) + count);
   const tell = (results: Omit<CallerReport, "paths">) => {
@@ -48,14 +50,16 @@ export function callerOf(client: PaxosClient, report: (report: CallerReport) => 
     report(told);
   };
   async function ask(query: Query) {
-    const result = await journal.ask("newest", query.limit, { atLeast: query.atLeast });
-    const found = result.outcome === "value" && { newest: result.answer[0]?.[0] ?? 0, size: result.answer.length };
-    return { ...query, ...resultOf(result), ...found };
+    const result = await connect().ask("newest", query.limit, { atLeast: query.atLeast })
+      .then((lines) => ({ outcome: "value", newest: lines[0]?.[0] ?? 0, size: lines.length }), failureOf);
+    return { ...query, ...result };
   }
-  async function append({ id, idempotencyKey }: Append) {
-    const result = await journal.do("append", id, { idempotencyKey });
-    const chosen = result.outcome === "chosen" ? { answer: result.answer, token: result.token } : undefined;
-    return { id, idempotencyKey, ...resultOf(result), ...chosen };
+  async function append({ id, idempotencyKey }: Append): Promise<Appended> {
+    // A shared connection would have only the token of its latest command.
+    const journal = connect();
+    const result = await journal.do("append", id, { idempotencyKey })
+      .then((answer) => ({ outcome: "chosen", answer, token: journal.token! }), failureOf);
+    return { id, idempotencyKey, ...result };
   }
   return async function call(burst) {
     if ("queries" in burst) return tell({ found: await Promise.all(burst.queries.map(ask)) });
@@ -68,9 +72,11 @@ export function callerOf(client: PaxosClient, report: (report: CallerReport) => 
   };
 }
 
-function resultOf(result: { outcome: string; kind?: string | undefined }): Result {
-  const { outcome, kind = "unavailable" } = result;
-  return kind === "unavailable" ? { outcome } : { outcome, error: JSON.stringify(result) };
+function failureOf(error: unknown): Result {
+  if (!(error instanceof CallError)) throw error;
+  const { outcome } = error.cause!;
+  const isExpected = error.kind === "unavailable" || error.kind === "unknown";
+  return isExpected ? { outcome } : { outcome, error: JSON.stringify(error.cause) };
 }
 
 /** Outcomes do not say whether a call was part of a batch, so this looks inside the client. */

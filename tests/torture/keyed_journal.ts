@@ -1,11 +1,10 @@
-// The state machine of `torture --commands`: a journal that takes idempotency keys, and shows how far it has come.
-import { defineMachine } from "@paxos/paxos/machine";
-import Journal from "./journal.ts";
+// The state machine of `torture --commands`: a journal that keeps idempotency keys for a day, and shows how far it has
+// come.
+import { machine } from "@paxos/paxos/machine";
+import { collections, commands, queries } from "./journal.ts";
 
-const { name, collections, commands, queries } = Journal.definition;
-
-export default defineMachine({
-  name,
+export default machine({
+  name: "journal",
   idempotencyTtlMs: 86_400_000,
   collections,
   commands,

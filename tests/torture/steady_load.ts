@@ -20,13 +20,6 @@ export class SteadyLoad {
     this.#workers = clients.map((client, index) => this.#work(client, index));
   }
 
-  /** Waits up to `limitMs` for another write to be chosen. The wait counts towards `longestGapMs`. */
-  async nextWrite(limitMs: number): Promise<void> {
-    const lastMs = this.#chosenAtMs;
-    while (this.#chosenAtMs === lastMs && performance.now() - lastMs < limitMs) await sleep(THINK_MS);
-    this.longestGapMs = Math.max(this.longestGapMs, performance.now() - this.#chosenAtMs);
-  }
-
   async end(): Promise<readonly RecordedOperation[]> {
     this.#isOver = true;
     await Promise.all(this.#workers);

@@ -1,21 +1,22 @@
-// The state machine of `upgrade --timers`: a journal in which each line schedules a timer, which records its runs.
-import { collection, defineMachine } from "@paxos/paxos/machine";
-import Journal from "./journal.ts";
+// The state machine of `upgrade --commands`: a journal in which each line schedules a timer, which records its runs.
+import { collection, machine } from "@paxos/paxos/machine";
+import { collections, commands, queries } from "./journal.ts";
 
 /** Some timers run at once, and others outlast a restart or two. */
-const DELAYS_MS = [0, 300, 2000, 7000];
+const DELAYS_MS = [0, 300, 2000, 5000];
 
-const { name, collections, commands, queries } = Journal.definition;
+// Lets the test check that each program supplies its own library.
+console.error(`library: ${import.meta.resolve("@paxos/paxos/machine")}`);
 
-export default defineMachine({
-  name,
+export default machine({
+  name: "journal",
   collections: { ...collections, runs: collection<number, number[]>() },
   commands: {
-    append(all, id: string, moment, timers) {
+    append(all, id: string, moment) {
       const line = commands.append(all, id, moment);
       const dueMs = moment.now + DELAYS_MS[line % DELAYS_MS.length]!;
       all.runs.set(line, []);
-      timers.schedule(dueMs, "ring", { line, dueMs });
+      moment.timers.schedule(dueMs, "ring", { line, dueMs });
       return line;
     },
     ring({ runs }, { line, dueMs }: { line: number; dueMs: number }, { now }) {
