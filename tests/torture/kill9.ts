@@ -2,8 +2,6 @@
 //
 //   deno run -A --import-map=src/npm_import_map.json tests/torture/kill9.ts [KILLS]
 import { Random } from "../../src/machine/random.ts";
-import { writeAddress } from "../../src/system/net/addresses.ts";
-import { StateStore } from "../../src/system/storage/state_store.ts";
 import { Cluster } from "../support/cluster.ts";
 import { sleep } from "../support/until.ts";
 import { ScriptedProposer } from "./scripted_proposer.ts";
@@ -29,20 +27,14 @@ export async function killNode(kills: number, beforeStart: (path: string) => voi
   await using cluster = await Cluster.create({ program: FAULTY_NODE });
   const path = cluster.stateFile("A");
   const { A, B } = cluster.nodes;
-  // Start from a bootstrapped state, so that the node votes immediately.
-  const members = cluster.names.map((name) => {
-    const address = writeAddress(cluster.nodes[name]!);
-    return { name, address, memory: name.toLowerCase(), since: 0 };
-  });
-  const store = StateStore.open(path);
-  store.save(JSON.stringify({
-    ...{ format: 2, cluster: cluster.cluster, node: "A", memory: "a", wasMember: true, instanceNumber: 1 },
-    snapshot: { members: { members, removed: [] }, sessions: [], watermark: -1, machine: [] },
-    acceptor: { promisedId: null, acceptedId: null, acceptedValue: null },
-    leaseWindowMs: 0,
-  }));
-  store.close();
-  const peer = new ScriptedProposer(cluster.cluster, B!.port, A!.port, 1);
+  // The scripted peer takes the place of a real member.
+  await cluster.start();
+  await cluster.founded();
+  await cluster.client.propose("first", { node: "A", timeoutMs: TIMEOUT_MS });
+  const { members, nodeInstanceNumber } = (await cluster.client.status("A", { timeoutMs: TIMEOUT_MS }))!;
+  await cluster.kill(cluster.names, "SIGTERM");
+  const member = { port: B!.port, storageId: members.find(({ name }) => name === "B")!.memory! };
+  const peer = new ScriptedProposer(cluster.cluster, member, A!.port, nodeInstanceNumber);
   const random = new Random(1);
   try {
     for (let run = 0; run <= kills && peer.violations.length === 0; run++) {
@@ -67,7 +59,7 @@ export async function killNode(kills: number, beforeStart: (path: string) => voi
   } finally {
     peer.close();
   }
-  return { answers: peer.answers, instances: peer.instanceNumber, violations: peer.violations };
+  return { answers: peer.answers, instances: peer.instanceNumber - nodeInstanceNumber, violations: peer.violations };
 }
 
 if (import.meta.main) {

@@ -1,5 +1,5 @@
 // A scripted proposer that runs instances through the node under test and checks that it keeps its promises.
-import type { PeerMessage } from "../../src/node/protocol/messages.ts";
+import type { Hello, PeerMessage } from "../../src/node/protocol/messages.ts";
 import { compareProposalIds, type ProposalId } from "../../src/paxos/instance/proposal_id.ts";
 import { type DatagramSocket, openSocket, receiveAll } from "../../src/system/net/datagram_socket.ts";
 import { decodeDatagram, encodePeerMessage } from "../../src/node/wire/datagram.ts";
@@ -18,13 +18,19 @@ export class ScriptedProposer {
   readonly #socket: DatagramSocket;
   readonly #timer: ReturnType<typeof setInterval>;
   #number = 0;
+  #clusterId: string | undefined;
   /** The instance and proposal ID of the node's latest promise or vote. */
   #lastPromise: { readonly instanceNumber: number; readonly promisedId: ProposalId } | null = null;
 
   /** Both ports are on 127.0.0.1. `instanceNumber` is the node's current instance. */
-  constructor(readonly cluster: string, port: number, readonly nodePort: number, instanceNumber: number) {
+  constructor(
+    readonly cluster: string,
+    readonly member: { readonly port: number; readonly storageId: string },
+    readonly nodePort: number,
+    instanceNumber: number,
+  ) {
     this.instanceNumber = instanceNumber;
-    this.#socket = openSocket({ hostname: "127.0.0.1", port });
+    this.#socket = openSocket({ hostname: "127.0.0.1", port: member.port });
     this.#timer = setInterval(() => this.#prepare(), RETRY_MS);
     receiveAll(this.#socket, (bytes) => {
       const decoded = decodeDatagram(new TextDecoder().decode(bytes));
@@ -43,15 +49,19 @@ export class ScriptedProposer {
   }
 
   #receive(message: PeerMessage): void {
+    this.#clusterId = message.clusterId;
     switch (message.type) {
       case "sync":
         this.#checkMonotonic("is at", message.instanceNumber, null);
         this.instanceNumber = message.instanceNumber;
+        if (message.hello?.asks) this.#answerHeartbeat(message.hello);
+        return;
+      case "snapshot":
+        this.instanceNumber = message.instanceNumber;
         return;
       case "position_request": {
-        // Like release 0.1, which the node then excuses from its rollback check.
-        const { instanceNumber } = this;
-        return this.#send({ type: "position", poll: message.poll, instanceNumber, voter: null, hasAccepted: false });
+        const { instanceNumber, member: { storageId: voter } } = this;
+        return this.#send({ type: "position", poll: message.poll, instanceNumber, voter, hasAccepted: false });
       }
       case "nack":
         this.#number = Math.max(this.#number, message.promisedId?.number ?? 0);
@@ -72,7 +82,21 @@ export class ScriptedProposer {
     }
   }
 
-  /** All proposals in an instance carry the same value, so there is never another one to adopt. */
+  /**
+   * Ends the node's rollback check without recalling any progress, so that only its own files can keep its promises.
+   */
+  #answerHeartbeat({ version, memory, check }: Hello): void {
+    const hello = {
+      version,
+      memory: this.member.storageId,
+      asks: false,
+      recalls: { memory, progress: null },
+      ...check !== undefined && { answersCheck: check },
+    };
+    this.#send({ type: "sync", instanceNumber: this.instanceNumber, hello });
+  }
+
+  /** No other node runs, so a value that the node has accepted earlier need not be adopted. */
   #accept(proposalId: ProposalId): void {
     const { instanceNumber } = this;
     const value = { updates: [{ value: `value ${instanceNumber}`, session: [0, "b", instanceNumber] as const }] };
@@ -98,7 +122,12 @@ export class ScriptedProposer {
   }
 
   #send(message: PeerMessage): void {
-    const text = encodePeerMessage(message, { cluster: this.cluster, from: "B", leaseWindowMs: 0 });
+    const clusterId = this.#clusterId;
+    const text = encodePeerMessage({ ...message, ...clusterId && { clusterId } }, {
+      cluster: this.cluster,
+      from: "B",
+      leaseWindowMs: 0,
+    });
     // A failed send counts as packet loss.
     this.#socket.send(new TextEncoder().encode(text), { transport: "udp", hostname: "127.0.0.1", port: this.nodePort })
       .catch(() => {});
