@@ -1,17 +1,15 @@
 // Restarts three nodes with a backlog of overdue timers, in both modes, beside another version. From the first timer's
 // run to the last, four clients send commands in a closed loop, and another renews a key lease of two seconds.
 //
-//   deno task bench backlog [--timers 100000] [--against 0.6] [--seconds 180]
+//   deno task bench backlog [--timers 100000] [--against previous] [--seconds 180]
 //
 // `--seconds` limits each drain. The exit code is 1 if this checkout exceeds that, fails a command, loses a lease, or
 // does not run each timer exactly once. The other version's faults are only reported.
 import { parseArgs } from "node:util";
 import { PaxosClient } from "../../src/client/client.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../src/node/state/limits.ts";
 import { fromFileUrl } from "../../src/system/platform/paths.ts";
 import { assert } from "../assert.ts";
 import type { Cluster } from "../support/cluster.ts";
-import { PREVIOUS_RELEASE } from "../support/releases.ts";
 import { sleep, until } from "../support/until.ts";
 import type Backlog from "./backlog_machine.ts";
 import { type PaxosOptions, startPaxos } from "./systems.ts";
@@ -33,7 +31,7 @@ function parseOptions() {
       args: Deno.args,
       options: {
         timers: { type: "string", default: "100000" },
-        against: { type: "string", default: PREVIOUS_RELEASE },
+        against: { type: "string", default: "previous" },
         seconds: { type: "string", default: "180" },
       },
     });
@@ -51,14 +49,12 @@ function parseOptions() {
 
 /** Schedules the timers, kills the nodes, and returns once the timers are overdue. */
 async function buildBacklog(cluster: Cluster): Promise<void> {
-  await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES);
-  const machine = cluster.client.machine<typeof Backlog>(PATIENT);
+  const machine = cluster.client.connect<typeof Backlog>({ ...PATIENT, version: 1 });
   // A new cluster makes no reservations, so a small backlog would take another path than a large one.
   for (let count = 0; count < 25; count++) await machine.do("order");
   const at = Date.now() + 5000 + options.timers / 5;
   for (let from = 0; from < options.timers; from += TIMERS_PER_COMMAND) {
-    const done = await machine.do("schedule", { at, from, to: Math.min(from + TIMERS_PER_COMMAND, options.timers) });
-    if (done.outcome !== "chosen") throw new Error(`the timers could not be scheduled: ${done.reason}`);
+    await machine.do("schedule", { at, from, to: Math.min(from + TIMERS_PER_COMMAND, options.timers) });
   }
   await cluster.kill();
   assert(Date.now() < at, "the timers were due before the nodes stopped: use a quieter host");
@@ -67,12 +63,12 @@ async function buildBacklog(cluster: Cluster): Promise<void> {
 
 /** A failed command counts with the time after which its client gave up. */
 async function sendCommands(client: PaxosClient, isOver: () => boolean) {
-  const machine = client.machine<typeof Backlog>();
+  const machine = client.connect<typeof Backlog>({ version: 1 });
   const calls: { ms: number; hasFailed: boolean }[] = [];
   do {
     const startMs = performance.now();
-    const { outcome } = await machine.do("order");
-    calls.push({ ms: performance.now() - startMs, hasFailed: outcome !== "chosen" });
+    const hasFailed = await machine.do("order").then(() => false, () => true);
+    calls.push({ ms: performance.now() - startMs, hasFailed });
   } while (!isOver());
   return calls;
 }

@@ -1,11 +1,11 @@
 // The machine of backlog.ts. It has the default time limit, and counts the runs of each timer.
-import { collection, defineMachine } from "@paxos/paxos/machine";
+import { collection, machine } from "@paxos/paxos/machine";
 
-export default defineMachine({
+export default machine({
   name: "backlog",
   collections: { runs: collection<number, number>(), totals: collection<"runs" | "orders", number>() },
   commands: {
-    schedule(_, { at, from, to }: { at: number; from: number; to: number }, __, timers) {
+    schedule(_, { at, from, to }: { at: number; from: number; to: number }, { timers }) {
       for (let id = from; id < to; id++) timers.schedule(at, "expire", id);
     },
     expire({ runs, totals }, id: number) {

@@ -67,11 +67,10 @@ export class PaxosBank extends Bank {
   }
 
   async open(): Promise<void> {
-    const bank = this.system.cluster.client.machine<typeof BankMachine>(PATIENT);
+    const bank = this.system.cluster.client.connect<typeof BankMachine>({ ...PATIENT, version: 1 });
     for (let first = 0; first < this.expected.length; first += ACCOUNTS_PER_COMMAND) {
       const names = this.expected.slice(first, first + ACCOUNTS_PER_COMMAND).map((_, i) => nameOf(first + i));
-      const opened = await bank.do("open", { names, balance: OPENING_BALANCE });
-      if (opened.outcome !== "chosen") throw new Error(`the accounts could not be opened: ${opened.reason}`);
+      await bank.do("open", { names, balance: OPENING_BALANCE });
     }
   }
 

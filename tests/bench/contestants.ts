@@ -1,6 +1,4 @@
 // paxos and etcd behind one interface. Each has three nodes on loopback, and its clients share one connection per node.
-import { addressAt } from "../../src/cli/bench/baseline_node.ts";
-import { openSocket, receiveAll } from "../../src/system/net/datagram_socket.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import type { ClientResponse } from "../../src/node/protocol/requests.ts";
 import type { Cluster } from "../support/cluster.ts";
@@ -62,8 +60,6 @@ class Pool<T extends { close(): void }> {
 
 /** Carries lines of JSON to a node and back. */
 interface Transport {
-  /** If set, requests may be lost, and are sent again at this interval. */
-  readonly resendMs?: number;
   send(line: Uint8Array<ArrayBuffer>): Promise<unknown>;
   /** Ends when the transport is closed. */
   receiveAll(received: (line: string) => void): Promise<void>;
@@ -90,17 +86,6 @@ async function tcpTransport(port: number): Promise<Transport> {
   };
 }
 
-function udpTransport(port: number): Transport {
-  const socket = openSocket(addressAt(0));
-  const decoder = new TextDecoder();
-  return {
-    resendMs: 200,
-    send: (line) => socket.send(line, addressAt(port)),
-    receiveAll: (received) => receiveAll(socket, (bytes) => received(decoder.decode(bytes))),
-    close: () => socket.close(),
-  };
-}
-
 /** Concurrent requests share a line, as in the client library. */
 class PaxosConnection {
   readonly #waiting = new Map<string, (response: ClientResponse | null) => void>();
@@ -118,14 +103,7 @@ class PaxosConnection {
     const request = { requestId: `+${this.#name}.${this.#requests++}`, ...question };
     const response = new Promise<ClientResponse | null>((resolve) => this.#waiting.set(request.requestId, resolve));
     this.#send(request);
-    const { resendMs } = this.transport;
-    if (resendMs === undefined) return response;
-    const resending = setInterval(() => this.#send(request), resendMs);
-    const deadline = setTimeout(() => this.#waiting.get(request.requestId)?.(null), 2 * TIMEOUT_MS);
-    return response.finally(() => {
-      clearInterval(resending);
-      clearTimeout(deadline);
-    });
+    return response;
   }
 
   close(): void {
@@ -153,25 +131,20 @@ class PaxosConnection {
 }
 
 export interface PaxosContestant extends Contestant {
-  /** Such nodes have no TCP port, and store only 30 kB. */
-  readonly isVersion1: boolean;
   readonly cluster: Cluster;
   readonly httpPorts: readonly number[];
   ask(node: number, request: object): Promise<ClientResponse | null>;
   setQuota(bytes: number): Promise<void>;
 }
 
-/** `udp` is implied for protocol version 1. */
 export async function paxosContestant(
   flags: readonly string[],
-  { udp = false, ...options }: Pick<PaxosOptions, "program" | "machine" | "http"> & { readonly udp?: boolean } = {},
+  options: Pick<PaxosOptions, "program" | "machine" | "http"> = {},
 ): Promise<PaxosContestant> {
   const { cluster, httpPorts } = await startPaxos({ ...options, serveArgs: ["--quiet", ...flags] });
   const { names } = cluster;
-  const isVersion1 = ((await cluster.client.status("A"))?.rules?.version ?? 1) === 1;
-  const connect = udp || isVersion1 ? udpTransport : tcpTransport;
   const pool = new Pool(async (node) =>
-    new PaxosConnection(await connect(cluster.nodes[names[node]!]!.port), cluster.cluster)
+    new PaxosConnection(await tcpTransport(cluster.nodes[names[node]!]!.port), cluster.cluster)
   );
   /** Opens a session, and returns a function that proposes in it. */
   const writer = async (node: number) => {
@@ -190,13 +163,11 @@ export async function paxosContestant(
     };
   };
   return {
-    isVersion1,
     cluster,
     httpPorts,
     ask: async (node, request) => (await pool.get(node)).ask(request),
     transactionBytes: 150_000,
     async setQuota(quota) {
-      await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined);
       const result = await cluster.client.setQuota(quota, { timeoutMs: 30_000 });
       if (result.outcome !== "chosen") throw new Error(`the quota could not be set: ${result.reason}`);
     },

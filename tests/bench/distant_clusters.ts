@@ -88,7 +88,7 @@ export async function startDistantPaxos(
     const name = names[node]!;
     const isReady = async () => {
       const status = await observer.status(name, { timeoutMs: 500 });
-      return status?.votes && status.members.every(({ memory }) => memory !== null) && !status.rules?.next &&
+      return status?.votes && status.members.every(({ memory }) => memory !== null) && status.usage?.quota &&
         (status.mode === "plain" || status.master !== null);
     };
     return until(`node ${name} has joined the cluster`, isReady, { intervalMs: 100 });

@@ -4,7 +4,6 @@
 //   deno task bench disturbances [--rounds 1] [--only REGEXP] [--modes REGEXP] [--against VERSION|CHECKOUT]
 //
 // `--only` selects scenarios by their title, and `--modes` default or master. The samples of all rounds are pooled.
-// `--against` needs 0.4 or later.
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { type PaxosContestant, paxosContestant } from "./contestants.ts";

@@ -11,7 +11,7 @@ export interface Load {
   readonly ms: number;
 }
 
-const bank = (await serve()).client.machine<typeof Bank>({ timeoutMs: 30_000, batchCommands: true });
+const bank = (await serve()).client.connect<typeof Bank>({ version: 1, timeoutMs: 30_000 });
 const below = (limit: number) => Math.floor(Math.random() * limit);
 
 for await (const line of createInterface(process.stdin)) {
@@ -23,8 +23,7 @@ for await (const line of createInterface(process.stdin)) {
       const payer = below(accounts.length);
       const from = accounts[payer]!;
       const to = accounts[(payer + 1 + below(accounts.length - 1)) % accounts.length]!;
-      const result = await bank.do("transfer", { from, to, amount: 1 + below(100) });
-      if (result.outcome !== "chosen") throw new Error(`a transfer has failed: ${result.reason}`);
+      await bank.do("transfer", { from, to, amount: 1 + below(100) });
     }
   }));
   console.log(`rate ${1000 * transfers / (performance.now() - startMs)}`);

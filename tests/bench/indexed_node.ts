@@ -18,17 +18,15 @@ const CUSTOMERS = 4000;
 
 const { main, stateDir, items, step }: Start = JSON.parse(Deno.args[0]!);
 const load = (path: string) => import(new URL(path, main).href);
-const { collection, defineMachine }: typeof import("../../src/machine/machine.ts") = await load(
+const { collection, machine }: typeof import("../../src/machine/machine.ts") = await load(
   "src/machine/machine.ts",
 );
 const { runNode }: typeof import("../../src/embed/run_node.ts") = await load("src/embed/run_node.ts");
 
 const plain = collection<number, Order>();
 const indexed = plain.index("byEmail", ({ email }) => [email]).index("byStatus", ({ status, at }) => [status, at]);
-const Shop = defineMachine({
+const Shop = machine({
   name: "shop",
-  // Release 0.7 needs a version for new indexes.
-  ...step === "indexed" ? { version: 2, migrations: { 2: [] } } : { migrations: {} },
   collections: { orders: step === "indexed" ? indexed : plain as typeof indexed },
   commands: {
     fill({ orders }, first: number) {
@@ -49,15 +47,14 @@ const Shop = defineMachine({
 const startMs = performance.now();
 const before = process.cpuUsage();
 await using node = await runNode({ machine: Shop, stateDir });
-const shop = node.client.machine<typeof Shop>({ timeoutMs: 60_000 });
+const shop = node.client.connect(Shop, { timeoutMs: 60_000 });
 for (let first = 0; step === "load" && first < items; first += BATCH) {
-  const filled = await shop.do("fill", first);
-  if (filled.outcome !== "chosen") throw new Error(`the items could not be loaded: ${filled.reason}`);
+  await shop.do("fill", first);
 }
 if (step === "indexed") {
   const found = await shop.ask("count");
-  if (found.outcome !== "value" || found.answer !== Math.ceil(items / CUSTOMERS)) {
-    throw new Error(`the index has given a wrong answer: ${JSON.stringify(found)}`);
+  if (found !== Math.ceil(items / CUSTOMERS)) {
+    throw new Error(`the index has given a wrong answer: ${found}`);
   }
 }
 const { user, system } = process.cpuUsage(before);

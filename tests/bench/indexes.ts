@@ -1,6 +1,6 @@
 // Measures what two indexes cost an embedded one-node cluster, beside another version, on the disk of TMPDIR.
 //
-//   deno task bench indexes [--items 200000] [--rounds 5] [--against 0.7]
+//   deno task bench indexes [--items 200000] [--rounds 5] [--against previous]
 //
 // The build is the first start with the indexes, minus a start without them. A restart lasts until a scan has answered.
 import { parseArgs } from "node:util";
@@ -15,7 +15,7 @@ const { items, rounds, against } = optionsOf("tests/bench/indexes.ts", () => {
     options: {
       items: { type: "string", default: "200000" },
       rounds: { type: "string", default: "5" },
-      against: { type: "string", default: "0.7" },
+      against: { type: "string", default: "previous" },
     },
   });
   const counts = { items: Number(values.items), rounds: Number(values.rounds) };

@@ -27,7 +27,7 @@ async function watchers(system: PaxosContestant, clientCount: number, showOf: (w
   );
   const streams = Array.from(
     { length: WATCHERS },
-    (_, i) => clients[i % clientCount]!.machine<typeof Machine>().watch("seatMap", showOf(i)),
+    (_, i) => clients[i % clientCount]!.connect<typeof Machine>({ version: 1 }).watch("seatMap", showOf(i)),
   );
   const next = () => Promise.all(streams.map((stream) => stream.next()));
   await next();
@@ -35,8 +35,7 @@ async function watchers(system: PaxosContestant, clientCount: number, showOf: (w
 }
 
 async function book(system: PaxosContestant, show: number, guest: string): Promise<void> {
-  const booked = await system.cluster.client.machine<typeof Machine>().do("book", { show, seats: SEATS, guest });
-  assertEquals(booked.outcome, "chosen");
+  await system.cluster.client.connect<typeof Machine>({ version: 1 }).do("book", { show, seats: SEATS, guest });
 }
 
 /** Returns the median rates without and with live queries, and the median of their ratios. */

@@ -1,11 +1,9 @@
-import { collection, defineMachine } from "@paxos/paxos/machine";
+import { collection, machine } from "@paxos/paxos/machine";
 import Bank from "../machine/examples/bank.ts";
 
 /** The bank, beside seat maps that its transfers do not touch. */
-export default defineMachine({
+export default machine({
   name: "live",
-  migrations: {},
-  timeLimitMs: 1000,
   collections: { ...Bank.definition.collections, guests: collection<[show: number, seat: number], string>() },
   commands: {
     ...Bank.definition.commands,

@@ -46,9 +46,8 @@ async function start(stack: AsyncDisposableStack, program: Program, serveArgs: s
   await cluster.start();
   await cluster.founded();
   await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined);
-  const bank = cluster.client.machine<typeof Bank>(PATIENT);
-  const opened = await bank.do("open", { names: ACCOUNTS, balance: OPENING_BALANCE });
-  if (opened.outcome !== "chosen") throw new Error(`the accounts could not be opened: ${opened.reason}`);
+  const bank = cluster.client.connect<typeof Bank>({ ...PATIENT, version: 1 });
+  await bank.do("open", { names: ACCOUNTS, balance: OPENING_BALANCE });
   return cluster;
 }
 

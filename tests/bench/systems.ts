@@ -58,8 +58,8 @@ export async function startPaxos(options: PaxosOptions): Promise<PaxosSystem> {
     for (const name of names) {
       await cluster.until(
         name,
-        "all members are admitted and use the newest protocol version",
-        ({ members, rules }) => members.every(({ memory }) => memory !== null) && !rules?.next,
+        "all members are admitted and the store has a quota",
+        ({ members, usage }) => members.every(({ memory }) => memory !== null) && Boolean(usage?.quota),
         60_000,
       );
     }

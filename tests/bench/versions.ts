@@ -32,14 +32,12 @@ export async function programOf(version: string, stack: AsyncDisposableStack): P
 /** Like `programOf`, but with the Deno and V8 flags that this version gives its own nodes. */
 export async function serverOf(version: string, stack: AsyncDisposableStack): Promise<readonly string[]> {
   const main = await programOf(version, stack);
-  const self = ["src/cli/shared/self.ts", "src/cli/self.ts"].map((path) => new URL(path, main)).find(existsSync);
-  if (self === undefined) {
-    throw new Error(`${version} has no self.ts to take the flags from: name a release or a later commit`);
-  }
+  const self = new URL("src/cli/shared/self.ts", main);
+  if (!existsSync(self)) throw new Error(`${version} lacks src/cli/shared/self.ts: name "previous" or a later commit`);
   const args: string[] = (await import(self.href)).selfCommand(["serve"]).args.slice(0, -1);
   // The import map decides which version's library a machine gets.
   const map = new URL("src/npm_import_map.json", main);
-  return args.map((arg) => arg.startsWith("--import-map=") && existsSync(map) ? `--import-map=${map}` : arg);
+  return args.map((arg) => arg.startsWith("--import-map=") ? `--import-map=${map}` : arg);
 }
 
 /** Ratios are taken round by round, so that a change in the host's speed affects both sides. */

@@ -144,7 +144,7 @@ async function failover(system: Contestant): Promise<Figures> {
 /** An idle master decides an instance about once a minute, which a shorter measurement would miss. */
 const IDLE_MS = 62_000;
 
-async function idle(system: Contestant, stored: string): Promise<Figures> {
+async function idle(system: Contestant): Promise<Figures> {
   const written = () =>
     sum(system.pids().map((pid) => Number(/^write_bytes: (\d+)/m.exec(Deno.readTextFileSync(`/proc/${pid}/io`))![1])));
   // A node that has started or grown first fills its reserve file, which is bounded and no cost of being idle.
@@ -157,13 +157,13 @@ async function idle(system: Contestant, stored: string): Promise<Figures> {
   const before = written();
   await sleep(IDLE_MS);
   return {
-    [`${stored}idle disk writes, kB/s`]: (written() - before) / IDLE_MS,
+    "250 kB stored: idle disk writes, kB/s": (written() - before) / IDLE_MS,
     "memory of the largest node, MB": await largestMemoryMbOf(system.pids()),
   };
 }
 
 /** Starts the modes of this checkout, followed by those of the other version, and by etcd. */
-async function startSystems(stack: AsyncDisposableStack): Promise<{ systems: Contestant[]; isVersion1: boolean }> {
+async function startSystems(stack: AsyncDisposableStack): Promise<Contestant[]> {
   const startModes = async (nodeOptions: Parameters<typeof paxosContestant>[1]) => {
     const started = [];
     for (const { flags } of options.modes) started.push(stack.use(await paxosContestant(flags, nodeOptions)));
@@ -171,10 +171,8 @@ async function startSystems(stack: AsyncDisposableStack): Promise<{ systems: Con
   };
   const { against, profile, withPeer } = options;
   const theirs = against === undefined ? [] : await startModes({ program: await serverOf(against, stack) });
-  const isVersion1 = theirs[0]?.isVersion1 ?? false;
-  // Both versions get the same transport.
-  const ours = await startModes(profile ? { program: import.meta.resolve("./profiled_node.ts") } : { udp: isVersion1 });
-  return { systems: [...ours, ...theirs, ...withPeer ? [stack.use(etcdContestant(options.etcd))] : []], isVersion1 };
+  const ours = await startModes(profile ? { program: import.meta.resolve("./profiled_node.ts") } : {});
+  return [...ours, ...theirs, ...withPeer ? [stack.use(etcdContestant(options.etcd))] : []];
 }
 
 /** The figures of the loads and of the other measurements, by row, system and round. */
@@ -202,14 +200,14 @@ async function compete(systems: readonly Contestant[], title: string, workload: 
 async function measureCold(title: string, workload: Workload): Promise<void> {
   if (!options.only.test(title)) return;
   await using stack = new AsyncDisposableStack();
-  const { systems } = await startSystems(stack);
+  const systems = await startSystems(stack);
   await Promise.all(systems.map((system) => load(system, ONE_WRITER, { operations: COLD_WRITES })));
   await compete(systems, title, workload, coldRound(workload.clients));
 }
 
 async function measureWarm(): Promise<void> {
   await using stack = new AsyncDisposableStack();
-  const { systems, isVersion1 } = await startSystems(stack);
+  const systems = await startSystems(stack);
   const race = async (title: string, workload: Workload, warmUp = 20_000) => {
     if (!options.only.test(title)) return;
     await Promise.all(
@@ -224,19 +222,17 @@ async function measureWarm(): Promise<void> {
   await race("75 % put, 25 % compare-and-set", { clients: 64, operations: ["compareAndSet", "put", "put", "put"] });
   await race("get, 1 client", { clients: 1, operations: ["get"] });
   await race("get, 64 clients on all nodes", { clients: 64, operations: ["get"], spread: true }, 50_000);
-  if (!isVersion1) {
-    for (const system of systems) {
-      const client = await system.client(await system.leader());
-      for (let i = 0; i < 250; i++) {
-        if (!await client.put(`filler${i}`, "x".repeat(1000))) throw new Error("the store could not be filled");
-      }
+  for (const system of systems) {
+    const client = await system.client(await system.leader());
+    for (let i = 0; i < 250; i++) {
+      if (!await client.put(`filler${i}`, "x".repeat(1000))) throw new Error("the store could not be filled");
     }
-    // The rows above have already run this code.
-    await race("250 kB stored: put, 1 client", ONE_WRITER, 2500);
-    await race("250 kB stored: compare-and-set", { clients: 64, operations: ["compareAndSet"] }, 2500);
   }
+  // The rows above have already run this code.
+  await race("250 kB stored: put, 1 client", ONE_WRITER, 2500);
+  await race("250 kB stored: compare-and-set", { clients: 64, operations: ["compareAndSet"] }, 2500);
   if (options.only.test("idle")) {
-    record(await Promise.all(systems.map(async (system) => [await idle(system, isVersion1 ? "" : "250 kB stored: ")])));
+    record(await Promise.all(systems.map(async (system) => [await idle(system)])));
   }
   if (options.only.test("failover")) record(await takeTurns(systems, options.rounds, failover));
 }

@@ -5,16 +5,16 @@ import { withFiles } from "../cli/user_files.ts";
 import { longTest } from "../permissions.ts";
 import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";
 
-const MACHINE = `import { collection, defineMachine } from "${import.meta.resolve("../../src/machine/machine.ts")}";
+const MACHINE = `import { collection, machine } from "${import.meta.resolve("../../src/machine/machine.ts")}";
 import { help } from "./helper.ts";
 const spin = async (ms) => { for (const end = Date.now() + ms; Date.now() < end;) await null; };
-export default defineMachine({
+export default machine({
   name: "fatal",
   timeLimitMs: 500,
   collections: { notes: collection() },
   commands: {
     note: ({ notes }, key) => notes.set(key, true),
-    tick(_, count, { now }, timers) {
+    tick(_, count, { now, timers }) {
       timers.schedule(now + 500, "note", "before " + count);
       timers.schedule(now + 500, "tick", count + 1);
       timers.schedule(now + 500, "note", "after " + count);

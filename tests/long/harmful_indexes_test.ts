@@ -19,10 +19,9 @@ const PATIENT = { timeoutMs: HANG_MS };
 
 /** `body` is that of the function of the index `risky`. */
 const machineWith = (body: string) =>
-  `import { collection, defineMachine } from "@paxos/paxos/machine";
-export default defineMachine({
+  `import { collection, machine } from "@paxos/paxos/machine";
+export default machine({
   name: "board",
-  migrations: {},
   collections: { cards: collection().index("risky", ({ rank }) => { ${body} }).index("plain", ({ rank }) => [-rank]) },
   commands: {
     fill({ cards }, from) {

@@ -7,12 +7,11 @@ import { findNodeJs, installPackage, NODE_JS } from "../support/node_js.ts";
 
 const programWith = (importer: string, file: string): string =>
   `(async () => {
-  const { collection, collectionsOf, defineMachine, each } = await ${importer}("@paxos/client/machine");
+  const { collection, collectionsOf, each, machine } = await ${importer}("@paxos/client/machine");
   const { load } = await ${importer}("@paxos/client/server");
-  const Files = defineMachine({
+  const Files = machine({
     name: "files",
-    version: 2,
-    migrations: { 2: each("files", (text) => text.length) },
+    versions: { 2: { data: each("files", (text) => text.length), calls: {} } },
     collections: { files: collection().index("bySize", (size) => [size]) },
     commands: {},
   });

@@ -136,17 +136,16 @@ systemTest("a node leaves handlers, globals and descriptors as they were, with i
 
 systemTest("a cluster of both runtimes upgrades a machine that they print differently", async () => {
   await using project = await Project.create();
-  // Only without migrations does an upgrade compare the text. Deno drops the parentheses together with the type, and
-  // Node.js keeps them.
-  project.write(
-    "rooms.ts",
-    `import { collection, defineMachine } from "@paxos/client/machine";
-    export default defineMachine({
+  // Deno drops the parentheses together with the type, and Node.js keeps them.
+  const rooms = (versions: string) =>
+    `import { collection, machine } from "@paxos/client/machine";
+    export default machine({
       name: "rooms",
+      versions: ${versions},
       collections: { rooms: collection() },
       commands: { book: ({ rooms }, room) => rooms.set((room as string).trim(), true) },
-    });`,
-  );
+    });`;
+  project.write("rooms.ts", rooms("{}"));
   project.edit("main.ts", "./shop.ts", "./rooms.ts");
   project.edit("main.ts", /^const worker = .*?^}.*?;/ms, "const worker = null;");
   const startAll = async () => {
@@ -155,13 +154,7 @@ systemTest("a cluster of both runtimes upgrades a machine that they print differ
     await project.settle();
   };
   await startAll();
-  await project.run("cp rooms.ts rooms_1.ts");
-  project.write(
-    "rooms.ts",
-    `import { defineMachine } from "@paxos/client/machine";
-    import previous from "./rooms_1.ts";
-    export default defineMachine({ ...previous.definition, version: 2, previous });`,
-  );
+  project.write("rooms.ts", rooms("{ 2: { calls: {} } }"));
   await startAll();
   using client = await project.client();
   await until("version 2 runs", async () => (await client.status("C"))?.machine?.version === 2);

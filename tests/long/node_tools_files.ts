@@ -7,10 +7,9 @@ export function fromGuide(pattern: RegExp): string {
 
 export const SHOP = `import assert from "node:assert";
 import { stat } from "node:fs/promises";
-import { collection, defineMachine, Refusal } from "@paxos/client/machine";
-export default defineMachine({
+import { collection, machine, Refusal } from "@paxos/client/machine";
+export default machine({
   name: "shop",
-  migrations: {},
   collections: { items: collection<string, unknown>() },
   commands: {
     put({ items }, item: object) {
@@ -46,12 +45,12 @@ test("a machine stores a clone", () => {
   expect(shop.ask("get")).toStrictEqual(item);
 });
 test("a node's answers are plain objects", async () => {
-  const shop = node.client.machine(Shop);
-  const write = await shop.do("put", item);
-  expect(write).toStrictEqual(JSON.parse(JSON.stringify(write)));
-  expect(Object(write).answer).toStrictEqual(item);
-  expect(Object(await shop.ask("get")).answer).toStrictEqual(item);
-  expect(Object(await shop.do("refuse")).data).toStrictEqual({ left: [0] });
+  const shop = node.client.connect(Shop);
+  expect(await shop.do("put", item)).toStrictEqual(item);
+  expect(await shop.ask("get")).toStrictEqual(item);
+  const { data, cause } = Object(await shop.do("refuse").catch((error) => error));
+  expect(data).toStrictEqual({ left: [0] });
+  expect(cause).toBeInstanceOf(Object);
   for await (const answer of shop.watch("get")) return expect(answer).toStrictEqual(item);
 });
 test("a node's status is a plain object", async () => {
@@ -59,7 +58,7 @@ test("a node's status is a plain object", async () => {
   expect(status).toBeInstanceOf(Object);
 });
 test("an assertion refuses a command with its message", async () => {
-  expect(await node.client.machine(Shop).do("check")).toMatchObject({ kind: "refusal", reason: "sold out" });
+  await expect(node.client.connect(Shop).do("check")).rejects.toMatchObject({ kind: "refusal", message: "sold out" });
 });
 test("a promise of the runtime is noticed", () => {
   expect(() => new Shop().do("wait")).toThrow("must not be async");
@@ -84,11 +83,11 @@ test("a system error keeps its reason", async () => {
 test("a node works with fake timers", async () => {
   ${runner}.useFakeTimers();
   const other = await runNode({ machine: Shop });
-  for (const { client } of [other, node]) expect((await client.machine(Shop).do("put", item)).outcome).toBe("chosen");
+  for (const { client } of [other, node]) expect(await client.connect(Shop).do("put", item)).toStrictEqual(item);
   await ${runner}.advanceTimersByTimeAsync(5000);
-  expect((await other.client.machine(Shop).do("put", item)).outcome).toBe("chosen");
+  expect(await other.client.connect(Shop).do("put", item)).toStrictEqual(item);
   ${runner}.useRealTimers();
-  expect((await node.client.machine(Shop).do("put", item)).outcome).toBe("chosen");
+  expect(await node.client.connect(Shop).do("put", item)).toStrictEqual(item);
   await other.stop();
 });
 `;
@@ -100,7 +99,7 @@ import { runNode } from "@paxos/client/server";
 import Shop from "./shop.ts";
 runNode({ machine: Shop }).then(async (node) => {
   const client = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
-  console.log((await client.machine(Shop).do("count")).answer);
+  console.log(await client.connect(Shop).do("count"));
   await runNode({ config: "missing.json" }).catch(({ name }) => console.log(name));
   client.close();
   await node.stop();
@@ -121,7 +120,7 @@ export const ROUTE = `import { edition, getNode } from "../node.js";
 import Shop from "../shop.ts";
 export async function GET() {
   const { client } = await getNode();
-  return Response.json({ edition, ...await client.machine(Shop).do("count") });
+  return Response.json({ edition, answer: await client.connect(Shop).do("count") });
 }`;
 
 export const VITE_CONFIG = `const configureServer = (server) => void server.middlewares.use(async (_, response) => {
@@ -150,14 +149,13 @@ try {
   process.kill(-server.pid, "SIGKILL");
 }`;
 
-export const MAIL = `import { action, collection, defineMachine } from "@paxos/client/machine";
-export default defineMachine({
+export const MAIL = `import { action, collection, machine } from "@paxos/client/machine";
+export default machine({
   name: "mail",
-  migrations: {},
   collections: { users: collection().index("byAge", (age) => [age]) },
   actions: { greet: action() },
   commands: {
-    add({ users }, name, { now }, timers) {
+    add({ users }, name, { now, timers }) {
       users.set(name, 30);
       timers.schedule(now, "greet", name);
       return Math.min(users.count(), users.scan().length);
@@ -177,7 +175,7 @@ if (workerData) {
   console.log(new Mail().do("add", "bob"));
   const { PaxosClient } = await import("@paxos/client");
   const client = await PaxosClient.open({ cluster: "embedded", nodes: { A: workerData } });
-  const mail = client.machine(Mail);
+  const mail = client.connect(Mail);
   await mail.do("add", "ann");
   const stop = new AbortController();
   await mail.work("greet", (name) => void (console.log(name), stop.abort()), { signal: stop.signal });

@@ -25,10 +25,10 @@ export function stockMachine(): string {
   return read("tests/machine/examples/stock.ts").text.replace("@paxos/paxos/", "@paxos/client/");
 }
 
-/** A keyed machine that imports the client package, and checks its types and its answers when it is loaded. */
-export const BANK = `import { type Collection, collection, defineMachine } from "@paxos/client/machine";
+/** A machine that imports the client package, and checks its types and its answers when it is loaded. */
+export const BANK = `import { type Collection, collection, machine } from "@paxos/client/machine";
 const open = (accounts: Collection<string, number>, name: string) => accounts.set(name, 5);
-const Bank = defineMachine({
+const Bank = machine({
   name: "bank",
   collections: { accounts: collection<string, number>() },
   commands: { open: ({ accounts }, name: string) => open(accounts, name) },

@@ -2,7 +2,6 @@
 import { assert, assertEquals, assertRejects } from "../assert.ts";
 import { TestTokens } from "../server/http/access.ts";
 import { chromiumTest, closeBrowser } from "../learn/lab/browser.ts";
-import Counter from "../support/counter.ts";
 import { sleep } from "../support/until.ts";
 import { FAILED_JOB, visit } from "../server/ui/visit.ts";
 
@@ -101,13 +100,6 @@ chromiumTest("the page reports a silent member, a lost quorum and an unreachable
   await http.servers.start("B");
   await tab.client.kv.put("k", "again", { timeoutMs: 60_000 });
   await sees("#versions", /again.*kept/);
-});
-
-chromiumTest("the page shows the members of a custom state machine, and why it has no keys", async () => {
-  await using tab = await visit({ createMachine: () => new Counter() });
-  await tab.page.goto(tab.http.url("/ui/"));
-  await tab.sees("#overview", "as seen by node A");
-  await tab.sees("#keys", "state machine");
 });
 
 chromiumTest("the page works behind a proxy's path, with and without a secure context, and signs out", async () => {

@@ -1,13 +1,12 @@
-import { action, collection, defineMachine } from "@paxos/paxos/machine";
+import { action, collection, machine } from "@paxos/paxos/machine";
 import type { Job } from "./queue.ts";
 
-export default defineMachine({
+export default machine({
   name: "mail",
-  migrations: {},
   collections: { results: collection<number, string>() },
   actions: { send: action<Job>() },
   commands: {
-    add(_, jobs: Job[], { now }, timers) {
+    add(_, jobs: Job[], { now, timers }) {
       for (const job of jobs) timers.schedule(now, "send", job);
     },
     record({ results }, { order, receipt }: { order: number; receipt: string }) {

@@ -5,7 +5,7 @@ import { Cluster } from "../../support/cluster.ts";
 import type { Program } from "../../support/paxos_process.ts";
 import { range } from "../apps/data.ts";
 import { serversOf } from "../apps/paxos.ts";
-import { answerOf, expectChosen, PATIENT } from "../apps/paxos_operations.ts";
+import { PATIENT } from "../apps/paxos_operations.ts";
 import Mail from "./machine.ts";
 import { type Queue, WORKERS } from "./queue.ts";
 
@@ -29,13 +29,13 @@ export async function startPaxos(stack: AsyncDisposableStack, version: Version =
   const cluster = stack.use(await Cluster.create({ serveArgs, ...program && { program } }));
   await cluster.start();
   await cluster.until("A", "the store has a quota", ({ usage }) => Boolean(usage?.quota));
-  const connect = async () => stack.use(await Client.fromConfig(cluster.configFile)).machine(Mail);
+  const connect = async () => stack.use(await Client.fromConfig(cluster.configFile)).connect(Mail);
   const workers = await Promise.all(range(0, WORKERS).map(connect));
-  const mail = cluster.client.machine(Mail, PATIENT);
+  const mail = cluster.client.connect(Mail, PATIENT);
   return {
     heading,
     ...serversOf(cluster),
-    add: (jobs) => mail.do("add", jobs).then(expectChosen),
+    add: (jobs) => mail.do("add", jobs),
     work(handle, { concurrency }, round) {
       const stopping = new AbortController();
       const options = { concurrency, signal: stopping.signal };
@@ -45,10 +45,7 @@ export async function startPaxos(stack: AsyncDisposableStack, version: Version =
       }
       round.defer(() => stopping.abort());
     },
-    countResults: async (from) => answerOf(await mail.ask("count", from)),
-    async isEmpty() {
-      const read = await cluster.client.get({ key: '[".timers",{"state":"all"}]', ...PATIENT });
-      return read.outcome === "value" && JSON.parse(read.value!).timers.length === 0;
-    },
+    countResults: (from) => mail.ask("count", from),
+    isEmpty: async () => (await mail.timers.list({ state: "all" })).length === 0,
   };
 }

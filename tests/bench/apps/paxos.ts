@@ -43,7 +43,7 @@ async function start(
   const status = () => cluster.client.status("A", { timeoutMs: 200 });
   await until("the store has a quota", async () => (await status())?.usage?.quota);
   const client = stack.adopt(await PaxosClient.fromConfig(cluster.configFile), (opened) => opened.close());
-  const machine = client.machine<typeof Shop>(PATIENT);
+  const machine = client.connect<typeof Shop>({ ...PATIENT, version: 1 });
   return {
     ...serversOf(cluster),
     ...operationsOf(machine),

@@ -4,8 +4,8 @@
 //   deno task bench apps [--against VERSION|CHECKOUT]... [--only REGEXP] [--systems postgres,valkey,paxos] [--details]
 //                        [--rounds 11] [--seconds 1] [--accounts 100000] [--items 200000]
 //
-// `--only` selects rows by their title, and `--systems` columns. Each `--against` adds a version with its own client;
-// 0.6 can run only the transfers and queries. `--details` adds CPU times and latencies. `--seconds` is the length of a
+// `--only` selects rows by their title, and `--systems` columns. Each `--against` adds a version with its own client.
+// `--details` adds CPU times and latencies. `--seconds` is the length of a
 // round. The shop starts with a tenth of `--items`, and as many are converted beside callers. The rates of every round
 // go to stderr. The exit code is 1 after a failed call or a wrong result.
 import { parseArgs } from "node:util";

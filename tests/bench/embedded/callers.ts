@@ -8,8 +8,7 @@ import { listen } from "./web.ts";
 
 /** How a process reaches a system. */
 export interface Connection extends Pick<Database, "pool" | "analyze"> {
-  /** Returns `null` if this version lacks the option. */
-  operations(option?: CallRow["option"]): Promise<Omit<Operations, "convert"> | null>;
+  operations(option?: CallRow["option"]): Promise<Omit<Operations, "convert">>;
   /** Returns the new count. */
   increment(counter: number): Promise<number>;
 }
@@ -23,7 +22,7 @@ export class Callers {
   constructor(private readonly connection: Connection) {}
 
   async fill(accounts: number, orders: number): Promise<Knowledge> {
-    const driver = (await this.#driverWith())!;
+    const driver = await this.#driverWith();
     await driver.openAccounts(accounts);
     await driver.fillShop(orders);
     await this.connection.analyze?.();
@@ -41,17 +40,13 @@ export class Callers {
 
   /** Starts a web server, and returns its port. */
   async listen(): Promise<number> {
-    return await listen((await this.connection.operations())!.balance);
+    return await listen((await this.connection.operations()).balance);
   }
 
-  /** Returns whether this version can run the row. */
-  async begin(row: CallRow, knowledge: Knowledge): Promise<boolean> {
-    const driver = await this.#driverWith(row.option);
-    if (driver === null) return false;
-    driver.knowledge = knowledge;
-    this.#driver = driver;
+  async begin(row: CallRow, knowledge: Knowledge): Promise<void> {
+    this.#driver = await this.#driverWith(row.option);
+    this.#driver.knowledge = knowledge;
     this.#row = row;
-    return true;
   }
 
   async round(seconds: number): Promise<Rate> {
@@ -76,8 +71,8 @@ export class Callers {
     while (!isOver()) expect("a counter", await this.connection.increment(counter), ++count);
   }
 
-  async #driverWith(option?: CallRow["option"]): Promise<Driver | null> {
+  async #driverWith(option?: CallRow["option"]): Promise<Driver> {
     const operations = await this.connection.operations(option);
-    return operations && new Driver({ ...operations, convert: () => Promise.reject(new Error("no row converts")) });
+    return new Driver({ ...operations, convert: () => Promise.reject(new Error("no row converts")) });
   }
 }

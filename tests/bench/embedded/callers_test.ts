@@ -10,19 +10,15 @@ import type {} from "./run.ts";
 const rowWith = (text: string) => ROWS.find(({ title }) => title.includes(text)) as CallRow;
 const KNOWLEDGE = { balances: [5, 5], orders: 0, customers: 0 };
 
-function callersWith(operations: Partial<Operations> | null): Callers {
+function callersWith(operations: Partial<Operations>): Callers {
   const increment = () => Promise.resolve(1);
-  return new Callers({ operations: () => Promise.resolve(operations as Operations | null), increment });
+  return new Callers({ operations: () => Promise.resolve(operations as Operations), increment });
 }
 
 Deno.test("the embedded benchmark counts one call for each caller in the shortest round", async () => {
   const callers = callersWith({ balance: () => Promise.resolve(5) });
   await callers.begin(rowWith("beside writes"), KNOWLEDGE);
   assertEquals([(await callers.round(0)).calls, await callers.end()], [64, KNOWLEDGE]);
-});
-
-Deno.test("the embedded benchmark skips a row whose option a version lacks", async () => {
-  assertEquals(await callersWith(null).begin(rowWith("token"), KNOWLEDGE), false);
 });
 
 Deno.test("the embedded benchmark detects a wrong answer", async () => {

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { PaxosClient } from "@paxos/paxos/client";
 import postgres, { type Sql } from "postgres";
 import type { Operations } from "../apps/database.ts";
-import { answerOf, expectChosen, operationsOf, PATIENT } from "../apps/paxos_operations.ts";
+import { operationsOf, PATIENT } from "../apps/paxos_operations.ts";
 import { openPostgres } from "../apps/postgres.ts";
 import type { PostgresCluster } from "../apps/postgres_cluster.ts";
 import type { Connection } from "./callers.ts";
@@ -25,26 +25,20 @@ const TABLES = `
   end $$;`;
 
 export function toPaxos(client: PaxosClient): Connection {
-  const shop = client.machine(Shop, PATIENT);
+  const shop = client.connect(Shop, PATIENT);
   const usual = operationsOf(shop);
-  const increment = async (counter: number) => {
-    const result = await shop.do("increment", counter);
-    expectChosen(result);
-    return result as { answer: number; token?: string };
-  };
   return {
-    increment: async (counter) => (await increment(counter)).answer,
+    increment: (counter) => shop.do("increment", counter),
     async operations(option) {
       if (option === undefined) return usual;
       if (option === "idempotencyKey") {
         const transfer: Operations["transfer"] = (from, to, amount) =>
-          shop.do("transfer", { from, to, amount }, { idempotencyKey: randomUUID() }).then(expectChosen);
+          shop.do("transfer", { from, to, amount }, { idempotencyKey: randomUUID() });
         return { ...usual, transfer };
       }
-      const { token } = await increment(TOKEN_COUNTER);
-      if (token === undefined) return null;
-      const options = { atLeast: token };
-      return { ...usual, balance: async (name) => answerOf(await shop.ask("balance", name, options)) };
+      await shop.do("increment", TOKEN_COUNTER);
+      const options = { atLeast: shop.token };
+      return { ...usual, balance: (name) => shop.ask("balance", name, options) };
     },
   };
 }

@@ -1,11 +1,9 @@
-import { collection, defineMachine } from "@paxos/paxos/machine";
+import { collection, machine } from "@paxos/paxos/machine";
 import Shop from "../apps/machines/shop.ts";
 
 /** The shop, and counters for the writers. */
-export default defineMachine({
+export default machine({
   name: "shop",
-  migrations: {},
-  idempotencyTtlMs: 3_600_000,
   collections: { ...Shop.definition.collections, counters: collection<number, number>() },
   commands: {
     ...Shop.definition.commands,
@@ -15,5 +13,5 @@ export default defineMachine({
       return count;
     },
   },
-  queries: { ...Shop.definition.queries },
+  queries: Shop.definition.queries!,
 });

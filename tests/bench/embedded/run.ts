@@ -5,7 +5,7 @@
 //   deno task bench embedded [--against VERSION|CHECKOUT]... [--only REGEXP] [--details]
 //                            [--rounds 5] [--seconds 0.6] [--accounts 100000] [--orders 20000]
 //
-// Each version runs the npm package of its last commit, and `--against` takes 0.8 or later. `--only` selects rows by
+// Each version runs the npm package of its last commit. `--only` selects rows by
 // their title. `--details` adds CPU times and latencies. `--seconds` is the length of a round; actions have at most
 // three rounds, of three times that. The rates of every round go to stderr. The exit code is 1 after a failed call or a
 // wrong result.
@@ -77,9 +77,7 @@ for (const group of Map.groupBy(callRows, (row) => `${row.hasMaster} ${row.isUng
     console.error(row.title);
     measured.forEach((own, i) => {
       const pool = own[0]?.poolSize ? ` (${own[0].poolSize} connections)` : "";
-      console.error(
-        `  ${headings[i]}${pool}: ${own.map(({ perSecond }) => figure(perSecond)).join("  ") || "skipped"}`,
-      );
+      console.error(`  ${headings[i]}${pool}: ${own.map(({ perSecond }) => figure(perSecond)).join("  ")}`);
     });
   }
 }

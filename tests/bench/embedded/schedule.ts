@@ -53,12 +53,13 @@ async function measureRow(all: readonly Running[], row: CallRow, { rounds, secon
     const client = row.place === "remote" ? servers.remote : await servers.embedded();
     const port = row.place === "web" ? await call(client, "listen") : null;
     const callers = port === null ? client : startProcess(system.program, ["web", `${port}`], stack);
-    if (await call(callers, "begin", row, knowledge)) contestants.push({ running, client, callers, poolSize: NaN });
+    await call(callers, "begin", row, knowledge);
+    contestants.push({ running, client, callers, poolSize: NaN });
   }
   for (const contestant of contestants) await warmUp(contestant, WARM_UP_ROUNDS * seconds);
   const measured = await takeTurns(contestants, rounds, (contestant) => measure(contestant, seconds));
   for (const { running, callers } of contestants) running.knowledge = await call(callers, "end");
-  return all.map((running) => measured[contestants.findIndex((other) => other.running === running)] ?? []);
+  return measured;
 }
 
 /** Also selects the fastest pool. Each gets two trials, because its first one prepares the statements. */

@@ -66,9 +66,7 @@ export function paxosSystem(project: Project, nodeJs: string): System {
       if (isUnguarded) serveArgs.push("--unguarded");
       const cluster = stack.use(await Cluster.create({ program, serveArgs }));
       await cluster.start();
-      await cluster.until("A", "the newest protocol version is in use", ({ usage, rules }) => {
-        return Boolean(usage?.quota) && !rules?.next;
-      });
+      await cluster.until("A", "the store has a quota", ({ usage }) => Boolean(usage?.quota));
       const master = async () => (await cluster.client.status("A"))?.master;
       return {
         ...serversOf(cluster),

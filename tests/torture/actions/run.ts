@@ -41,12 +41,12 @@ const cluster = await Cluster.create({
     ...master ? ["--master"] : [],
   ],
 });
-const billing = cluster.client.machine(Billing, { timeoutMs: HANG_MS });
+const billing = cluster.client.connect(Billing, { timeoutMs: HANG_MS });
 
 async function place(count = ORDERS_PER_FAULT): Promise<void> {
   for (const end = placed + count; placed < end; placed += BATCH) {
     const write = () => billing.do("place", range(placed, placed + BATCH), { idempotencyKey: `${placed}` });
-    await until("the orders are placed", write, { holds: ({ outcome }) => outcome === "chosen" });
+    await until("the orders are placed", write, { holds: () => true, retryErrors: true });
   }
 }
 
@@ -118,15 +118,14 @@ async function deploy(): Promise<void> {
 }
 
 async function finalPayments(): Promise<(readonly Payment[])[]> {
-  await until("no action or result is left", () => cluster.client.get({ key: '[".timers",{"state":"all"}]' }), {
-    holds: (read) => read.outcome === "value" && JSON.parse(read.value!).timers.length === 0,
+  await until("no action or result is left", () => billing.timers.list({ state: "all" }), {
+    holds: (timers) => timers.length === 0,
+    retryErrors: true,
     intervalMs: 200,
   });
   const payments: (readonly Payment[])[] = [];
   for (let from = 0; from < ACTIONS; from += BATCH) {
-    const read = await billing.ask("payments", range(from, from + BATCH));
-    if (read.outcome !== "value") throw new Error(read.reason);
-    payments.push(...read.answer);
+    payments.push(...await billing.ask("payments", range(from, from + BATCH)));
   }
   return payments;
 }

@@ -1,5 +1,5 @@
 // Charges orders in euros. It keeps every result, so that one that takes effect twice shows.
-import { action, collection, defineMachine } from "@paxos/paxos/machine";
+import { action, collection, machine } from "@paxos/paxos/machine";
 
 export interface Payment {
   readonly receipt: string;
@@ -7,15 +7,13 @@ export interface Payment {
   readonly via: "old" | "new" | "converted";
 }
 
-export default defineMachine({
+export default machine({
   name: "billing",
-  migrations: {},
-  idempotencyTtlMs: 3_600_000,
   collections: { payments: collection<number, Payment[]>() },
   actions: { charge: action<{ order: number; euros: number }>() },
   commands: {
     /** The price of an order is its number, in euros. */
-    place(_, orders: number[], { now }, timers) {
+    place(_, orders: number[], { now, timers }) {
       for (const order of orders) timers.schedule(now, "charge", { order, euros: order });
     },
     markPaid({ payments }, [order, receipt]: [number, string]) {

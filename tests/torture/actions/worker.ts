@@ -25,11 +25,11 @@ const options: WorkOptions = {
 using client = await PaxosClient.fromConfig(config);
 console.log("started");
 if (version === "1") {
-  await client.machine(Old).work("charge", async ({ order, euros }, attempt) => {
+  await client.connect(Old).work("charge", async ({ order, euros }, attempt) => {
     return ["markPaid", [order, await charge(order, 100 * euros, attempt)]];
   }, options);
 } else {
-  await client.machine(New).work("charge", async ({ order, cents }, attempt) => {
+  await client.connect(New).work("charge", async ({ order, cents }, attempt) => {
     return ["record", { order, receipt: await charge(order, cents, attempt), via: "new" }];
   }, options);
 }

@@ -6,14 +6,12 @@ import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/node/state/machine_keys
 import { DEFAULT_QUOTA_BYTES } from "../../../src/node/state/limits.ts";
 import { join } from "../../../src/system/platform/paths.ts";
 import { Cluster } from "../../support/cluster.ts";
-import { PaxosProcess, type Program } from "../../support/paxos_process.ts";
+import { PaxosProcess } from "../../support/paxos_process.ts";
 import { sleep, until } from "../../support/until.ts";
 import type { Span } from "./load.ts";
 import { INDEX_COLUMNS, type IndexName, type Model, PATIENT } from "./model.ts";
-import { original, withPrevious } from "./shop.ts";
-import * as builds from "./builds.ts";
+import * as BUILDS from "./builds.ts";
 
-const BUILDS = { original, withPrevious, ...builds };
 export type Build = keyof typeof BUILDS;
 
 /** The state of a migration at some time. */
@@ -32,7 +30,7 @@ const DOWN_MS = 1000;
 export class Deployment {
   /** From each signal until that node serves again. */
   readonly restarts: Span[] = [];
-  readonly #installed = new Map<string, { build: Build; program: Program | undefined; bundle: string | undefined }>();
+  readonly #installed = new Map<string, Build>();
   readonly #healthPorts = freePorts(3);
   readonly #aborted = Promise.withResolvers<never>();
   #isOver = false;
@@ -44,7 +42,6 @@ export class Deployment {
   ): Promise<T> {
     const { master, log } = options;
     await using cluster: Cluster = await Cluster.create({
-      program: (name) => deployment.#installed.get(name)!.program,
       serveArgs: ["--quiet", ...master ? ["--master"] : []],
       printed(name, line) {
         if (/warning|error/i.test(line)) log?.(`  ${name}: ${line}`);
@@ -68,7 +65,7 @@ export class Deployment {
   private constructor(readonly cluster: Cluster, private readonly options: Options) {}
 
   get builds(): Build[] {
-    return [...this.#installed.values()].map(({ build }) => build);
+    return [...this.#installed.values()];
   }
 
   /** Returns how many nodes have a command or query. */
@@ -82,30 +79,30 @@ export class Deployment {
     return this.declaring(name) >= (this.options.callersWait ? this.builds.length : 1);
   }
 
-  async bootstrap(build: Build, model: Model, program?: Program, bundle?: string): Promise<void> {
+  async bootstrap(build: Build, model: Model): Promise<void> {
     const { cluster } = this;
-    await this.deploy(cluster.names, build, program, bundle);
+    await this.deploy(cluster.names, build);
     await cluster.founded();
     await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES);
-    if (build in builds) await this.awaitSwitch(build);
+    await this.awaitSwitch(build);
     await model.fill(cluster.client);
   }
 
-  /** Restarts these nodes together. `program` defaults to this checkout. A `bundle` replaces builds.ts. */
-  async deploy(names: readonly string[], build: Build, program?: Program, bundle?: string): Promise<void> {
+  /** Restarts these nodes together. */
+  async deploy(names: readonly string[], build: Build): Promise<void> {
     const startMs = performance.now();
     for (const code of await this.cluster.kill(names, "SIGTERM")) {
       assert(code === 0, `a node stopped with code ${code}`);
     }
-    for (const name of names) this.#installed.set(name, { build, program, bundle });
+    for (const name of names) this.#installed.set(name, build);
     await Promise.all(names.map((name) => this.#start(name)));
     this.restarts.push({ startMs, endMs: performance.now() });
   }
 
   /** Restarts one node after the other, and waits for `/readyz` of each. */
-  async roll(names: Iterable<string>, build: Build, program?: Program, bundle?: string): Promise<void> {
+  async roll(names: Iterable<string>, build: Build): Promise<void> {
     for (const name of names) {
-      await this.deploy([name], build, program, bundle);
+      await this.deploy([name], build);
       await this.awaitReadyz(name, 200);
     }
   }
@@ -118,8 +115,8 @@ export class Deployment {
   }
 
   /** Runs a command, which must succeed. */
-  async paxos(args: readonly string[], program?: Program): Promise<void> {
-    const process = new PaxosProcess([...args, "--config", this.cluster.configFile], undefined, {}, program);
+  async paxos(args: readonly string[]): Promise<void> {
+    const process = new PaxosProcess([...args, "--config", this.cluster.configFile]);
     assert(await process.exited === 0, `paxos ${args[0]} has failed:\n${process.tail}`);
     this.options.log?.(`  paxos ${args[0]}: ${process.tail.split("\n").at(-1)}`);
   }
@@ -180,12 +177,9 @@ export class Deployment {
   async #start(name: string): Promise<void> {
     assert(!this.#isOver, "the run has ended");
     const { cluster } = this;
-    const { build, bundle } = this.#installed.get(name)!;
+    const build = this.#installed.get(name)!;
     const file = join(cluster.directory, `machine_${name}.ts`);
-    Deno.writeTextFileSync(
-      file,
-      `export { ${build} as default } from "./${bundle ?? (build in builds ? "builds.ts" : "shop.ts")}";\n`,
-    );
+    Deno.writeTextFileSync(file, `export { ${build} as default } from "./builds.ts";\n`);
     await cluster.startWith(name, "--node", file, "--metrics", this.#healthAddress(name));
     const node = cluster.running.get(name)!;
     node.exited.then((code) => {

@@ -3,16 +3,10 @@
  *
  *   deno task fault indexes [SCENARIO...] [--items 30000] [--master]
  *
- * Each scenario has its own cluster, and by default all run:
+ * Each scenario has its own cluster, and by default both run:
  *
  * - `changes`: adds an index, changes its function, rolls that back, and renames its field.
  * - `bad-item`: the last old node writes an item that the new function cannot index.
- * - `upgrade`: upgrades from 0.7 with a rollback halfway, and restores backups with both releases.
- * - `upgrade-version`: the same, with a conversion and a new index in the same deploy.
- * - `late-rollback`: goes back to 0.7 after that conversion.
- * - `old-library`: upgrades the nodes under a file that bundles the library of 0.7, and then the file.
- * - `old-library-start`: that file starts a new cluster, and restores its own backup.
- * - `new-library`: nodes of 0.7 run a file that bundles this library.
  *
  * Fails as `fault deploys` does, and if any call fails that a node could serve.
  *
@@ -21,7 +15,6 @@
 import { parseArgs } from "node:util";
 import { Deployment } from "./deployment.ts";
 import { badItem, changes } from "./index_changes.ts";
-import { lateRollback, newLibrary, oldLibrary, oldLibraryStart, upgrade, upgradeVersion } from "./index_upgrades.ts";
 import { Model } from "./model.ts";
 import { ScenarioRun } from "./scenario_run.ts";
 import { conclude, log, optionsOf, parseItems, type Phase } from "./script.ts";
@@ -29,12 +22,6 @@ import { conclude, log, optionsOf, parseItems, type Phase } from "./script.ts";
 const SCENARIOS: Readonly<Record<string, (run: ScenarioRun) => Promise<void>>> = {
   "changes": changes,
   "bad-item": badItem,
-  "upgrade": upgrade,
-  "upgrade-version": upgradeVersion,
-  "late-rollback": lateRollback,
-  "old-library": oldLibrary,
-  "old-library-start": oldLibraryStart,
-  "new-library": newLibrary,
 };
 
 const { items, master, names } = optionsOf("tests/torture/deploys/indexes.ts", () => {

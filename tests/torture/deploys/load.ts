@@ -1,12 +1,13 @@
 // Six clients with default settings, each in a closed loop of a command and a query. They check every answer.
 import assert from "node:assert/strict";
-import { type GetOutcome, PaxosClient, type ProposeOutcome } from "../../../src/client/client.ts";
+import { CallError, PaxosClient } from "../../../src/client/client.ts";
 import { sleep, until } from "../../support/until.ts";
 import type { Deployment } from "./deployment.ts";
 import {
   assertRows,
   BLOCK,
   blockOf,
+  connectShop,
   customerOf,
   type IndexName,
   LANES,
@@ -31,6 +32,9 @@ export interface Call extends Span {
   /** The outcome, unless it was answered. */
   readonly failure?: string;
 }
+
+type Failure = Exclude<Call["ending"], "answered">;
+type Result<Answer> = { readonly ending: "answered"; readonly answer: Answer } | { readonly ending: Failure };
 
 const EFFECTS = {
   add: (_, given) => given,
@@ -65,7 +69,7 @@ export async function underLoad(
   let isOver = false;
   const clients = QUERY_OF_LANE.map(async (query, number) => {
     using client = await PaxosClient.fromConfig(deployment.cluster.configFile);
-    const lane = new Lane(number, client.machine(), deployment, model, calls);
+    const lane = new Lane(number, connectShop(client), deployment, model, calls);
     while (!isOver) {
       await lane.change();
       await lane.ask(deployment.offers(query) ? query : "orders");
@@ -108,11 +112,10 @@ class Lane {
     const change = { client: this.number, serial: ++lastSerial, row: randomRow(id) };
     const before = deployment.builds;
     const result = await this.#record(name, () => this.shop.do(name, change));
-    if (result.outcome === "not_chosen") return;
-    const receipt = result.outcome === "chosen" ? result.answer : await this.#settle(change);
+    if (result.ending !== "answered" && result.ending !== "unknown") return;
+    const receipt = result.ending === "answered" ? result.answer : await this.#settle(change);
     if (receipt === null) return;
     const deployed: string[] = [...before, ...deployment.builds];
-    if (deployed.includes("withPrevious")) deployed.push("original");
     assert(deployed.includes(receipt.build), `${name} was run by the build ${receipt.build}, which no node has`);
     assertRows(`a wrong answer to ${name}`, [receipt.found], [found]);
     rows[id] = EFFECTS[name](found!, change.row, receipt.build);
@@ -122,9 +125,9 @@ class Lane {
     const { shop, model } = this;
     const id = this.#nextId();
     const own = (rows: readonly Row[]) => rows.filter(([id]) => id % LANES === this.number);
-    const check = async (query: () => ReturnType<typeof shop.ask<"orders">>, expected: (got: Row[]) => Row[]) => {
+    const check = async (query: () => Promise<Row[]>, expected: (got: Row[]) => Row[]) => {
       const result = await this.#record(name, query);
-      if (result.outcome !== "value") return;
+      if (result.ending !== "answered") return;
       assertRows(`a wrong answer to ${name}`, own(result.answer), own(expected(result.answer)));
     };
     if (name === "orders") {
@@ -148,32 +151,36 @@ class Lane {
     return this.#id;
   }
 
-  async #record<Outcome extends ProposeOutcome | GetOutcome>(name: Call["name"], send: () => Promise<Outcome>) {
+  async #record<Answer>(name: Call["name"], send: () => Promise<Answer>): Promise<Result<Answer>> {
     const isEverywhere = this.deployment.declaring(name) === this.deployment.builds.length;
     const startMs = performance.now();
-    const result = await send();
-    const ending = endingOf(name, result);
+    const result = await send().then(
+      (answer) => ({ ending: "answered", answer } as const),
+      (error) => ({ ending: endingOf(name, error), failure: JSON.stringify(error.cause) }),
+    );
+    const { ending } = result;
     assert(ending !== "undeclared" || !isEverywhere, `${name} was refused as undeclared, although all nodes have it`);
-    const details = ending === "answered" ? {} : { failure: JSON.stringify(result) };
+    const details = result.ending === "answered" ? {} : { failure: result.failure };
     this.calls.push({ name, id: this.#id, startMs, endMs: performance.now(), ending, ...details });
     if (ending !== "answered") await sleep(PAUSE_AFTER_FAILURE_MS);
     return result;
   }
 
-  async #settle(ticket: Ticket): Promise<Receipt | null> {
-    const { answer } = await until("an unknown outcome is settled", async () => {
-      const result = await this.shop.do("settle", ticket);
-      return result.outcome === "chosen" ? result : null;
-    }, { intervalMs: PAUSE_AFTER_FAILURE_MS });
-    return answer;
+  #settle(ticket: Ticket): Promise<Receipt | null> {
+    return until("an unknown outcome is settled", () => this.shop.do("settle", ticket), {
+      holds: () => true,
+      retryErrors: true,
+      intervalMs: PAUSE_AFTER_FAILURE_MS,
+    });
   }
 }
 
 /** All calls are valid, so any other refusal is a wrong answer. */
-function endingOf(name: string, result: ProposeOutcome | GetOutcome): Call["ending"] {
-  if (result.outcome === "chosen" || result.outcome === "value") return "answered";
-  if (result.outcome !== "not_chosen" && result.outcome !== "refused") return "unknown";
-  if (result.cause === "busy") return "unavailable";
-  if (/is no (command|query) of this machine/.test(result.reason)) return "undeclared";
-  throw new Error(`${name} was refused: ${JSON.stringify(result)}`);
+function endingOf(name: string, error: unknown): Failure {
+  if (!(error instanceof CallError)) throw error;
+  const failure = error.cause!;
+  if (failure.outcome !== "not_chosen" && failure.outcome !== "refused") return "unknown";
+  if (failure.cause === "busy") return "unavailable";
+  if (/is no (command|query) of this machine/.test(failure.reason)) return "undeclared";
+  throw new Error(`${name} was refused: ${JSON.stringify(failure)}`);
 }

@@ -1,11 +1,11 @@
 // What the shop must hold. Orders and customers are divided into lanes. At most one client changes a lane, one call at
 // a time, so it knows the exact answer to each call.
 import assert from "node:assert/strict";
-import type { MachineClient, PaxosClient, QueryOutcome } from "../../../src/client/client.ts";
+import type { Connection, PaxosClient } from "../../../src/client/client.ts";
 import type { IndexRange, newIndex } from "./builds.ts";
 import type { Row } from "./shop.ts";
 
-export type Shop = MachineClient<typeof newIndex>;
+export type Shop = Connection<typeof newIndex>;
 
 /** The last lane has no client, so only migrations write it. */
 export const LANES = 7;
@@ -24,10 +24,9 @@ export const customerOf = (id: number): number => 1 + blockOf(id) + id % LANES;
 /** Half of the orders belong to guests. */
 export const randomRow = (id: number): Row => [id, randomBelow(2) * customerOf(id), 1 + randomBelow(100_000)];
 
-export async function answerOf<T>(query: Promise<QueryOutcome<T>>): Promise<T> {
-  const result = await query;
-  if (result.outcome !== "value") throw new Error(`a query has failed: ${JSON.stringify(result)}`);
-  return result.answer;
+/** No version changes a call, so callers stay on the first. */
+export function connectShop(client: PaxosClient, options: { node?: string; timeoutMs?: number } = {}): Shop {
+  return client.connect<typeof newIndex>({ version: 1, ...options });
 }
 
 export function assertRows(what: string, actual: readonly (Row | null)[], expected: readonly (Row | null)[]): void {
@@ -52,33 +51,32 @@ export class Model {
   }
 
   async fill(client: PaxosClient): Promise<void> {
-    const shop: Shop = client.machine(PATIENT);
+    const shop = connectShop(client, PATIENT);
     for (let from = 0; from < this.rows.length; from += ROWS_PER_FILL) {
-      const result = await shop.do("fill", this.between(from, from + ROWS_PER_FILL));
-      if (result.outcome !== "chosen") throw new Error(`the orders could not be stored: ${result.reason}`);
+      await shop.do("fill", this.between(from, from + ROWS_PER_FILL));
     }
   }
 
   /** The load must have ended. */
   async checkSum(client: PaxosClient, node: string): Promise<void> {
-    const shop: Shop = client.machine({ ...PATIENT, node });
+    const shop = connectShop(client, { ...PATIENT, node });
     let sum = 0;
-    for (const range of this.#pages()) sum += await answerOf(shop.ask("sum", range));
+    for (const range of this.#pages()) sum += await shop.ask("sum", range);
     const expected = this.rows.reduce((sum, row) => sum + (row?.[2] ?? 0), 0);
     assert(sum === expected, `the sum at node ${node} is ${sum} cents instead of ${expected}`);
   }
 
   /** Compares a full scan with the model, and each index at each node with that scan. The load must have ended. */
   async checkScans(client: PaxosClient, indexes: readonly IndexName[], nodes: readonly string[]): Promise<void> {
-    const shop: Shop = client.machine(PATIENT);
+    const shop = connectShop(client, PATIENT);
     const scanned: Row[] = [];
-    for (const range of this.#pages()) scanned.push(...await answerOf(shop.ask("orders", range)));
+    for (const range of this.#pages()) scanned.push(...await shop.ask("orders", range));
     assertRows("the full scan is wrong", scanned, this.between(0, Infinity));
     for (const index of indexes) {
       const column = INDEX_COLUMNS[index];
       const expected = scanned.filter((row) => row[column] !== 0).sort((a, b) => a[column] - b[column]);
       for (const node of nodes) {
-        const rows = await scanIndex(client.machine({ ...PATIENT, node }), index);
+        const rows = await scanIndex(connectShop(client, { ...PATIENT, node }), index);
         assertRows(`the index ${index} differs from a full scan at node ${node}`, rows, expected);
       }
     }
@@ -93,7 +91,7 @@ async function scanIndex(shop: Shop, index: IndexName): Promise<Row[]> {
   const rows: Row[] = [];
   const range: IndexRange = { limit: PAGE };
   while (true) {
-    const page = await answerOf(shop.ask(index, range));
+    const page = await shop.ask(index, range);
     const last = page.at(-1);
     if (last === undefined) return rows;
     rows.push(...page);

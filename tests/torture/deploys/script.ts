@@ -23,7 +23,6 @@ export function optionsOf<T>(script: string, parse: () => T): T {
   }
 }
 
-/** The maximum keeps the orders and the stored indexes of 0.7 within the store's 2,000,000 keys. */
 export function parseItems(text: string): number {
   const items = Number(text);
   if (Number.isInteger(items) && items >= 5000 && items <= 550_000) return items;

@@ -1,6 +1,6 @@
-// The code that all builds of the shop share, and the builds that 0.6 can load. Calls always use cents, whichever unit
-// is stored. Both units use the same field, so a missed or repeated conversion gives a wrong answer, and no error.
-import { collection, type Collections, defineMachine, type Moment, type Timers } from "@paxos/paxos/machine";
+// The code that all builds of the shop share. Calls always use cents, whichever unit is stored. Both units use the same
+// field, so a missed or repeated conversion gives a wrong answer, and no error.
+import { collection, type Collections } from "@paxos/paxos/machine";
 
 export type Order = { customer: number; price: number };
 export type Row = readonly [id: number, customer: number, cents: number];
@@ -13,13 +13,11 @@ export type Receipt = { serial: number; build: string; found: Row | null };
 export const SURCHARGE = 1;
 /** The only order that the faulty builds get wrong. The load never changes it. */
 export const VICTIM = 6;
-const TICK_MS = 200;
 
 export const collections = {
   orders: collection<number, Order>(),
   receipts: collection<number, Receipt>(),
   fences: collection<number, number>(),
-  ticks: collection<number, number>(),
 };
 export type State = Collections<typeof collections>;
 type View = { [Name in keyof State]: Pick<State[Name], "get" | "scan"> };
@@ -58,29 +56,11 @@ export function codeOf(build: string, unit: "euros" | "cents", field = "price") 
       const receipt = receipts.get(client);
       return receipt?.serial === serial ? receipt : null;
     },
-    /** Each tick schedules the next, so a lost timer ends the series. */
-    tick({ ticks }: State, number: number, { now }: Moment, timers: Timers) {
-      ticks.set(number, (ticks.get(number) ?? 0) + 1);
-      timers.schedule(now + TICK_MS, "tick", number + 1);
-    },
-    /** Leaves a timer whose argument is in the stored unit. */
-    billTomorrow: (_: State, cents: number, { now }: Moment, timers: Timers) =>
-      timers.schedule(now + 86_400_000, "bill", cents / scale),
-    bill() {},
   };
   const queries = {
     orders: ({ orders }: View, range: { from: number; before: number }) => orders.scan(range).map(rowOf),
     sum: ({ orders }: View, range: { from: number; before: number }) =>
       orders.scan(range).reduce((sum, item) => sum + rowOf(item)[2], 0),
-    ticks: ({ ticks }: View) => ticks.scan().map(([, runs]) => runs),
   };
-  return { rowOf, edit, definition: { name: "shop", collections, commands, queries } };
+  return { rowOf, edit, commands, queries };
 }
-
-export const original = defineMachine(codeOf("original", "euros").definition);
-
-export const withPrevious = defineMachine({
-  ...codeOf("withPrevious", "euros").definition,
-  version: 2,
-  previous: original,
-});

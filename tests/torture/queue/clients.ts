@@ -5,19 +5,19 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type MachineClient, PaxosClient, type ProposeOutcome } from "@paxos/paxos/client";
-import { Ledger, type Totals } from "./ledger.ts";
+import { CallError, type Connection, PaxosClient } from "@paxos/paxos/client";
+import { Ledger, type Outcome, type Totals } from "./ledger.ts";
 import { Neighbours } from "./neighbours.ts";
 import { FAULTS_WHILE_EMPTYING, FAULTS_WHILE_FILLING, Schedule } from "./schedule.ts";
 import type { correct } from "./versions.ts";
 
-type Queue = MachineClient<typeof correct>;
+type Queue = Connection<typeof correct>;
 
 const CLIENTS = 8;
 /** Half of the clients retry through an outage. */
-const PATIENT = { timeoutMs: 120_000, batchCommands: true };
+const PATIENT = { timeoutMs: 120_000 };
 /** The other half give up, and are left with unknown outcomes. */
-const IMPATIENT = { timeoutMs: 1500, batchCommands: true };
+const IMPATIENT = { timeoutMs: 1500 };
 const VISIBILITY_MS = 3000;
 const ABANDONED_SHARE = 0.02;
 /** One job in this many is abandoned every time, and so must fail. */
@@ -28,7 +28,10 @@ const file = process.argv[2]!;
 const jobs = Number(process.argv[3]);
 const nodes = process.argv.slice(4);
 const clients = await Promise.all(Array.from({ length: CLIENTS }, () => PaxosClient.fromConfig(file)));
-const queues = clients.map((client, i) => client.machine<typeof correct>(i % 2 === 0 ? PATIENT : IMPATIENT));
+// Version 2 changes no call, so the clients stay on version 1.
+const queues = clients.map((client, i) =>
+  client.connect<typeof correct>({ version: 1, ...i % 2 === 0 ? PATIENT : IMPATIENT })
+);
 const client = clients[0]!;
 const observer = queues[0]!;
 const neighbours = new Neighbours(client, clients[1]!);
@@ -41,14 +44,21 @@ function successful<Read extends { outcome: string }>(read: Read): Extract<Read,
 }
 
 /** All commands are valid, so a node may refuse one only because it is busy. */
-async function unrefused<Outcome extends ProposeOutcome>(command: Promise<Outcome>): Promise<Outcome> {
-  const result: ProposeOutcome = await command;
-  if (result.outcome === "not_chosen") assert.equal(result.cause, "busy", `a command was refused: ${result.reason}`);
-  if (result.outcome !== "chosen") await sleep(100);
-  return command;
+async function unrefused<Answer>(command: Promise<Answer>): Promise<Outcome<Answer>> {
+  try {
+    return { outcome: "chosen", answer: await command };
+  } catch (error) {
+    if (!(error instanceof CallError)) throw error;
+    const failure = error.cause!;
+    if (failure.outcome === "not_chosen") {
+      assert.equal(failure.cause, "busy", `a command was refused: ${failure.reason}`);
+    }
+    await sleep(100);
+    return { outcome: error.kind === "unknown" ? "unknown" : "not_chosen" };
+  }
 }
 
-const totals = async (): Promise<Totals> => successful(await observer.ask("totals")).answer;
+const totals = (): Promise<Totals> => observer.ask("totals");
 
 async function produce(queue: Queue, schedule: Schedule): Promise<void> {
   while (confirmed.added < jobs || !schedule.isOver) {
@@ -124,8 +134,8 @@ async function compareReplicas(): Promise<number> {
 }
 
 async function recordFailedJobs(): Promise<void> {
-  let page = successful(await observer.ask("failed")).answer;
-  for (; page.length > 0; page = successful(await observer.ask("failed", page.at(-1)![0])).answer) {
+  let page = await observer.ask("failed");
+  for (; page.length > 0; page = await observer.ask("failed", page.at(-1)![0])) {
     for (const [id, task] of page) ledger.recordFailed(id, task);
   }
 }
@@ -134,7 +144,7 @@ await runPhase(produce, new Schedule(FAULTS_WHILE_FILLING, () => confirmed.added
 assert(await compareReplicas() >= confirmed.added, "jobs are missing from the full queue");
 await runPhase(work, new Schedule(FAULTS_WHILE_EMPTYING, () => confirmed.finished / jobs));
 assert.equal(await compareReplicas(), 0, "jobs remain although the totals say that all have ended");
-assert.equal(successful(await observer.ask("upgrades")).answer, 1, "the upgrade has not run exactly once");
+assert.equal(await observer.ask("migrations"), 1, "the migration has not run exactly once");
 await recordFailedJobs();
 
 const { counts, violations } = ledger.audit(await totals());

@@ -4,7 +4,7 @@
 export const MAX_ATTEMPTS = 5;
 const EXAMPLES_PER_RULE = 3;
 
-type Outcome<Answer> =
+export type Outcome<Answer> =
   | { readonly outcome: "chosen"; readonly answer: Answer }
   | { readonly outcome: "not_chosen" | "unknown" };
 

@@ -13,7 +13,6 @@ const FILES = [`${EXAMPLES}queue.ts`, "versions.ts", "clients.ts", "neighbours.t
 /** `secondVersion` names an export of versions.ts. With `nodeJs`, the project is that of guides/node-js.md instead. */
 export async function createProject(directory: string, secondVersion: string, nodeJs?: string): Promise<void> {
   const write = (name: string, text: string) => Deno.writeTextFile(join(directory, name), text);
-  await write("queue_1.ts", 'export { first as default } from "./versions.ts";\n');
   await write("queue_2.ts", `export { ${secondVersion} as default } from "./versions.ts";\n`);
   if (nodeJs !== undefined) {
     return createNodeJsProject(directory, [EMBEDDED_NODE, ...FILES.map((file) => import.meta.resolve(`./${file}`))]);

@@ -71,7 +71,7 @@ const { client, directory, names } = cluster;
 async function start(nodes: readonly string[]): Promise<void> {
   if (isOver) return;
   await Promise.all(nodes.map(async (name) => {
-    await cluster.startWith(name, "--node", join(directory, upgraded.has(name) ? "queue_2.ts" : "queue_1.ts"));
+    await cluster.startWith(name, "--node", join(directory, upgraded.has(name) ? "queue_2.ts" : "queue.ts"));
     const node = cluster.running.get(name)!;
     node.exited.then((code) => {
       if (cluster.running.get(name) === node) aborted.resolve(`node ${name} has exited with ${code}:\n${node.tail}`);

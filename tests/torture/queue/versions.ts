@@ -1,23 +1,38 @@
 // Second versions of the example queue. The faulty ones keep their totals consistent, so only the clients can notice.
-import { collection, defineMachine } from "@paxos/paxos/machine";
+import { collection, type CommandsOf, machine } from "@paxos/paxos/machine";
 import Queue from "../../machine/examples/queue.ts";
+import type { Delivery } from "./ledger.ts";
 
-// This covers upgrades with `previous`; `deno task fault deploys` covers migrations.
-const { migrations: _, ...definition } = Queue.definition;
-export const first = defineMachine(definition);
+type Receipt = [visibleAt: number, id: number];
+type Command = CommandsOf<typeof collections>[string];
+type State = Parameters<Command>[0];
 
-const { collections, commands, queries } = definition;
+/** The types of a machine's definition are those for its callers, which omit the collections and the context. */
+interface Commands {
+  take(
+    state: State,
+    request: { count: number; timeoutMs: number },
+    context: Parameters<Command>[2],
+  ): (Delivery & { receipt: Receipt })[];
+  finish(state: State, receipts: Receipt[]): boolean[];
+}
+
+const { collections, queries } = Queue.definition;
+const commands = Queue.definition.commands as Omit<typeof Queue.definition.commands, keyof Commands> & Commands;
 const isAffected = (id: number) => id % 500 === 7;
 
-function secondVersion(changed: Partial<typeof commands>) {
-  return defineMachine({
+function secondVersion(changed: Partial<Commands>) {
+  return machine({
     name: "queue",
-    version: 2,
-    previous: first,
-    collections: { ...collections, counters: collection<"upgrades", number>() },
+    versions: {
+      2: {
+        data: ({ counters }) => counters.set("migrations", (counters.get<number>("migrations") ?? 0) + 1),
+        calls: {},
+      },
+    },
+    collections: { ...collections, counters: collection<"migrations", number>() },
     commands: { ...commands, ...changed },
-    queries: { ...queries!, upgrades: ({ counters }) => counters.get("upgrades") },
-    upgrade: ({ counters }) => counters.set("upgrades", (counters.get("upgrades") ?? 0) + 1),
+    queries: { ...queries!, migrations: ({ counters }) => counters.get("migrations") },
   });
 }
 

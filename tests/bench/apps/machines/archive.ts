@@ -1,11 +1,10 @@
-import { collection, defineMachine } from "@paxos/paxos/machine";
+import { collection, machine } from "@paxos/paxos/machine";
 import type { Item, OldOrder, Order } from "../data.ts";
 import Bank from "./bank.ts";
 
 /** The bank, and orders without an index. */
-export default defineMachine({
+export default machine({
   name: "archive",
-  migrations: {},
   collections: { ...Bank.definition.collections, orders: collection<number, Order | OldOrder>() },
   commands: {
     ...Bank.definition.commands,
@@ -14,7 +13,7 @@ export default defineMachine({
     },
   },
   queries: {
-    ...Bank.definition.queries,
+    ...Bank.definition.queries!,
     sales({ orders }, range: { after: number; limit: number }) {
       const page = orders.scan(range);
       const cents = page.reduce((sum, [, order]) => sum + ("cents" in order ? order.cents : 0), 0);

@@ -1,7 +1,6 @@
-import { collection, defineMachine } from "@paxos/paxos/machine";
+import { collection, machine } from "@paxos/paxos/machine";
 
-/** It has no `migrations`, so that release 0.6 runs it too. */
-export default defineMachine({
+export default machine({
   name: "bank",
   collections: { accounts: collection<string, number>() },
   commands: {

@@ -1,9 +1,14 @@
-import { defineMachine, each } from "@paxos/paxos/machine";
+import { each, machine } from "@paxos/paxos/machine";
 import type { OldOrder } from "../data.ts";
 import Archive from "./archive.ts";
 
-export default defineMachine({
-  ...Archive.definition,
-  version: 2,
-  migrations: { 2: each("orders", ({ euros, ...rest }: OldOrder) => ({ ...rest, cents: Math.round(euros * 100) })) },
+const { name, collections, commands, queries } = Archive.definition;
+const toCents = ({ euros, ...rest }: OldOrder) => ({ ...rest, cents: Math.round(euros * 100) });
+
+export default machine({
+  name,
+  versions: { 2: { data: each("orders", toCents), calls: {} } },
+  collections,
+  commands,
+  queries: queries!,
 });

@@ -1,11 +1,10 @@
-import { collection, defineMachine } from "@paxos/paxos/machine";
+import { collection, machine } from "@paxos/paxos/machine";
 import { type Order, PAGE_ITEMS } from "../data.ts";
 import Archive from "./archive.ts";
 
 /** The bank, and orders with two indexes. */
-export default defineMachine({
+export default machine({
   name: "shop",
-  migrations: {},
   collections: {
     ...Archive.definition.collections,
     orders: collection<number, Order>()
@@ -20,7 +19,7 @@ export default defineMachine({
     },
   },
   queries: {
-    ...Archive.definition.queries,
+    ...Archive.definition.queries!,
     latest: ({ orders }, customer: string) =>
       orders.byCustomer.scan({ prefix: [customer], reverse: true, limit: PAGE_ITEMS }),
   },
