@@ -73,7 +73,6 @@ async function measure(keys: number): Promise<Record<string, number>> {
 
   await cluster.start();
   await cluster.founded();
-  await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined);
   for (let first = 0; first < keys; first += BATCH) await writeBatch((offset) => first + offset);
   const follower = new PaxosProcess(["backup", "--follow", archive, "--config", cluster.configFile], log);
   await using _ = { [Symbol.asyncDispose]: async () => void await follower.kill() };

@@ -8,7 +8,6 @@
 // accounts with another version.
 import { parseArgs } from "node:util";
 import { fromFileUrl } from "../../src/system/platform/paths.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../src/node/state/limits.ts";
 import { assertEquals } from "../assert.ts";
 import { enterPrivateNetwork } from "../network/shaping.ts";
 import { until } from "../support/until.ts";
@@ -80,9 +79,7 @@ async function start(
   more: Pick<PaxosOptions, "machine" | "program"> = {},
 ) {
   const profiled = options.profile && { program: import.meta.resolve("./profiled_node.ts") };
-  const system = stack.use(await paxosContestant(flags, { ...more, ...profiled }));
-  await system.cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES);
-  return system;
+  return stack.use(await paxosContestant(flags, { ...more, ...profiled }));
 }
 
 /** A node that lags would work during the next workload's turn. */

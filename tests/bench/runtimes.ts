@@ -45,7 +45,6 @@ async function start(stack: AsyncDisposableStack, program: Program, serveArgs: s
   const cluster = stack.use(await Cluster.create({ program, serveArgs }));
   await cluster.start();
   await cluster.founded();
-  await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined);
   const bank = cluster.client.connect<typeof Bank>({ ...PATIENT, version: 1 });
   await bank.do("open", { names: ACCOUNTS, balance: OPENING_BALANCE });
   return cluster;

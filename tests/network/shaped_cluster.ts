@@ -94,12 +94,10 @@ export class ShapedCluster implements AsyncDisposable {
     await node.waitForLine(/listen/);
   }
 
-  /** Starts all nodes, and waits until the cluster accepts large values. */
+  /** Starts all nodes, and waits until they vote. */
   async bootstrap(): Promise<void> {
     await Promise.all(this.names.map((name) => this.start(name)));
-    for (const name of this.names) {
-      await this.until(name, "has a quota", ({ usage, votes }) => votes && usage?.quota !== undefined);
-    }
+    for (const name of this.names) await this.until(name, "votes", ({ votes }) => votes);
   }
 
   async until(name: string, what: string, holds: (status: StatusResult) => boolean, timeoutMs = 60_000): Promise<void> {

@@ -45,8 +45,7 @@ export const NATIVE_API: HttpApi = {
 
 export const CONSUL_API: HttpApi = {
   name: "/v1/kv",
-  // 501 lasts until a new cluster has raised its protocol version.
-  failures: { 500: "unknown", 501: "refused" },
+  failures: { 500: "unknown" },
   get: (key) => ({ method: "GET", path: `/v1/kv/${encodeURIComponent(key)}` }),
   put: (key, value, condition) => ({
     method: "PUT",

@@ -23,7 +23,6 @@ export async function askIsolatedNode(type: "read" | "write", nodeFile?: string)
   checker = new ChainChecker(cluster.names.map((name) => [name, writeAddress(cluster.nodes[name]!)]));
   await cluster.start();
   await cluster.founded();
-  await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined, HANG_MS);
 
   using client = await PaxosClient.open({ cluster: cluster.cluster, nodes: cluster.nodes });
   const random = new Random(0);

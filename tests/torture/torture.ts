@@ -46,7 +46,7 @@ import { MixedRuntimes } from "./mixed_runtimes.ts";
 import { FAULTY_NODE } from "./node.ts";
 import { requireNodeJs, versionOf } from "./node_js_project.ts";
 import { Nemesis } from "./nemesis.ts";
-import { RECOVERY_MS, Round } from "./round.ts";
+import { Round } from "./round.ts";
 import { limitUplinks, SHAPED_HOST } from "./slow_uplinks.ts";
 
 export interface TortureOptions {
@@ -136,9 +136,6 @@ export async function torture(
   await cluster.start();
   await cluster.founded().catch((error) => checker!.violations.push(`the cluster failed to bootstrap: ${error}`));
   const ballast = new Ballast(options.preloadBytes ?? 0);
-  if (ballast.keys > 0 || valueBytes > 0 || machine !== undefined) {
-    await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined, RECOVERY_MS);
-  }
   if (ballast.keys > 0) {
     await ballast.store(cluster.client);
     progress(`preloaded ${ballast.keys} keys`);

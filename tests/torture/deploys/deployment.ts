@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { freePorts } from "../../../src/cli/shared/local_cluster.ts";
 import { type Layout, parseLayout, versionIn } from "../../../src/node/machine/deploys/replicated/layout.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/node/state/machine_keys.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../../src/node/state/limits.ts";
 import { join } from "../../../src/system/platform/paths.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { PaxosProcess } from "../../support/paxos_process.ts";
@@ -83,7 +82,6 @@ export class Deployment {
     const { cluster } = this;
     await this.deploy(cluster.names, build);
     await cluster.founded();
-    await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES);
     await this.awaitSwitch(build);
     await model.fill(cluster.client);
   }

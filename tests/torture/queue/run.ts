@@ -120,7 +120,7 @@ async function run(): Promise<string | null> {
   await createProject(directory, options.bug ?? "correct", nodeJs);
   if (nodeJs !== undefined) log(`nodes and clients run on ${versionOf(nodeJs)}`);
   await start(names);
-  await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined);
+  await cluster.founded();
   const program = programIn(directory, join(directory, "clients.ts"), nodeJs);
   clients = new PaxosProcess([cluster.configFile, options.jobs, ...names], onClientLine, {}, program);
   return await clients.exited === 0 ? null : "see the clients' output above";
