@@ -85,9 +85,8 @@ export class ScriptedProposer {
   /**
    * Ends the node's rollback check without recalling any progress, so that only its own files can keep its promises.
    */
-  #answerHeartbeat({ version, memory, check }: Hello): void {
+  #answerHeartbeat({ memory, check }: Hello): void {
     const hello = {
-      version,
       memory: this.member.storageId,
       asks: false,
       recalls: { memory, progress: null },
