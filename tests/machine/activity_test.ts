@@ -1,17 +1,18 @@
 import { runNode } from "../../src/embed/run_node.ts";
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import { activityOf } from "../../src/server/http/node_view.ts";
-import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { TestTokens } from "../server/http/access.ts";
 import { readMetrics } from "../server/http/open_metrics.ts";
 import { HttpCluster } from "../server/http/service.ts";
 import { until } from "../support/until.ts";
 import { afterRun, MachineCluster, MODES, spend } from "./machine_cluster.ts";
+import { CallError } from "../../src/client/client.ts";
 
 let runs = 0;
 
-const Shop = defineMachine({
+const Shop = machine({
   name: "shop",
   collections: { seats: collection<number, boolean>() },
   commands: {
@@ -21,7 +22,7 @@ const Shop = defineMachine({
       if (seats.get(seat)) throw new Error("taken");
       seats.set(seat, true);
     },
-    later(_, ms: number, { now }, timers): void {
+    later(_, ms: number, { now, timers }): void {
       timers.schedule(now + ms, "buy", 1);
     },
     'odd"\n': () => JSON.parse("{"),
@@ -59,9 +60,10 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 
 systemTest("an embedded node's metrics count queries by outcome, and escape names", async () => {
   await using node = await runNode({ machine: Shop });
-  const shop = node.client.machine<typeof Shop>();
+  const shop = node.client.connect(Shop);
   await shop.do("buy", 1);
-  for (const seat of [1, 1, 2]) await shop.ask("seat", seat);
+  for (const seat of [1, 1]) await shop.ask("seat", seat);
+  await assertRejects(() => shop.ask("seat", 2), CallError);
   const text = await (await node.metrics()).text();
   assertStringIncludes(text, 'paxos_queries_total{name="seat",outcome="ok"} 2\n');
   assertStringIncludes(text, 'paxos_queries_total{name="seat",outcome="bug"} 1\n');

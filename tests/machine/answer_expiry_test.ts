@@ -25,7 +25,7 @@ Deno.test("answers expire while a migration waits for their room", () => {
   cluster.write(add("long", "k"));
   cluster.write({ value: null, steps: [], quota: cluster.node("A").state.stateBytes });
   const grow = ({ notes }: { notes: Map<number, string> }) => void notes.set(1, "x".repeat(1000));
-  cluster.Machine = till({ idempotencyTtlMs: 10_000, version: 2, migrations: { 2: grow } });
+  cluster.Machine = till({ idempotencyTtlMs: 10_000, versions: { 2: { data: grow, calls: {} } } });
   cluster.restart(NAMES);
   assertEquals(count(cluster, "_machine/notes/"), 0);
   assert(cluster.runUntil(() => count(cluster, "_machine/notes/") === 1, 30_000));

@@ -1,21 +1,19 @@
 // The `kind` and `data` of failed commands and queries.
 import { AlteredResults } from "../../src/cli/sim/altered_results.ts";
 import { dryRun } from "../../src/cli/sim/dry_run.ts";
-import { PaxosClient } from "../../src/client/client.ts";
+import { CallError, PaxosClient } from "../../src/client/client.ts";
 import { judgeProposed, judgeValue, kindOf } from "../../src/client/transport/answers.ts";
-import { collection, defineMachine, Refusal, withSchema } from "../../src/machine/machine.ts";
-import { type Command, Values } from "../../src/mod.ts";
+import { collection, machine, Refusal, withSchema } from "../../src/machine/machine.ts";
 import type { ClientResponse } from "../../src/node/protocol/requests.ts";
 import { jsonBytes, MAX_CACHED_REFUSAL_BYTES, MAX_REFUSAL_DATA_BYTES } from "../../src/node/state/limits.ts";
 import { refusalOf } from "../../src/node/state/machine_errors.ts";
-import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
 import { withoutStackTraces } from "../support/stack_traces.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
 import { systemTest } from "../permissions.ts";
 import { TestTokens } from "../server/http/access.ts";
 import { HttpCluster } from "../server/http/service.ts";
-import "./client_types.ts";
-import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
+import { MachineCluster, NAMES } from "./machine_cluster.ts";
 
 const LONGEST = "é".repeat(MAX_REFUSAL_DATA_BYTES / 2 - 1);
 const NEVER = { "~standard": { version: 1, validate: () => ({ issues: [{ message: "no" }] }) } } as const;
@@ -38,10 +36,12 @@ const calls = {
   long: () => refuse(null, `${LONGEST}x`),
   bigint: () => refuse(null, 1n),
 };
-const common = { name: "shop", commands: calls, queries: calls };
-const Keyed = defineMachine({ ...common, collections: { items: collection<string, number>() } });
-const Small = defineMachine({ ...common, initial: {} });
-const apply = ({ value }: Command) => refuse(null, JSON.parse(value!)[1]);
+const Shop = machine({
+  name: "shop",
+  commands: calls,
+  queries: calls,
+  collections: { items: collection<string, number>() },
+});
 
 function failureOf(response: ClientResponse, judge: typeof judgeProposed | typeof judgeValue): unknown[] {
   const { value } = judge(response);
@@ -67,70 +67,32 @@ function query(cluster: MachineCluster, call: unknown[], node = "A"): unknown[] 
   return failureOf(send(cluster, node, { operation: "get", key: JSON.stringify(call), local: false }), judgeValue);
 }
 
-const MACHINES = {
-  "a keyed machine": Keyed,
-  "a keyed machine on every node": defineMachine({ ...Keyed.definition, everyNode: true }),
-  "a machine with migrations": defineMachine({ ...Keyed.definition, migrations: {} }),
-  "a machine with initial": Small,
-  "a machine with initial on every node": defineMachine({ ...Small.definition, everyNode: true }),
-  "a class": class {
-    apply = apply;
-    read = () => null;
-    save = () => 0;
-    restore() {}
-  },
-  "a subclass of Values": class extends Values {
-    override apply = apply;
-  },
-};
-
-for (const [subject, Machine] of Object.entries(MACHINES)) {
-  Deno.test(`${subject} gives each failure its kind, and a retry at any node the same data`, () => {
-    const cluster = new MachineCluster(Machine);
-    cluster.crash("C");
-    assertEquals(command(cluster, ["refuse", LONGEST], "A", "same"), ["refusal", LONGEST]);
-    cluster.restart(NAMES);
-    for (const node of NAMES) assertEquals(command(cluster, ["refuse", 0], node, "same"), ["refusal", LONGEST]);
-    if (!("definition" in Machine)) return;
-    const kinds = { refusal: ["plain"], argument: ["checked", "none"], bug: ["broken", "waits", "long", "bigint"] };
-    for (const call of [command, query]) {
-      for (const data of [null, 0, "", { seats: [1] }]) {
-        assertEquals(call(cluster, ["refuse", data]), ["refusal", data]);
-      }
-      for (const [kind, names] of Object.entries(kinds)) {
-        for (const name of names) assertEquals(call(cluster, [name]), [kind], name);
-      }
-      assertEquals(call(cluster, ["refuse", 1, 2]), ["argument"]);
+Deno.test("a machine gives each failure its kind, and a retry at any node the same data", () => {
+  const cluster = new MachineCluster(Shop);
+  cluster.crash("C");
+  assertEquals(command(cluster, ["refuse", LONGEST], "A", "same"), ["refusal", LONGEST]);
+  cluster.restart(NAMES);
+  for (const node of NAMES) assertEquals(command(cluster, ["refuse", 0], node, "same"), ["refusal", LONGEST]);
+  const kinds = { refusal: ["plain"], argument: ["checked", "none"], bug: ["broken", "waits", "long", "bigint"] };
+  for (const call of [command, query]) {
+    for (const data of [null, 0, "", { seats: [1] }]) {
+      assertEquals(call(cluster, ["refuse", data]), ["refusal", data]);
     }
-  });
-}
-
-for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`a call of the next version is unavailable at old and new nodes, ${mode}`, () => {
-    for (const previous of [Keyed, Small]) {
-      const cluster = new MachineCluster(previous, { nodeClass });
-      const more = { ...calls, next: refuse };
-      const definition = { ...previous.definition, version: 2, previous, commands: more, queries: more };
-      cluster.Machine = defineMachine(definition as never);
-      cluster.restart(["A", "B"]);
-      for (const call of [command, query]) {
-        for (const node of NAMES) assertEquals(call(cluster, ["next"], node), ["unavailable"]);
-      }
-      assertEquals(cluster.command("next").cause, "refused");
-      cluster.restart(["C"]);
-      assertEquals([command(cluster, ["next", 1]), command(cluster, ["none"])], [["refusal", 1], ["argument"]]);
+    for (const [kind, names] of Object.entries(kinds)) {
+      for (const name of names) assertEquals(call(cluster, [name]), [kind], name);
     }
-  });
-}
+    assertEquals(call(cluster, ["refuse", 1, 2]), ["argument"]);
+  }
+});
 
 Deno.test("misusing a collection or a timer is a bug, and a timer's Refusal leaves only its message", () => {
-  const cluster = new MachineCluster(defineMachine({
+  const cluster = new MachineCluster(machine({
     name: "shop",
     collections: { items: collection<string, number>() },
     commands: {
       hidden: calls.hidden,
       store: ({ items }) => items.set("a", NaN),
-      later: (_, name: string, { now }, timers) => timers.schedule(now + 1, name),
+      later: (_, name: string, { now, timers }) => timers.schedule(now + 1, name),
     },
   }));
   assertEquals([command(cluster, ["store"]), command(cluster, ["later", "none"])], [["bug"], ["bug"]]);
@@ -140,11 +102,8 @@ Deno.test("misusing a collection or a timer is a bug, and a timer's Refusal leav
   assert(!JSON.stringify(cluster.node("A").state.save()).includes("confidential"));
 });
 
-Deno.test("sessions keep data only from protocol version 6, and drop the oldest instead of filling their table", () => {
-  const cluster = new MachineCluster(Keyed, {}, { newestVersion: 5 });
-  assertEquals(command(cluster, ["refuse", 1], "A", "same"), ["refusal", 1]);
-  assertEquals(command(cluster, ["refuse", 1], "A", "same"), ["refusal"]);
-  cluster.restart(NAMES);
+Deno.test("sessions drop the data of the oldest refusals instead of filling their table", () => {
+  const cluster = new MachineCluster(Shop);
   const { state } = cluster.node("A");
   const restored = cluster.node("B").state;
   const reworded = cluster.node("C").state;
@@ -186,20 +145,19 @@ Deno.test("a failure that the machine has not thrown gets its kind from its code
 });
 
 Deno.test("a unit test sees the data, and a node recognizes the Refusal of another copy of the library", () => {
-  for (const machine of [new Keyed(), new Small()]) {
-    assertEquals(assertThrows(() => machine.do("refuse", [1]), Refusal, "taken").data, [1]);
-    assertEquals(assertThrows(() => machine.ask("refuse", [1]), Refusal, "taken").data, [1]);
-    assertThrows(() => machine.do("long"), Error, "takes 4001 bytes, and 4000 is the limit");
-  }
+  const machine = new Shop();
+  assertEquals(assertThrows(() => machine.do("refuse", [1]), Refusal, "taken").data, [1]);
+  assertEquals(assertThrows(() => machine.ask("refuse", [1]), Refusal, "taken").data, [1]);
+  assertThrows(() => machine.do("long"), Error, "takes 4001 bytes, and 4000 is the limit");
   const foreign = Object.assign(new Error("taken"), { [Symbol.for("paxos.refusal")]: { code: "machine", data: "1" } });
   assertEquals(refusalOf(foreign), { code: "machine", text: "taken", data: "1" });
 });
 
 Deno.test("the dry run warns of each result and Refusal that JSON alters", () => {
   using _ = withoutStackTraces();
-  const Machine = defineMachine({
+  const Machine = machine({
     name: "odd",
-    initial: {},
+    collections: {},
     commands: { map: () => [new Map()], nan: () => refuse(null, NaN), fine: () => ({ a: undefined }), nothing() {} },
     queries: {
       set: (_, show: string) => show === "gala" ? new Set() : null,
@@ -220,14 +178,16 @@ Deno.test("the dry run warns of each result and Refusal that JSON alters", () =>
 
 systemTest("the client, its relay, HTTP and the command line show kind and data, but only to the caller", async () => {
   const tokens = new TestTokens({ root: { write: [""] }, other: { read: ["a"] } });
-  await using cluster = await HttpCluster.start({ createMachine: () => new Keyed(), hasEvents: true, tokens });
+  await using cluster = await HttpCluster.start({ createMachine: () => new Shop(), hasEvents: true, tokens });
   const { servers } = cluster;
   const events = await fetch(cluster.url("/events"), { headers: { authorization: "Bearer other" } });
   const failures: object[] = [];
   using relayed = await PaxosClient.open({ urls: [cluster.url("")], token: "root" });
   for (const client of [relayed, await servers.client()]) {
-    const shop = client.machine<typeof Keyed>();
-    failures.push(await shop.do("hidden"), await shop.ask("hidden"));
+    const shop = client.connect(Shop);
+    for (const call of [() => shop.do("hidden"), () => shop.ask("hidden")]) {
+      failures.push((await assertRejects(call, CallError)).cause!);
+    }
   }
   for (const [method, path] of [["POST", "/commands/hidden"], ["GET", "/queries/hidden"]] as const) {
     const [status, , text] = await cluster.ask(method, path, { authorization: "Bearer root" });

@@ -1,15 +1,14 @@
 // A command may catch the error of a write, and then commits whatever that has left behind.
-import { collection, defineMachine, each } from "../../src/machine/machine.ts";
+import { collection, each, machine } from "../../src/machine/machine.ts";
 import { LAYOUT_KEY } from "../../src/node/state/machine_keys.ts";
 import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
-import { assert, assertEquals, assertThrows } from "../assert.ts";
-import { RowReadingReplica } from "./keyed_replica.ts";
+import { assertEquals, assertThrows } from "../assert.ts";
+import { KeyedReplica } from "./keyed_replica.ts";
 
-const Shop = defineMachine({
+const Shop = machine({
   name: "shop",
-  version: 2,
-  migrations: { 2: each("prices", (euros: number) => 100 * euros) },
+  versions: { 2: { data: each("prices", (euros: number) => 100 * euros), calls: {} } },
   collections: { prices: collection<string, number>().index("byPrice", (cents) => [cents]) },
   commands: {
     set: ({ prices }, [key, cents]: [string, number]) => prices.set(key, cents),
@@ -18,19 +17,19 @@ const Shop = defineMachine({
 });
 
 for (const call of [["set", ["milk", 2]], ["set", ["tea", 2]], ["delete", "tea"]]) {
-  Deno.test(`${JSON.stringify(call)} writes no item, index entry or marker, wherever the limit strikes`, () => {
-    const shop = new RowReadingReplica(new Shop()).migrate();
+  Deno.test(`${JSON.stringify(call)} writes neither an item nor a marker, wherever the limit strikes`, () => {
+    const shop = new KeyedReplica(new Shop()).migrate();
     shop.do("set", ["tea", 1]);
     const { program, store: { rows } } = shop;
-    const { indexes, steps } = program.build!;
-    rows.put(LAYOUT_KEY, [LAYOUT_KEY, JSON.stringify({ indexes, unfilled: [], steps }), 1]);
+    const { steps } = program.build!;
+    rows.put(LAYOUT_KEY, [LAYOUT_KEY, JSON.stringify({ indexes: {}, unfilled: [], steps }), 1]);
     const place = { instanceNumber: 9, position: 0, now: 0 };
     const run = (keys: Workspace) => program.command(keys, { value: JSON.stringify(call) }, place);
-    const unlimited = new Workspace(rows, true);
+    const unlimited = shop.workspace();
     run(unlimited);
-    assert(unlimited.writes.length >= 3);
+    assertEquals(unlimited.writes.length, 2);
     for (let limit = unlimited.weight; limit > 0; limit -= 10) {
-      const keys = new Workspace(rows, true, limit);
+      const keys = shop.workspace(rows, true, limit);
       assertThrows(() => run(keys), Error, "touches more than");
       assertEquals(keys.writes, []);
     }

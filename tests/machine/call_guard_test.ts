@@ -1,22 +1,25 @@
 // How a node uses its host's record of fatal calls.
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import type { CallGuard } from "../../src/node/replica/call_guard.ts";
 import { REFUSALS } from "../../src/node/state/refusals.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
+import { machineOptions } from "./machines.ts";
+import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 
-const Notes = defineMachine({
+const NOTES = machineOptions({
   name: "notes",
   collections: { notes: collection<string, boolean>() },
   commands: {
     add: ({ notes }, key: string) => notes.set(key, true),
-    later(_, keys: string[], { now }, timers) {
+    later(_, keys: string[], { now, timers }) {
       for (const key of keys) timers.schedule(now + 10, "add", key);
     },
   },
   queries: { keys: ({ notes }) => notes.scan().map(([key]) => key) },
 });
+const Notes = machine(NOTES);
 
 /** A trial begins when this query starts. */
 const SUSPECT = '["keys","suspect"]';
@@ -70,23 +73,16 @@ Deno.test("no call starts during a trial, and the timers of a suspended name wai
   assertEquals(cluster.everywhere("keys"), ["a"]);
 });
 
-Deno.test("a fatal migration fails the upgrade, and runs once the refusal is lifted", () => {
+Deno.test("a fatal migration fails the switch, and runs once the refusal is lifted", () => {
   const cluster = new MachineCluster(Notes);
-  cluster.Machine = defineMachine({ ...Notes.definition, version: 2, previous: Notes, upgrade: () => {} });
-  cluster.restart(NAMES, { callGuard: guardAgainst(/migration/).callGuard });
-  assertStringIncludes(cluster.node("B").state.runner.upgradeFailure!, "crashed twice");
+  cluster.Machine = machine({ ...NOTES, versions: { 2: { data: () => {}, calls: {} } } });
+  cluster.restart(["A", "B"], { callGuard: guardAgainst(/migrat/).callGuard });
+  assert(cluster.logged("crashed twice").length > 0);
+  assertEquals(cluster.node("B").state[DATA_VERSION]!.version, 1);
   assertEquals(cluster.command("add", "a").outcome, "chosen");
   const { callGuard, started } = guardAgainst(/never/);
   cluster.restart(NAMES, { callGuard });
-  assertEquals([cluster.node("B").state.runner.version, started[0]], [2, "migration to version 2"]);
-});
-
-Deno.test("one node's refusals do not apply to commands and timers that run on every node", () => {
-  const cluster = new MachineCluster(defineMachine({ ...Notes.definition, everyNode: true }));
-  cluster.restart(["A"], { callGuard: guardAgainst(/command/).callGuard });
-  cluster.command("add", "a");
-  cluster.command("later", ["b"]);
-  assertEquals(cluster.everywhere("keys"), ["a", "b"]);
+  assertEquals([cluster.node("B").state[DATA_VERSION]!.version, started[0]], [2, "migration to version 2"]);
 });
 
 Deno.test("a node without peers proposes nothing until a trial has ended", () => {

@@ -1,5 +1,5 @@
 import { judgeProposed } from "../../src/client/transport/answers.ts";
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { ClientResponse } from "../../src/node/protocol/requests.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
@@ -7,27 +7,27 @@ import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
+import { machineOptions } from "./machines.ts";
 
-const Plain = defineMachine({
+const FIRST = machineOptions({
   name: "counter",
   collections: { counts: collection<string, number>() },
   commands: { add: ({ counts }) => counts.set("n", (counts.get("n") ?? 0) + 1) },
   queries: { count: ({ counts }) => counts.get("n") ?? 0 },
 });
-const First = defineMachine({ ...Plain.definition, migrations: {} });
-const Second = defineMachine({ ...Plain.definition, version: 2, migrations: { 2: [] } });
-const Failing = defineMachine({ ...Second.definition, migrations: { 2: () => JSON.parse("") } });
+const First = machine(FIRST);
+const Second = machine({ ...FIRST, versions: { 2: { calls: {} } } });
+const Failing = machine({ ...FIRST, versions: { 2: { data: () => JSON.parse(""), calls: {} } } });
 const extended = (name: string) =>
-  defineMachine({
+  machine({
     name: "counter",
-    migrations: {},
-    collections: Plain.definition.collections,
+    collections: FIRST.collections,
     commands: {
-      add: Plain.definition.commands.add,
-      [name]: Plain.definition.commands.add,
-      later: (_db, _argument, { now }, timers) => timers.schedule(now + 1000, name),
+      add: FIRST.commands.add,
+      [name]: FIRST.commands.add,
+      later: (_db, _argument, { now, timers }) => timers.schedule(now + 1000, name),
     },
-    queries: { count: Plain.definition.queries!.count, [name]: () => 0 },
+    queries: { count: FIRST.queries!.count, [name]: () => 0 },
   });
 
 class Deployment extends MachineCluster {
@@ -100,8 +100,8 @@ const MODES = {
 };
 
 for (const [mode, options] of Object.entries(MODES)) {
-  Deno.test(`every node serves calls at each step of a rollout from a file without migrations, ${mode}`, () => {
-    const cluster = new Deployment(Plain, options);
+  Deno.test(`every node serves calls at each step of a rollout, ${mode}`, () => {
+    const cluster = new Deployment(First, options);
     const [first, second, last] = cluster.order;
     cluster.expect("ok");
     cluster.deploy(Second, first);

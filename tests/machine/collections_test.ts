@@ -1,18 +1,10 @@
 // Keyed machines without a cluster.
 import { decodeKey, encodeKey } from "../../src/machine/keyed/key_encoding.ts";
-import {
-  type Collection,
-  collection,
-  defineMachine,
-  type Key,
-  type Range,
-  setTime,
-} from "../../src/machine/machine.ts";
+import { type Collection, collection, type Key, machine, type Range, setTime } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
 import { compareKeys } from "../../src/node/state/store/key_order.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
-import Jobs from "./examples/jobs.ts";
 import Queue from "./examples/queue.ts";
 
 type Items = Collection<Key, unknown>;
@@ -20,7 +12,7 @@ type Items = Collection<Key, unknown>;
 /** Runs closures as commands and queries. */
 function scripted() {
   let body: (items: Items) => unknown;
-  const Machine = defineMachine({
+  const Machine = machine({
     name: "scripted",
     collections: { item: collection(), items: collection(), items2: collection() },
     commands: {
@@ -30,11 +22,11 @@ function scripted() {
     },
     queries: { run: ({ items }) => body(items as Items) },
   });
-  const machine = new Machine();
-  machine.do("surround");
-  const run = (next: typeof body) => (body = next, machine.do("run"));
-  const ask = (next: typeof body) => (body = next, machine.ask("run"));
-  return { machine, run, ask };
+  const instance = new Machine();
+  instance.do("surround");
+  const run = (next: typeof body) => (body = next, instance.do("run"));
+  const ask = (next: typeof body) => (body = next, instance.ask("run"));
+  return { instance, run, ask };
 }
 
 const CHARACTERS = [...'\0 !"#%&/a0é\uffff😀', "\ud800"];
@@ -109,12 +101,12 @@ Deno.test("the stored form of keys never changes", () => {
 
 Deno.test("the names of inherited properties are ordinary data", () => {
   const json = '{"constructor":"toString","__proto__":{"valueOf":["constructor",null]}}';
-  assertEquals(JSON.stringify(scripted().machine.do("keep", JSON.parse(json))), json);
+  assertEquals(JSON.stringify(scripted().instance.do("keep", JSON.parse(json))), json);
 });
 
 Deno.test("a mistake in a command is named and changes nothing", () => {
-  const { run, ask, machine } = scripted();
-  const before = machine.save();
+  const { run, ask, instance } = scripted();
+  const before = instance.save();
   const cycle: unknown[] = [];
   cycle.push(cycle);
   const recurse = (items: Items, depth = 0): unknown => [items.set(depth, 1), recurse(items, depth + 1)];
@@ -142,7 +134,7 @@ Deno.test("a mistake in a command is named and changes nothing", () => {
     assertThrows(() => run((items) => (items.set("first", 1), mistake(items))), Error, message);
   }
   assertThrows(() => ask((items) => items.set("a", 1)), Error, "only a command");
-  assertEquals(machine.save(), before);
+  assertEquals(instance.save(), before);
 });
 
 Deno.test("a command can remove the first item 10,000 times within its limit", () => {
@@ -172,20 +164,7 @@ Deno.test("the queue delivers a job again after its timeout, five times in all",
   assertThrows(() => queue.do("add", [5]));
 });
 
-Deno.test("a test can set the time of a single-object machine", () => {
-  const jobs = new Jobs();
-  jobs.do("add", "a");
-  setTime(jobs, 5);
-  assertEquals(jobs.do("take", "ann")?.untilMs, 60_005);
-});
-
-Deno.test("a definition that would lose or hide state is refused", () => {
-  const create = (definition: object) => () => new (defineMachine(definition as typeof Queue.definition))();
-  assertThrows(create({ ...Queue.definition, collections: { "a/b": {} } }), Error, 'cannot be called "a/b"');
-  assertThrows(
-    create({ ...Queue.definition, migrations: undefined, version: 2, previous: Jobs }),
-    Error,
-    "needs upgrade",
-  );
-  assertThrows(create({ ...Jobs.definition, version: 2, previous: Queue }), Error, "needs collections");
+Deno.test("a collection whose name could overlap the keys of another is refused", () => {
+  const create = () => new (machine({ name: "queue", collections: { "a/b": collection() }, commands: {} }))();
+  assertThrows(create, Error, 'cannot be called "a/b"');
 });

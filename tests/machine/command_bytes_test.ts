@@ -1,11 +1,11 @@
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import { shortageFindings } from "../../src/node/service/shortages.ts";
 import { bytesByToken, chargeChanges } from "../../src/node/machine/replicated/command_bytes.ts";
 import { type Share, Store } from "../../src/node/state/store/store.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 
-const Machine = defineMachine({
+const Machine = machine({
   name: "queue",
   collections: { jobs: collection<number, string>(), logs: collection<number, string>() },
   commands: {

@@ -1,11 +1,9 @@
-import { collection, defineMachine, type Key, type Range } from "../../src/machine/machine.ts";
+import { collection, type Key, machine, type Range } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
-import { MachineCluster, NAMES } from "./machine_cluster.ts";
 
-const Files = defineMachine({
+const Files = machine({
   name: "files",
-  migrations: {},
   collections: { files: collection<Key, string>().index("byOwner", (owner) => [owner]) },
   commands: {
     add: ({ files }, [key, owner]: [Key, string]) => files.set(key, owner),
@@ -70,18 +68,4 @@ Deno.test("an index refuses a cursor that lacks the item's key, which would repe
   }
   assertEquals(files.ask("index", { prefix: ["ann"], cursor: ["ann", 1] }), [[2, "ann"]]);
   assertEquals(files.ask("index", { prefix: ["bob"], cursor: ["bob", 1] }), []);
-});
-
-Deno.test("with everyNode, a cursor fails as on a node of 0.7 until protocol version 7", () => {
-  const Machine = defineMachine({
-    name: "files",
-    everyNode: true,
-    collections: { files: collection() },
-    commands: { page: ({ files }) => files.scan({ cursor: undefined }) },
-  });
-  const cluster = new MachineCluster(Machine, {}, { newestVersion: 6 });
-  const refusal = "scan has no option cursor: use prefix, from, after, before, limit or reverse";
-  assertEquals(cluster.command("page").text, refusal);
-  cluster.restart(NAMES);
-  assertEquals(cluster.command("page").outcome, "chosen");
 });

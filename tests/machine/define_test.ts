@@ -1,38 +1,43 @@
-import { judgeProposed, judgeValue } from "../../src/client/transport/answers.ts";
-import { ComposedCalls, WATCH_QUERY } from "../../src/client/calls/composed.ts";
-import type { GetOutcome, ProposeOutcome } from "../../src/client/api/outcomes.ts";
-import { defineMachine } from "../../src/machine/machine.ts";
-import { assert, assertEquals, assertThrows } from "../assert.ts";
-import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../assert.ts";
+import type { Answers } from "../support/virtual_cluster.ts";
+import { CallError } from "../../src/client/client.ts";
+import { systemTest } from "../permissions.ts";
+import { runNode } from "../../src/embed/run_node.ts";
+import { MachineCluster } from "./machine_cluster.ts";
 
-const Lottery = defineMachine({
+const Lottery = machine({
   name: "lottery",
-  initial: { names: [] as string[], drawn: [] as { name: string; at: number; id: string }[] },
+  collections: {
+    names: collection<string, true>(),
+    drawn: collection<number, { name: string; at: number; id: string }>(),
+  },
   commands: {
-    join(state, name: string) {
-      if (state.names.includes(name)) throw new Error(`${name} takes part already`);
-      return state.names.push(name);
+    join({ names }, name: string) {
+      if (names.get(name)) throw new Error(`${name} takes part already`);
+      names.set(name, true);
+      return names.count();
     },
-    draw(state, _argument: undefined, { now, id, random }) {
-      const name = state.names[Math.floor(random() * state.names.length)];
+    draw({ names, drawn }, _argument: undefined, { now, id, random }) {
+      const [name] = names.scan()[Math.floor(random() * names.count())] ?? [];
       if (name === undefined) throw new Error("nobody takes part");
-      state.drawn.push({ name, at: now, id });
+      drawn.set(drawn.count(), { name, at: now, id });
       return name;
     },
-    clear(state) {
-      state.names = [];
+    clear({ names }) {
+      for (const [name] of names.scan()) names.delete(name);
     },
     async wait() {
       await Promise.reject(new Error("nobody hears this"));
     },
   },
   queries: {
-    has: (state, name: string) => state.names.includes(name),
-    age: (state, _argument: undefined, { now }) => now - (state.drawn[0]?.at ?? now),
+    has: ({ names }, name: string) => names.get(name) ?? false,
+    draws: ({ drawn }) => drawn.scan().map(([, draw]) => draw),
   },
 });
 
-Deno.test("a defined machine runs typed commands and queries without a cluster", () => {
+Deno.test("a machine runs typed commands and queries without a cluster", () => {
   const lottery = new Lottery();
   const count: number = lottery.do("join", "ann");
   const isIn: boolean = lottery.ask("has", "ann");
@@ -53,11 +58,7 @@ function outcome([answer]: Answers): string | null {
 }
 
 function startCluster() {
-  const cluster = new VirtualCluster({
-    createMachine: () => new Lottery(),
-    wallMs: (name) => name === "B" ? 9e12 : 1e12,
-  });
-  cluster.run(100);
+  const cluster = new MachineCluster(Lottery, { wallMs: (name) => name === "B" ? 9e12 : 1e12 });
   const propose = (value: string) => {
     const answers = cluster.propose("A", value);
     cluster.run(100);
@@ -66,26 +67,24 @@ function startCluster() {
   return { cluster, propose };
 }
 
-Deno.test("commands get the same random numbers and time on every node, despite one fast clock", () => {
-  const { cluster: { nodes }, propose } = startCluster();
+Deno.test("commands get their own IDs and random numbers, and the right time despite one fast clock", () => {
+  const { cluster, propose } = startCluster();
   for (const name of ["ann", "bob", "cid"]) propose(JSON.stringify(["join", name]));
   const winner = /^chosen: "(ann|bob|cid)"$/;
   const winners = Array.from({ length: 9 }, () => propose("draw")!);
   assert(winners.every((outcome) => winner.test(outcome)) && new Set(winners).size > 1, String(winners));
-  const [first, ...others] = nodes.map(({ state }) => JSON.stringify(state.save().machine));
-  for (const other of others) assertEquals(other, first);
-  const { drawn } = JSON.parse(first!) as { drawn: { at: number; id: string }[] };
+  const drawn: { at: number; id: string }[] = cluster.everywhere("draws");
   assertEquals(new Set(drawn.map(({ id }) => id)).size, 9);
   const times = drawn.map(({ at }) => at);
   assertEquals(times, times.toSorted((a, b) => a - b));
-  assert(times[0]! > 1e12 && times.at(-1)! < 1e12 + 10_000, String(times));
+  assert(times[0]! > 1e12 && times.at(-1)! < 1e12 + cluster.nowMs, String(times));
 });
 
 Deno.test("a list of commands is applied atomically", () => {
-  const { cluster: { nodes }, propose } = startCluster();
+  const { cluster, propose } = startCluster();
   assertEquals(propose('[["join","ann"],["join","bob"]]'), "chosen: [1,2]");
   assertEquals(propose('[["join","cid"],["join","ann"]]'), "not_chosen: ann takes part already");
-  assertEquals(nodes[1]!.state.read(""), '{"names":["ann","bob"],"drawn":[]}');
+  assertEquals(["ann", "bob", "cid"].map((name) => cluster.everywhere("has", name)), [true, true, false]);
 });
 
 Deno.test("an invalid command or query is refused with the list of valid names", () => {
@@ -107,49 +106,20 @@ Deno.test("an invalid command or query is refused with the list of valid names",
     outcome(deleted)!.includes("deletes nothing") && outcome(conditional)!.includes("neither a key nor a condition"),
   );
   const [answer] = cluster.get("A", { key: '["hass","ann"]', local: true });
-  assert(answer?.result === "refused" && answer.reason.includes("with one of these names: has, age"));
+  assert(answer?.result === "refused" && answer.reason.includes("with one of these names: has, draws"));
   assertEquals(cluster.nodes.length, 3);
 });
 
-Deno.test("arguments that could pollute prototypes or overflow the stack are rejected", () => {
-  const Settings = defineMachine({
-    name: "settings",
-    initial: {} as Record<string, Record<string, unknown>>,
-    commands: { set: (all, [user, fields]: [string, object]) => void Object.assign(all[user] ??= {}, fields) },
-  });
-  const settings = new Settings();
-  for (const name of [...Object.getOwnPropertyNames(Object.prototype), "__proto__"]) {
-    assertThrows(() => settings.do("set", [name, { theme: "dark" }]), Error, "use another name");
-    assertThrows(() => settings.do("set", ["ann", { [name]: "dark" }]), Error, "use another name");
-  }
-  const value = `["set",["ann",${"[".repeat(10_000)}${"]".repeat(10_000)}]]`;
-  assertThrows(() => settings.apply({ value }, 1), Error, "nested more than 64 levels");
-  settings.do("set", ["ann", { job: "a constructor" }]);
-  assertEquals(settings.save(), { ann: { job: "a constructor" } });
+Deno.test("an argument that could overflow the stack is rejected", () => {
+  const value = `["join",${"[".repeat(10_000)}${"]".repeat(10_000)}]`;
+  assertThrows(() => new Lottery().apply({ value }, 1), Error, "nested more than 64 levels");
 });
 
-Deno.test("client.machine() returns typed results for commands and queries", async () => {
-  const cluster = startCluster().cluster;
-  class Client extends ComposedCalls {
-    nodes = ["A"];
-    async *watch() {}
-    async *[WATCH_QUERY]() {}
-    async propose(value: string | null): Promise<ProposeOutcome> {
-      const answers = cluster.propose("A", value);
-      cluster.run(100);
-      return await Promise.resolve(judgeProposed(answers[0]!).value);
-    }
-    async get({ key = "" }: { key?: string } = {}): Promise<GetOutcome> {
-      const answers = cluster.get("A", { key });
-      cluster.run(100);
-      return await Promise.resolve(judgeValue(answers[0]!).value);
-    }
-  }
-  const lottery = new Client().machine<typeof Lottery>();
-  const joined = await lottery.do("join", "ann");
-  const count: number | null = joined.outcome === "chosen" ? joined.answer : null;
-  const again = await lottery.do("join", "ann");
-  const has = await lottery.ask("has", "ann");
-  const isIn: boolean | null = has.outcome === "value" ? has.answer : null;
-  assertEquals([count, again.outcome, isIn], [1, "not_chosen", true]);
+systemTest("a connection returns typed results for commands and queries", async () => {
+  await using node = await runNode({ machine: Lottery });
+  const lottery = node.client.connect(Lottery);
+  const count: number = await lottery.do("join", "ann");
+  await assertRejects(() => lottery.do("join", "ann"), CallError, "ann takes part already");
+  const isIn: boolean = await lottery.ask("has", "ann");
+  assertEquals([count, isIn], [1, true]);
 });

@@ -1,6 +1,6 @@
 // The errors that are stored for failed actions, timers and migrations.
 import { endAfterError } from "../../src/machine/actions/attempt_end.ts";
-import { collection, defineMachine, Refusal } from "../../src/machine/machine.ts";
+import { collection, machine, Refusal } from "../../src/machine/machine.ts";
 import { MAX_ACTION_ERROR } from "../../src/node/machine/actions/replicated/worker_protocol.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
@@ -52,17 +52,16 @@ Deno.test("an action's error keeps its cause within the limit, however long or d
   assertEquals(stored(endless()), "again");
 });
 
-const definition = {
+const BILLING = {
   name: "billing",
-  migrations: {},
   collections: { bills: collection() },
   commands: { charge: fail },
 };
 
 Deno.test("a failed timer keeps the causes of its error, which a caller does not get", () => {
-  const cluster = new MachineCluster(defineMachine({
-    ...definition,
-    commands: { charge: fail, plan: (_, __, { now }, timers): string => timers.schedule(now + 10, "charge") },
+  const cluster = new MachineCluster(machine({
+    ...BILLING,
+    commands: { charge: fail, plan: (_, __, { now, timers }): string => timers.schedule(now + 10, "charge") },
   }));
   cluster.command("plan");
   cluster.run(1000);
@@ -71,9 +70,9 @@ Deno.test("a failed timer keeps the causes of its error, which a caller does not
 });
 
 Deno.test("a failed migration is reported with the causes of its error, once each", () => {
-  const cluster = new MachineCluster(defineMachine({ ...definition, commands: { open() {} } }));
+  const cluster = new MachineCluster(machine({ ...BILLING, commands: { open() {} } }));
   cluster.command("open");
-  cluster.Machine = defineMachine({ ...definition, version: 2, migrations: { 2: [fail] } });
+  cluster.Machine = machine({ ...BILLING, versions: { 2: { data: fail, calls: {} } } });
   cluster.restart(NAMES);
   const [line = ""] = cluster.logged("cannot charge");
   assert(line.includes("cannot charge: AggregateError: card expired"), line);

@@ -1,16 +1,17 @@
 import { nextPageCall } from "../../src/node/state/calls.ts";
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
 import { keysOfCalls } from "../../src/server/http/access/calls.ts";
 import { nodeFindings } from "../../src/server/http/findings.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
+import { machineOptions } from "./machines.ts";
 
-const Mail = defineMachine({
+const MAIL = machineOptions({
   name: "mail",
   collections: { counts: collection<string, number>() },
   commands: {
-    plan(_, [count, inMs, name, argument]: [number, number, string, string?], { now }, timers) {
+    plan(_, [count, inMs, name, argument]: [number, number, string, string?], { now, timers }) {
       return Array.from({ length: count }, () => timers.schedule(now + inMs, name, argument ?? "secret")).at(-1);
     },
     send({ counts }) {
@@ -22,6 +23,7 @@ const Mail = defineMachine({
   },
   queries: { sent: ({ counts }) => counts.get("sent") },
 });
+const Mail = machine(MAIL);
 
 const plan = (cluster: MachineCluster, ...what: unknown[]): string => JSON.parse(cluster.command("plan", what).text!);
 const statusOf = (cluster: MachineCluster) => cluster.node("B").health.status(null);
@@ -41,33 +43,27 @@ function pages(cluster: MachineCluster, ...call: unknown[]): number[] {
 }
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  for (const everyNode of [false, true]) {
-    Deno.test(`a failed timer is kept and reported until it is retried, ${mode}, everyNode ${everyNode}`, () => {
-      const cluster = new MachineCluster(defineMachine({ ...Mail.definition, everyNode }), { nodeClass });
-      const id = plan(cluster, 3, 10, "send");
-      plan(cluster, 1, 3_600_000, "send");
-      const [{ state, call, error }] = cluster.everywhere(".timers", { id }).timers;
-      assertEquals([state, call, error], [
-        "failed",
-        ["send", "secret"],
-        everyNode ? "see the log of a node" : "secret error",
-      ]);
-      cluster.command("repair");
-      cluster.restart(NAMES);
-      assertEquals(findingsOf(cluster).map(({ text }) => text), ["3 timers have failed, including calls of send"]);
-      assert(!JSON.stringify(statusOf(cluster)).includes("secret"));
-      assertEquals([pages(cluster, ".timers.retry", { id }), cluster.everywhere("sent")], [[1], 1]);
-      assertEquals([pages(cluster, ".timers.retry", { name: "send" }), cluster.everywhere("sent")], [[2], 3]);
-      assertEquals([findingsOf(cluster), pages(cluster, ".timers.cancel", { state: "pending" })], [[], [1]]);
-    });
-  }
+  Deno.test(`a failed timer is kept and reported until it is retried, ${mode}`, () => {
+    const cluster = new MachineCluster(Mail, { nodeClass });
+    const id = plan(cluster, 3, 10, "send");
+    plan(cluster, 1, 3_600_000, "send");
+    const [{ state, call, error }] = cluster.everywhere(".timers", { id }).timers;
+    assertEquals([state, call, error], ["failed", ["send", "secret"], "secret error"]);
+    cluster.command("repair");
+    cluster.restart(NAMES);
+    assertEquals(findingsOf(cluster).map(({ text }) => text), ["3 timers have failed, including calls of send"]);
+    assert(!JSON.stringify(statusOf(cluster)).includes("secret"));
+    assertEquals([pages(cluster, ".timers.retry", { id }), cluster.everywhere("sent")], [[1], 1]);
+    assertEquals([pages(cluster, ".timers.retry", { name: "send" }), cluster.everywhere("sent")], [[2], 3]);
+    assertEquals([findingsOf(cluster), pages(cluster, ".timers.cancel", { state: "pending" })], [[], [1]]);
+  });
 
   Deno.test(`timers of a removed command are reported, and can be redirected, ${mode}`, () => {
     const cluster = new MachineCluster(Mail, { nodeClass });
     cluster.command("repair");
     plan(cluster, 2, 8000, "idle");
-    const { idle: _, ...commands } = Mail.definition.commands;
-    cluster.Machine = defineMachine({ ...Mail.definition, version: 2, previous: Mail, commands });
+    const { idle: _, ...commands } = MAIL.commands;
+    cluster.Machine = machine({ ...MAIL, commands });
     cluster.restart(NAMES);
     cluster.run(5000);
     cluster.command("repair");
@@ -153,21 +149,6 @@ Deno.test("a repair needs the right to the whole machine, however it is spelled"
   for (const call of calls) assertEquals(keysOfCalls("commands", call).at(-1), "_machine/", call);
 });
 
-Deno.test("protocol version 5 removes a failed timer, and has neither built-in commands nor recurrences", () => {
-  const Machine = defineMachine({ ...Mail.definition, recurring: { idle: { everyMs: 1000 } } });
-  const cluster = new MachineCluster(Machine, {}, { newestVersion: 5 });
-  plan(cluster, 1, 10, "send");
-  assertEquals([cluster.everywhere(".timers").timers, cluster.logged("and was removed").length], [[], 3]);
-  assertEquals(findingsOf(cluster).map(({ code }) => code), ["waiting_timers"]);
-  const session = [cluster.node("A").instanceNumber, "s", 1] as const;
-  const update = { value: '[".timers.cancel",{"state":"all"}]', session };
-  const answers = cluster.request("A", { operation: "propose", requestId: "r", update, timeoutMs: 1000 });
-  cluster.run(100);
-  assertStringIncludes(JSON.stringify(answers), "need protocol version 6");
-  cluster.restart(NAMES);
-  assertEquals(cluster.everywhere(".timers").timers.length, 1);
-});
-
 Deno.test("malformed rows from a restore are reported, and can be cancelled", () => {
   const cluster = new MachineCluster(Mail);
   cluster.command("repair");
@@ -180,8 +161,8 @@ Deno.test("malformed rows from a restore are reported, and can be cancelled", ()
 });
 
 /** Returns a store that values fill to 84 %, and failed timers to 92 %. */
-function crowdedCluster(newestVersion?: number): MachineCluster {
-  const cluster = new MachineCluster(Mail, {}, newestVersion === undefined ? {} : { newestVersion });
+function crowdedCluster(): MachineCluster {
+  const cluster = new MachineCluster(Mail);
   cluster.write({ value: null, steps: [], quota: 100_000 });
   cluster.write({ key: "ballast", value: "x".repeat(84_000) });
   plan(cluster, 10, 10, "send", "x".repeat(700));
@@ -201,10 +182,4 @@ Deno.test("failed timers raise no full_store, and give up their room to a write 
   cluster.run(3000);
   assert(statusOf(cluster).usage!.bytes <= 100_000);
   assert(isReportedFull(cluster));
-});
-
-Deno.test("under protocol version 6, failed timers count towards the quota as they do on a node of 0.7", () => {
-  const cluster = crowdedCluster(6);
-  assert(isReportedFull(cluster));
-  assertEquals(cluster.write({ key: "report", value: "x".repeat(13_000) }).outcome, "not_chosen");
 });

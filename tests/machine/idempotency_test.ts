@@ -1,11 +1,11 @@
 import { runNode } from "../../src/embed/run_node.ts";
-import { defineMachine } from "../../src/machine/machine.ts";
 import type { ProposedResult } from "../../src/node/protocol/requests.ts";
 import { IDEMPOTENCY_PREFIX, KeptAnswers } from "../../src/node/machine/replicated/kept_answers.ts";
-import { assert, assertEquals, assertThrows } from "../assert.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 import { repeatedTest, scaledTest, systemTest } from "../permissions.ts";
 import { till, TTL_MS } from "./till.ts";
+import { CallError } from "../../src/client/client.ts";
 
 const add = (name: string, idempotencyKey = name) => ({ value: JSON.stringify(["add", name]), idempotencyKey });
 const answerOf = ({ outcome, text, code, data }: ProposedResult) => JSON.stringify({ outcome, text, code, data });
@@ -21,7 +21,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assert(cluster.runUntil(() => calls.flat().every(({ outcome }) => outcome)));
     const first = calls.flatMap((copies) => [...new Set(copies.map(({ outcome }) => answerOf(outcome!)))]);
     assert(calls[1]![0]!.outcome!.data!.includes('"id"'));
-    cluster.Machine = till({ idempotencyTtlMs: TTL_MS, version: 2, migrations: { 2: [] } });
+    cluster.Machine = till({ idempotencyTtlMs: TTL_MS, versions: { 2: { calls: {} } } });
     cluster.restart(NAMES);
     cluster.run(TTL_MS - 15_000);
     assertEquals(names.map((name) => answerOf(cluster.write(add(name)))), first);
@@ -31,23 +31,6 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(keptRows(cluster), []);
     cluster.write(add("a"));
     assertEquals(cluster.everywhere("counts").a, 2);
-  });
-
-  test(`keys work while any member has opted in, and kept answers outlive a rollback, ${mode}`, () => {
-    const cluster = new MachineCluster(till({}), { nodeClass });
-    assertEquals(cluster.write(add("a")).code, "machine_failed");
-    for (const _ of [1, 2]) cluster.write({ ...add("ignored"), mayIgnoreKey: true });
-    const other = NAMES.findLast((name) => !cluster.masters.includes(name))!;
-    cluster.Machine = till();
-    cluster.restart([other]);
-    const first = answerOf(cluster.write(add("a")));
-    assert(cluster.running !== other);
-    cluster.Machine = till({});
-    cluster.restart([other]);
-    assertEquals(answerOf(cluster.write(add("a"))), first);
-    assertEquals(cluster.write(add("b")).code, "machine_failed");
-    assertEquals(cluster.everywhere("counts"), { a: 1, ignored: 2 });
-    assert(cluster.runUntil(() => keptRows(cluster).length === 0, TTL_MS));
   });
 }
 
@@ -98,22 +81,7 @@ Deno.test("a full store gives no answer that it cannot keep, and can be emptied 
   assertEquals(cluster.write(add("b")).outcome, "chosen");
 });
 
-Deno.test("a key is refused before protocol version 6, and by machines that cannot keep answers", () => {
-  const object = { name: "object", initial: {}, commands: { add() {} } };
-  const everyNode = { migrations: undefined, everyNode: true };
-  const clusters = [
-    new MachineCluster(till({ migrations: undefined, idempotencyTtlMs: TTL_MS }), {}, { newestVersion: 5 }),
-    new MachineCluster(till(everyNode)),
-    new MachineCluster(defineMachine(object)),
-  ];
-  for (const cluster of clusters) {
-    const answers = cluster.propose("A", null, add("a"));
-    cluster.run(500);
-    assert(JSON.stringify(answers).includes("idempotency keys"), JSON.stringify(answers));
-  }
-  const opted = { idempotencyTtlMs: TTL_MS };
-  assertThrows(() => new (defineMachine({ ...object, ...opted }))(), Error, "needs collections");
-  assertThrows(() => new (till({ ...everyNode, ...opted }))(), Error, "no everyNode");
+Deno.test("an idempotencyTtlMs below a second is refused", () => {
   assertThrows(() => new (till({ idempotencyTtlMs: 60 }))(), Error, "from 1000");
 });
 
@@ -165,37 +133,34 @@ Deno.test("the storm of repeats catches a proposer that overlooks the answers of
   }
 });
 
-systemTest("a key for a machine without collections is a bug, which no retry can cure", async () => {
-  const machine = defineMachine({ name: "plain", initial: { count: 0 }, commands: { add: (state) => ++state.count } });
-  await using node = await runNode({ machine });
-  const outcome = await node.client.machine<typeof machine>().do("add", undefined, { idempotencyKey: "key" });
-  assertEquals(Object(outcome).kind, "bug");
-});
-
 systemTest("do and ask take the options of a call, and refuse unknown ones", async () => {
-  const machine = till();
-  await using node = await runNode({ machine });
-  const proxy = node.client.machine<typeof machine>();
+  const Till = till();
+  await using node = await runNode({ machine: Till });
+  const connection = node.client.connect(Till);
   for (const idempotencyKey of ["k", "k", null, null]) {
-    await proxy.do("add", "a", { idempotencyKey, timeoutMs: 15_000 });
+    await connection.do("add", "a", { idempotencyKey, timeoutMs: 15_000 });
   }
   for (const [options, text] of [[{ idempotency_key: "k" }, 'no option "idempotency_key"'], [2, "one argument"]]) {
-    for (const call of [proxy.do("add", "a", options as never), proxy.ask("counts", undefined, options as never)]) {
-      const { kind, reason } = Object(await call);
-      assertEquals([kind, reason.includes(text)], ["argument", true]);
+    for (
+      const call of [
+        () => connection.do("add", "a", options as never),
+        () => connection.ask("counts", undefined, options as never),
+      ]
+    ) {
+      const { kind, reason } = (await assertRejects(call, CallError)).cause!;
+      assertEquals([kind, reason.includes(text as string)], ["argument", true]);
     }
   }
-  assertEquals(Object(await proxy.ask("counts", undefined, { timeoutMs: 15_000 })).answer, { a: 3 });
+  assertEquals(await connection.ask("counts", undefined, { timeoutMs: 15_000 }), { a: 3 });
 });
 
-Deno.test("a machine that takes keys refuses one as the argument of a command that declares none", () => {
+Deno.test("a key is refused as the argument of a command that declares none", () => {
   const commands = { bump() {}, find: (_: unknown, argument: unknown) => argument };
   const call = (name: string) => ({ value: JSON.stringify([name, { idempotencyKey: "k", timeoutMs: 1 }]) });
   const cluster = new MachineCluster(till({ commands, idempotencyTtlMs: TTL_MS }));
   assertEquals(cluster.write(call("bump")).code, "argument");
   assertEquals(cluster.write({ ...call("bump"), idempotencyKey: "k" }).outcome, "chosen");
   assertEquals(cluster.write(call("find")).outcome, "chosen");
-  assertEquals(new MachineCluster(till({ commands })).write(call("bump")).outcome, "chosen");
 });
 
 Deno.test("a key tells apart whole numbers that parse alike, however they are spelled", () => {
@@ -208,7 +173,7 @@ Deno.test("a key tells apart whole numbers that parse alike, however they are sp
   assertEquals(send('{"a":9007199254740992,"b":-1000000000000000000001}').code, "key_reused");
 });
 
-Deno.test("an answer that 0.7 has kept matches every number that parses alike", () => {
+Deno.test("a kept answer without a hash of the exact digits matches every number that parses alike", () => {
   const kept = JSON.stringify({ call: "1i05czn.gf5v8q", result: "1" });
   const answers = new KeptAnswers({ get: (key: string) => [key, kept] } as never, 1_000_000, TTL_MS);
   const screen = (digits: string) => answers.screen({ value: `["tick",${digits}]`, session: [0, "s", 1] });

@@ -1,11 +1,11 @@
 // Queries must not be able to tell the cache of parsed items from parsing each item again.
-import { collection, defineMachine, each, type Range } from "../../src/machine/machine.ts";
+import { collection, each, machine, type Range } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
 import { ReadSet } from "../../src/node/machine/replicated/read_set.ts";
-import { type Rows, Workspace } from "../../src/node/machine/replicated/workspace.ts";
+import type { Rows } from "../../src/node/machine/replicated/workspace.ts";
 import { cacheBytesFor } from "../../src/node/service/headroom.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { KeyedReplica, RowReadingReplica } from "./keyed_replica.ts";
+import { KeyedReplica } from "./keyed_replica.ts";
 
 const PLACE = { instanceNumber: 1, position: 0, now: 0 };
 
@@ -40,10 +40,9 @@ type Scan = { from: "items" | "bySize" | "other"; range: Range<Id> };
 
 function machineOf(version: number) {
   const wrap = each("items", (value: unknown) => [value]);
-  const Machine = defineMachine({
+  const Machine = machine({
     name: "cached",
-    version,
-    migrations: Object.fromEntries(Array.from({ length: version - 1 }, (_, at) => [at + 2, wrap])),
+    versions: Object.fromEntries(Array.from({ length: version - 1 }, (_, at) => [at + 2, { data: wrap, calls: {} }])),
     collections: {
       items: collection<Id, unknown>().index("bySize", (value) => [JSON.stringify(value).length % 5]),
       // Its index has the same entries for other items.
@@ -63,9 +62,8 @@ function machineOf(version: number) {
 
 /** Returns all that a node learns from a query. */
 function ask(replica: KeyedReplica, rows: Rows, scan: Scan, maxWeight?: number): unknown {
-  const { derivesIndexes, indexes } = replica.workspace();
   const reads = new ReadSet();
-  const keys = Object.assign(new Workspace(rows, false, maxWeight), { derivesIndexes, indexes, reads });
+  const keys = Object.assign(replica.workspace(rows, false, maxWeight), { reads });
   let answer;
   try {
     answer = keys.run(() => replica.program.query(keys, JSON.stringify(["scan", scan]), PLACE));
@@ -105,9 +103,8 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
     const pick = <T>(values: readonly T[]): T => values[below(values.length)]!;
     // The larger store splits its leaves, which moves rows.
     const size = seed % 2 === 0 ? 20 : 400;
-    const Replica = seed === 6 ? RowReadingReplica : KeyedReplica;
     let version = 1;
-    let replica = new Replica(machineOf(version)).migrate();
+    let replica = new KeyedReplica(machineOf(version)).migrate();
     let backup = replica.rows;
     let hits = 0;
     const put = () => replica.run(["put", [pick(["items", "items", "other"]), below(size), pick([null, ...TEXTS])]]);
@@ -132,7 +129,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
     for (let step = 1; step <= 240; step++) {
       const { rows } = replica.store;
       if (step % 80 === 0) {
-        replica = new Replica(machineOf(++version), replica.rows);
+        replica = new KeyedReplica(machineOf(++version), replica.rows);
         do {
           replica.apply(replica.page(() => below(40) === 0));
           compare(5);
@@ -145,7 +142,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
         for (const [key, value] of put()) replica.store.write({ key, value }, 1);
         ask(replica, rows, { from: "items", range: {} });
         rows.rollBack();
-      } else if (below(3) === 0 && Replica === KeyedReplica) {
+      } else if (below(3) === 0) {
         replica.apply([[`_machine/items/#a${below(10)}!`, pick(TEXTS)]]);
       } else for (let count = below(size / 20 + 2); count > 0; count--) replica.apply(put());
       compare(3);

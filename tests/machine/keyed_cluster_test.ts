@@ -1,16 +1,19 @@
 // Keyed machines beside the store, on virtual time.
-import { collection, defineMachine, type StateMachine } from "../../src/machine/machine.ts";
+import { collection, machine, type MigrationStep } from "../../src/machine/machine.ts";
 import type { ProposedResult } from "../../src/node/protocol/requests.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import type { Step } from "../../src/node/state/store/steps.ts";
-import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import Queue from "./examples/queue.ts";
+import { type AnyMachineClass, machineOptions } from "./machines.ts";
+import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
+import { MachineCluster } from "./machine_cluster.ts";
 
 const NAMES = ["A", "B", "C"];
 
-const Notes = defineMachine({
+const NOTES = machineOptions({
   name: "notes",
   collections: { notes: collection<string, string>() },
   commands: {
@@ -23,21 +26,21 @@ const Notes = defineMachine({
   },
   queries: { get: ({ notes }, key: string) => notes.get(key) },
 });
-const Marked = defineMachine({
-  ...Notes.definition,
-  version: 2,
-  previous: Notes,
-  upgrade: ({ notes }) => notes.set("a", `${notes.get("a")}!`),
+const Notes = machine(NOTES);
+const MARKED = machineOptions({
+  ...NOTES,
+  versions: { 2: { data: ({ notes }) => notes.set("a", `${notes.get("a")}!`), calls: {} } },
 });
+const Marked = machine(MARKED);
 
-function start(Machine: new () => StateMachine, ceiling?: number) {
+function start(Machine: AnyMachineClass, ceiling?: number) {
   const cluster = new VirtualCluster({ founded: false, wallMs: () => 1.8e12 });
-  const restart = (names: string[], Next = Machine, runtime = "deno") => {
+  const restart = (names: string[], Next = Machine) => {
     for (const name of names) {
       const weight = () => cluster.isUp(name) ? cluster.node(name).state.contents?.weight ?? 0 : 0;
       const measureRoom = () => ({ resource: "disk", spareWeight: ceiling! - weight() } as const);
       cluster.crash(name);
-      cluster.start(name, { createMachine: () => new Next(), runtime, ...(ceiling && { measureRoom }) });
+      cluster.start(name, { createMachine: () => new Next(), ...(ceiling && { measureRoom }) });
     }
     cluster.run(5000);
   };
@@ -56,7 +59,7 @@ function start(Machine: new () => StateMachine, ceiling?: number) {
     assertEquals(answers.size, 1);
     return JSON.parse([...answers][0] ?? "null");
   };
-  const versions = () => cluster.nodes.map(({ state }) => state.runner.version);
+  const versions = () => cluster.nodes.map(({ state }) => state[DATA_VERSION]!.version);
   return { cluster, restart, propose, run, everywhere, versions };
 }
 
@@ -103,7 +106,7 @@ longTest("long results fill neither the session table nor the room for leases", 
 });
 
 for (const limit of ["quota", "disk"]) {
-  const startSmall = (Machine: new () => StateMachine) => {
+  const startSmall = (Machine: AnyMachineClass) => {
     const started = start(Machine, limit === "disk" ? 20_000 : undefined);
     if (limit === "quota") started.propose(null, { steps: [], quota: 20_000 });
     return started;
@@ -129,90 +132,41 @@ for (const limit of ["quota", "disk"]) {
   });
 }
 
-Deno.test("a migration runs once, when all members have it, and survives restarts and a lost disk", () => {
+Deno.test("a migration runs once, when a majority has it, and survives restarts and a lost disk", () => {
   const { cluster, restart, run, everywhere, versions } = start(Notes);
   run("append", ["a", "x"]);
-  restart(["A", "B"], Marked);
-  assertEquals([versions(), everywhere("get", "a")], [[1, 1, 1], "x"]);
-  restart(["C"], Marked);
+  restart(["A"], Marked);
+  assertEquals([versions(), cluster.node("B").state.read('["get","a"]')], [[1, 1, 1], '"x"']);
+  restart(["B", "C"], Marked);
   cluster.wipe("B");
-  restart(NAMES, defineMachine({ ...Marked.definition, version: 3, previous: Marked }));
+  restart(NAMES, machine({ ...MARKED, versions: { ...MARKED.versions, 3: { calls: {} } } }));
   cluster.run(20_000);
   assertEquals([versions(), everywhere("get", "a")], [[3, 3, 3], "x!"]);
   assertEquals(cluster.node("B").state.read("_machine/"), '{"name":"notes","version":3}');
 });
 
-Deno.test("an upgrade waits for the same source within a runtime, and for the same names across runtimes", () => {
-  const { commands } = Marked.definition;
-  const Reworded = defineMachine({ ...Marked.definition, commands: { ...commands, drop: () => false } });
-  const Renamed = defineMachine({ ...Marked.definition, commands: { ...commands, more: () => false } });
-  const versionWith = (...files: [Machine: new () => StateMachine, runtime: string][]) => {
-    const { restart, run, versions } = start(Notes);
-    for (const [index, [Machine, runtime]] of files.entries()) restart([NAMES[index]!], Machine, runtime);
-    run("now");
-    return Math.max(...versions());
-  };
-  assertEquals(versionWith([Marked, "deno"], [Marked, "deno"], [Reworded, "node"]), 2);
-  assertEquals(versionWith([Marked, "deno"], [Marked, "deno"], [Renamed, "node"]), 1);
-  assertEquals(versionWith([Marked, "deno"], [Marked, "deno"], [Reworded, "deno"]), 1);
-  assertEquals(versionWith([Marked, "node"], [Marked, "node"], [Reworded, "node"]), 1);
-});
-
 Deno.test("a migration that is too large leaves the old version running", () => {
-  const { cluster, restart, run, everywhere, versions } = start(Notes);
-  const Large = defineMachine({
-    ...Marked.definition,
-    upgrade: ({ notes }) => NAMES.forEach((key) => notes.set(key, "x".repeat(1e6))),
-  });
-  restart(NAMES, Large);
-  run("append", ["A", "y"]);
-  assertEquals([versions(), everywhere("get", "A")], [[1, 1, 1], "y"]);
-  assertStringIncludes(cluster.node("A").state.runner.upgradeFailure!, "changes more than");
-});
-
-Deno.test("a full single-object machine moves into collections, and gets a quota", () => {
-  const Small = defineMachine({
-    name: "notes",
-    initial: [] as string[],
-    commands: { fill: (list) => list.push(...Array(5000).fill("x".repeat(56))) },
-  });
-  const Moved = defineMachine({
-    ...Notes.definition,
-    version: 2,
-    previous: Small,
-    upgrade: ({ notes }, old: string[]) => old.forEach((text, at) => notes.set(`${at}`, text)),
-  });
-  const { cluster, restart, run, everywhere } = start(Small);
-  assertEquals([run("fill").outcome, run("fill").cause], ["chosen", "no_room"]);
-  for (const name of NAMES) restart([name], Moved);
-  assertEquals(run("append", ["new", "y"]).outcome, "chosen");
-  cluster.wipe("C");
-  restart(NAMES, Moved);
-  assertEquals([everywhere("get", "4999").length, everywhere("get", "new")], [56, "y"]);
-  assertEquals(cluster.nodes.map(({ state }) => state.quota), [256e6, 256e6, 256e6]);
-});
-
-Deno.test("a node refuses a state whose form differs from that of its file", () => {
-  const Single = defineMachine({ name: "notes", initial: {}, commands: {} });
-  const [keyed, single] = [Notes, Single].map((Machine) => start(Machine).cluster.node("A"));
-  assertStringIncludes(keyed!.machines.refusalOf(single!.state.head())!, "has collections only");
-  assertStringIncludes(single!.machines.refusalOf(keyed!.state.head())!, "has collections only");
+  const cluster = new MachineCluster(Notes);
+  const data: MigrationStep<"notes"> = ({ notes }) => NAMES.forEach((key) => notes.set(key, "x".repeat(1e6)));
+  cluster.Machine = machine({ ...NOTES, versions: { 2: { data, calls: {} } } });
+  cluster.restart(["A", "B"]);
+  assertEquals(cluster.command("append", ["A", "y"]).outcome, "chosen");
+  assertEquals(cluster.nodes.map(({ state }) => state[DATA_VERSION]!.version), [1, 1, 1]);
+  assert(cluster.logged("changes more than").length > 0);
 });
 
 Deno.test("the first command after a long partition gets the current time", () => {
-  const Single = defineMachine({ name: "clock", initial: {}, commands: { now: (_, __, { now }) => now } });
-  for (const { cluster, run } of [start(Notes), start(Single)]) {
-    cluster.isLost = () => true;
-    cluster.run(30_000);
-    cluster.heal();
-    const delayMs = -(1.8e12 + cluster.nowMs) + Number(run("now").text);
-    assert(delayMs >= 0 && delayMs < 50, `${delayMs}`);
-  }
+  const { cluster, run } = start(Notes);
+  cluster.isLost = () => true;
+  cluster.run(30_000);
+  cluster.heal();
+  const delayMs = -(1.8e12 + cluster.nowMs) + Number(run("now").text);
+  assert(delayMs >= 0 && delayMs < 50, `${delayMs}`);
 });
 
 Deno.test("a plain write overtakes commands that each fill an instance", () => {
-  const { cluster, run } = start(defineMachine({
-    ...Notes.definition,
+  const { cluster, run } = start(machine({
+    ...NOTES,
     commands: {
       fill: ({ notes }) => notes.set("a", "x".repeat(10_000)),
       heavy: ({ notes }) => Array.from({ length: 600 }, () => notes.get("a")).length,
@@ -232,17 +186,14 @@ Deno.test("long results cannot overfill a small disk", () => {
   assertEquals([causes.indexOf("busy"), run("long", 10).outcome], [6, "chosen"]);
 });
 
-Deno.test("a definition whose code a node would bypass is refused", () => {
+Deno.test("a subclass whose code a node would bypass is refused", () => {
   class Guarded extends Notes {
     override apply() {
       return { applied: false };
     }
   }
-  for (const Machine of [Guarded, defineMachine({ name: "wrapped", class: Notes })]) {
-    assertThrows(() => new Machine(), Error, "would bypass");
-  }
+  assertThrows(() => new Guarded(), Error, "would bypass");
   assertEquals(new class extends Notes {}().do("drop", "a"), false);
-  assertThrows(() => defineMachine({ ...Marked.definition, initial: {} } as never), Error, "both initial and");
 });
 
 Deno.test("a scan starts at the first item if its bound is an undefined argument", () => {

@@ -1,5 +1,4 @@
 // The store and indexes of one node, for tests that decide when each call, page and slice runs.
-import type { StateMachine } from "../../src/machine/machine.ts";
 import { type DataVersion, dataVersionReader } from "../../src/node/machine/deploys/replicated/data_version.ts";
 import { DerivedIndexes } from "../../src/node/machine/indexes/derived/derived_indexes.ts";
 import { watchedKey } from "../../src/node/machine/indexes/derived/reader.ts";
@@ -12,6 +11,7 @@ import { NEWEST_VERSION, rulesOf } from "../../src/node/state/rules.ts";
 import type { Row } from "../../src/node/state/store/steps.ts";
 import { Store } from "../../src/node/state/store/store.ts";
 import { assert } from "../assert.ts";
+import type { AnyMachine } from "./machines.ts";
 
 const PLACE = { instanceNumber: 1, position: 0, now: 0 };
 
@@ -21,11 +21,11 @@ export class KeyedReplica {
   readonly data: () => DataVersion;
   readonly indexes: DerivedIndexes;
 
-  constructor(machine: StateMachine, rows: readonly Row[] = [], private readonly protocol = NEWEST_VERSION) {
+  constructor(machine: AnyMachine, rows: readonly Row[] = []) {
     this.program = programOf(machine)!;
     this.store.sort();
     this.store.rows.load(rows);
-    const limits = { rules: rulesOf(protocol), quota: DEFAULT_QUOTA_BYTES };
+    const limits = { rules: rulesOf(NEWEST_VERSION), quota: DEFAULT_QUOTA_BYTES };
     this.data = dataVersionReader(this.store, headerOf({ name: "", version: 1 }), this.program, limits);
     this.indexes = new DerivedIndexes(this.store, this.program, this.data);
   }
@@ -34,9 +34,9 @@ export class KeyedReplica {
     return this.store.rows.list;
   }
 
-  workspace(rows: Rows = this.store.rows): Workspace {
-    const keys = new Workspace(rows, true);
-    keys.derivesIndexes = rulesOf(this.protocol).derivesIndexes ?? false;
+  workspace(rows: Rows = this.store.rows, isWritable = true, maxWeight?: number): Workspace {
+    const keys = new Workspace(rows, isWritable, maxWeight);
+    keys.derivesIndexes = true;
     keys.indexes = this.indexes;
     return keys;
   }
@@ -87,18 +87,5 @@ export class KeyedReplica {
       index.compute(items, (position) => position < size);
       return index.commit(items).map((entry) => watchedKey(index.definition, entry));
     });
-  }
-}
-
-/** Keeps the stored indexes of protocol version 6, and reads them, as a node does that cannot compute its own. */
-export class RowReadingReplica extends KeyedReplica {
-  constructor(machine: StateMachine, rows?: readonly Row[]) {
-    super(machine, rows, 6);
-  }
-
-  override workspace(rows?: Rows): Workspace {
-    const keys = super.workspace(rows);
-    keys.indexes = { open: (index) => this.program.indexes!.includes(index) ? "failed" : this.indexes.open(index) };
-    return keys;
   }
 }

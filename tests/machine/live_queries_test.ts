@@ -1,5 +1,5 @@
 // Live queries at the nodes, on virtual time.
-import { collection, defineMachine, type Range } from "../../src/machine/machine.ts";
+import { collection, machine, type Range } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
 import { MAX_LIVE_WEIGHT } from "../../src/node/machine/calls/live_queries.ts";
 import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
@@ -8,15 +8,14 @@ import { sampledTest } from "../permissions.ts";
 import { MachineCluster, MODES, NAMES, START_MS } from "./machine_cluster.ts";
 import { Cents, Euros } from "./shops.ts";
 import { watch } from "./watch.ts";
+import { machineOptions } from "./machines.ts";
 
 type Id = [row: string, seat: number];
 let runs = 0;
 let requests = 0;
 
-const Hall = defineMachine({
+const HALL = machineOptions({
   name: "hall",
-  migrations: {},
-  timeLimitMs: 1000,
   collections: {
     seats: collection<Id, number>().index("byPrice", (price) => [price]),
     votes: collection<string, number>(),
@@ -37,6 +36,7 @@ const Hall = defineMachine({
     large: (_, length: number) => "x".repeat(length),
   },
 });
+const Hall = machine(HALL);
 
 function storm(seed: number): void {
   const random = new Random(seed);
@@ -123,7 +123,7 @@ Deno.test("the time of a live query does not go back to the last write when a no
 Deno.test("a live query ends at the code of the remaining nodes", () => {
   const cluster = new MachineCluster(Hall);
   const { values } = watch(cluster, "votes");
-  cluster.Machine = defineMachine({ ...Hall.definition, queries: { ...Hall.definition.queries, votes: () => "new" } });
+  cluster.Machine = machine({ ...HALL, queries: { ...HALL.queries, votes: () => "new" } });
   cluster.restart(["C"]);
   cluster.run(20_000);
   assert(values().includes("new") && values().length <= 3, `${values()}`);
@@ -141,24 +141,6 @@ Deno.test("a live query goes on through a migration", () => {
   cluster.command("remove", 5);
   cluster.run(200);
   assertEquals(values(), [30_000, 29_900]);
-});
-
-Deno.test("the queries of a machine with one state can be watched, also across a change of their code", () => {
-  const counter = (factor: number) =>
-    defineMachine({
-      name: "counter",
-      initial: { count: 0 },
-      commands: { add: (state, amount: number) => state.count += amount },
-      queries: { count: ({ count }) => factor * count },
-    });
-  const cluster = new MachineCluster(counter(1));
-  const { values } = watch(cluster, "count");
-  for (const amount of [0, 2]) cluster.command("add", amount);
-  cluster.run(200);
-  assertEquals(values(), [0, 2]);
-  cluster.Machine = counter(10);
-  for (const name of NAMES) cluster.restart([name]);
-  assertEquals(values().at(-1), 20);
 });
 
 Deno.test("a node refuses live queries beyond its memory, and forgets those whose clients have left", () => {

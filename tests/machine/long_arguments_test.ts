@@ -1,16 +1,16 @@
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import { flowOf } from "../../src/node/protocol/sync.ts";
 import { excerptOf } from "../../src/node/state/limits.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { afterRun, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
+import { machineOptions } from "./machines.ts";
 
 const LONG = "x".repeat(5000);
 
 let onSlowRun = () => {};
 
-const Whole = defineMachine({
+const WHOLE = machineOptions({
   name: "lengths",
-  idempotencyTtlMs: 60_000,
   collections: { totals: collection<"n", number>(), notes: collection<string, string>() },
   commands: {
     add({ totals }, text: string) {
@@ -22,11 +22,12 @@ const Whole = defineMachine({
       totals.set("n", (totals.get("n") ?? 0) + text.length);
       return totals.get("n");
     },
-    later: (_, text: string, { now }, timers) => void timers.schedule(now + 10, "add", text),
+    later: (_, text: string, { now, timers }) => void timers.schedule(now + 10, "add", text),
   },
   queries: { total: ({ totals }) => totals.get("n"), note: ({ notes }) => notes.get("a") },
 });
-const Cutting = defineMachine({ ...Whole.definition, cutsLongArguments: true });
+const Whole = machine(WHOLE);
+const Cutting = machine({ ...WHOLE, cutsLongArguments: true });
 
 const add = (text: string) => JSON.stringify(["add", text]);
 
@@ -115,13 +116,8 @@ Deno.test("a slow command whose output has gone stale runs again with its whole 
   assertEquals(lastChosen(cluster), excerptOf(value));
 });
 
-Deno.test("cutsLongArguments must be a boolean, and needs collections without everyNode", () => {
-  const keyed = { name: "lengths", collections: Whole.definition.collections, commands: {} };
-  const single = { name: "lengths", initial: {}, commands: {} };
-  const create = (definition: object, cutsLongArguments: unknown) =>
-    new (defineMachine({ ...definition, cutsLongArguments } as typeof Whole.definition))();
-  for (const [definition, wrong] of [[keyed, "yes"], [{ ...keyed, everyNode: true }, true], [single, true]] as const) {
-    assertThrows(() => create(definition, wrong), Error, "cutsLongArguments of lengths");
-    create(definition, false);
-  }
+Deno.test("cutsLongArguments must be a boolean", () => {
+  const create = (cutsLongArguments: boolean) => new (machine({ ...WHOLE, cutsLongArguments }))();
+  assertThrows(() => create("yes" as never), Error, "cutsLongArguments of lengths");
+  create(false);
 });

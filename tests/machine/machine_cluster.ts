@@ -1,5 +1,4 @@
 // Three nodes that run a state machine on virtual time.
-import type { StateMachine } from "../../src/machine/machine.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { NodeOptions } from "../../src/node/replica/ports.ts";
 import { runWithin } from "../../src/system/platform/run_within.ts";
@@ -7,6 +6,7 @@ import type { ProposedResult } from "../../src/node/protocol/requests.ts";
 import type { SessionTag, Update } from "../../src/node/state/entry.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
+import type { AnyMachineClass } from "./machines.ts";
 
 export const NAMES = ["A", "B", "C"];
 export const MODES = { "without a master": FollowingNode, "with a master": MasterNode };
@@ -40,7 +40,7 @@ export class MachineCluster extends VirtualCluster {
   /** Sessions are reused until a restart, because every save of a virtual node copies all of them. */
   readonly #freeSessions: SessionTag[] = [];
 
-  constructor(public Machine: new () => StateMachine, options: ClusterOptions = {}, more: Partial<NodeOptions> = {}) {
+  constructor(public Machine: AnyMachineClass, options: ClusterOptions = {}, more: Partial<NodeOptions> = {}) {
     super({ founded: false, nodeClass: FollowingNode, wallMs: () => START_MS, ...options });
     this.restart(NAMES, more);
   }

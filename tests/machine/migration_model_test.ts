@@ -1,13 +1,12 @@
 // Runs commands, pages of migrations and deploys in random order, beside a model that converts everything at once.
-import { collection, defineMachine, each, type MigrationStep, walk } from "../../src/machine/machine.ts";
+import { collection, each, machine, type MigrationStep, walk } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
 import { closesMachine, isClosedBy } from "../../src/node/machine/deploys/replicated/layout.ts";
 import { Overlay } from "../../src/node/machine/keyed/overlay.ts";
-import { markOf } from "../../src/node/state/refusals.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
-import { KeyedReplica, RowReadingReplica } from "./keyed_replica.ts";
+import { KeyedReplica } from "./keyed_replica.ts";
 
 const NAMES = ["a", "b"] as const;
 type Name = typeof NAMES[number];
@@ -19,10 +18,9 @@ function build(migrations: Record<number, MigrationStep[]>, index: string | null
   const plain = collection<number, string>();
   const items = plain.index((index ?? "none") as "by", (value) => groupOf(value) === 0 ? undefined : [groupOf(value)]);
   const declared = index === null ? plain as never : items;
-  const Machine = defineMachine({
+  const Machine = machine({
     name: "model",
-    version: Object.keys(migrations).length + 1,
-    migrations,
+    versions: Object.fromEntries(Object.entries(migrations).map(([version, data]) => [version, { data, calls: {} }])),
     collections: { a: declared, b: declared },
     commands: {
       set: (db, [name, id, value]: [Name, number, string]) => db[name].set(id, value),
@@ -36,12 +34,11 @@ function build(migrations: Record<number, MigrationStep[]>, index: string | null
   return new Machine();
 }
 
-function play(random: Random, seen: Set<string>, isStored: boolean) {
-  const Replica = isStored ? RowReadingReplica : KeyedReplica;
+function play(random: Random, seen: Set<string>) {
   const model = { a: new Map<number, string>(), b: new Map<number, string>() };
   const migrations: Record<number, MigrationStep[]> = {};
   let index: string | null = "first";
-  let replica = new Replica(build(migrations, index));
+  let replica = new KeyedReplica(build(migrations, index));
   const layout = () => replica.data().layout;
   const page = () => replica.apply(replica.page(() => random.chance(0.3)));
   const ask = (...call: unknown[]) => replica.ask(call);
@@ -62,16 +59,11 @@ function play(random: Random, seen: Set<string>, isStored: boolean) {
   const check = (name: Name) => {
     const all = [...model[name]].sort(([a], [b]) => a - b);
     assertEquals(ask("all", name), all);
-    if (index === null) return 0;
+    if (index === null) return;
     const indexed = all.filter(([, value]) => groupOf(value) > 0).sort(([, a], [, b]) => groupOf(a) - groupOf(b));
-    if (!isStored) replica.indexes.finish();
-    try {
-      assertEquals(ask("indexed", name), indexed.reverse());
-      if (layout().steps[0]?.kind === "each") seen.add("an index during a conversion");
-    } catch (error) {
-      if (markOf(error).code !== "unavailable" || !layout().unfilled.includes(`${name}.${index}`)) throw error;
-    }
-    return indexed.length;
+    replica.indexes.finish();
+    assertEquals(ask("indexed", name), indexed.reverse());
+    if (layout().steps[0]?.kind === "each") seen.add("an index during a conversion");
   };
   page();
   for (let turn = 0; turn < 200; turn++) {
@@ -81,8 +73,8 @@ function play(random: Random, seen: Set<string>, isStored: boolean) {
         random.chance(0.3)
       );
       index = random.pick([index, index, "first", "second", null]);
-      replica = new Replica(build(migrations, index), replica.rows);
-      if (!isStored) replica.indexes.finish();
+      replica = new KeyedReplica(build(migrations, index), replica.rows);
+      replica.indexes.finish();
       page();
     }
     if (random.chance(0.4)) page();
@@ -105,24 +97,24 @@ function play(random: Random, seen: Set<string>, isStored: boolean) {
     check(name);
   }
   for (let pages = 0; layout().steps.length > 0; page()) assert(pages++ < 1000, "the migration does not end");
-  assertEquals(layout().unfilled, []);
-  const entries = check("a") + check("b");
-  const expected = 2 + model.a.size + model.b.size + (isStored ? 2 * entries : 0);
-  assertEquals(replica.rows.length, expected, "markers or index rows are left");
+  for (const name of NAMES) check(name);
+  const expected = 2 + model.a.size + model.b.size;
+  assertEquals(replica.rows.length, expected, "markers are left");
 }
 
-for (const kind of ["derived", "stored"]) {
-  sampledTest(
-    `calls see each item converted exactly once and complete ${kind} indexes, whenever pages and deploys happen`,
-    (scale) => {
-      const seen = new Set<string>();
-      for (let seed = 1; seed <= scale(6, 40); seed++) play(new Random(seed), seen, kind === "stored");
-      // With stored indexes, every walk closes the whole machine.
-      const beside = kind === "derived" ? ["each after a walk", "each before a walk"] : [];
-      assertEquals([...seen].sort(), ["a switch with markers", "an index during a conversion", ...beside]);
-    },
-  );
-}
+sampledTest(
+  "calls see each item converted exactly once and complete indexes, whenever pages and deploys happen",
+  (scale) => {
+    const seen = new Set<string>();
+    for (let seed = 1; seed <= scale(6, 40); seed++) play(new Random(seed), seen);
+    assertEquals([...seen].sort(), [
+      "a switch with markers",
+      "an index during a conversion",
+      "each after a walk",
+      "each before a walk",
+    ]);
+  },
+);
 
 Deno.test("an overlay yields the same rows backwards as forwards", () => {
   const random = new Random(1);

@@ -1,17 +1,18 @@
 // The proposer runs a command, and the replicas apply its output.
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine, type MigrationStep } from "../../src/machine/machine.ts";
 import { decodeState, encodeState } from "../../src/node/replica/node_state.ts";
 import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/node/state/limits.ts";
 import { Bandwidth } from "../../src/sim/world/bandwidth.ts";
-import { ObjectSpeculation } from "../../src/node/machine/older/speculation.ts";
-import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { recoveredState } from "../../src/system/storage/recovery.ts";
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
+import { observe } from "./operator_view.ts";
+import { machineOptions } from "./machines.ts";
+import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 
 let runs = 0;
 
-const Keyed = defineMachine({
+const DICE = machineOptions({
   name: "dice",
   collections: { items: collection<string, unknown>() },
   commands: {
@@ -36,148 +37,45 @@ const Keyed = defineMachine({
   },
   queries: { all: ({ items }) => Object.fromEntries(items.scan()), size: ({ items }) => items.scan().length },
 });
+const Dice = machine(DICE);
 
-const Single = defineMachine({
-  name: "dice",
-  initial: {} as Record<string, unknown>,
-  commands: {
-    roll(state, key: string) {
-      runs++;
-      state[key] = Math.random();
-      if (key.startsWith("bad")) throw new Error("no such die");
-      return state[key];
-    },
-    pad: (state, size: number) => void (state.padding = "x".repeat(size)),
-  },
-  queries: { all: (state) => state },
-});
-
-for (const [form, Machine] of Object.entries({ keyed: Keyed, "single-object": Single })) {
-  for (const [mode, nodeClass] of Object.entries(MODES)) {
-    Deno.test(`a ${form} machine's random commands run once, and all nodes store what was answered, ${mode}`, () => {
-      const cluster = new MachineCluster(Machine, { nodeClass });
-      const keys = Array.from({ length: 30 }, (_, index) => `${index % 4 === 1 ? "bad" : "die"}${index}`);
-      runs = 0;
-      const calls = keys.map((key) => cluster.submit({ value: JSON.stringify(["roll", key]) }));
-      cluster.runUntil(() => calls.every(({ outcome }) => outcome));
-      const told = calls.flatMap(({ outcome }, index) =>
-        outcome!.outcome === "chosen" ? [[keys[index], Number(outcome!.text)]] : []
-      );
-      assertEquals([told.length, runs], [22, 30]);
-      assert([...cluster.chain.values()].some(({ outputs }) => outputs && outputs.length > 10), "nothing was batched");
-      cluster.restart(NAMES);
-      assertEquals([cluster.everywhere("all"), runs], [Object.fromEntries(told), 30]);
-    });
-  }
-
-  Deno.test(`a ${form} machine with everyNode runs its commands on every node`, () => {
-    const Everywhere = defineMachine({ ...Machine.definition, everyNode: true } as typeof Keyed.definition);
-    const cluster = new MachineCluster(Everywhere);
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`random commands run once, and all nodes store what was answered, ${mode}`, () => {
+    const cluster = new MachineCluster(Dice, { nodeClass });
+    const keys = Array.from({ length: 30 }, (_, index) => `${index % 4 === 1 ? "bad" : "die"}${index}`);
     runs = 0;
-    assertEquals(cluster.command("roll", "bad").text, "no such die");
-    assertEquals([cluster.everywhere("all"), runs], [{}, 3]);
-  });
-
-  Deno.test(`a ${form} machine switches over when the last member has protocol version 5`, () => {
-    const cluster = new MachineCluster(Machine, {}, { newestVersion: 4 });
-    const runsOfOne = () => (runs = 0, cluster.command("roll", "bad"), cluster.run(2000), runs);
-    cluster.restart(["A", "B"]);
-    assertEquals(runsOfOne(), 3);
-    cluster.restart(["C"]);
-    assertEquals(runsOfOne(), 1);
-  });
-
-  Deno.test(`a ${form} machine's vote keeps its output through a takeover and through a recovery`, () => {
-    const cluster = new MachineCluster(Machine);
-    cluster.isLost = (_from, to, { type }) => type === "accepted" || (type === "accept" && to === "C");
-    runs = 0;
-    cluster.propose("A", '["roll","a"]');
-    cluster.run(10);
-    cluster.crash("A");
-    cluster.heal();
-    const node = cluster.node("B");
-    const owner = { name: "B", cluster: "test" };
-    const survivor = decodeState(encodeState({ ...node.save(), snapshot: node.state.save() }, owner), owner);
-    const { instanceNumber, acceptor } = recoveredState(survivor, { name: "B", address: "B", nowMs: 1.8e12 });
-    const { state } = new MachineCluster(Machine).node("A");
-    const [recovered] = state.apply(acceptor.acceptedValue!, instanceNumber);
-    cluster.run(5000);
-    assertEquals([cluster.everywhere("all"), runs], [{ a: Number(recovered!.result) }, 1]);
+    const calls = keys.map((key) => cluster.submit({ value: JSON.stringify(["roll", key]) }));
+    cluster.runUntil(() => calls.every(({ outcome }) => outcome));
+    const told = calls.flatMap(({ outcome }, index) =>
+      outcome!.outcome === "chosen" ? [[keys[index], Number(outcome!.text)]] : []
+    );
+    assertEquals([told.length, runs], [22, 30]);
+    assert([...cluster.chain.values()].some(({ outputs }) => outputs && outputs.length > 10), "nothing was batched");
+    cluster.restart(NAMES);
+    assertEquals([cluster.everywhere("all"), runs], [Object.fromEntries(told), 30]);
   });
 }
 
-Deno.test("a subclass that overrides apply sees every command on every node", () => {
-  let seen = 0;
-  const cluster = new MachineCluster(
-    class extends Single {
-      override apply(...call: Parameters<InstanceType<typeof Single>["apply"]>) {
-        seen++;
-        return super.apply(...call);
-      }
-    },
-  );
-  cluster.command("pad", 1);
-  cluster.run(2000);
-  assertEquals(seen, 3);
-});
-
-Deno.test("commands that run for the first entry leave the snapshot of protocol version 1 as it is", () => {
-  const { state } = new VirtualCluster({ version: 1, createMachine: () => new Single() }).node("A");
-  const { machine } = state.save();
-  new ObjectSpeculation(state).run({ value: '["pad",1]', session: [0, "s", 1] }, {
-    instanceNumber: 1,
-    position: 0,
-    now: 0,
-  });
-  assertEquals(machine, {});
-});
-
-Deno.test("nodes agree although initial differs between them", () => {
-  const Machine = function () {
-    return new (defineMachine({ ...Single.definition, initial: { seed: String(Math.random()).repeat(9) } }))();
-  };
-  const cluster = new MachineCluster(Machine as never);
-  cluster.command("roll", "a");
-  assertEquals(Object.keys(cluster.everywhere("all")), ["seed", "a"]);
-});
-
-Deno.test("a small change to a large object makes a small entry, and too large a state is refused", () => {
-  const cluster = new MachineCluster(Single);
-  cluster.command("roll", "a");
-  cluster.command("pad", 200_000);
-  const { instanceNumber } = cluster.command("roll", "a");
-  assert(jsonBytes(cluster.chain.get(instanceNumber!)) < 400);
-  assertMatch(cluster.command("pad", 300_000).text!, /^all values together would take 3000\d\d bytes/);
-  assertEquals(cluster.everywhere("all").padding.length, 200_000);
-});
-
-Deno.test("upgrade runs once, from and to either form", () => {
-  const roll = () => (runs++, Math.random());
-  const Second = defineMachine({ ...Single.definition, version: 2, previous: Single, upgrade: () => ({ b: roll() }) });
-  const Third = defineMachine({
-    ...Keyed.definition,
-    version: 3,
-    previous: Second,
-    upgrade: ({ items }, { b }: { b: number }) => items.set("c", [b, roll()]),
-  });
-  const Fourth = defineMachine({
-    ...Keyed.definition,
-    version: 4,
-    previous: Third,
-    upgrade: ({ items }) => items.set("d", roll()),
-  });
-  const cluster = new MachineCluster(Single);
-  for (const [Next, keys] of [[Second, "b"], [Third, "c"], [Fourth, "c,d"]] as const) {
-    [cluster.Machine, runs] = [Next, 0];
-    cluster.restart(NAMES);
-    assertEquals(String(Object.keys(cluster.everywhere("all"))), keys);
-    // All three may propose the upgrade, but only one that has a quorum of promises runs it.
-    assert(runs === 1 || runs === 2, `${runs} runs`);
-  }
+Deno.test("a vote keeps its output through a takeover and through a recovery", () => {
+  const cluster = new MachineCluster(Dice);
+  cluster.isLost = (_from, to, { type }) => type === "accepted" || (type === "accept" && to === "C");
+  runs = 0;
+  cluster.propose("A", '["roll","a"]');
+  cluster.run(10);
+  cluster.crash("A");
+  cluster.heal();
+  const node = cluster.node("B");
+  const owner = { name: "B", cluster: "test" };
+  const survivor = decodeState(encodeState({ ...node.save(), snapshot: node.state.save() }, owner), owner);
+  const { instanceNumber, acceptor } = recoveredState(survivor, { name: "B", address: "B", nowMs: 1.8e12 });
+  const { state } = new MachineCluster(Dice).node("A");
+  const [recovered] = state.apply(acceptor.acceptedValue!, instanceNumber);
+  cluster.run(5000);
+  assertEquals([cluster.everywhere("all"), runs], [{ a: Number(recovered!.result) }, 1]);
 });
 
 Deno.test("commands that have read writes which the store refuses stay pending, and run again (C11)", () => {
-  const cluster = new MachineCluster(Keyed);
+  const cluster = new MachineCluster(Dice);
   assertEquals(cluster.write({ value: null, steps: [], quota: 2000 }).outcome, "chosen");
   const calls = [
     cluster.submit({ key: "ballast", value: "x".repeat(1500) }),
@@ -191,8 +89,8 @@ Deno.test("commands that have read writes which the store refuses stay pending, 
 });
 
 for (const hasFlowControl of [true, false]) {
-  Deno.test(`the largest command of 0.5 is chosen with one node down, with${hasFlowControl ? "" : "out"} flow control`, () => {
-    const cluster = new MachineCluster(Keyed, { hasFlowControl: () => hasFlowControl });
+  Deno.test(`the largest command is chosen with one node down, with${hasFlowControl ? "" : "out"} flow control`, () => {
+    const cluster = new MachineCluster(Dice, { hasFlowControl: () => hasFlowControl });
     cluster.crash("C");
     const argument = { sizes: [999_800, 999_800], resultSize: 99_996, padding: "x".repeat(MAX_UPDATE_BYTES - 200) };
     const answers = cluster.propose("A", JSON.stringify(["fill", argument]), {}, 30_000);
@@ -206,7 +104,7 @@ for (const hasFlowControl of [true, false]) {
 }
 
 Deno.test("the proposer refuses oversized writes, but not those that cancel out", () => {
-  const cluster = new MachineCluster(Keyed);
+  const cluster = new MachineCluster(Dice);
   const { cause, text, instanceNumber } = cluster.command("fill", { sizes: [1.9e6, 1.9e6, 1.9e6] });
   assertEquals(cause, "too_large");
   assertStringIncludes(text!, "changes more than 2200000 bytes");
@@ -215,7 +113,7 @@ Deno.test("the proposer refuses oversized writes, but not those that cancel out"
 });
 
 Deno.test("a command sees a restore that was queued before it (C11)", () => {
-  const cluster = new MachineCluster(Keyed);
+  const cluster = new MachineCluster(Dice);
   const steps = [{ op: "set", key: "_machine/items/a", value: "1" }] as const;
   cluster.propose("A", null, { steps, restores: true });
   cluster.propose("A", '["count",["b",0]]');
@@ -223,7 +121,7 @@ Deno.test("a command sees a restore that was queued before it (C11)", () => {
 });
 
 Deno.test("on a slow link, the writes of a command are sent once although another node keeps writing", () => {
-  const cluster = new MachineCluster(Keyed, { hasFlowControl: () => true });
+  const cluster = new MachineCluster(Dice, { hasFlowControl: () => true });
   const links = new Bandwidth(1250);
   let queuedMs: number | null = null;
   cluster.isLost = (from, to, message) => (queuedMs = links.delayMs(from, to, message, cluster.nowMs)) === null;
@@ -237,7 +135,7 @@ Deno.test("on a slow link, the writes of a command are sent once although anothe
 });
 
 Deno.test("a node writes again if a large accept stops arriving", () => {
-  const cluster = new MachineCluster(Keyed, { hasFlowControl: () => true, latencyMs: 5 });
+  const cluster = new MachineCluster(Dice, { hasFlowControl: () => true, latencyMs: 5 });
   cluster.propose("A", '["fill",{"sizes":[1000000]}]');
   cluster.run(18);
   cluster.crash("A");
@@ -248,15 +146,16 @@ Deno.test("a node writes again if a large accept stops arriving", () => {
   ]);
 });
 
-Deno.test("the proposer refuses writes that no quorum can save", () => {
+Deno.test("the proposer refuses writes that no quorum can save", async () => {
   const measureRoom = () => ({ resource: "disk", spareWeight: 1e9, entryBytes: 50_000 });
-  const cluster = new MachineCluster(Keyed, {}, { measureRoom });
+  const cluster = new MachineCluster(Dice, {}, { measureRoom });
   assertEquals([60_000, 40_000].map((size) => cluster.command("fill", { sizes: [size] }).cause), [
     "no_room",
     undefined,
   ]);
-  const upgrade = (collections: never) => void Keyed.definition.commands.fill(collections, { sizes: [60_000] });
-  cluster.Machine = defineMachine({ ...Keyed.definition, version: 2, previous: Keyed, upgrade: upgrade as never });
+  const data: MigrationStep<"items"> = ({ items }) => items.set("large", "x".repeat(60_000));
+  cluster.Machine = machine({ ...DICE, versions: { 2: { data, calls: {} } } });
   cluster.restart(NAMES, { measureRoom });
-  assertStringIncludes(cluster.node("A").state.runner.upgradeFailure!, "no majority has room");
+  assertEquals(cluster.node("A").state[DATA_VERSION]!.version, 1);
+  assertStringIncludes((await observe(cluster)).text, "no majority has room");
 });

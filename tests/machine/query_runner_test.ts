@@ -1,4 +1,4 @@
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import { SLICE_MS } from "../../src/node/machine/calls/scheduler.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
 import type { NodeOptions } from "../../src/node/replica/ports.ts";
@@ -13,7 +13,7 @@ const LIMIT_MS = 300;
 let onRun = (_id: number) => {};
 let requests = 0;
 
-const Echo = defineMachine({
+const Echo = machine({
   name: "echo",
   timeLimitMs: LIMIT_MS,
   collections: { offsets: collection<"n", number>() },

@@ -1,7 +1,7 @@
 // Under Jest, the runtime's values come from another realm than the library's.
 import { runInNewContext } from "node:vm";
 import { encodeValue } from "../../src/client/kv/encoding.ts";
-import { collection, defineMachine, withSchema } from "../../src/machine/machine.ts";
+import { collection, machine, withSchema } from "../../src/machine/machine.ts";
 import { refusalOf } from "../../src/node/state/machine_errors.ts";
 import { REFUSALS } from "../../src/node/state/refusals.ts";
 import { asError, osReason } from "../../src/system/platform/errors.ts";
@@ -9,7 +9,7 @@ import { assert, assertEquals, assertThrows } from "../assert.ts";
 
 const rejection = (): unknown => runInNewContext("Promise.reject(new Error())");
 
-const Store = defineMachine({
+const Store = machine({
   name: "store",
   collections: { items: collection<string, unknown>() },
   commands: {
@@ -35,7 +35,7 @@ Deno.test("a collection refuses the other objects of another realm", () => {
 
 Deno.test("a command or schema fails if it returns a promise of another realm", () => {
   assertThrows(() => new Store().do("wait"), Error, "must not be async");
-  assertThrows(() => new Store().do("check", 1 as never), Error, "schema returned a promise");
+  assertThrows(() => new Store().do("check"), Error, "schema returned a promise");
 });
 
 Deno.test("an error of another realm gives a refusal its reason only if it is a failed assertion", () => {

@@ -1,7 +1,5 @@
 // A state machine's errors are its own, even if they read like those of the node.
-import { collection, defineMachine } from "../../src/machine/machine.ts";
-import { type Command, Values } from "../../src/mod.ts";
-import { codeOfResponse } from "../../src/node/protocol/legacy_wording.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import type { ProposedResult } from "../../src/node/protocol/requests.ts";
 import { OVER_BUDGET } from "../../src/node/service/replies.ts";
 import { REFUSALS, STEP_FAILURES } from "../../src/node/state/refusals.ts";
@@ -31,30 +29,12 @@ function fail(_state: unknown, text: string): never {
   throw Object.assign(new Error(text), { code: "sessions_full" });
 }
 
-const textOf = ({ value }: Command): string => JSON.parse(value!)[1];
-const calls = { name: "echo", commands: { fail }, queries: { failing: fail } };
-const Keyed = defineMachine({ ...calls, collections: { items: collection<string, number>() } });
-
-class ThrowingClass {
-  apply = (command: Command) => fail(null, textOf(command));
-  read = () => null;
-  save = () => 0;
-  restore() {}
-}
-
-class ThrowingValues extends Values {
-  override apply(command: Command) {
-    return fail(null, textOf(command));
-  }
-}
-
-const MACHINES = {
-  "a keyed machine": Keyed,
-  "a keyed machine on every node": defineMachine({ ...Keyed.definition, everyNode: true }),
-  "a machine with initial": defineMachine({ ...calls, initial: {} }),
-  "a class": ThrowingClass,
-  "a subclass of Values": ThrowingValues,
-};
+const Echo = machine({
+  name: "echo",
+  commands: { fail },
+  queries: { failing: fail },
+  collections: { items: collection<string, number>() },
+});
 
 /** Sends a command in the session with this number. The same number makes it a retry. */
 function send(cluster: MachineCluster, node: string, session: number, text: string): ProposedResult {
@@ -69,62 +49,33 @@ function send(cluster: MachineCluster, node: string, session: number, text: stri
   return answers[0] as ProposedResult;
 }
 
-for (const [kind, Machine] of Object.entries(MACHINES)) {
-  Deno.test(`${kind} that throws the node's messages is refused with them, also on a retry after a restart`, () => {
-    const cluster = new MachineCluster(Machine);
-    for (const node of ["A", "B"]) {
-      for (const [session, message] of MESSAGES.entries()) {
-        const answer = send(cluster, node, session, message);
-        assertEquals([answer.cause, codeOfResponse(answer), answer.text], ["refused", "machine", message]);
-      }
-      cluster.restart(NAMES);
+Deno.test("a machine that throws the node's messages is refused with them, also on a retry after a restart", () => {
+  const cluster = new MachineCluster(Echo);
+  for (const node of ["A", "B"]) {
+    for (const [session, message] of MESSAGES.entries()) {
+      const answer = send(cluster, node, session, message);
+      assertEquals([answer.cause, answer.code, answer.text], ["refused", "machine", message]);
     }
-  });
-}
-
-Deno.test("a class that returns the node's messages is refused with them, except for failed conditions", () => {
-  const cluster = new MachineCluster(
-    class extends Values {
-      protected override refusal = textOf;
-    },
-  );
-  const conditions = [others.binaryValue("2"), others.otherValue("2", "1"), others.otherInstance(2, 1)];
-  for (const message of MESSAGES) {
-    const expected = conditions.some(({ text }) => text === message) ? "condition" : "refused";
-    const value = JSON.stringify(["fail", message]);
-    for (const update of [{ value }, { value: null, steps: [{ op: "set", key: "k", value }] } as const]) {
-      const { cause, text, failure } = cluster.write(update);
-      assertEquals([cause, text, failure], [expected, message, undefined]);
-    }
+    cluster.restart(NAMES);
   }
 });
 
 Deno.test("a failed condition on the key of a stand-in is no shortage", () => {
   const steps = [{ op: "check", key: "\0short,disk A", ifExists: true }] as const;
-  assertEquals(new MachineCluster(Values).write({ value: null, steps }).cause, "condition");
+  assertEquals(new MachineCluster(Echo).write({ value: null, steps }).cause, "condition");
 });
 
-Deno.test("sessions keep codes only from protocol version 6, and an older result keeps its cause", () => {
-  const cluster = new MachineCluster(Values, {}, { newestVersion: 5 });
-  const update = { value: "a", expect: "b" };
-  const sessions = () => cluster.node("A").state.save().sessions;
+Deno.test("a session keeps the code of its refusal, so that a retry after a restart gets the same cause", () => {
+  const cluster = new MachineCluster(Echo);
+  const update = { key: "k", value: "a", expect: "b" };
   cluster.write(update);
   cluster.restart(NAMES);
-  cluster.write(update);
-  assertEquals(cluster.node("A").state.save().refusalCodes, [[sessions()[1]![1], "mismatch"]]);
-  // Older releases drop a snapshot with a longer session, and then never learn that they are outdated.
-  assertEquals(sessions().map(({ length }) => length), [6, 6]);
-  for (const [openedAt, id] of sessions()) {
-    const retry = { ...update, session: [openedAt, id, 1] } as const;
-    const answers = cluster.request("A", {
-      operation: "propose",
-      requestId: `+retry-${id}`,
-      update: retry,
-      timeoutMs: 1000,
-    });
-    cluster.run(100);
-    assertEquals((answers[0] as ProposedResult).cause, "condition");
-  }
+  const { sessions, refusalCodes } = cluster.node("A").state.save();
+  const [openedAt, id] = sessions[0]!;
+  assertEquals(refusalCodes, [[id, "mismatch"]]);
+  const answers = cluster.propose("A", update.value, { ...update, session: [openedAt, id, 1] });
+  cluster.run(100);
+  assertEquals((answers[0] as ProposedResult).cause, "condition");
 });
 
 Deno.test("a code is dropped with its session's result, or with the session", () => {
@@ -140,7 +91,7 @@ Deno.test("a code is dropped with its session's result, or with the session", ()
 systemTest(
   "over HTTP, a command or query that throws the node's messages gets 409, and causes no finding",
   async () => {
-    await using http = await HttpCluster.start({ createMachine: () => new Keyed(), size: 2 });
+    await using http = await HttpCluster.start({ createMachine: () => new Echo(), size: 2 });
     for (const message of MESSAGES) {
       const body = JSON.stringify(message);
       const [status, , text] = await http.ask("POST", "/commands/fail", { body });

@@ -1,17 +1,16 @@
-import { collection, defineMachine, each, eachTimer } from "../../src/machine/machine.ts";
+import { collection, each, eachTimer, machine } from "../../src/machine/machine.ts";
 import { migrationUpdate } from "../../src/node/machine/replicated/maintenance_updates.ts";
-import { LAYOUT_KEY } from "../../src/node/state/machine_keys.ts";
-import { NO_LAYOUT } from "../../src/node/machine/deploys/replicated/layout.ts";
 import { ClusterLog } from "../../src/server/host/cluster_log.ts";
 import { writeResponse } from "../../src/server/http/store.ts";
 import { IdleFilter } from "../../src/server/logs/idle_filter.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
+import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { assertSeen, observe } from "./operator_view.ts";
-import { ByPrice, Cents, Euros } from "./shops.ts";
+import { BY_PRICE, CENTS, Cents, EUROS, Euros } from "./shops.ts";
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import { Call } from "../../src/node/state/calls.ts";
+import { machineOptions } from "./machines.ts";
 
 function deploy(cluster: MachineCluster, Machine: MachineCluster["Machine"], ...names: string[]) {
   cluster.Machine = Machine;
@@ -26,23 +25,8 @@ function changesLoggedBy(cluster: MachineCluster, name: string): string[] {
   return changes;
 }
 
-function indexedBy(keyOf: (order: { email: string }) => [string], { definition }: { definition: object } = Euros) {
-  const orders = collection<number, { email: string; euros: number }>().index("byEmail", keyOf);
-  return defineMachine({ ...definition as typeof Euros.definition, collections: { orders } });
-}
-
 /** With an index, a conversion that throws would show before the switch. */
-const UnindexedCents = defineMachine({ ...Cents.definition, collections: { orders: collection() as never } });
-
-const STORED_INDEXES = { newestVersion: 6 };
-const HALTED_MIGRATIONS = [
-  { kind: "derived", options: {}, progress: ["migration: converting orders, 2", "of 300 items done\n"] },
-  {
-    kind: "stored",
-    options: STORED_INDEXES,
-    progress: ["migration: indexing orders, 2", "of 300 items done, then 1 more step"],
-  },
-];
+const UnindexedCents = machine({ ...CENTS, collections: { orders: collection() as never } });
 
 function fail(): never {
   throw new Error("a bug");
@@ -50,20 +34,23 @@ function fail(): never {
 
 let itemMs = 0;
 
-const SlowCents = defineMachine({
-  ...Cents.definition,
-  migrations: {
-    2: each("orders", ({ email, euros }: { email: string; euros: number }) => {
-      spend(itemMs);
-      if (euros < 0) throw new Error("a negative price");
-      return { email, cents: euros * 100 };
-    }),
+const SlowCents = machine({
+  ...CENTS,
+  versions: {
+    2: {
+      data: each("orders", ({ email, euros }: { email: string; euros: number }) => {
+        spend(itemMs);
+        if (euros < 0) throw new Error("a negative price");
+        return { email, cents: euros * 100 };
+      }),
+      calls: {},
+    },
   },
 });
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  const shop = (count: number, badId?: number, options = {}) => {
-    const cluster = new MachineCluster(Euros, { nodeClass, ...options });
+  const shop = (count: number, badId?: number) => {
+    const cluster = new MachineCluster(Euros, { nodeClass });
     cluster.command("fill", count);
     if (badId !== undefined) cluster.command("put", [badId, "ann", -100]);
     return cluster;
@@ -85,19 +72,6 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals((await observe(cluster)).healthy, "");
   });
 
-  Deno.test(`a changed stored index makes its nodes unready, and others run the calls, ${mode}`, async () => {
-    const cluster = shop(3, undefined, STORED_INDEXES);
-    deploy(cluster, indexedBy(({ email }) => [email.toUpperCase()]), "A");
-    deploy(cluster, indexedBy(fail), "B");
-    const verdict = "C ready, status fails: migration_mistake,index_failed,other_source";
-    await assertSeen(cluster, verdict, "orders.byEmail was changed");
-    assertEquals(NAMES.map((name) => changesLoggedBy(cluster, name)), [["trouble"], ["trouble"], ["ready"]]);
-    assertEquals(cluster.command("put", [7, "ann", 100]).outcome, "chosen");
-    assertEquals(keyedRuntimeOf(nodeOf(cluster, "A"))!.routing.peerForQuery('["of","ann"]'), "C");
-    deploy(cluster, indexedBy((renamed) => [renamed.email]), "A", "B");
-    await assertSeen(cluster, "ABC ready, nothing fails: other_source");
-  });
-
   Deno.test(`a failing switch keeps the new nodes unready from their start until the rollback, ${mode}`, async () => {
     const cluster = shop(3, 0);
     deploy(cluster, UnindexedCents, "A");
@@ -114,83 +88,54 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, "ABC ready, nothing fails: newer_file");
   });
 
-  for (const { kind, options, progress } of HALTED_MIGRATIONS) {
-    Deno.test(`a halted migration with ${kind} indexes shows its progress, leaves the nodes ready, and logs its end, ${mode}`, async () => {
-      itemMs = 1;
-      const cluster = shop(300, 299, options);
-      deploy(cluster, SlowCents, "A");
-      const lines: string[] = [];
-      const log = new ClusterLog(nodeOf(cluster, "A"), (change, text) => change === "machine" && lines.push(text));
-      log.check();
-      deploy(cluster, SlowCents, "B", "C");
-      cluster.run(6000);
-      log.check();
-      await assertSeen(cluster, "ABC ready, status fails: migration_halted,index_halted", "negative", ...progress);
-      assertEquals((await observe(cluster)).healthy, "ABC");
-      // Shorter pages get closer to the item, which is no recovery.
-      itemMs = 2;
-      cluster.runUntil(() => {
-        const { troubles } = nodeOf(cluster, "A").health.status(null);
-        assertEquals(troubles.map(({ code }) => code), ["migration_halted", "index_halted"]);
-        return false;
-      }, 6000);
-      itemMs = 0;
-      const [key] = /_machine\/orders\/\S+/.exec((await observe(cluster)).text)!;
-      assertEquals(cluster.command(".repair", { key, value: null }).outcome, "chosen");
-      for (let count = 0; count < 20; count++, cluster.run(250)) log.check();
-      await assertSeen(cluster, "ABC ready, nothing fails: ");
-      assertEquals(lines, [
-        "version 2 of shop has taken effect, and its migration has begun",
-        "the migration to version 2 of shop has finished",
-      ]);
-    });
-  }
+  Deno.test(`a halted migration shows its progress, leaves the nodes ready, and logs its end, ${mode}`, async () => {
+    itemMs = 1;
+    const cluster = shop(300, 299);
+    deploy(cluster, SlowCents, "A");
+    const lines: string[] = [];
+    const log = new ClusterLog(nodeOf(cluster, "A"), (change, text) => change === "machine" && lines.push(text));
+    log.check();
+    deploy(cluster, SlowCents, "B", "C");
+    cluster.run(6000);
+    log.check();
+    const progress = ["migration: converting orders, 2", "of 300 items done\n"];
+    await assertSeen(cluster, "ABC ready, status fails: migration_halted,index_halted", "negative", ...progress);
+    assertEquals((await observe(cluster)).healthy, "ABC");
+    // Shorter pages get closer to the item, which is no recovery.
+    itemMs = 2;
+    cluster.runUntil(() => {
+      const { troubles } = nodeOf(cluster, "A").health.status(null);
+      assertEquals(troubles.map(({ code }) => code), ["migration_halted", "index_halted"]);
+      return false;
+    }, 6000);
+    itemMs = 0;
+    const [key] = /_machine\/orders\/\S+/.exec((await observe(cluster)).text)!;
+    assertEquals(cluster.command(".repair", { key, value: null }).outcome, "chosen");
+    for (let count = 0; count < 20; count++, cluster.run(250)) log.check();
+    await assertSeen(cluster, "ABC ready, nothing fails: ");
+    assertEquals(lines, [
+      "version 2 of shop has taken effect, and its migration has begun",
+      "the migration to version 2 of shop has finished",
+    ]);
+  });
 }
 
-Deno.test("a node whose file has a mistake is unready, and says which", async () => {
-  const plain = { name: "shop", collections: { orders: collection() }, commands: { nothing() {} } };
-  const mistakes = {
-    "add migration 2": defineMachine({ ...ByPrice.definition, migrations: { 3: [] } }),
-    "orders.byPrice was added": defineMachine({ ...ByPrice.definition, version: 1, migrations: {} }),
-    "replace previous": defineMachine({ ...plain, version: 2, previous: defineMachine(plain) }),
-  };
-  const cluster = new MachineCluster(Euros, STORED_INDEXES);
-  for (const [text, Machine] of Object.entries(mistakes)) {
-    deploy(cluster, Machine, "A");
-    await assertSeen(cluster, "BC ready, status fails: migration_mistake", text);
-  }
-});
-
-Deno.test("neither an unfilled index nor an unconvertible item counts as a changed function", async () => {
-  const cluster = new MachineCluster(Euros, STORED_INDEXES);
-  cluster.command("fill", 3);
-  cluster.command("put", [3, "ann", -100]);
-  itemMs = 200;
-  deploy(cluster, SlowCents, ...NAMES);
-  itemMs = 0;
-  deploy(cluster, indexedBy(({ email }) => [email.toUpperCase()], SlowCents), "A");
-  await assertSeen(cluster, "ABC ready, status fails: migration_halted,index_halted,other_source");
-});
-
-Deno.test("the time limit ends the sample of an index", () => {
-  const cluster = new InterruptingCluster(Euros, STORED_INDEXES);
-  cluster.command("fill", 1);
-  deploy(cluster, indexedBy(() => (spend(Infinity), [""])), "A");
-  assertEquals(changesLoggedBy(cluster, "A"), ["ready"]);
+Deno.test("a node whose file lacks a version is unready, and says which", async () => {
+  const cluster = new MachineCluster(Euros);
+  deploy(cluster, machine({ ...BY_PRICE, versions: { 3: { calls: {} } } }), "A");
+  await assertSeen(cluster, "BC ready, status fails: migration_mistake", "put version 2 into versions");
 });
 
 Deno.test("a halted step that closes the machine fails /healthz, and its advice fits the step", async () => {
-  const Timed = defineMachine({
+  const timed = machineOptions({
     name: "timed",
-    timeLimitMs: 1000,
-    migrations: {},
     collections: {},
-    commands: { ring: (_, _argument, { now }, timers) => timers.schedule(now + 1e9, "ring") },
+    commands: { ring: (_, _argument, { now, timers }) => timers.schedule(now + 1e9, "ring") },
   });
-  const cluster = new MachineCluster(Timed);
+  const cluster = new MachineCluster(machine(timed));
   cluster.command("ring");
-  const migrations = { 2: [() => spend(600), eachTimer("ring", fail), fail] };
-  deploy(cluster, defineMachine({ ...Timed.definition, version: 2, migrations }), ...NAMES);
+  const data = [() => spend(600), eachTimer("ring", fail), fail];
+  deploy(cluster, machine({ ...timed, versions: { 2: { data, calls: {} } } }), ...NAMES);
   const { verdict, healthy, text, shown } = await observe(cluster);
   assertEquals(verdict, "ABC ready, status fails: migration_halted");
   assertEquals(healthy, "");
@@ -202,14 +147,6 @@ Deno.test("a halted step that closes the machine fails /healthz, and its advice 
   assert(later.includes("migration 2 has failed") && !later.includes("or run"), later);
 });
 
-Deno.test("a file with previous is no mistake if it has no upgrade left and fits the data", async () => {
-  const plain = { name: "shop", collections: { orders: collection() }, commands: { nothing() {} } };
-  const cluster = new MachineCluster(defineMachine({ ...plain, version: 2, previous: defineMachine(plain) }));
-  const layout = { key: LAYOUT_KEY, value: JSON.stringify(NO_LAYOUT) };
-  assertEquals(cluster.write({ value: null, steps: [{ op: "set", ...layout }], restores: true }).outcome, "chosen");
-  await assertSeen(cluster, "ABC ready, nothing fails: ");
-});
-
 Deno.test("the 503 of a command has its cause, like that of a query", () => {
   const { status, body } = writeResponse({} as never, { outcome: "not_chosen", cause: "busy", reason: "", node: "A" });
   assertEquals(status, 503);
@@ -217,7 +154,7 @@ Deno.test("the 503 of a command has its cause, like that of a query", () => {
 });
 
 Deno.test("pages count neither towards a busy machine nor towards a suspension", () => {
-  const cluster = new MachineCluster(defineMachine({ ...Euros.definition, timeLimitMs: 10_000 }));
+  const cluster = new MachineCluster(machine({ ...EUROS, timeLimitMs: 10_000 }));
   const node = nodeOf(cluster, "A");
   const { scheduler, timeLimit } = keyedRuntimeOf(node)!.calls;
   const { value, timer } = migrationUpdate(1);
@@ -232,8 +169,8 @@ Deno.test("a switch that lacks room says so", async () => {
   const cluster = new MachineCluster(Euros);
   cluster.write({ value: null, steps: [], quota: 2000 });
   cluster.command("fill", 1);
-  const migrations = { 2: each("orders", (order: object) => ({ ...order, padding: "x".repeat(100_000) })) };
-  deploy(cluster, defineMachine({ ...Cents.definition, migrations }), "A", "B");
+  const data = each("orders", (order: object) => ({ ...order, padding: "x".repeat(100_000) }));
+  deploy(cluster, machine({ ...CENTS, versions: { 2: { data, calls: {} } } }), "A", "B");
   await assertSeen(cluster, "C ready, status fails: switch_failed", "waits for room", "raise the quota");
 });
 

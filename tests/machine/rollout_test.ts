@@ -1,10 +1,10 @@
-import { collection, defineMachine, each, eachTimer, type MigrationStep } from "../../src/machine/machine.ts";
+import { collection, each, eachTimer, machine, type MigrationStep } from "../../src/machine/machine.ts";
 import { DEFAULT_SIZES } from "../../src/node/replica/sizes.ts";
-import { OUTPUTS_REFUSAL } from "../../src/node/machine/deploys/machine_versions.ts";
 import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { ByPrice, Cents, Euros } from "./shops.ts";
+import { machineOptions } from "./machines.ts";
 
 const versions = (cluster: MachineCluster) => cluster.nodes.map(({ state }) => state[DATA_VERSION]!.version);
 
@@ -58,13 +58,12 @@ Deno.test("a repair during a conversion is refused for good, so that no client r
   assert(/a migration is running.*Read the item again/.test(text!), text!);
 });
 
-const Mail = defineMachine({
+const MAIL = machineOptions({
   name: "mail",
-  timeLimitMs: 1000,
   collections: { texts: collection<number, string>() },
   commands: {
     put: ({ texts }, [id, text]: [number, string]) => texts.set(id, text),
-    later: (_, [ms, name, argument]: [number, string, unknown], { now }, timers) =>
+    later: (_, [ms, name, argument]: [number, string, unknown], { now, timers }) =>
       timers.schedule(now + ms, name, argument),
     copy({ texts }, id: number) {
       try {
@@ -76,104 +75,76 @@ const Mail = defineMachine({
   },
   queries: { text: ({ texts }, id: number) => texts.get(id) },
 });
-const Mail2 = defineMachine({ ...Mail.definition, version: 2, previous: Mail });
-const mail3 = (steps: MigrationStep<"texts"> | []) =>
-  defineMachine({ ...Mail.definition, version: 3, migrations: { 3: steps } });
+const Mail = machine(MAIL);
+const mail2 = (data: MigrationStep<"texts"> | []) => machine({ ...MAIL, versions: { 2: { data, calls: {} } } });
 
 Deno.test("a halted conversion serves the other items, and a timer that needs the failed one waits for a fix", () => {
-  const cluster = new MachineCluster(Mail2);
+  const cluster = new MachineCluster(Mail);
   for (let id = 0; id < 10; id++) cluster.command("put", [id, `${id}`]);
-  deploy(cluster, mail3(each("texts", (text: string) => text === "8" ? undefined : `${text}!`)), ...NAMES);
+  deploy(cluster, mail2(each("texts", (text: string) => text === "8" ? undefined : `${text}!`)), ...NAMES);
   assert(cluster.logged("_machine/texts/#a8 has failed").length > 0);
   assertEquals([cluster.command("copy", 8).code, cluster.command("copy", 9).outcome], ["unavailable", "chosen"]);
   assertEquals(cluster.command(".repair", { key: "_machine/texts/#b50", value: '"a"' }).outcome, "not_chosen");
   assertEquals(cluster.command("copy", 8).text, "an item of texts cannot be migrated: see paxos status");
   cluster.command("later", [1, "copy", 8]);
   assertEquals(cluster.everywhere("text", 108), null);
-  deploy(cluster, mail3(each("texts", (text: string) => `${text}!`)), ...NAMES);
+  deploy(cluster, mail2(each("texts", (text: string) => `${text}!`)), ...NAMES);
   assertEquals([0, 108, 109].map((id) => cluster.everywhere("text", id)), ["0!", "8!", "9!"]);
 });
 
 Deno.test("a migration converts the arguments of waiting and failed timers", () => {
-  const cluster = new MachineCluster(Mail2);
+  const cluster = new MachineCluster(Mail);
   cluster.command("later", [1, "put", 1]);
   cluster.command("later", [12_000, "put", 2]);
-  deploy(cluster, mail3(eachTimer("put", (id: number) => [id, "new"])), ...NAMES);
+  deploy(cluster, mail2(eachTimer("put", (id: number) => [id, "new"])), ...NAMES);
   cluster.command(".timers.retry", { state: "failed" });
   assertEquals([1, 2].map((id) => cluster.everywhere("text", id)), ["new", "new"]);
 });
 
-Deno.test("a machine with previous can move to migrations and back, but not after a switch", () => {
-  const cluster = new MachineCluster(Mail2);
-  for (const Machine of [Mail2, defineMachine({ ...Mail.definition, version: 2, migrations: {} }), Mail2]) {
-    deploy(cluster, Machine, ...NAMES);
-    assertEquals(cluster.command("put", [1, "a"]).outcome, "chosen");
-  }
-  deploy(cluster, mail3([]), ...NAMES);
-  deploy(
-    cluster,
-    defineMachine({ ...Mail.definition, version: 3, previous: Mail2, upgrade: ({ texts }) => texts.delete(1) }),
-    ...NAMES,
-  );
-  assertEquals(cluster.command("put", [1, "b"]).code, "unavailable");
-  assertEquals(cluster.nodes[0]!.state.read("_machine/texts/#a1"), '"a"');
-});
-
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`a migration that outlasts the lease takes effect once, ${mode}`, () => {
-    const cluster = new MachineCluster(Mail2, { nodeClass });
+    const cluster = new MachineCluster(Mail, { nodeClass });
     cluster.command("put", [1, "a"]);
-    const Slow = mail3(({ texts }) => (spend(4000), texts.set(1, `${texts.get(1)}!`)));
-    deploy(cluster, defineMachine({ ...Slow.definition, timeLimitMs: 5000 }), ...NAMES);
+    const data: MigrationStep<"texts"> = ({ texts }) => (spend(4000), texts.set(1, `${texts.get(1)}!`));
+    deploy(cluster, machine({ ...MAIL, versions: { 2: { data, calls: {} } }, timeLimitMs: 5000 }), ...NAMES);
     cluster.run(10_000);
     assertEquals(cluster.everywhere("text", 1), "a!");
   });
 }
 
 Deno.test("a slow host does not let a switch take effect whose first page would fail", () => {
-  const cluster = new MachineCluster(Mail2);
+  const cluster = new MachineCluster(Mail);
   for (const id of [0, 1]) cluster.command("put", [id, `${id}`]);
-  deploy(cluster, mail3(each("texts", (text: string) => (spend(20), text === "1" ? undefined : text))), "A", "B");
+  deploy(cluster, mail2(each("texts", (text: string) => (spend(20), text === "1" ? undefined : text))), "A", "B");
   assert(cluster.logged("_machine/texts/#a1 has failed").length > 0);
-  assertEquals(versions(cluster), [2, 2, 2]);
+  assertEquals(versions(cluster), [1, 1, 1]);
 });
 
 Deno.test("a full store takes a new version, and a growing migration leaves room for commands", () => {
-  const cluster = new MachineCluster(Mail2, {}, { logsChanges: true });
+  const cluster = new MachineCluster(Mail);
   const deployAll = (Machine: MachineCluster["Machine"]) => {
     cluster.Machine = Machine;
-    cluster.restart(NAMES, { logsChanges: true });
+    cluster.restart(NAMES);
   };
   cluster.command("put", [1, "a".repeat(2000)]);
   const setQuota = (quota: number) => assertEquals(cluster.write({ value: null, steps: [], quota }).outcome, "chosen");
   setQuota(cluster.nodes[0]!.state.stateBytes);
-  deployAll(mail3([]));
+  deployAll(mail2([]));
   setQuota(20_000);
-  deployAll(
-    defineMachine({ ...Mail.definition, version: 4, migrations: { 4: each("texts", () => "a".repeat(19_200)) } }),
-  );
-  assertEquals(versions(cluster), [3, 3, 3]);
+  const data = each("texts", () => "a".repeat(19_200));
+  deployAll(machine({ ...MAIL, versions: { 3: { data, calls: {} } } }));
+  assertEquals(versions(cluster), [2, 2, 2]);
   setQuota(21_000);
   cluster.run(7000);
-  assertEquals(versions(cluster), [4, 4, 4]);
-});
-
-Deno.test("a node that has accepted a command for every node to run refuses a file with migrations", () => {
-  const cluster = new MachineCluster(defineMachine({ ...Mail.definition, everyNode: true }));
-  cluster.submit({ value: '["put",[1,"a"]]' });
-  assert(cluster.runUntil(() => cluster.node("A").paxos.acceptor.acceptedId !== null));
-  cluster.crash("A");
-  cluster.start("A", { createMachine: () => new (mail3([]))() });
-  const { machines, paxos } = cluster.node("A");
-  assertEquals(machines[OUTPUTS_REFUSAL](paxos.acceptor.acceptedValue)?.code, "other_machine");
+  assertEquals(versions(cluster), [3, 3, 3]);
 });
 
 Deno.test("small pages stop short of the quota too", () => {
-  const cluster = new MachineCluster(Mail2, {}, { logsChanges: true });
+  const cluster = new MachineCluster(Mail);
   for (let id = 0; id < 20; id++) cluster.command("put", [id, "a"]);
   cluster.write({ value: null, steps: [], quota: 5000 });
-  cluster.Machine = mail3(each("texts", () => "a".repeat(300)));
-  cluster.restart(NAMES, { logsChanges: true, sizes: { ...DEFAULT_SIZES, pageWrites: 2 } });
-  assertEquals(versions(cluster), [3, 3, 3]);
+  cluster.Machine = mail2(each("texts", () => "a".repeat(300)));
+  cluster.restart(NAMES, { sizes: { ...DEFAULT_SIZES, pageWrites: 2 } });
+  assertEquals(versions(cluster), [2, 2, 2]);
   assertEquals(cluster.write({ key: "x", value: "1" }).outcome, "chosen");
 });

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { runInNewContext } from "node:vm";
 import { gunzipSync } from "node:zlib";
 import { runNode } from "../../src/embed/run_node.ts";
-import { collection, defineMachine, Refusal } from "../../src/machine/machine.ts";
+import { collection, machine, Refusal } from "../../src/machine/machine.ts";
 import { describeThrown, refusalOf } from "../../src/node/state/machine_errors.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -80,69 +80,50 @@ const queries = {
     throw new Refusal(null, "please log in");
   },
 };
-const common = { name: "shop", commands: { order: readMissingFile }, queries };
-const keyed = { ...common, collections: { orders: collection() } };
-const MACHINES = {
-  "collections": defineMachine(keyed),
-  "collections and everyNode": defineMachine({ ...keyed, everyNode: true }),
-  "initial": defineMachine({ ...common, initial: {} }),
-  "initial and everyNode": defineMachine({ ...common, initial: {}, everyNode: true }),
-};
+const SHOP = { name: "shop", collections: { orders: collection() }, commands: { order: readMissingFile }, queries };
+const Shop = machine(SHOP);
 
 Deno.test("an idempotency key does not keep an error of the runtime beyond its fix", () => {
-  const definition = { ...keyed, migrations: {}, idempotencyTtlMs: 60_000 };
-  const cluster = new MachineCluster(defineMachine(definition));
+  const cluster = new MachineCluster(Shop);
   const order = () => cluster.write({ value: '["order"]', idempotencyKey: "order-1" });
   assertEquals(order().code, "machine_failed");
-  cluster.Machine = defineMachine({ ...definition, commands: { order: () => 1 } });
+  cluster.Machine = machine({ ...SHOP, commands: { order: () => 1 } });
   cluster.restart(NAMES);
   assertEquals(order().outcome, "chosen");
 });
 
-for (const [kind, Machine] of Object.entries(MACHINES)) {
-  Deno.test(`a command's runtime error becomes a bug with protocol version 7, with ${kind}`, () => {
-    const cluster = new MachineCluster(Machine, {}, { newestVersion: 6 });
-    assertEquals(cluster.command("order").code, "machine");
-    cluster.restart(NAMES);
-    assertEquals(cluster.command("order").code, "machine_failed");
-  });
+Deno.test("a command's runtime error is a bug, and its own error is a refusal whatever its stack", () => {
+  const refuse = () => {
+    throw Object.assign(new Error("sold out"), { stack: "Error: sold out\n    at open (node:fs:1:1)" });
+  };
+  const cluster = new MachineCluster(machine({ ...SHOP, commands: { ...SHOP.commands, refuse } }));
+  assertEquals([cluster.command("order").code, cluster.command("refuse").code], ["machine_failed", "machine"]);
+});
 
-  Deno.test(`a stack decides the kind of an error only under protocol version 7, with ${kind}`, () => {
-    const order = () => {
-      throw Object.assign(new Error("sold out"), { stack: "Error: sold out\n    at open (node:fs:1:1)" });
-    };
-    const Shop = defineMachine({ ...Machine.definition, commands: { order } } as never);
-    const cluster = new MachineCluster(Shop, {}, { newestVersion: 7 });
-    assertEquals(cluster.command("order").code, "machine_failed");
-    cluster.restart(NAMES);
-    assertEquals(cluster.command("order").code, "machine");
-  });
-
-  Deno.test(`a query's bug is logged once, and no failure repeats its argument, with ${kind}`, () => {
-    const cluster = new MachineCluster(Machine);
-    const endings = {
-      broken: "failed with a TypeError: see the log of node A",
-      refuse: "please log in",
-      unknown: "broken, refuse",
-    };
-    for (const [name, ending] of [...Object.entries(endings), ...Object.entries(endings)]) {
-      const answers = cluster.get("A", { key: JSON.stringify([name, "secret"]) });
-      cluster.runUntil(() => answers.length > 0);
-      const { reason } = Object(answers[0]);
-      assert(reason.endsWith(ending), reason);
-      assert(!reason.includes("secret"), reason);
-    }
-    const logged = cluster.logged("made a mistake");
-    assertEquals(logged.length, 1);
-    assertStringIncludes(
-      logged[0]!,
-      "query broken: TypeError: Cannot read properties of undefined (reading 'headline')",
-    );
-  });
-}
+Deno.test("a query's bug is logged once, and no failure repeats its argument", () => {
+  const cluster = new MachineCluster(Shop);
+  const endings = {
+    broken: "failed with a TypeError: see the log of node A",
+    refuse: "please log in",
+    unknown: "broken, refuse",
+  };
+  for (const [name, ending] of [...Object.entries(endings), ...Object.entries(endings)]) {
+    const answers = cluster.get("A", { key: JSON.stringify([name, "secret"]) });
+    cluster.runUntil(() => answers.length > 0);
+    const { reason } = Object(answers[0]);
+    assert(reason.endsWith(ending), reason);
+    assert(!reason.includes("secret"), reason);
+  }
+  const logged = cluster.logged("made a mistake");
+  assertEquals(logged.length, 1);
+  assertStringIncludes(
+    logged[0]!,
+    "query broken: TypeError: Cannot read properties of undefined (reading 'headline')",
+  );
+});
 
 Deno.test("a query's misuse of a collection is logged, and surplus arguments are not repeated", () => {
-  const cluster = new MachineCluster(defineMachine({ ...keyed, queries: { half: ({ orders }) => orders.get(0.5) } }));
+  const cluster = new MachineCluster(machine({ ...SHOP, queries: { half: ({ orders }) => orders.get(0.5) } }));
   const answers = ['["half"]', '["half","secret",1]'].map((key) => cluster.get("A", { key }));
   cluster.run(500);
   assertEquals(cluster.logged("mistake in the query half: a key must be").length, 1);
@@ -154,7 +135,7 @@ systemTest("an embedded node without a log prints the cause of a query's bug", a
   const printed: string[] = [];
   using _ = { [Symbol.dispose]: () => console.error = error };
   console.error = (line) => void printed.push(line);
-  await using node = await runNode({ machine: MACHINES.collections });
+  await using node = await runNode({ machine: Shop });
   await node.client.get({ key: '["broken"]' });
   await node.stop();
   assertStringIncludes(printed.join(), "headline");

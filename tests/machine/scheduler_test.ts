@@ -1,9 +1,10 @@
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
+import { machineOptions } from "./machines.ts";
 
 let runs = 0;
 
@@ -12,20 +13,22 @@ function work(ms: number): void {
   spend(ms);
 }
 
-const Shop = defineMachine({
+const SHOP = machineOptions({
   name: "shop",
+  // Under a limit this long, proposers reserve the machine.
+  timeLimitMs: 5000,
   collections: { counts: collection<string, number>(), notes: collection<string, string>() },
   commands: {
-    plan(_, [count, inMs, name, argument]: [number, number, string, unknown], { now }, timers) {
+    plan(_, [count, inMs, name, argument]: [number, number, string, unknown], { now, timers }) {
       for (let index = 0; index < count; index++) timers.schedule(now + inMs, name, argument);
     },
-    convert({ counts }, ms: number, { now }, timers) {
+    convert({ counts }, ms: number, { now, timers }) {
       work(ms);
       counts.set("pages", (counts.get("pages") ?? 0) + 1);
       timers.schedule(now, "convert", ms);
     },
     page: ({ counts }, ms: number) => (work(ms), counts.set("pages", (counts.get("pages") ?? 0) + 1)),
-    prepare: (_, ms: number, { now }, timers) => (work(ms), timers.schedule(now + 100, "order")),
+    prepare: (_, ms: number, { now, timers }) => (work(ms), timers.schedule(now + 100, "order")),
     order: ({ counts }) => counts.set("orders", (counts.get("orders") ?? 0) + 1),
     note: ({ notes }, size: number, { id }) => notes.set(id, "x".repeat(size)),
     loop: () => spend(Infinity),
@@ -35,6 +38,7 @@ const Shop = defineMachine({
     report: (_, [ms]: [number, unknown?]) => (work(ms), ms),
   },
 });
+const Shop = machine(SHOP);
 
 const countOf = (cluster: MachineCluster, name: string) =>
   Math.max(...cluster.nodes.map(({ state }) => Number(state.read(JSON.stringify(["count", name])))));
@@ -183,8 +187,8 @@ function withOrphans(count: number): MachineCluster {
   const cluster = start();
   const dueMs = cluster.nowMs + 10_000;
   cluster.command("plan", [count, 10_000, "note", 1]);
-  const { note: _, ...commands } = Shop.definition.commands;
-  cluster.Machine = defineMachine({ ...Shop.definition, version: 2, previous: Shop, commands });
+  const { note: _, ...commands } = SHOP.commands;
+  cluster.Machine = machine({ ...SHOP, commands });
   cluster.restart(NAMES);
   cluster.run(dueMs - 500 - cluster.nowMs);
   return cluster;

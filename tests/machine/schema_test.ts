@@ -1,7 +1,7 @@
-import { KeyedMachine } from "../../src/machine/keyed/keyed_machine.ts";
-import { collection, defineMachine, setTime, type StandardSchema, withSchema } from "../../src/machine/machine.ts";
+import { collection, machine, setTime, type StandardSchema, withSchema } from "../../src/machine/machine.ts";
 import { refusalOf } from "../../src/node/state/machine_errors.ts";
 import { assertEquals, assertMatch, assertNotEquals, assertThrows } from "../assert.ts";
+import { programOf } from "../../src/node/machine/replicated/program.ts";
 
 function schema<Input, Output = Input>(validate: (value: unknown) => unknown): StandardSchema<Input, Output> {
   return { "~standard": { version: 1, validate } };
@@ -14,7 +14,7 @@ const limit = schema<number | undefined, number>((value = 10) =>
   typeof value === "number" ? { value } : { issues: [{ message: "expected a number" }] }
 );
 
-const Keyed = defineMachine({
+const Lengths = machine({
   name: "lengths",
   collections: { lengths: collection<number, number>() },
   commands: {
@@ -23,7 +23,10 @@ const Keyed = defineMachine({
       return count + now;
     }),
   },
-  queries: { first: withSchema(limit, ({ lengths }, limit) => ({ limit, items: lengths.scan({ limit }) })) },
+  queries: {
+    exceeds: withSchema(length, ({ lengths }, count) => lengths.scan().some(([, stored]) => stored > count)),
+    first: withSchema(limit, ({ lengths }, limit) => ({ limit, items: lengths.scan({ limit }) })),
+  },
 });
 
 function refusalBy(argumentSchema: StandardSchema): string {
@@ -34,27 +37,20 @@ function refusalAt(...path: unknown[]): string {
   return refusalBy(schema(() => ({ issues: [{ message: "wrong", path }, { message: "also wrong" }] })));
 }
 
-Deno.test("a command takes its schema's input and gets its output, with collections or one object", () => {
-  const Single = defineMachine({
-    name: "lengths",
-    initial: { sum: 0 },
-    commands: { add: withSchema(length, (state, count, { now }) => state.sum += count + now) },
-    queries: { exceeds: withSchema(length, (state, count) => state.sum > count) },
-  });
-  const keyed = new Keyed();
-  const single = new Single();
-  for (const machine of [keyed, single]) setTime(machine, 100);
-  assertEquals<number[]>([keyed.do("add", "abc"), single.do("add", "abc")], [103, 103]);
-  assertEquals<boolean>(single.ask("exceeds", "abc"), true);
+Deno.test("a call takes its schema's input and gets its output", () => {
+  const keyed = new Lengths();
+  setTime(keyed, 100);
+  assertEquals<number>(keyed.do("add", "abc"), 103);
+  assertEquals<boolean>(keyed.ask("exceeds", "ab"), true);
   // @ts-expect-error: callers pass the input type.
   assertThrows(() => keyed.do("add", 3), Error, "invalid argument: expected text");
   // @ts-expect-error: the argument is required.
-  assertThrows(() => single.ask("exceeds"), Error, "invalid argument: expected text");
+  assertThrows(() => keyed.ask("exceeds"), Error, "invalid argument: expected text");
   assertEquals(keyed.ask("first").items, [[100, 3]]);
 });
 
 Deno.test("an optional schema accepts an omitted argument and undefined, and a nullable one keeps null", () => {
-  const keyed = new Keyed();
+  const keyed = new Lengths();
   assertEquals([keyed.ask("first"), keyed.ask("first", undefined), keyed.ask("first", 2)].map((a) => a.limit), [
     10,
     10,
@@ -84,13 +80,9 @@ Deno.test("withSchema accepts a schema that is a function, and throws at once wi
   assertThrows(() => withSchema(length, undefined as never), Error, "and a function");
 });
 
-Deno.test("withSchema passes on all further parameters", () => {
-  const command = withSchema(length, (_: null, count, third: number, fourth: string) => [count, third, fourth]);
-  assertEquals(command(null, "a", 3, "four"), [1, 3, "four"]);
-});
-
 Deno.test("the source text that nodes compare shows a command's function, and whether it has a schema", () => {
-  const sourceOf = (add: unknown) => new KeyedMachine({ name: "m", collections: {}, commands: { add } }).code.source;
+  const sourceOf = (add: (collections: unknown, argument: never) => unknown) =>
+    programOf(new (machine({ name: "m", collections: {}, commands: { add } }))())!.code!.source;
   assertEquals(sourceOf(withSchema(length, () => 1)), sourceOf(withSchema(length, () => 1)));
   assertNotEquals(sourceOf(withSchema(length, () => 1)), sourceOf(withSchema(length, () => 2)));
   assertNotEquals(sourceOf(withSchema(length, () => 1)), sourceOf(() => 1));

@@ -1,13 +1,12 @@
 // Three builds of one machine: in euros, in cents, and with a second index.
-import { collection, defineMachine, each } from "../../src/machine/machine.ts";
+import { collection, each, machine } from "../../src/machine/machine.ts";
+import { machineOptions } from "./machines.ts";
 
 type OldOrder = { email: string; euros: number };
 type Order = { email: string; cents: number };
 
-export const Euros = defineMachine({
+export const EUROS = machineOptions({
   name: "shop",
-  timeLimitMs: 1000,
-  migrations: {},
   collections: { orders: collection<number, OldOrder>().index("byEmail", (order) => [order.email]) },
   commands: {
     fill({ orders }, count: number) {
@@ -21,18 +20,20 @@ export const Euros = defineMachine({
     of: ({ orders }, email: string) => orders.byEmail.scan({ prefix: [email] }).map(([id]) => id),
   },
 });
+export const Euros = machine(EUROS);
 
 const orders = collection<number, Order>().index("byEmail", (order) => [order.email]);
 
-export const Cents = defineMachine({
+export const CENTS = machineOptions({
   name: "shop",
-  timeLimitMs: 1000,
-  version: 2,
-  migrations: {
-    2: each("orders", ({ email, euros }: OldOrder): Order => {
-      if (euros < 0) throw new Error("a negative price");
-      return { email, cents: euros * 100 };
-    }),
+  versions: {
+    2: {
+      data: each("orders", ({ email, euros }: OldOrder): Order => {
+        if (euros < 0) throw new Error("a negative price");
+        return { email, cents: euros * 100 };
+      }),
+      calls: {},
+    },
   },
   collections: { orders },
   commands: {
@@ -44,14 +45,15 @@ export const Cents = defineMachine({
     of: ({ orders }, email: string) => orders.byEmail.scan({ prefix: [email] }).map(([id]) => id),
   },
 });
+export const Cents = machine(CENTS);
 
-export const ByPrice = defineMachine({
-  ...Cents.definition,
-  version: 3,
-  migrations: { ...Cents.definition.migrations, 3: [] },
+export const BY_PRICE = machineOptions({
+  ...CENTS,
+  versions: { ...CENTS.versions, 3: { calls: {} } },
   collections: { orders: orders.index("byPrice", (order) => [order.cents]) },
   queries: {
-    ...Cents.definition.queries!,
+    ...CENTS.queries!,
     dearest: ({ orders }) => orders.byPrice.scan({ reverse: true, limit: 1 })[0]?.[0],
   },
 });
+export const ByPrice = machine(BY_PRICE);

@@ -1,4 +1,4 @@
-import { collection, collectionsOf, defineMachine, enforceLimits } from "../../src/machine/machine.ts";
+import { collection, collectionsOf, enforceLimits, machine } from "../../src/machine/machine.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { Cents } from "./shops.ts";
 
@@ -20,37 +20,19 @@ Deno.test("collectionsOf follows later commands, with indexes and counts", () =>
 });
 
 Deno.test("collectionsOf scans more than a query may", () => {
-  const Files = defineMachine({
+  const Files = machine({
     name: "files",
     collections: { files: collection<number, string>() },
     commands: { add: ({ files }, id: number) => files.set(id, "x".repeat(1_700_000)) },
     queries: { count: ({ files }) => files.scan().length },
   });
-  const machine = new Files();
-  for (let id = 0; id < 6; id++) machine.do("add", id);
-  assertThrows(() => machine.ask("count"), Error, "10000000");
-  assertEquals(collectionsOf(machine).files.scan().length, 6);
+  const instance = new Files();
+  for (let id = 0; id < 6; id++) instance.do("add", id);
+  assertThrows(() => instance.ask("count"), Error, "10000000");
+  assertEquals(collectionsOf(instance).files.scan().length, 6);
 });
 
 Deno.test("collectionsOf and enforceLimits refuse a class in place of an instance", () => {
   assertThrows(() => collectionsOf(Cents as never), Error, "pass an instance");
   assertThrows(() => enforceLimits(Cents as never), Error, "pass an instance");
-});
-
-Deno.test("with enforceLimits, a state in one object keeps only its JSON, and an oversized one is rolled back", () => {
-  const Box = defineMachine({
-    name: "box",
-    initial: { content: null as unknown },
-    commands: {
-      date: (state) => void (state.content = new Date(0)),
-      overfill: (state) => void (state.content = ["x".repeat(300_000)]),
-    },
-    queries: { type: ({ content }) => typeof content },
-  });
-  new Box().do("overfill");
-  const box = enforceLimits(new Box());
-  box.do("date");
-  assertEquals(box.ask("type"), "string");
-  assertThrows(() => box.do("overfill"), Error, "the state takes");
-  assertEquals(box.ask("type"), "string");
 });

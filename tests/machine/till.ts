@@ -1,12 +1,11 @@
 // A machine whose answers show which run of a command has given them.
-import { collection, defineMachine, Refusal } from "../../src/machine/machine.ts";
+import { collection, machine, Refusal } from "../../src/machine/machine.ts";
 
 export const TTL_MS = 60_000;
 
 export function till(more: object = { idempotencyTtlMs: TTL_MS }) {
-  return defineMachine({
+  return machine({
     name: "till",
-    migrations: {},
     collections: { counts: collection<string, number>(), notes: collection<number, string>() },
     commands: {
       add({ counts }, name: string, { id }) {

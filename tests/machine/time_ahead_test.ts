@@ -1,12 +1,12 @@
 import { noticesOf } from "../../src/client/diagnosis/findings.ts";
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import { nodeFindings } from "../../src/server/http/findings.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, START_MS } from "./machine_cluster.ts";
 
 const HOUR_MS = 3_600_000;
 
-const Stamps = defineMachine({
+const Stamps = machine({
   name: "stamps",
   collections: { stamps: collection<string, number>() },
   commands: { stamp: ({ stamps }, _: void, { now }) => stamps.set("last", now) },

@@ -1,5 +1,5 @@
 import vm from "node:vm";
-import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import { HOLDS } from "../../src/node/replica/pending_updates.ts";
 import { runWithin } from "../../src/system/platform/run_within.ts";
 import type { Update } from "../../src/node/state/entry.ts";
@@ -8,6 +8,7 @@ import { assert, assertEquals, assertStringIncludes, assertThrows } from "../ass
 import { sampledTest, scaledTest, systemTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
+import { machineOptions } from "./machines.ts";
 
 let onRun = () => {};
 
@@ -16,8 +17,10 @@ function work(ms: number | null): void {
   spend(ms ?? Infinity);
 }
 
-const Keyed = defineMachine({
+const COUNTER = machineOptions({
   name: "counter",
+  // Under a limit this long, proposers reserve the machine.
+  timeLimitMs: 5000,
   collections: { counts: collection<"n", number>() },
   commands: {
     add({ counts }, ms: number | null) {
@@ -31,13 +34,7 @@ const Keyed = defineMachine({
   },
   queries: { count: ({ counts }, ms: number | null = 0) => (work(ms), counts.get("n")) },
 });
-
-const Single = defineMachine({
-  name: "counter",
-  initial: { n: 0 },
-  commands: { add: (state, ms: number | null) => (state.n++, work(ms)) },
-  queries: { count: (state, ms: number | null = 0) => (work(ms), state.n) },
-});
+const Counter = machine(COUNTER);
 
 /** Returns the nodes that run a slow call from now on. */
 function runners(cluster: MachineCluster): string[] {
@@ -69,45 +66,43 @@ function load(cluster: MachineCluster, update: { key?: string; value: string }):
   };
 }
 
-for (const [form, Machine] of Object.entries({ keyed: Keyed, "single-object": Single })) {
-  for (const [mode, nodeClass] of Object.entries(MODES)) {
-    Deno.test(`a ${form} machine's endless command is refused by name, and no node runs it twice, ${mode}`, () => {
-      const cluster = new InterruptingCluster(Machine, { nodeClass });
-      const ran = runners(cluster);
-      const calls = [0, 0, null, 0].map((ms) => cluster.submit({ value: JSON.stringify(["add", ms]) }));
-      cluster.runUntil(() => calls.every(({ outcome }) => outcome));
-      assertEquals(calls.map(({ outcome }) => outcome!.outcome), ["chosen", "chosen", "not_chosen", "chosen"]);
-      assertStringIncludes(calls[2]!.outcome!.text!, "the command add was stopped after 5000 ms");
-      assertEquals(cluster.command("add", null).text, calls[2]!.outcome!.text);
-      cluster.run(10_000);
-      assertEquals(cluster.everywhere("count"), 3);
-      assertEquals(ran.length, new Set(ran).size);
-      assertEquals(cluster.logged("The same call is refused for 60 s").length, 3);
-    });
-  }
-
-  Deno.test(`a ${form} machine's endless query runs on one node, and gets another try ever less often`, () => {
-    const Quick = defineMachine({ ...Machine.definition, timeLimitMs: 300 } as typeof Keyed.definition);
-    const cluster = new InterruptingCluster(Quick);
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`an endless command is refused by name, and no node runs it twice, ${mode}`, () => {
+    const cluster = new InterruptingCluster(Counter, { nodeClass });
     const ran = runners(cluster);
-    const askAll = () => {
-      for (const name of NAMES) {
-        const answers = cluster.get(name, { key: '["count",null]' });
-        cluster.run(500);
-        assertStringIncludes(JSON.stringify(answers), "the query count was stopped after 300 ms");
-      }
-      cluster.run(61_000);
-      return ran.length;
-    };
-    assertEquals([askAll(), askAll(), askAll(), askAll()], [1, 2, 2, 3]);
-    assertEquals(cluster.command("add", 0).outcome, "chosen");
+    const calls = [0, 0, null, 0].map((ms) => cluster.submit({ value: JSON.stringify(["add", ms]) }));
+    cluster.runUntil(() => calls.every(({ outcome }) => outcome));
+    assertEquals(calls.map(({ outcome }) => outcome!.outcome), ["chosen", "chosen", "not_chosen", "chosen"]);
+    assertStringIncludes(calls[2]!.outcome!.text!, "the command add was stopped after 5000 ms");
+    assertEquals(cluster.command("add", null).text, calls[2]!.outcome!.text);
+    cluster.run(10_000);
+    assertEquals(cluster.everywhere("count"), 3);
+    assertEquals(ran.length, new Set(ran).size);
+    assertEquals(cluster.logged("The same call is refused for 60 s").length, 3);
   });
 }
+
+Deno.test("an endless query runs on one node, and gets another try ever less often", () => {
+  const Quick = machine({ ...COUNTER, timeLimitMs: 300 });
+  const cluster = new InterruptingCluster(Quick);
+  const ran = runners(cluster);
+  const askAll = () => {
+    for (const name of NAMES) {
+      const answers = cluster.get(name, { key: '["count",null]' });
+      cluster.run(500);
+      assertStringIncludes(JSON.stringify(answers), "the query count was stopped after 300 ms");
+    }
+    cluster.run(61_000);
+    return ran.length;
+  };
+  assertEquals([askAll(), askAll(), askAll(), askAll()], [1, 2, 2, 3]);
+  assertEquals(cluster.command("add", 0).outcome, "chosen");
+});
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   scaledTest(`a command of three seconds is answered within five, beside other writes, ${mode}`, (scale) => {
     for (let seed = 1; seed <= scale(1, 5); seed++) {
-      const cluster = new MachineCluster(Keyed, { nodeClass, seed });
+      const cluster = new MachineCluster(Counter, { nodeClass, seed });
       const stop = load(cluster, { key: "other", value: "1" });
       const startMs = cluster.nowMs;
       assertEquals(cluster.command("add", 3000).outcome, "chosen");
@@ -119,7 +114,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 
   Deno.test(`a slow command runs once, and in time, while other commands change what it reads, ${mode}`, () => {
     for (let seed = 1; seed <= 2; seed++) {
-      const cluster = new MachineCluster(Keyed, { nodeClass, seed });
+      const cluster = new MachineCluster(Counter, { nodeClass, seed });
       const ran = runners(cluster);
       const stop = load(cluster, { value: '["add",0]' });
       for (const ms of [0, 3000, 0, 4500]) {
@@ -144,7 +139,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     `slow commands take effect once, although other commands keep changing what they read, ${mode}`,
     (scale) => {
       for (let seed = 1; seed <= scale(1, 5); seed++) {
-        const cluster = new MachineCluster(Keyed, { nodeClass, seed });
+        const cluster = new MachineCluster(Counter, { nodeClass, seed });
         const ran = runners(cluster);
         const stop = load(cluster, { value: '["add",0]' });
         for (const ms of [60, 400, 3000]) assertEquals(cluster.command("add", ms).outcome, "chosen");
@@ -158,7 +153,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 }
 
 Deno.test("while a master runs an endless command, its successor keeps deciding other writes", () => {
-  const cluster = new InterruptingCluster(Keyed, { nodeClass: MODES["with a master"] });
+  const cluster = new InterruptingCluster(Counter, { nodeClass: MODES["with a master"] });
   const endless = cluster.submit({ value: '["add",null]' }, NAMES.indexOf(cluster.masters[0]!));
   cluster.run(3500);
   assertEquals(cluster.write({ key: "other", value: "1" }).outcome, "chosen");
@@ -166,7 +161,7 @@ Deno.test("while a master runs an endless command, its successor keeps deciding 
 });
 
 Deno.test("commands soon go on if the node that has reserved the machine crashes, however high the limit is", () => {
-  const Patient = defineMachine({ ...Keyed.definition, timeLimitMs: 120_000 });
+  const Patient = machine({ ...COUNTER, timeLimitMs: 120_000 });
   const cluster = new MachineCluster(Patient, { nodeClass: MODES["with a master"] });
   const master = cluster.masters[0]!;
   cluster.propose(master, '["add",60000]');
@@ -178,7 +173,7 @@ Deno.test("commands soon go on if the node that has reserved the machine crashes
 });
 
 Deno.test("a node that catches up by a snapshot waits for no reservation that has ended meanwhile", () => {
-  const cluster = new MachineCluster(Keyed);
+  const cluster = new MachineCluster(Counter);
   for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
   cluster.run(2000);
   cluster.propose("A", '["add",0]');
@@ -191,7 +186,7 @@ Deno.test("a node that catches up by a snapshot waits for no reservation that ha
 });
 
 Deno.test("a node that has missed the end of a reservation finds that out before its next periodic sync", () => {
-  const cluster = new MachineCluster(Keyed, { settings: { syncIntervalMs: 60_000 } });
+  const cluster = new MachineCluster(Counter, { settings: { syncIntervalMs: 60_000 } });
   for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
   cluster.run(2000);
   const first = cluster.propose("A", '["add",0]');
@@ -206,7 +201,7 @@ Deno.test("a node that has missed the end of a reservation finds that out before
 });
 
 Deno.test("a node gives its reservation up if it no longer has the command", () => {
-  const cluster = new MachineCluster(Keyed);
+  const cluster = new MachineCluster(Counter);
   for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
   cluster.run(2000);
   cluster.propose("A", '["add",0]');
@@ -218,7 +213,7 @@ Deno.test("a node gives its reservation up if it no longer has the command", () 
 });
 
 Deno.test("a node that catches up by a snapshot tells its peers that it has given its reservation up", () => {
-  const cluster = new MachineCluster(Keyed);
+  const cluster = new MachineCluster(Counter);
   for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
   cluster.run(2000);
   cluster.propose("A", '["add",0]');
@@ -240,7 +235,7 @@ Deno.test("a node that catches up by a snapshot tells its peers that it has give
 });
 
 Deno.test("refusals without a run do not make a command count as quick", () => {
-  const cluster = new InterruptingCluster(Keyed, { nodeClass: MODES["with a master"] });
+  const cluster = new InterruptingCluster(Counter, { nodeClass: MODES["with a master"] });
   for (let call = 0; call < 40; call++) cluster.command("add", null);
   const ran = runners(cluster);
   assertEquals(cluster.command("add", 3000).outcome, "chosen");
@@ -248,7 +243,7 @@ Deno.test("refusals without a run do not make a command count as quick", () => {
 });
 
 Deno.test("a node that is about to stop uses its reservation, and makes no other", () => {
-  const cluster = new MachineCluster(Keyed, { nodeClass: MODES["with a master"] });
+  const cluster = new MachineCluster(Counter, { nodeClass: MODES["with a master"] });
   const master = cluster.node(cluster.masters[0]!);
   const answers = ["add", "rebuild"].map((name) => cluster.propose(master.name, JSON.stringify([name, 60])));
   assert(cluster.runUntil(() => master.paxos.proposer.accept !== null));
@@ -261,7 +256,7 @@ Deno.test("a node that is about to stop uses its reservation, and makes no other
 
 Deno.test("only a command that may be slow, under a high time limit, costs an instance for its reservation", () => {
   const reservations = (timeLimitMs: number, mode: keyof typeof MODES, calls: number, ms = 0) => {
-    const cluster = new MachineCluster(defineMachine({ ...Keyed.definition, timeLimitMs }), { nodeClass: MODES[mode] });
+    const cluster = new MachineCluster(machine({ ...COUNTER, timeLimitMs }), { nodeClass: MODES[mode] });
     for (let call = 0; call < calls; call++) cluster.command("add", ms);
     return [...cluster.chain.values()].filter(({ reservedBy }) => reservedBy).length;
   };
@@ -273,7 +268,7 @@ Deno.test("only a command that may be slow, under a high time limit, costs an in
 });
 
 Deno.test("a command that is overlong with argument after argument is suspended for a while", () => {
-  const cluster = new InterruptingCluster(defineMachine({ ...Keyed.definition, timeLimitMs: 300 }));
+  const cluster = new InterruptingCluster(machine({ ...COUNTER, timeLimitMs: 300 }));
   const texts = [1001, 1002, 0, 1003, 1004, 0].map((ms) => cluster.command("add", ms).text?.split(" ")[3]);
   assertEquals(texts, ["was", "was", undefined, "was", "keeps", "keeps"]);
   const codes = () => cluster.node("B").health.status(null).refusals?.map(({ code }) => code);
@@ -285,7 +280,7 @@ Deno.test("a command that is overlong with argument after argument is suspended 
 });
 
 Deno.test("the copies of a request that arrive during its slow query do not run it again", () => {
-  const cluster = new MachineCluster(Keyed);
+  const cluster = new MachineCluster(Counter);
   const ran = runners(cluster);
   const request = { operation: "get", requestId: "+q", key: '["count",900]', local: false, timeoutMs: 5000 } as const;
   for (let copy = 0; copy < 10; copy++) {
@@ -302,7 +297,7 @@ Deno.test("the copies of a request that arrive during its slow query do not run 
 });
 
 Deno.test("a slow command that no session records holds up no other", () => {
-  const cluster = new MachineCluster(Keyed);
+  const cluster = new MachineCluster(Counter);
   const ran = runners(cluster);
   cluster.propose("A", '["add",100]', { session: [1e9, "future", 1] });
   cluster.run(1000);
@@ -312,7 +307,7 @@ Deno.test("a slow command that no session records holds up no other", () => {
 
 /** A runs a slow command while it is cut off. The others decide `meanwhile`, and A learns of that from a snapshot. */
 function countAfter(meanwhile: Omit<Update, "session">): [count: number, runs: number] {
-  const cluster = new MachineCluster(Keyed);
+  const cluster = new MachineCluster(Counter);
   cluster.command("add", 0);
   let runs = 0;
   onRun = () => void (runs++ === 0 && cluster.isolate("A"));
@@ -333,7 +328,7 @@ Deno.test("a slow command's output outlives other writes, but not a command or a
 });
 
 Deno.test("a queue of heavy commands does not hold up other writes", () => {
-  const cluster = new MachineCluster(Keyed);
+  const cluster = new MachineCluster(Counter);
   for (let count = 0; count < 50; count++) cluster.propose("A", '["add",25]');
   const answers = cluster.propose("A", "1", { key: "other" });
   cluster.runUntil(() => answers.length > 0);
@@ -342,7 +337,7 @@ Deno.test("a queue of heavy commands does not hold up other writes", () => {
 
 Deno.test("a command that is interrupted because the host was paused runs again", () => {
   let pauses = 1;
-  const cluster = new MachineCluster(Keyed);
+  const cluster = new MachineCluster(Counter);
   cluster.restart(NAMES, { runWithin: (_, run) => (run(() => 0), pauses-- > 0 ? null : 0) });
   assertEquals(cluster.command("add", 0).outcome, "chosen");
   assertEquals(cluster.everywhere("count"), 1);
@@ -352,11 +347,12 @@ Deno.test("a command that is interrupted because the host was paused runs again"
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`a timer that is stopped once runs again, and an endless one fails, ${mode}`, () => {
     let pauses = 0;
-    const Machine = defineMachine({
+    const Machine = machine({
       name: "pages",
+      timeLimitMs: 5000,
       collections: { pages: collection<number, boolean>() },
       commands: {
-        plan: (_, page: number, { now }, timers) => timers.schedule(now + 10, "purge", page),
+        plan: (_, page: number, { now, timers }) => timers.schedule(now + 10, "purge", page),
         purge({ pages }, page: number) {
           afterRun(() => pauses--);
           if (pauses > 0) spend(6000);
@@ -388,38 +384,20 @@ systemTest("runWithin recognizes a long pause, although the call has computed be
   assert([1, 2, 3, 4, 5].some(() => runWithin(100, workAndPause) === null));
 });
 
-Deno.test("an endless upgrade fails, and the previous version goes on", () => {
-  const version = { version: 2, timeLimitMs: 300 };
-  const upgrades = [
-    [Keyed, defineMachine({ ...Keyed.definition, ...version, previous: Keyed, upgrade: () => work(null) })],
-    [Single, defineMachine({ ...Single.definition, ...version, previous: Single, upgrade: () => work(null) as never })],
-  ] as const;
-  for (const [First, Second] of upgrades) {
-    const cluster = new InterruptingCluster(First);
-    cluster.command("add", 0);
-    cluster.Machine = Second;
-    cluster.restart(NAMES);
-    cluster.command("add", 0);
-    assertEquals(cluster.everywhere("count"), 2);
-    for (const { state } of cluster.nodes) assertStringIncludes(state.runner.upgradeFailure!, "stopped after 300 ms");
-  }
-});
-
-Deno.test("a machine with everyNode has a time limit on queries only", () => {
-  const Machine = defineMachine({ ...Keyed.definition, everyNode: true });
-  const cluster = new InterruptingCluster(Machine);
-  const limits: number[] = [];
-  cluster.restart(NAMES, { runWithin: (limitMs, run) => (limits.push(limitMs), run(() => 0), 0) });
+Deno.test("an endless migration fails, and the old version goes on", () => {
+  const cluster = new InterruptingCluster(Counter);
   cluster.command("add", 0);
-  assertEquals(limits, []);
-  cluster.get("A", { key: '["count"]', local: true });
-  assertEquals(limits, [5000]);
+  const versions = { 2: { data: () => work(null), calls: {} } };
+  cluster.Machine = machine({ ...COUNTER, timeLimitMs: 300, versions });
+  cluster.restart(["A", "B"]);
+  assertEquals(cluster.command("add", 0).outcome, "chosen");
+  assertEquals(cluster.node("C").state.read('["count"]'), "2");
+  assert(cluster.logged("stopped after 300 ms").length > 0);
 });
 
-Deno.test("an invalid time limit or everyNode is refused when the machine is created", () => {
-  for (const wrong of [{ timeLimitMs: 0 }, { timeLimitMs: "1s" }, { timeLimitMs: Infinity }, { everyNode: "yes" }]) {
-    const Machine = defineMachine({ ...Keyed.definition, ...wrong as object });
-    assertThrows(() => new Machine(), Error, `${Object.keys(wrong)} of counter is`);
+Deno.test("an invalid time limit is refused when the machine is created", () => {
+  for (const timeLimitMs of [0, "1s" as never, Infinity]) {
+    assertThrows(() => new (machine({ ...COUNTER, timeLimitMs }))(), Error, "timeLimitMs of counter is");
   }
 });
 

@@ -1,23 +1,24 @@
 import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
-import { collection, defineMachine, setTime, type Timers } from "../../src/machine/machine.ts";
+import { collection, machine, setTime, type Timers } from "../../src/machine/machine.ts";
 import { COMMAND_RESERVE_BYTES } from "../../src/node/state/limits.ts";
 import { clientRequest } from "../../src/node/wire/client_shapes.ts";
-import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import Holds from "./examples/holds.ts";
 import { InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
+import { machineOptions } from "./machines.ts";
 
-const Alarms = defineMachine({
+const ALARMS = machineOptions({
   name: "alarms",
   timeLimitMs: 300,
   collections: { rung: collection<[number, string], string>() },
   commands: {
-    set: (_, [inMs, name, argument]: [number, string, unknown?], { now }, timers) =>
+    set: (_, [inMs, name, argument]: [number, string, unknown?], { now, timers }) =>
       timers.schedule(now + inMs, name, argument),
-    cancel: (_, id: string, __, timers) => timers.cancel(id),
+    cancel: (_, id: string, { timers }) => timers.cancel(id),
     ring: ({ rung }, label: string, { now, id }) => rung.set([now, id], label),
     grow: ({ rung }, size: number, { now, id }) => rung.set([now, id], "x".repeat(size)),
-    again: (_, __, { now }, timers) => timers.schedule(now, "again"),
-    fail(_, __, { now }, timers) {
+    again: (_, __, { now, timers }) => timers.schedule(now, "again"),
+    fail(_, __, { now, timers }) {
       timers.schedule(now + 1, "ring", "from a failed command");
       throw new Error("out of order");
     },
@@ -31,6 +32,7 @@ const Alarms = defineMachine({
     times: ({ rung }) => rung.scan().map(([[now]]) => now),
   },
 });
+const Alarms = machine(ALARMS);
 
 /** A timer that is always due takes an instance per round trip, so a faster link would only add instances. */
 const BUSY_LATENCY_MS = 20;
@@ -42,7 +44,7 @@ Deno.test("setTime runs the timers that are due, in order, unless they were canc
   const ids = [[20, "c"], [10, "a"], [10, "b"], [15, "never"], [21, "d"]]
     .map(([inMs, label]) => alarms.do("set", [inMs as number, "ring", label]));
   assertEquals([alarms.do("cancel", ids[3]!), alarms.do("cancel", ids[3]!)], [true, false]);
-  alarms.do("again", undefined as never);
+  alarms.do("again");
   setTime(alarms, 20);
   assertEquals(alarms.ask("labels"), ["a", "b", "c"]);
   assertEquals(alarms.do("cancel", ids[0]!), false);
@@ -68,9 +70,9 @@ Deno.test("setTime removes a timer that fails, runs the others, and throws", () 
 
 Deno.test("an invalid timer refuses the command that schedules it", () => {
   const schedule = (...call: Parameters<Timers["schedule"]>) => () =>
-    new (defineMachine({
-      ...Alarms.definition,
-      commands: { ...Alarms.definition.commands, run: (_, __: void, ___, timers) => timers.schedule(...call) },
+    new (machine({
+      ...ALARMS,
+      commands: { ...ALARMS.commands, run: (_, __: void, { timers }) => timers.schedule(...call) },
     }))().do("run");
   assertThrows(schedule(NaN, "ring"), Error, "the time of a timer is NaN");
   const late = new Alarms();
@@ -84,8 +86,8 @@ Deno.test("an invalid timer refuses the command that schedules it", () => {
 
 Deno.test("the dry run runs timers, and reports one that fails", () => {
   const sampling = (name: string) => {
-    const Machine = defineMachine({
-      ...Alarms.definition,
+    const Machine = machine({
+      ...ALARMS,
       // The dry run measures real time, which a crowded host stretches.
       timeLimitMs: 120_000,
       sample: () => ["set", [1000, name, name === "ring" ? "a".repeat(500) : "a"]],
@@ -105,24 +107,22 @@ Deno.test("a client cannot send the update of a timer", () => {
 });
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  for (const everyNode of [false, true]) {
-    Deno.test(`a timer runs once and on time, across a failover and restarts, ${mode}${everyNode ? ", with everyNode" : ""}`, () => {
-      const cluster = new MachineCluster(defineMachine({ ...Alarms.definition, everyNode }), { nodeClass });
-      const ids = [1000, 6000, 20_000].map((inMs) => cluster.command("set", [inMs, "ring", String(inMs)]).text!);
-      cluster.run(1500);
-      const [first = "A"] = cluster.masters;
-      cluster.crash(first);
-      cluster.run(6000);
-      cluster.restart(NAMES);
-      cluster.run(10_000);
-      assertEquals(cluster.everywhere("labels"), ["1000", "6000", "20000"]);
-      assertEquals(timersOf(cluster), 0);
-      const late = cluster.everywhere("times").map((now: number, index: number) =>
-        now - parseInt(JSON.parse(ids[index]!))
-      );
-      assert(late.every((ms: number) => ms >= 0 && ms < 200), String(late));
-    });
-  }
+  Deno.test(`a timer runs once and on time, across a failover and restarts, ${mode}`, () => {
+    const cluster = new MachineCluster(Alarms, { nodeClass });
+    const ids = [1000, 6000, 20_000].map((inMs) => cluster.command("set", [inMs, "ring", String(inMs)]).text!);
+    cluster.run(1500);
+    const [first = "A"] = cluster.masters;
+    cluster.crash(first);
+    cluster.run(6000);
+    cluster.restart(NAMES);
+    cluster.run(10_000);
+    assertEquals(cluster.everywhere("labels"), ["1000", "6000", "20000"]);
+    assertEquals(timersOf(cluster), 0);
+    const late = cluster.everywhere("times").map((now: number, index: number) =>
+      now - parseInt(JSON.parse(ids[index]!))
+    );
+    assert(late.every((ms: number) => ms >= 0 && ms < 200), String(late));
+  });
 
   Deno.test(`a timer runs on a distant link, ${mode}`, () => {
     const cluster = new MachineCluster(Alarms, { nodeClass, latencyMs: 100 });
@@ -168,15 +168,15 @@ Deno.test("a cluster with a distant timer decides nothing meanwhile", () => {
 Deno.test("timers that throw or loop are logged, and one whose command is missing waits for its return", () => {
   const cluster = new InterruptingCluster(Alarms);
   for (const name of ["fail", "loop", "grow", "ring"]) cluster.command("set", [10_000, name, "a"]);
-  const { grow: _, ...commands } = Alarms.definition.commands;
-  cluster.Machine = defineMachine({ ...Alarms.definition, version: 2, previous: Alarms, commands });
+  const { grow: _, ...commands } = ALARMS.commands;
+  cluster.Machine = machine({ ...ALARMS, commands });
   cluster.restart(NAMES);
   cluster.run(11_000);
   assertEquals(cluster.everywhere("labels"), ["a"]);
   assertEquals(timersOf(cluster), 1);
   const log = cluster.logged("has failed").join("\n");
   for (const reason of [/"fail","a".*out of order/, /"loop".*after 300 ms/]) assertMatch(log, reason);
-  cluster.Machine = defineMachine({ ...Alarms.definition, version: 3, previous: cluster.Machine as typeof Alarms });
+  cluster.Machine = Alarms;
   cluster.restart(NAMES);
   assertEquals(cluster.everywhere("labels"), ["a", ""]);
   assertEquals(timersOf(cluster), 0);
@@ -265,12 +265,6 @@ Deno.test("a timer waits while a restore has closed the machine", () => {
   assertEquals(timersOf(cluster), 1);
   setHeader(header);
   assertEquals(cluster.everywhere("labels"), ["a"]);
-});
-
-Deno.test("timers are refused while a member lacks protocol version 5", () => {
-  const cluster = new MachineCluster(Alarms, {}, { newestVersion: 4 });
-  assertStringIncludes(cluster.command("set", [1, "ring", "a"]).text!, "timers need protocol version 5");
-  assertStringIncludes(cluster.command("cancel", "none").text!, "timers need protocol version 5");
 });
 
 /** Returns how far the cluster time advances in a second of commands. */

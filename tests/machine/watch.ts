@@ -5,7 +5,7 @@ import { type MachineCluster, NAMES } from "./machine_cluster.ts";
 
 let requests = 0;
 
-/** Polls all nodes at once, like a client of 0.7, and takes whichever answer comes first. After a refusal, it reads. */
+/** Polls all nodes at once, and takes whichever answer comes first. After a refusal, it reads. */
 export function watch(cluster: MachineCluster, ...call: unknown[]) {
   const key = JSON.stringify(call);
   const answers: ValueResult[] = [];

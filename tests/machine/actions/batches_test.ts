@@ -1,6 +1,6 @@
 // Shared claims and folded results. Each must behave like the rows and timers that it replaces.
 import { restoredWork } from "../../../src/client/backup/restored_work.ts";
-import { action, collection, defineMachine, Refusal } from "../../../src/machine/machine.ts";
+import { action, collection, machine, Refusal } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { timerActivity } from "../../../src/node/machine/timers/timer_report.ts";
 import { withActions } from "../../../src/node/machine/actions/replicated/claim_answers.ts";
@@ -14,31 +14,29 @@ import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
 import type { Output } from "../../../src/node/state/entry.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { DeployCluster } from "../deploys/deploy_cluster.ts";
-import { LoopingCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
+import { LoopingCluster, MODES, spend } from "../machine_cluster.ts";
 import { ClusterPost } from "./cluster_post.ts";
 import { FINAL, Post, type PostCalls, postWith, recording, standalone } from "./post.ts";
 
 /** Lets results be folded from the first on. */
 const QUICK = { sizes: { ...DEFAULT_SIZES, quickCalls: 0 } };
 
-const Jobs = defineMachine({
+const Jobs = machine({
   name: "jobs",
-  migrations: {},
-  timeLimitMs: 1000,
   collections: { log: collection<number, unknown>() },
   actions: { mail: action<string>() },
   commands: {
-    order: (_, { count = 1 }, { now }, timers) => Array.from({ length: count }, () => timers.schedule(now, "mail", "")),
+    order: (_, { count = 1 }, { now, timers }) => Array.from({ length: count }, () => timers.schedule(now, "mail", "")),
     record({ log }, text: string) {
       if (text === "bad") throw new Refusal("it is bad");
       if (text.startsWith("takes")) spend(Number(text.slice(5)));
       log.set(log.count(), text);
     },
-    draw: ({ log }, _: void, { id, random, now }, timers) =>
+    draw: ({ log }, _: void, { id, random, now, timers }) =>
       log.set(log.count(), [id, random(), timers.schedule(now + 60_000, "record", "later")]),
     pad: ({ log }, text: string) => log.set(log.count(), text.padEnd(9000, "x")),
     overwrite: ({ log }, text: string) => log.set(0, text),
-    cancel: (_, id: string, __, timers) => timers.cancel(id),
+    cancel: (_, id: string, { timers }) => timers.cancel(id),
   },
   queries: { log: ({ log }) => log.scan().map(([, entry]) => entry) },
 });
@@ -243,31 +241,31 @@ Deno.test("beyond the limit on shared claims, actions get claims of their own", 
   assertEquals(keysOf(post, ".claims"), []);
 });
 
-Deno.test("protocol version 7 neither shares nor folds, and its claims finish after the upgrade", () => {
-  const post = new ClusterPost(new DeployCluster(Jobs, { newestVersion: 7 }));
-  assertEquals(foldedIn(run(post, records("old"))), 0);
-  const mail = post.begin();
-  assertEquals(keysOf(post, ".claims"), []);
-  post.cluster.restart(NAMES, { newestVersion: 8 });
+Deno.test("a stored claim that has rows of its own can be finished, and its result is folded", () => {
+  const post = jobs();
+  const id = "01a3185c-6387-7003-8000-000061f5b14e";
+  post.cluster.putRows({
+    [`_machine/.actions/mail/running/001800000015004/${id}`]: "",
+    [`_machine/.timers_actions/${id}`]:
+      '{"call":["mail","hi",{"version":1}],"state":"running","at":1800000015004,"left":19,"attempts":20,"retryMs":1000,"token":"add2ba96"}',
+  });
+  const mail = { claim: `${id}.add2ba96.1`, id, attempt: 1, attempts: 20 };
   assertEquals(foldedIn(outputsOf(post, () => assert(post.finish(mail, recording("new"))))), 1);
-  assertEquals(post.log(), ["old", "new"]);
+  assertEquals([post.log(), post.listed()], [["new"], []]);
 });
 
-Deno.test("a restore for an older cluster, or one that holds actions, gives shared claims rows of their own", () => {
+Deno.test("a restore that holds actions gives shared claims rows of their own", () => {
   const post = jobs();
   post.begin({ count: 2 });
   const { store, now } = post.cluster.node("A").state;
   const items = store!.rows.list.map(([key, value]) => ({ key, value }));
-  const restored = (options: object): string[] => {
-    using work = restoredWork({ count: items.length, items: () => items }, { now, warn() {}, ...options });
-    const rows = [...work.items()];
-    assert(!rows.some(({ key }) => key.includes(".claims/")));
-    return rows.flatMap(({ key, value }) =>
-      /\.actions\/mail\/(\w+)/.exec(key)?.[1] ?? /"state":"(\w+)".*"held":true/.exec(value)?.[1]?.concat(", held") ?? []
-    );
-  };
-  assertEquals(restored({ dropsResultIds: true }), ["pending", "running"]);
-  assertEquals(restored({ holdActions: true }), ["running, held", "pending, held"]);
+  using work = restoredWork({ count: items.length, items: () => items }, { now, warn() {}, holdActions: true });
+  const rows = [...work.items()];
+  assert(!rows.some(({ key }) => key.includes(".claims/")));
+  const states = rows.flatMap(({ key, value }) =>
+    /\.actions\/mail\/(\w+)/.exec(key)?.[1] ?? /"state":"(\w+)".*"held":true/.exec(value)?.[1]?.concat(", held") ?? []
+  );
+  assertEquals(states, ["running, held", "pending, held"]);
 });
 
 /** Plays random workers and operators, and returns what they see, without IDs and times. */

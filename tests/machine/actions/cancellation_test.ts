@@ -1,8 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
-import { DeployCluster } from "../deploys/deploy_cluster.ts";
-import { NAMES } from "../machine_cluster.ts";
 import { ClusterPost } from "./cluster_post.ts";
-import { Post, type PostCalls, recording, standalone, type StandalonePost } from "./post.ts";
+import { type PostCalls, recording, standalone, type StandalonePost } from "./post.ts";
 
 const CANCELLERS: Readonly<Record<string, (post: PostCalls, id: string) => boolean>> = {
   "a command": (post, id) => post.do("cancel", id),
@@ -54,16 +52,12 @@ Deno.test("a result that cancels its own action still takes effect", () => {
   assertEquals(rowsOf(post, mail.id), []);
 });
 
-Deno.test("a result from protocol version 7 has the rows of 0.8, and runs after the upgrade", () => {
-  const post = new ClusterPost(new DeployCluster(Post, { newestVersion: 7 }));
-  post.do("setBroken", true);
-  post.finish(post.begin(), recording("sent"));
-  post.wait(0);
-  assertEquals([...post.cluster.node("A").state.store!.rows.withPrefix("_machine/.results/")], []);
-  assertThrows(() => post.do(".timers.cancel", { state: "held" }), Error, "must be one of");
-  assertThrows(() => post.do(".actions.renew", { name: "mail", claims: [], lease_ms: 20_000 }), Error, "only these");
-  post.cluster.restart(NAMES, { newestVersion: 8 });
-  post.do("setBroken", false);
-  post.do(".timers.retry", { state: "failed" });
-  assertEquals(post.log(), ["sent"]);
+Deno.test("a stored failed result without a row for the ID of its action can be retried", () => {
+  const post = new ClusterPost();
+  post.cluster.putRows({
+    "_machine/.timers_kept/001800000005014-result-01a3185c-638c-7004-8000-0000a1291be8":
+      '{"call":["record","sent",{"version":1,"result":true}],"failed_at":1800000005020,"error":"the log is broken"}',
+  });
+  assertEquals(post.do(".timers.retry", { state: "failed" }), { retried: 1 });
+  assertEquals([post.log(), post.listed()], [["sent"], []]);
 });

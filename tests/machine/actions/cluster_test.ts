@@ -1,9 +1,9 @@
-import { defineMachine } from "../../../src/machine/machine.ts";
+import { machine } from "../../../src/machine/machine.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { DeployCluster } from "../deploys/deploy_cluster.ts";
 import { LoopingCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
 import { ClusterPost } from "./cluster_post.ts";
-import { FINAL, Post, postWith, recording } from "./post.ts";
+import { FINAL, POST, Post, postWith, recording } from "./post.ts";
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`a claim outlasts a restart of all nodes, and its result takes effect once, ${mode}`, () => {
@@ -44,8 +44,8 @@ Deno.test("a conversion that keeps exceeding the time limit suspends only the cl
   const cluster = new LoopingCluster(Post);
   const post = new ClusterPost(cluster as never);
   post.order({ name: "mailAll" });
-  const calls = { 2: { mailAll: { argument: () => spend(5000) } } };
-  cluster.Machine = defineMachine({ ...Post.definition, version: 2, migrations: { 2: [] }, calls, timeLimitMs: 1000 });
+  const calls = { mailAll: { argument: () => spend(5000) } };
+  cluster.Machine = machine({ ...POST, versions: { 2: { calls } } });
   cluster.restart(NAMES);
   cluster.isArmed = true;
   for (const limit of [1, 2, 3]) assertThrows(() => post.claim({ name: "mailAll", limit }), Error, "overlong");
@@ -95,14 +95,4 @@ Deno.test("a full store drops failed timers, but no failed action or result", ()
   post.wait(5000);
   assertEquals(post.log().sort(), ["fails without room", text]);
   assertEquals(post.claim().length, 1);
-});
-
-Deno.test("under protocol version 6, only the calls that need actions are refused, until the upgrade", () => {
-  const post = new ClusterPost(new DeployCluster(Post, { newestVersion: 6 }));
-  assertThrows(() => post.order(), Error, "unavailable: actions need protocol version 7");
-  assertThrows(() => post.claim(), Error, ".actions.claim");
-  post.order({ name: "record" });
-  assertEquals(post.log(), ["hi"]);
-  post.cluster.restart(NAMES, { newestVersion: 7 });
-  assert(post.finish(post.begin()));
 });

@@ -1,8 +1,8 @@
-import { action, claimActions, defineMachine, Refusal, setTime } from "../../../src/machine/machine.ts";
+import { action, claimActions, machine, Refusal, setTime } from "../../../src/machine/machine.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../../assert.ts";
-import { Post, standalone, StandalonePost } from "./post.ts";
+import { POST, Post, standalone, StandalonePost } from "./post.ts";
 
-const create = (changes: object): unknown => new (defineMachine({ ...Post.definition, ...changes }))();
+const create = (changes: object): unknown => new (machine({ ...POST, ...changes }))();
 
 Deno.test("action refuses invalid options, and a handler", () => {
   for (const value of [0, -1, 1.5, NaN, Infinity, "3", null]) {
@@ -13,15 +13,10 @@ Deno.test("action refuses invalid options, and a handler", () => {
   assertThrows(() => action((() => {}) as never), Error, "pass the function to work");
 });
 
-Deno.test("actions need migrations, and names that fit into keys and differ from those of commands", () => {
-  assertThrows(() => create({ migrations: undefined }), Error, "add migrations: {}");
+Deno.test("actions need names that fit into keys and differ from those of commands", () => {
   for (const name of ["record", "", "a/b", ".mail", "1st", "x".repeat(101)]) {
     assertThrows(() => create({ actions: { [name]: action() } }), Error, "an action cannot be called");
   }
-});
-
-Deno.test("a definition may still have a property actions for its own purposes", () => {
-  for (const actions of [["buy"], { record: () => {} }, "all", null]) create({ migrations: undefined, actions });
 });
 
 Deno.test("a command that throws schedules no action", () => {

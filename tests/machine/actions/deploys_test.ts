@@ -1,26 +1,20 @@
-import {
-  action,
-  claimActions,
-  defineMachine,
-  eachTimer,
-  migrate,
-  type StateMachine,
-  walk,
-} from "../../../src/machine/machine.ts";
+import { action, claimActions, eachTimer, machine, migrate, walk } from "../../../src/machine/machine.ts";
 import type { ClaimAnswer } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { ClusterPost } from "./cluster_post.ts";
-import { FINAL, Post, recording, standalone } from "./post.ts";
+import { FINAL, POST, Post, recording, standalone } from "./post.ts";
+import type { AnyMachineClass } from "../machines.ts";
 
-const changed = (changes: object): new () => StateMachine => defineMachine({ ...Post.definition, ...changes });
-const second = (changes: object): new () => StateMachine => changed({ version: 2, migrations: { 2: [] }, ...changes });
+const changed = (changes: object): AnyMachineClass => machine({ ...POST, ...changes });
+const second = (version: object = {}, changes: object = {}): AnyMachineClass =>
+  changed({ versions: { 2: { calls: {}, ...version } }, ...changes });
 /** A repeated conversion shows as a second mark. */
 const mark = (text: string): string => `${text}!`;
 const broken = (): never => JSON.parse("") as never;
 
 const CONVERSIONS: Readonly<Record<string, (name: string) => object>> = {
-  calls: (name) => ({ calls: { 2: { [name]: { argument: mark } } } }),
-  eachTimer: (name) => ({ migrations: { 2: eachTimer(name, mark) }, calls: { 2: {} } }),
+  calls: (name) => ({ calls: { [name]: { argument: mark } } }),
+  eachTimer: (name) => ({ data: eachTimer(name, mark) }),
   "calls with eachTimer": (name) => ({ ...CONVERSIONS.eachTimer!(name), ...CONVERSIONS.calls!(name) }),
 };
 
@@ -58,13 +52,15 @@ Deno.test("a late result passes the conversions of all versions in order, also i
   const post = standalone();
   const early = post.begin();
   const late = post.begin();
-  const migrations = { 2: eachTimer("record", (text: string) => `${text} 2`) };
-  post.deploy(second({ migrations }));
+  const data = eachTimer("record", (text: string) => `${text} 2`);
+  post.deploy(second({ data }));
   post.finish(early, recording("early"));
   post.deploy(changed({
-    version: 4,
-    migrations: { ...migrations, 3: [], 4: eachTimer("record", (text: string) => `${text} 4`) },
-    calls: { 2: {}, 3: { record: { argument: (text: string) => `${text} 3` } }, 4: {} },
+    versions: {
+      2: { data, calls: {} },
+      3: { calls: { record: { argument: (text: string) => `${text} 3` } } },
+      4: { data: eachTimer("record", (text: string) => `${text} 4`), calls: {} },
+    },
   }));
   post.finish(late, recording("late"));
   assertEquals(post.log(), ["early 2 3 4", "late 2 3 4"]);
@@ -73,8 +69,8 @@ Deno.test("a late result passes the conversions of all versions in order, also i
 Deno.test("a late result follows the renaming of its command", () => {
   const post = new ClusterPost();
   const mail = post.begin();
-  const { record: note, ...others } = Post.definition.commands;
-  post.cluster.deploy(second({ commands: { ...others, note }, calls: { 2: { record: { as: "note" } } } }));
+  const { record: note, ...others } = POST.commands;
+  post.cluster.deploy(second({ calls: { record: { as: "note" } } }, { commands: { ...others, note } }));
   post.finish(mail, recording("sent"));
   assertEquals(post.log(), ["sent"]);
 });
@@ -82,7 +78,7 @@ Deno.test("a late result follows the renaming of its command", () => {
 Deno.test("an action whose conversion throws has failed, and does not block the others", () => {
   const post = standalone();
   post.order();
-  post.deploy(second({ calls: { 2: { mail: { argument: broken } } } }));
+  post.deploy(second({ calls: { mail: { argument: broken } } }));
   const ids = post.order();
   const { actions, failed } = post.do<ClaimAnswer>(".actions.claim", { name: "mail", limit: 2 });
   assertEquals(post.states(), ["failed", "running"]);
@@ -94,58 +90,48 @@ Deno.test("a worker that is ahead of the data gets no actions", () => {
   const post = standalone();
   post.order();
   assertThrows(() => post.claim({ version: 2 }), Error, "finish the deploy");
-  post.deploy(second({}));
+  post.deploy(second());
   assertEquals(post.claim({ version: 2 })[0]!.attempt, 1);
-});
-
-Deno.test("a version without calls gives older workers no actions, but takes their results", () => {
-  const post = standalone();
-  const running = post.begin({ count: 2 });
-  post.deploy(second({ migrations: { 2: eachTimer("record", mark) } }));
-  assertThrows(() => post.claim({ version: 1 }), Error, "deploy the newer worker");
-  post.finish(running, recording("late"));
-  assertEquals(post.log(), ["late!"]);
 });
 
 Deno.test("adding an action needs no new version, and a rollback strands none", () => {
   const post = new ClusterPost();
-  post.cluster.deploy(changed({ actions: { ...Post.definition.actions, fax: action<string>() } }));
+  post.cluster.deploy(changed({ actions: { ...POST.actions, fax: action<string>() } }));
   const ids = post.order({ name: "fax" });
   post.cluster.deploy(Post);
   assertEquals(post.claim({ name: "fax" }).map(({ id }) => id), ids);
 });
 
 Deno.test("calls cannot rename an action", () => {
-  assertThrows(() => new (second({ calls: { 2: { letter: { as: "mail" } } } }))(), Error, "declare both names");
+  assertThrows(() => new (second({ calls: { letter: { as: "mail" } } }))(), Error, "declare both names");
 });
 
 Deno.test("while a migration closes the machine, running actions go on, and their results wait", () => {
   const post = new ClusterPost();
   post.do("record", "first");
   const mail = post.begin();
-  post.cluster.deploy(second({ migrations: { 2: walk("log", broken) } }));
+  post.cluster.deploy(second({ data: walk("log", broken) }));
   assertThrows(() => post.do("record", "closed"), Error, "unavailable");
   assert(post.renew(mail));
   assert(post.finish(mail, recording("sent")));
   post.wait(1000);
   assertEquals(post.states(), ["waiting"]);
-  post.cluster.deploy(second({ migrations: { 2: walk("log", () => {}) } }));
+  post.cluster.deploy(second({ data: walk("log", () => {}) }));
   assertEquals(post.log(), ["first", "sent"]);
 });
 
 Deno.test("a worker that is older than the file's migrations gets no actions", () => {
   const post = standalone();
   post.order();
-  post.deploy(second({}));
-  post.deploy(second({ migrations: {} }));
+  post.deploy(second());
+  post.deploy(changed({ versions: { 3: { calls: {} } } }));
   assertThrows(() => post.claim({ version: 1 }), Error, "needs version 2");
 });
 
 Deno.test("migrate takes waiting actions among the timers", () => {
-  const Next = defineMachine({
-    ...Post.definition,
-    version: 2,
-    migrations: { 2: eachTimer("mail", (text: string) => `${text}!`) },
+  const Next = machine({
+    ...POST,
+    versions: { 2: { data: eachTimer("mail", (text: string) => `${text}!`), calls: {} } },
   });
   const post = migrate(new Next(), { version: 1, timers: [[0, "mail", "hi"]] });
   assertEquals(claimActions(post, "mail").map(({ argument }) => argument), ["hi!"]);

@@ -47,7 +47,7 @@ Deno.test("a failed action is on the first page, and is retried in one call, how
   const pages = pagesOf(post, { kind: "action", state: "failed" });
   assertEquals(pages.map((page) => page.map(({ id }) => id)), [[failed.id]]);
   const waiting = pagesOf(post, { state: "waiting" }).flat().map(({ id }) => id);
-  assertEquals(waiting, waiting.toSorted(), "without a kind, the order is that of 0.8");
+  assertEquals(waiting, waiting.toSorted(), "without a kind, the order is by ID");
   assertEquals(post.do(".timers.retry", { state: "failed" }), { retried: 1 });
 });
 

@@ -7,7 +7,8 @@ import { ALL_WELL } from "../deploys/deploy_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";
 import { ClusterPost } from "./cluster_post.ts";
 import { FINAL, Post, type PostCalls, recording, standalone, StandalonePost } from "./post.ts";
-import { action, defineMachine, eachTimer, type Timers } from "../../../src/machine/machine.ts";
+import { action, eachTimer, machine, type Timers } from "../../../src/machine/machine.ts";
+import { machineOptions } from "../machines.ts";
 
 /** Returns the ID of a new action in each state. */
 function oneOfEach(post: PostCalls): Record<"failed" | "running" | "waiting" | "pending", string> {
@@ -122,9 +123,9 @@ Deno.test("waiting_actions names an action that has had no worker for a minute",
 
 systemTest("the actions of a restored backup run again with their IDs, and later claims are lost", async () => {
   await using cluster = await start(Post, undefined, 2);
-  const post = cluster.client.machine(Post);
+  const post = cluster.client.connect(Post);
   const send = async (name: string, fields: object) =>
-    Object(await post.do(name as "order", { name: "mail", ...fields })).answer;
+    Object(await post.do(name as "order", { name: "mail", ...fields }));
   const [id] = await send("order", {});
   const backup = await cluster.backup();
   const [{ claim }] = (await send(".actions.claim", {})).actions;
@@ -137,22 +138,23 @@ systemTest("the actions of a restored backup run again with their IDs, and later
 /** Schedules `pay` with these amounts in euros, and deploys a version in which `converted` takes cents. */
 function afterDeploy(amounts: unknown[], converted: string, names: string[], isStep = false): StandalonePost {
   const toCents = (euros: number) => Number(euros.toFixed(2)) * 100;
-  const order = (_: unknown, euros: number, { now }: { now: number }, timers: Timers) =>
+  const order = (_: unknown, euros: number, { now, timers }: { now: number; timers: Timers }) =>
     timers.schedule(now, "pay", euros);
-  const Euros = defineMachine({
+  const euros = machineOptions({
     name: "post",
-    migrations: {},
     collections: {},
     actions: { pay: action() },
     commands: { order },
   });
-  const post = new StandalonePost(new Euros());
+  const post = new StandalonePost(new (machine(euros))());
   for (const amount of amounts) post.do("order", amount);
-  post.deploy(defineMachine({
-    ...Euros.definition,
-    version: 2,
-    migrations: { 2: isStep ? eachTimer(converted, toCents) : [] },
-    calls: { 2: isStep ? {} : { [converted]: { argument: toCents } } },
+  post.deploy(machine({
+    ...euros,
+    versions: {
+      2: isStep
+        ? { data: eachTimer(converted, toCents), calls: {} }
+        : { calls: { [converted]: { argument: toCents } } },
+    },
     actions: Object.fromEntries(names.map((name) => [name, action()])),
   }));
   return post;

@@ -1,32 +1,25 @@
 // A machine with actions, and the built-in calls of workers and operators, on a standalone machine or a cluster.
-import {
-  action,
-  type ActionOptions,
-  collection,
-  defineMachine,
-  setTime,
-  type StateMachine,
-} from "../../../src/machine/machine.ts";
+import { action, type ActionOptions, collection, machine, setTime } from "../../../src/machine/machine.ts";
 import type { AttemptEnd, Claim } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
+import { type AnyMachine, type AnyMachineClass, machineOptions } from "../machines.ts";
 
 export const START_MS = 1.8e12;
 
 type Order = Readonly<{ text?: string; count?: number; inMs?: number; name?: string }>;
 
-export function postWith(options: ActionOptions<string> = {}) {
-  return defineMachine({
+function postOptions(options: ActionOptions<string> = {}) {
+  return machineOptions({
     name: "post",
-    migrations: {},
     collections: { log: collection<number, string>(), flags: collection<"broken", boolean>() },
     actions: { mail: action<string>(options), mailAll: action<string>(), ping: action() },
     commands: {
-      order: (_, { text = "hi", count = 1, inMs = 0, name = "mail" }: Order, { now }, timers) =>
+      order: (_, { text = "hi", count = 1, inMs = 0, name = "mail" }: Order, { now, timers }) =>
         Array.from({ length: count }, () => timers.schedule(now + inMs, name, name === "ping" ? undefined : text)),
-      orderAndThrow(_, __: void, { now }, timers) {
+      orderAndThrow(_, __: void, { now, timers }) {
         timers.schedule(now, "mail", "never");
         throw new Error("sold out");
       },
-      cancel: (_, id: string, __, timers) => timers.cancel(id),
+      cancel: (_, id: string, { timers }) => timers.cancel(id),
       record({ log, flags }, text: string) {
         if (flags.get("broken")) throw new Error("the log is broken");
         log.set(log.count(), text);
@@ -38,7 +31,10 @@ export function postWith(options: ActionOptions<string> = {}) {
   });
 }
 
-export const Post = postWith();
+export const postWith = (options?: ActionOptions<string>) => machine(postOptions(options));
+
+export const POST = postOptions();
+export const Post = machine(POST);
 
 export interface Listed {
   readonly id: string;
@@ -99,7 +95,7 @@ export abstract class PostCalls {
 export class StandalonePost extends PostCalls {
   now = START_MS;
 
-  constructor(public machine: StateMachine = new Post()) {
+  constructor(public machine: AnyMachine = new Post()) {
     super();
     setTime(machine, this.now);
   }
@@ -117,7 +113,7 @@ export class StandalonePost extends PostCalls {
   }
 
   /** Moves the data to another file, and migrates it. */
-  deploy(Machine: new () => StateMachine): void {
+  deploy(Machine: AnyMachineClass): void {
     const saved = this.machine.save();
     this.machine = new Machine();
     this.machine.restore(saved);

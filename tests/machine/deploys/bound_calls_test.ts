@@ -1,9 +1,9 @@
 // What a cluster does with a call that states its version.
-import { defineMachine } from "../../../src/machine/machine.ts";
+import { machine } from "../../../src/machine/machine.ts";
 import { assertEquals, assertStringIncludes } from "../../assert.ts";
 import { MODES, NAMES } from "../machine_cluster.ts";
 import { DeployCluster } from "./deploy_cluster.ts";
-import { ClosedWallet2, StrictWallet2, Wallet1, Wallet2, Wallet3 } from "./wallets.ts";
+import { ClosedWallet2, StrictWallet2, Wallet1, Wallet2, Wallet3, WALLET_3 } from "./wallets.ts";
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`before the switch, a new caller's changed calls are unavailable, and its others run, ${mode}`, () => {
@@ -62,7 +62,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.stored("payments"), chosen.map(() => 100));
   });
 
-  Deno.test(`an old call without a conversion fails and changes nothing, but runs if it is unbound, ${mode}`, () => {
+  Deno.test(`an old call without a conversion fails and changes nothing, ${mode}`, () => {
     const cluster = new DeployCluster(Wallet1, { nodeClass });
     cluster.deploy(StrictWallet2, "AB");
     for (const [position, name] of NAMES.entries()) {
@@ -71,12 +71,12 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       assertEquals(cluster.ask('["balance"]@1', name), "outdated_call");
       assertEquals(cluster.do('["visit"]@1', name), position + 1);
     }
-    assertEquals(cluster.do('["pay",7]'), 7);
+    assertEquals(cluster.do('["pay",7]@2'), 7);
   });
 
-  Deno.test(`a version without a list counts as having changed every call, ${mode}`, () => {
-    const Gap = defineMachine({ ...Wallet3.definition, calls: { 3: Wallet3.definition.calls![3]! } });
-    const cluster = new DeployCluster(Gap, { nodeClass });
+  Deno.test(`the callers of a version before the oldest in the file are outdated, ${mode}`, () => {
+    const Shortened = machine({ ...WALLET_3, versions: { 3: WALLET_3.versions![3]! } });
+    const cluster = new DeployCluster(Shortened, { nodeClass });
     assertStringIncludes(cluster.write({ value: '["visit"]@1' }).text!, "version 2 has no conversion");
     assertEquals(cluster.ask('["visitors"]@1'), "outdated_call");
     assertEquals(cluster.do('["pay",5]@2'), 5);
@@ -89,11 +89,3 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.stored("payments"), [200, 300]);
   });
 }
-
-Deno.test("a machine with previous runs only the bound calls of its own version", () => {
-  const { migrations: _, ...plain } = Wallet1.definition;
-  const cluster = new DeployCluster(defineMachine({ ...plain, version: 2, previous: defineMachine(plain) }));
-  assertEquals(cluster.do('["visit"]@1'), "outdated_call");
-  assertEquals(cluster.do('["visit"]@3'), "unavailable");
-  assertEquals(cluster.do('["visit"]@2'), 1);
-});

@@ -1,12 +1,12 @@
 // Which of several files with one version converts the data.
-import { defineMachine, each, setTime } from "../../../src/machine/machine.ts";
+import { each, setTime } from "../../../src/machine/machine.ts";
 import { sourceBuildId } from "../../../src/node/machine/deploys/replicated/build_id.ts";
 import { programOf } from "../../../src/node/machine/replicated/program.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { MODES, NAMES, START_MS } from "../machine_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";
 import { ALL_WELL, DeployCluster } from "./deploy_cluster.ts";
-import { Wallet1, Wallet2 } from "./wallets.ts";
+import { Wallet1, wallet2With } from "./wallets.ts";
 
 const EUROS = Array.from({ length: 20 }, (_, position) => position + 1);
 const right = (euros: number) => euros * 100;
@@ -16,7 +16,7 @@ const halting = (euros: number) => euros === 10 ? undefined : right(euros);
 /** Text is a `buildId`, and a number is the hash that `serve` computes. An embedded node may have neither. */
 function build(id: string | number | undefined, convert: (euros: number) => unknown = right) {
   const buildId = typeof id === "string" ? id : undefined;
-  return class extends defineMachine({ ...Wallet2.definition, buildId, migrations: { 2: each("payments", convert) } }) {
+  return class extends wallet2With({ data: each("payments", convert) }, buildId) {
     constructor() {
       super();
       if (typeof id === "number") programOf(this)!.buildId = sourceBuildId(id);
@@ -68,7 +68,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 
   Deno.test(`a canary that lacks the steps of its version does not switch without them, ${mode}`, () => {
     const cluster = filled();
-    cluster.deploy(defineMachine({ ...Wallet2.definition, migrations: { 2: [] }, calls: {}, buildId: "canary" }), "A");
+    cluster.deploy(wallet2With({ data: [], calls: {} }, "canary"), "A");
     cluster.deploy(build("release"), "BC");
     assertConverted(cluster);
   });
@@ -121,8 +121,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`a version without steps takes effect with different builds, unless it changes calls, ${mode}`, () => {
     const cluster = filled();
     for (const [list, version] of [[{ pay: {} }, 1], [{}, 2]] as const) {
-      const definition = { ...Wallet2.definition, migrations: { 2: [] }, calls: { 2: list } };
-      for (const name of "AB") cluster.deploy(defineMachine({ ...definition, buildId: name }), name);
+      for (const name of "AB") cluster.deploy(wallet2With({ data: [], calls: list }, name), name);
       assertEquals(cluster.data.version, version);
     }
   });

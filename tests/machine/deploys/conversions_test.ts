@@ -1,16 +1,14 @@
 // What the functions in `calls` get, and what they may return.
 import type { CallChanges } from "../../../src/machine/migrations/call_changes.ts";
-import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { MAX_KEYED_RESULT_BYTES } from "../../../src/node/state/limits.ts";
 import { assertEquals, assertStringIncludes } from "../../assert.ts";
 import { DeployCluster } from "./deploy_cluster.ts";
 
 function clusterWith(calls: CallChanges) {
-  return new DeployCluster(defineMachine({
+  return new DeployCluster(machine({
     name: "echo",
-    version: 3,
-    migrations: {},
-    calls: { 2: {}, 3: {}, ...calls },
+    versions: { 2: { calls: calls[2] ?? {} }, 3: { calls: calls[3] ?? {} } },
     collections: { runs: collection<number, true>() },
     commands: {
       echo: ({ runs }, given: unknown) => (runs.set(runs.count(), true), given),

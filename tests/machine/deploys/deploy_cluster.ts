@@ -1,7 +1,7 @@
 import type { ClientRequest } from "../../../src/node/protocol/requests.ts";
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
 import { DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
-import { assert } from "../../assert.ts";
+import { assert, assertEquals } from "../../assert.ts";
 import type { ClusterOptions } from "../../support/virtual_cluster.ts";
 import { MachineCluster, NAMES } from "../machine_cluster.ts";
 
@@ -28,6 +28,25 @@ export class DeployCluster extends MachineCluster {
     this.run(200);
     const rows = this.nodes[0]!.state.store!.rows.list.filter(([key]) => key.startsWith(`_machine/${collection}/`));
     return rows.map(([, value]) => JSON.parse(value));
+  }
+
+  /** Writes rows of the machine as they are. */
+  putRows(rows: Readonly<Record<string, string>>): void {
+    const steps = Object.entries(rows).map(([key, value]) => ({ op: "set", key, value }) as const);
+    assertEquals(this.write({ value: null, steps, restores: true }).outcome, "chosen");
+  }
+
+  /** Replaces the machine's rows, as a restore does. */
+  load(rows: Readonly<Record<string, string>>): void {
+    const sets = Object.entries(rows).map(([key, value]) => ({ op: "set", key, value }) as const);
+    const steps = [{ op: "delete", key: "_machine/", prefix: true } as const, ...sets];
+    assertEquals(this.write({ value: null, steps, restores: true }).outcome, "chosen");
+    this.run(3000);
+  }
+
+  backUp(): Record<string, string> {
+    this.run(200);
+    return Object.fromEntries(this.node("A").state.store!.rows.list.filter(([key]) => key.startsWith("_machine/")));
   }
 
   /** Returns the answer of a command, or the code of its refusal. */

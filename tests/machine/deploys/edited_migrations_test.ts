@@ -1,16 +1,18 @@
 // Files whose migrations differ from those that have run.
-import { defineMachine, each, type MigrationStep, walk } from "../../../src/machine/machine.ts";
+import { each, machine, type MigrationStep, walk } from "../../../src/machine/machine.ts";
 import { assertEquals } from "../../assert.ts";
-import { MODES, NAMES } from "../machine_cluster.ts";
+import { MODES } from "../machine_cluster.ts";
 import { assertSeen } from "../operator_view.ts";
 import { ALL_WELL, DeployCluster } from "./deploy_cluster.ts";
-import { Wallet1 } from "./wallets.ts";
+import { Wallet1, Wallet2, WALLET_1 } from "./wallets.ts";
 
 const EDITED = "ABC ready, doctor fails: edited_migration";
 const payments = each("payments", (euros: number) => euros * 100);
 const visits = each("visits", () => true);
-const fileWith = (migrations: Record<number, MigrationStep[]>, version = 2) =>
-  defineMachine({ ...Wallet1.definition, version, migrations });
+const fileWith = (migrations: Record<number, MigrationStep[]>) => {
+  const versions = Object.entries(migrations).map(([version, data]) => [version, { data, calls: {} }]);
+  return machine({ ...WALLET_1, versions: Object.fromEntries(versions) });
+};
 const Original = fileWith({ 2: [payments, visits] });
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
@@ -31,17 +33,23 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     }
   });
 
-  Deno.test(`a migration that is fixed, emptied or deleted is not reported, ${mode}`, async () => {
+  Deno.test(`a migration that is fixed or emptied is not reported, ${mode}`, async () => {
     const cluster = migrated();
-    for (const migrations of [{ 2: [each("payments", () => 0), visits] }, { 2: [] }, {}]) {
+    for (const migrations of [{ 2: [each("payments", () => 0), visits] }, { 2: [] }]) {
       cluster.deploy(fileWith(migrations), "A");
       await assertSeen(cluster, ALL_WELL);
     }
   });
 
+  Deno.test(`a migration that is deleted is not reported, ${mode}`, async () => {
+    const cluster = migrated(fileWith({ 2: [payments, visits], 3: [] }));
+    cluster.deploy(fileWith({ 3: [] }), "A");
+    await assertSeen(cluster, ALL_WELL);
+  });
+
   Deno.test(`a step that was added to an empty migration is still reported after the next version, ${mode}`, async () => {
     const cluster = migrated(fileWith({ 2: [] }));
-    cluster.deploy(fileWith({ 2: [payments], 3: [visits] }, 3));
+    cluster.deploy(fileWith({ 2: [payments], 3: [visits] }));
     assertEquals(cluster.data.version, 3);
     assertEquals(cluster.ask('["balance"]'), 1);
     await assertSeen(cluster, EDITED, "migration 2 of");
@@ -54,11 +62,24 @@ Deno.test("a new cluster records the migrations of its first file", async () => 
   await assertSeen(cluster, EDITED);
 });
 
-Deno.test("a migration that has run under protocol version 6 has no record, and passes", async () => {
-  const cluster = new DeployCluster(Wallet1, { newestVersion: 6 });
-  cluster.deploy(Original);
-  assertEquals(cluster.data.layout.deploy, undefined);
-  cluster.Machine = fileWith({ 2: [visits] });
-  cluster.restart(NAMES, { newestVersion: 7 });
+Deno.test("any steps pass if the stored layout has no record of those that have run", async () => {
+  const cluster = new DeployCluster(Original);
+  cluster.putRows({ "_machine/.layout": '{"indexes":{},"unfilled":[],"steps":[]}' });
+  cluster.deploy(fileWith({ 2: [visits] }));
+  await assertSeen(cluster, ALL_WELL);
+});
+
+Deno.test("stored data without a layout row is served, and migrated with its timers", async () => {
+  const cluster = new DeployCluster(Wallet1);
+  cluster.load({
+    "_machine/": '{"name":"wallet","version":1}',
+    "_machine/.timers/001800000030004-0000000000008192-00000": '["pay",2]',
+    "_machine/payments/#a0": "1",
+  });
+  assertEquals(cluster.do('["pay",3]'), 4);
+  await assertSeen(cluster, ALL_WELL);
+  cluster.deploy(Wallet2);
+  cluster.run(10_000);
+  assertEquals(cluster.stored("payments"), [100, 300, 200]);
   await assertSeen(cluster, ALL_WELL);
 });

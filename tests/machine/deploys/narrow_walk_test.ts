@@ -1,10 +1,11 @@
 // A `walk` with `uses`. Most tests halt it at one card, so that they can look at the cluster meanwhile.
-import { collection, defineMachine, each, type MigrationStep, walk } from "../../../src/machine/machine.ts";
-import { assert, assertEquals } from "../../assert.ts";
+import { collection, each, machine, type MigrationStep, walk } from "../../../src/machine/machine.ts";
+import { assertEquals } from "../../assert.ts";
 import { MODES, NAMES } from "../machine_cluster.ts";
 import { assertSeen } from "../operator_view.ts";
 import { watch } from "../watch.ts";
 import { ALL_WELL, DeployCluster } from "./deploy_cluster.ts";
+import { machineOptions } from "../machines.ts";
 
 type Name = "cards" | "comments" | "logins";
 type Visit = Parameters<typeof walk<string>>[1];
@@ -12,17 +13,15 @@ type Visit = Parameters<typeof walk<string>>[1];
 const HALTED = "ABC ready, status fails: migration_halted";
 const texts = collection<number, string>().index("byText", (text) => [text]);
 
-const Board = defineMachine({
+const BOARD = machineOptions({
   name: "board",
-  migrations: {},
-  timeLimitMs: 1000,
   collections: { cards: texts, comments: texts, logins: texts },
   commands: {
     fill({ cards }) {
       for (let id = 0; id < 10; id++) cards.set(id, id === 7 ? "odd" : "title:comment");
     },
     add: (db, name: Name) => db[name].set(100 + db[name].count(), "new"),
-    addLater: (_, name: Name, { now }, timers) => timers.schedule(now + 100, "add", name),
+    addLater: (_, name: Name, { now, timers }) => timers.schedule(now + 100, "add", name),
     /** Writes an open collection, and hides the error of the other one. */
     touch(db, [name, how]: [Name, "get" | "set" | "delete" | "scan" | "count"]) {
       db.logins.set(0, "touched");
@@ -35,6 +34,7 @@ const Board = defineMachine({
   },
   queries: { found: (db, [name, text]: [Name, string]) => db[name].byText.count({ prefix: [text] }) },
 });
+const Board = machine(BOARD);
 
 function splitting(onOddCard: Visit, options: Parameters<typeof walk>[2], ...later: MigrationStep[]) {
   const split = walk<string>("cards", (db, [id, text], ...rest) => {
@@ -43,7 +43,7 @@ function splitting(onOddCard: Visit, options: Parameters<typeof walk>[2], ...lat
     db.cards!.set(id, title);
     db.comments!.set(id, comment);
   }, options);
-  return defineMachine({ ...Board.definition, version: 2, migrations: { 2: [split, ...later] } });
+  return machine({ ...BOARD, versions: { 2: { data: [split, ...later], calls: {} } } });
 }
 
 const NARROW = { uses: ["comments"] };
@@ -53,8 +53,8 @@ const logIn: Visit = (db) => db.logins!.set(7, "walked");
 const Halting = splitting(fail, NARROW);
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  const halted = (Next = Halting, options = {}) => {
-    const cluster = new DeployCluster(Board, { nodeClass, ...options });
+  const halted = (Next = Halting) => {
+    const cluster = new DeployCluster(Board, { nodeClass });
     cluster.command("fill");
     cluster.deploy(Next);
     assertEquals(cluster.data.layout.steps[0]?.kind, "walk");
@@ -131,13 +131,5 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const cluster = halted(splitting(fail, WIDE));
     cluster.deploy(Halting);
     assertEquals(cluster.do('["add","logins"]'), "unavailable");
-  });
-
-  Deno.test(`under protocol version 6, a walk with uses closes the whole machine, ${mode}`, () => {
-    const cluster = halted(Halting, { newestVersion: 6 });
-    assert(cluster.node("A").health.status(null).machine!.migration!.closed);
-    assertEquals(cluster.do('["add","logins"]'), "unavailable");
-    cluster.deploy(splitting(() => {}, NARROW));
-    assertEquals(cluster.everywhere("found", ["comments", "comment"]), 9);
   });
 }

@@ -1,33 +1,29 @@
 // Recurring commands across versions. Their timers have no argument, and the file that declares them schedules them.
-import { collection, defineMachine, eachTimer } from "../../../src/machine/machine.ts";
+import { collection, eachTimer, machine, type MachineVersion } from "../../../src/machine/machine.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { MODES, NAMES } from "../machine_cluster.ts";
 import { assertSeen } from "../operator_view.ts";
 import { ALL_WELL, DeployCluster } from "./deploy_cluster.ts";
+import { machineOptions } from "../machines.ts";
 
-const Clock = defineMachine({
+const CLOCK = machineOptions({
   name: "clock",
-  migrations: {},
-  timeLimitMs: 1000,
   collections: { runs: collection<number, string>() },
   commands: { tick: ({ runs }, given?: unknown) => runs.set(runs.count(), typeof given) },
   recurring: { tick: { everyMs: 2000 } },
 });
-const Broken = defineMachine({ ...Clock.definition, commands: { tick: () => JSON.parse("") } });
+const Clock = machine(CLOCK);
+const Broken = machine({ ...CLOCK, commands: { tick: () => JSON.parse("") } });
 
-const next = { ...Clock.definition, version: 2, migrations: { 2: [] } };
+const next = (version: MachineVersion<"runs">) => machine({ ...CLOCK, versions: { 2: version } });
 const CHANGES = {
-  "a conversion": defineMachine({ ...next, calls: { 2: { tick: { argument: () => "converted" } } } }),
-  "no conversion": defineMachine({ ...next, calls: { 2: { tick: {} } } }),
-  "eachTimer": defineMachine({
-    ...next,
-    calls: { 2: { tick: {} } },
-    migrations: { 2: eachTimer("tick", (old) => old) },
-  }),
-  "a new name": defineMachine({
-    ...next,
-    calls: { 2: { tick: { as: "beat" } } },
-    commands: { beat: Clock.definition.commands.tick },
+  "a conversion": next({ calls: { tick: { argument: () => "converted" } } }),
+  "no conversion": next({ calls: { tick: {} } }),
+  "eachTimer": next({ data: eachTimer("tick", (old) => old), calls: { tick: {} } }),
+  "a new name": machine({
+    ...CLOCK,
+    versions: { 2: { calls: { tick: { as: "beat" } } } },
+    commands: { beat: CLOCK.commands.tick },
     recurring: { beat: { everyMs: 2000 } },
   }),
 };

@@ -1,10 +1,10 @@
 // The check for load balancers, through rolling deploys.
-import { defineMachine } from "../../../src/machine/machine.ts";
+import { machine } from "../../../src/machine/machine.ts";
 import { assertEquals } from "../../assert.ts";
 import { MODES, NAMES } from "../machine_cluster.ts";
 import { observe } from "../operator_view.ts";
 import { DeployCluster } from "./deploy_cluster.ts";
-import { ClosedWallet2, StrictWallet2, Wallet1, Wallet2, Wallet3 } from "./wallets.ts";
+import { ClosedWallet2, StrictWallet2, Wallet1, Wallet2, Wallet3, WALLET_1 } from "./wallets.ts";
 
 /** The nodes that serve after each restart. */
 const DEPLOYS = [
@@ -12,8 +12,7 @@ const DEPLOYS = [
   ["over two versions", Wallet3, ["BC", "ABC", "ABC"]],
   ["without conversions", StrictWallet2, ["BC", "AB", "ABC"]],
   ["that removes calls", ClosedWallet2, ["BC", "AB", "ABC"]],
-  ["without a list of calls", defineMachine({ ...Wallet2.definition, calls: {} }), ["BC", "AB", "ABC"]],
-  ["without a version", defineMachine({ ...Wallet1.definition, buildId: "fix" }), ["ABC", "ABC", "ABC"]],
+  ["without a version", machine({ ...WALLET_1, buildId: "fix" }), ["ABC", "ABC", "ABC"]],
 ] as const;
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {

@@ -1,19 +1,19 @@
 // Waiting timers that a new file cannot run.
-import { defineMachine, eachTimer } from "../../../src/machine/machine.ts";
+import { eachTimer, machine, type MachineVersion } from "../../../src/machine/machine.ts";
 import { assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { MODES, NAMES } from "../machine_cluster.ts";
 import { assertSeen } from "../operator_view.ts";
 import { ALL_WELL, DeployCluster } from "./deploy_cluster.ts";
-import { ClosedWallet2, StrictWallet2, Wallet1, Wallet2, Wallet3 } from "./wallets.ts";
+import { ClosedWallet2, StrictWallet2, Wallet1, Wallet2, wallet2With, Wallet3, WALLET_1, WALLET_2 } from "./wallets.ts";
 
 const STRANDED = "ABC ready, doctor fails: missing_command";
 const DAY_MS = 86_400_000;
-const { pay: _, ...others } = Wallet1.definition.commands;
-const WithoutPay = defineMachine({ ...Wallet1.definition, commands: others });
+const { pay: _, ...others } = WALLET_1.commands;
+const WithoutPay = machine({ ...WALLET_1, commands: others });
 const STRANDING = {
   "its command was removed": ClosedWallet2,
-  "its list was deleted": defineMachine({ ...Wallet1.definition, version: 3, migrations: { 3: [] }, calls: { 3: {} } }),
+  "its list was deleted": machine({ ...WALLET_1, versions: { 3: { calls: {} } } }),
 };
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
@@ -81,16 +81,17 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 
   Deno.test(`a later eachTimer waits for the conversion that a timer lacks, ${mode}`, () => {
     const cluster = withTimer(30_000);
-    const later = { version: 3, migrations: { 2: [], 3: eachTimer("pay", (cents: number) => cents + 1) } };
-    cluster.deploy(defineMachine({ ...StrictWallet2.definition, ...later }), "AB");
+    const third = { data: eachTimer("pay", (cents: number) => cents + 1), calls: {} };
+    const fileWith = (calls: MachineVersion["calls"]) => machine({ ...WALLET_1, versions: { 2: { calls }, 3: third } });
+    cluster.deploy(fileWith({ pay: {}, balance: {} }), "AB");
     assertEquals(cluster.data.version, 1);
-    cluster.deploy(defineMachine({ ...Wallet2.definition, ...later }));
+    cluster.deploy(fileWith(WALLET_2.versions![2]!.calls));
     cluster.run(7000);
     assertEquals(cluster.stored("payments"), [101]);
   });
 
-  const migrations = { 2: eachTimer("pay", (euros: number) => euros * 100) };
-  const remedies = { calls: Wallet3, eachTimer: defineMachine({ ...StrictWallet2.definition, migrations }) };
+  const data = eachTimer("pay", (euros: number) => euros * 100);
+  const remedies = { calls: Wallet3, eachTimer: wallet2With({ data, calls: { pay: {}, balance: {} } }) };
   for (const [remedy, Next] of Object.entries(remedies)) {
     Deno.test(`a timer that ${remedy} converts is not reported, and runs, ${mode}`, async () => {
       const cluster = withTimer(15_000);

@@ -1,12 +1,4 @@
-import {
-  collection,
-  defineMachine,
-  each,
-  eachTimer,
-  machine,
-  type StandardSchema,
-  walk,
-} from "../../../src/machine/machine.ts";
+import { collection, each, eachTimer, machine, type StandardSchema, walk } from "../../../src/machine/machine.ts";
 import type { CallGuard } from "../../../src/node/replica/call_guard.ts";
 import { REFUSALS } from "../../../src/node/state/refusals.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -15,27 +7,27 @@ import { assertSeen, observe } from "../operator_view.ts";
 import { ALL_WELL, DeployCluster } from "./deploy_cluster.ts";
 
 type Order = Record<string, unknown>;
-type Rules = Record<string, (value: unknown) => boolean>;
+type Checks = Record<string, (value: unknown) => boolean>;
 
 const isText = (value: unknown) => typeof value === "string";
 const isNumber = (value: unknown) => typeof value === "number";
 const oneOf = (...values: unknown[]) => (value: unknown) => values.includes(value);
-const FIRST: Rules = { email: isText, state: oneOf("open") };
-const WITH_TAX: Rules = { ...FIRST, tax: isNumber };
+const FIRST: Checks = { email: isText, state: oneOf("open") };
+const WITH_TAX: Checks = { ...FIRST, tax: isNumber };
 
 let validations = 0;
 
-function schemaOf(rules: Rules): StandardSchema<Order> {
+function schemaOf(checks: Checks): StandardSchema<Order> {
   const validate = (value: unknown) => {
     validations++;
-    const field = Object.keys(rules).find((field) => !rules[field]!((value as Order)[field]));
+    const field = Object.keys(checks).find((field) => !checks[field]!((value as Order)[field]));
     return field === undefined ? { value } : { issues: [{ message: "wrong", path: [field] }] };
   };
   return { "~standard": { version: 1, validate } };
 }
 
 interface Release {
-  readonly rules?: Rules;
+  readonly checks?: Checks;
   readonly name?: string;
   readonly storedAs?: string;
   readonly unique?: boolean;
@@ -45,8 +37,8 @@ interface Release {
 }
 
 /** Each call answers with the label of the release that has run it. */
-function partsOf(label: string, { rules = FIRST, name = "orders", storedAs, unique = false, more }: Release) {
-  const orders = collection<number, Order>({ value: schemaOf(rules), ...(storedAs && { storedAs }) })
+function partsOf(label: string, { checks = FIRST, name = "orders", storedAs, unique = false, more }: Release) {
+  const orders = collection<number, Order>({ value: schemaOf(checks), ...(storedAs && { storedAs }) })
     .index("byEmail", (order) => [String(order.email)], { unique });
   // deno-lint-ignore no-explicit-any
   type Data = any;
@@ -113,7 +105,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`a required field stops the deploy at its first node, which runs no call, ${mode}`, async () => {
     const First = release("first");
     const cluster = Shop.with(First, nodeClass as never);
-    cluster.deploy(release("hurried", { rules: WITH_TAX }), "A");
+    cluster.deploy(release("hurried", { checks: WITH_TAX }), "A");
     await assertSeen(cluster, STOPPED, "orders rejects 6 items (_machine/orders/#a0: tax is missing)");
     assertEquals(cluster.logged("tax is missing").length, 1);
     assertEquals([cluster.put(9), cluster.ask('["count"]')], ["first", ["first", 7]]);
@@ -142,7 +134,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 
 Deno.test("a new node runs no call while it checks the items, even before it has heard a peer", () => {
   const cluster = Shop.with(release("first"));
-  cluster.Machine = release("hurried", { rules: WITH_TAX });
+  cluster.Machine = release("hurried", { checks: WITH_TAX });
   cluster.reboot(["A"]);
   for (let id = 10; id < 20; id++) assert(["first", "unavailable"].includes(cluster.put(id, { tax: 1 }) as string));
   assertEquals(cluster.put(20), "first");
@@ -150,7 +142,7 @@ Deno.test("a new node runs no call while it checks the items, even before it has
 
 Deno.test("a stopped node becomes ready without a restart once the items are corrected", async () => {
   const cluster = Shop.with(release("first"), undefined, 2);
-  cluster.deploy(release("next", { rules: WITH_TAX }), "A");
+  cluster.deploy(release("next", { checks: WITH_TAX }), "A");
   cluster.put(0, { tax: 1 });
   await assertSeen(cluster, STOPPED, "rejects an item");
   cluster.do('["remove",1]');
@@ -162,7 +154,7 @@ Deno.test("a new node checks the items that were written while it was down", asy
   cluster.put(0, { tax: 1 });
   cluster.crash("A");
   cluster.put(1, {}, "B");
-  cluster.deploy(release("hurried", { rules: WITH_TAX }), "A");
+  cluster.deploy(release("hurried", { checks: WITH_TAX }), "A");
   await assertSeen(cluster, STOPPED);
 });
 
@@ -184,7 +176,7 @@ Deno.test("a unique index over duplicates stops the deploy until they are gone",
 
 Deno.test("a new value of an enumeration makes no old node unready, and does not block the rollback", async () => {
   const First = release("first");
-  const Next = release("next", { rules: { ...FIRST, state: oneOf("open", "paid") } });
+  const Next = release("next", { checks: { ...FIRST, state: oneOf("open", "paid") } });
   const cluster = Shop.with(First);
   cluster.deploy(Next, "A");
   assertEquals(cluster.put(0, { state: "paid" }), "next");
@@ -196,7 +188,7 @@ Deno.test("a new value of an enumeration makes no old node unready, and does not
 
   await cluster.roll(release("hotfix"));
   // The old misfit does not let a further mistake through.
-  cluster.deploy(release("hurried", { rules: WITH_TAX }), "A");
+  cluster.deploy(release("hurried", { checks: WITH_TAX }), "A");
   await assertSeen(cluster, `${STOPPED},misfit_items`);
 });
 
@@ -216,7 +208,7 @@ Deno.test("a new collection deploys and rolls back, and its items are then repor
 
 Deno.test("nodes that all get a file that does not fit serve, and report it", async () => {
   const cluster = Shop.with(release("first"));
-  cluster.Machine = release("hurried", { rules: WITH_TAX });
+  cluster.Machine = release("hurried", { checks: WITH_TAX });
   cluster.restart(NAMES);
   await assertSeen(cluster, "ABC ready, status fails: misfit_items");
   assertEquals(cluster.ask('["count"]'), ["hurried", 6]);
@@ -225,7 +217,7 @@ Deno.test("nodes that all get a file that does not fit serve, and report it", as
 Deno.test("stopped nodes serve while no old node runs, and stop again when one is back", async () => {
   const First = release("first");
   const cluster = Shop.with(First);
-  cluster.deploy(release("hurried", { rules: WITH_TAX }), "AB");
+  cluster.deploy(release("hurried", { checks: WITH_TAX }), "AB");
   cluster.crash("C");
   cluster.run(20_000);
   assertEquals(cluster.ask('["count"]'), ["hurried", 6]);
@@ -235,7 +227,7 @@ Deno.test("stopped nodes serve while no old node runs, and stop again when one i
 
 Deno.test("the first node checks the result of a pending each, before the version takes effect", async () => {
   const withStep = (label: string, convert: (order: Order) => Order) =>
-    release(label, { rules: WITH_TAX, versions: { 2: { data: each("orders", convert), calls: {} } } });
+    release(label, { checks: WITH_TAX, versions: { 2: { data: each("orders", convert), calls: {} } } });
   const cluster = Shop.with(release("first"));
   cluster.deploy(withStep("wrong", (order) => ({ ...order, taxes: 0 })), "AB");
   await assertSeen(
@@ -258,14 +250,14 @@ for (const options of [undefined, { uses: [] }]) {
       if (id !== 5) orders!.set(id, addTax(order));
     }, options);
     const cluster = Shop.with(release("first"));
-    await cluster.roll(release("next", { rules: WITH_TAX, versions: { 2: { data, calls: {} } } }));
+    await cluster.roll(release("next", { checks: WITH_TAX, versions: { 2: { data, calls: {} } } }));
     await assertSeen(cluster, "ABC ready, status fails: misfit_items", "an item (_machine/orders/#a5");
   });
 }
 
 Deno.test("a check pauses after a hundred misfits, and goes on once they are gone", async () => {
-  const bulk = (label: string, rules: Rules) => {
-    const { commands, ...parts } = partsOf(label, { rules });
+  const bulk = (label: string, checks: Checks) => {
+    const { commands, ...parts } = partsOf(label, { checks });
     const range = (from: number, to: number) => Array.from({ length: to - from }, (_, step) => from + step);
     return machine({
       ...parts,
@@ -307,7 +299,7 @@ Deno.test("a check names its items to the crash guard only after a crash, and ha
   await assertSeen(cluster, STOPPED, "_machine/orders/#a2: the function has ended the process");
 });
 
-Deno.test("a file that has skipped a version is told so in the terms of machine", async () => {
+Deno.test("a file that has skipped a version is told so", async () => {
   const cluster = Shop.with(release("first"));
   cluster.deploy(release("third", { versions: { 3: { calls: {} } } }), "A");
   await assertSeen(cluster, "BC ready, status fails: migration_mistake", "put version 2 into versions");
@@ -332,21 +324,21 @@ Deno.test("a stopped rename runs no call after a partition, and does not pass wh
 });
 
 Deno.test("a build that has long served beside a dead peer stops the next one that does not fit", () => {
-  const cluster = Shop.with(release("next", { rules: { ...FIRST, state: isText } }));
+  const cluster = Shop.with(release("next", { checks: { ...FIRST, state: isText } }));
   cluster.put(0, { state: "paid" });
   cluster.run(2000);
   cluster.crash("C");
   cluster.Machine = release("first");
   cluster.restart(["A", "B"]);
   cluster.run(620_000);
-  cluster.deploy(release("hurried", { rules: WITH_TAX }), "A");
+  cluster.deploy(release("hurried", { checks: WITH_TAX }), "A");
   assertEquals(cluster.ask('["count"]'), ["first", 6]);
 });
 
 Deno.test("a step that converts only timers does not delay the check of the items", async () => {
   const cluster = Shop.with(release("first"));
   const versions = { 2: { data: eachTimer("remove", (id) => id), calls: {} } };
-  cluster.deploy(release("hurried", { rules: WITH_TAX, versions }), "A");
+  cluster.deploy(release("hurried", { checks: WITH_TAX, versions }), "A");
   await assertSeen(cluster, STOPPED, "tax is missing");
 });
 
@@ -386,16 +378,6 @@ Deno.test("a peer that has yet to list its collections is no reason to report a 
   assertEquals([(await observe(cluster)).ready, cluster.logged("runs no calls")], ["ABC", []]);
 });
 
-Deno.test("defineMachine deploys a renamed collection, and reports it from the first node on", async () => {
-  const define = (name: string) =>
-    defineMachine({ ...partsOf(name, { name }), collections: { [name]: collection() }, migrations: {} });
-  const cluster = Shop.with(define("orders"));
-  cluster.deploy(define("sales"), "A");
-  await assertSeen(cluster, `${ALL_WELL}undeclared_collection`, "does not declare orders");
-  await cluster.roll(define("sales"));
-  await assertSeen(cluster, `${ALL_WELL}undeclared_collection`);
-});
-
 Deno.test("an embedded node without a buildId stops the deploy of a version, and only that", async () => {
   const versions = { 2: { data: each("orders", addTax), calls: {} } };
   const cluster = Shop.with(release("first"));
@@ -407,14 +389,4 @@ Deno.test("an embedded node without a buildId stops the deploy of a version, and
   cluster.deploy(release("next", { versions, buildId: "1" }));
   await cluster.roll(release("later", { versions }));
   assertEquals(cluster.data.version, 2);
-});
-
-Deno.test("with defineMachine, a missing buildId is a notice", async () => {
-  const cluster = Shop.with(release("first"));
-  cluster.isEmbedded = true;
-  const Next = defineMachine({ ...partsOf("next", {}), version: 2, migrations: { 2: each("orders", addTax) } });
-  cluster.deploy(Next, "A");
-  await assertSeen(cluster, `${ALL_WELL}newer_file,missing_build_id`);
-  cluster.deploy(Next, "BC");
-  await assertSeen(cluster, ALL_WELL);
 });

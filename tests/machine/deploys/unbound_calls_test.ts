@@ -1,4 +1,4 @@
-import { collection, defineMachine, machine, type Timers } from "../../../src/machine/machine.ts";
+import { collection, machine, type Timers } from "../../../src/machine/machine.ts";
 import { assertEquals } from "../../assert.ts";
 import { assertSeen } from "../operator_view.ts";
 import { ALL_WELL, DeployCluster } from "./deploy_cluster.ts";
@@ -7,7 +7,7 @@ const collections = { prices: collection<string, number>() };
 const calls = { set: { argument: (euros: number) => euros * 100 }, price: { answer: (cents: number) => cents / 100 } };
 const later = (timers: Timers, now: number) => timers.schedule(now + 10, "set", 700);
 
-const Strict = machine({
+const Shop = machine({
   name: "shop",
   collections,
   commands: {
@@ -19,7 +19,7 @@ const Strict = machine({
 });
 
 Deno.test("a machine refuses the unbound calls that a version has changed, also within a list", async () => {
-  const cluster = new DeployCluster(Strict);
+  const cluster = new DeployCluster(Shop);
   for (const call of ['["set",3]', '[["later"],["set",3]]', ' [ "s\\u0065t", 3]', "set"]) {
     assertEquals(cluster.do(call), "argument", call);
   }
@@ -30,29 +30,11 @@ Deno.test("a machine refuses the unbound calls that a version has changed, also 
 });
 
 Deno.test("timers and calls without a cluster need no version", () => {
-  const cluster = new DeployCluster(Strict);
+  const cluster = new DeployCluster(Shop);
   cluster.do('["later"]');
   cluster.run(2000);
   assertEquals(cluster.stored("prices"), [700]);
-  const shop = new Strict();
+  const shop = new Shop();
   shop.do("set", 5);
   assertEquals(shop.ask("price"), 5);
-});
-
-Deno.test("defineMachine runs such a call, and reports it without failing a check", async () => {
-  const cluster = new DeployCluster(defineMachine({
-    name: "shop",
-    version: 2,
-    migrations: { 2: [] },
-    calls: { 2: calls },
-    collections,
-    commands: { set: ({ prices }, cents: number) => prices.set("tea", cents) },
-    queries: { price: ({ prices }) => prices.get("tea"), count: ({ prices }) => prices.count() },
-  }));
-  cluster.do('["set",3]@2');
-  cluster.ask('["count"]');
-  await assertSeen(cluster, ALL_WELL);
-  cluster.do('["set",4]');
-  assertEquals(cluster.ask('["price"]'), 4);
-  await assertSeen(cluster, `${ALL_WELL}unbound_calls`, "set", "price");
 });

@@ -1,5 +1,5 @@
 // Files of one machine that differ in an index, and the calls of a client that repeats nothing that was refused.
-import { collection, defineMachine, type MigrationStep } from "../../../src/machine/machine.ts";
+import { collection, machine, type MigrationStep } from "../../../src/machine/machine.ts";
 import type { ClientResponse } from "../../../src/node/protocol/requests.ts";
 import { assert } from "../../assert.ts";
 import { type MachineCluster, spend } from "../machine_cluster.ts";
@@ -16,18 +16,17 @@ interface Variant {
   readonly timeLimitMs?: number;
 }
 
-export function boardWith({ field = "column", keyOf = (column) => column, migration, timeLimitMs = 1000 }: Variant) {
+export function boardWith({ field = "column", keyOf = (column) => column, migration, timeLimitMs }: Variant) {
   const plain = collection<number, Card>().index("newest", (_, id) => [-id]);
   const indexed = plain.index("byColumn", (card) => [keyOf!(card[field]!)]);
   const countIn = (cards: Pick<NonNullable<typeof indexed.type>, "scan" | "byColumn">, column: string) =>
     keyOf
       ? cards.byColumn.count({ prefix: [column] })
       : cards.scan().filter(([, card]) => card[field] === column).length;
-  return defineMachine({
+  return machine({
     name: "board",
     timeLimitMs,
-    version: migration ? 2 : 1,
-    migrations: migration ? { 2: migration } : {},
+    versions: migration ? { 2: { data: migration, calls: {} } } : {},
     collections: { cards: keyOf ? indexed : plain as never },
     commands: {
       fill({ cards }, count: number) {
@@ -39,7 +38,7 @@ export function boardWith({ field = "column", keyOf = (column) => column, migrat
         cards.set(cards.count(), { [field]: column });
         return countIn(cards, column);
       },
-      appendAfter: (_, ms: number, { now }, timers) => timers.schedule(now + ms, "append", "later"),
+      appendAfter: (_, ms: number, { now, timers }) => timers.schedule(now + ms, "append", "later"),
     },
     queries: {
       count: ({ cards }, column: string) => countIn(cards, column),

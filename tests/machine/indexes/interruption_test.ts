@@ -1,5 +1,5 @@
 // The time limit can end a scan or a slice anywhere, and then no `catch` or `finally` runs.
-import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { SortedMap } from "../../../src/node/state/store/sorted_map.ts";
 import { runWithin } from "../../../src/system/platform/run_within.ts";
@@ -7,9 +7,8 @@ import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { KeyedReplica } from "../keyed_replica.ts";
 
-const Scores = defineMachine({
+const Scores = machine({
   name: "scores",
-  migrations: {},
   collections: { scores: collection<number, number>().index("ranked", (score) => [score]) },
   commands: {
     shuffle({ scores }, [seed, count]: [number, number]) {

@@ -1,15 +1,14 @@
 // What an index key may be, and how it sorts.
 import { entryOf, itemIn } from "../../../src/machine/indexes/index_entry.ts";
 import { encodeKey } from "../../../src/machine/keyed/key_encoding.ts";
-import { collection, defineMachine, type IndexKey, type Key, type Range } from "../../../src/machine/machine.ts";
+import { collection, type IndexKey, type Key, machine, type Range } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";
 
 /** Returns a machine whose item N has the Nth part as its index key. */
 function indexOf(parts: readonly unknown[]) {
-  const Machine = defineMachine({
+  const Machine = machine({
     name: "parts",
-    migrations: {},
     collections: { items: collection<number, 0>().index("by", (_, id) => [parts[id] as number]) },
     commands: { fill: ({ items }) => parts.forEach((_, id) => items.set(id, 0)) },
     queries: {
@@ -18,9 +17,9 @@ function indexOf(parts: readonly unknown[]) {
       numbers: ({ items }) => items.by.count({ from: [-Infinity], before: [Infinity] }),
     },
   });
-  const machine = new Machine();
-  machine.do("fill");
-  return machine;
+  const instance = new Machine();
+  instance.do("fill");
+  return instance;
 }
 
 const POSITIVE = [
@@ -41,11 +40,11 @@ const NUMBERS = [...POSITIVE.map((number) => -number).reverse(), 0, ...POSITIVE]
 Deno.test("the order is empty text, booleans, numbers of any size and other text, also as bounds and cursors", () => {
   // With descending parts, the IDs cannot put two keys in order that are wrongly equal.
   const parts = ["", false, true, ...NUMBERS, " ", "#1", "1", "true"].reverse();
-  const machine = indexOf(parts);
+  const instance = indexOf(parts);
   const ids = [...parts.keys()].reverse();
   const check = (range: Range<IndexKey>, expected: number[]) => {
-    assertEquals(machine.ask("ids", range), expected, JSON.stringify(range));
-    assertEquals(machine.ask("count", range), expected.length, JSON.stringify(range));
+    assertEquals(instance.ask("ids", range), expected, JSON.stringify(range));
+    assertEquals(instance.ask("count", range), expected.length, JSON.stringify(range));
   };
   for (const [position, id] of ids.entries()) {
     const part = parts[id]!;
@@ -56,7 +55,7 @@ Deno.test("the order is empty text, booleans, numbers of any size and other text
     check({ cursor: [part, id], limit: 2 }, ids.slice(position + 1, position + 3));
     check({ cursor: [part, id], reverse: true }, ids.slice(0, position).reverse());
   }
-  assertEquals(machine.ask("numbers"), NUMBERS.length);
+  assertEquals(instance.ask("numbers"), NUMBERS.length);
 });
 
 Deno.test("random numbers of all magnitudes sort by value, and -0 equals 0", () => {

@@ -1,5 +1,5 @@
 // Compares an index with a full scan, while everything that can change it happens in random order.
-import { collection, defineMachine, each, type MigrationStep, walk } from "../../../src/machine/machine.ts";
+import { collection, each, machine, type MigrationStep, walk } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { Overlay } from "../../../src/node/machine/keyed/overlay.ts";
 import { IndexOverlay } from "../../../src/node/machine/indexes/derived/overlay.ts";
@@ -30,10 +30,9 @@ function machineWith(versions: readonly Step[][], converts = true) {
       ? each("items", (value: number) => converts ? value + adds : value)
       : walk<number>("items", ({ items }, [id, value]) => value % 4 ? items!.set(id, value + adds) : items!.delete(id));
   const keyOf = (value: number) => positionOf(value) < PARTS.length ? [PARTS[positionOf(value)]!] as const : null;
-  const Machine = defineMachine({
+  const Machine = machine({
     name: "model",
-    version: versions.length + 1,
-    migrations: Object.fromEntries(versions.map((steps, count) => [count + 2, steps.map(declare)])),
+    versions: Object.fromEntries(versions.map((steps, count) => [count + 2, { data: steps.map(declare), calls: {} }])),
     collections: { items: collection<number, number>().index("byPart", keyOf) },
     commands: {
       // The comparison is in the command, so that it covers the writes that nobody else can see yet.

@@ -1,5 +1,5 @@
 // This file is only type-checked. A line that expects an error also shows that the mistake causes none elsewhere.
-import type { PaxosClient } from "../../../src/client/client.ts";
+import type { PaxosClient } from "../../src/client/client.ts";
 import {
   action,
   claimActions,
@@ -9,7 +9,7 @@ import {
   machine,
   type QueriesOf,
   withSchema,
-} from "../../../src/machine/machine.ts";
+} from "../../src/machine/machine.ts";
 import { number, object, text } from "./schemas.ts";
 
 const Org = object({ email: text, tax: number });
@@ -72,10 +72,9 @@ export async function call(billing: InstanceType<typeof Billing>, client: PaxosC
     // @ts-expect-error: The command takes text.
     mail.finish(["close", mail.argument]);
   }
-  const outcome = await client.machine(Billing).ask("org", "a");
-  if (outcome.outcome === "value") outcome.answer?.tax.toFixed();
+  (await client.connect(Billing).ask("org", "a"))?.tax.toFixed();
   // @ts-expect-error: The command takes text.
-  await client.machine(Billing).do("close", 1);
+  await client.connect(Billing).do("close", 1);
 }
 
 export const WithoutActions = machine({

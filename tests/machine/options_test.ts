@@ -1,17 +1,5 @@
-import {
-  action,
-  claimActions,
-  collection,
-  collectionsOf,
-  defineMachine,
-  each,
-  machine,
-  migrate,
-  setTime,
-  withSchema,
-} from "../../../src/machine/machine.ts";
-import { programOf } from "../../../src/node/machine/replicated/program.ts";
-import { assertEquals, assertThrows } from "../../assert.ts";
+import { action, collection, collectionsOf, each, machine, migrate, withSchema } from "../../src/machine/machine.ts";
+import { assertEquals, assertThrows } from "../assert.ts";
 import { text } from "./schemas.ts";
 import type {} from "./types.ts";
 
@@ -42,10 +30,8 @@ Deno.test("the last of the versions is the machine's, and the oldest may be dele
   assertThrows(() => migrate(new Shop(), { version: 1 }), Error);
 });
 
-Deno.test("machine refuses an unknown option, and points from those of defineMachine to versions", () => {
-  for (const option of ["timeLimit", "initial", "everyNode", "previous"]) {
-    assertRefused({ [option]: 1 }, `shop cannot have the option ${option}: use name, collections`);
-  }
+Deno.test("machine refuses an unknown option, and points from version, migrations and calls to versions", () => {
+  assertRefused({ timeLimit: 1 }, "shop cannot have the option timeLimit: use name, collections");
   for (const option of ["version", "migrations", "calls"]) assertRefused({ [option]: {} }, "use versions: { 2:");
   for (const option of ["collections", "commands"]) assertRefused({ [option]: undefined }, "needs collections and");
   assertThrows(() => machine(undefined as never), Error, "a machine needs collections and commands");
@@ -84,7 +70,7 @@ Deno.test("machine refuses a collection, action, command or query that is someth
 const declare = collection as (options: unknown) => { index(name: string, keyOf: unknown, options: unknown): object };
 const indexWith = (options: unknown) => declare(undefined).index("byEmail", () => ["ann"], options);
 
-Deno.test("both defining functions refuse a wrong option of a collection or index", () => {
+Deno.test("machine refuses a wrong option of a collection or index", () => {
   const mistakes = [
     [declare({ value: undefined }), "value of the collection orders must be a Standard Schema"],
     [declare({ key: String }), "key of the collection orders must be a Standard Schema"],
@@ -96,68 +82,12 @@ Deno.test("both defining functions refuse a wrong option of a collection or inde
   ] as const;
   for (const [orders, message] of mistakes) {
     assertRefused({ collections: { orders } }, message);
-    const Old = defineMachine({ ...MINIMAL, migrations: {}, collections: { orders: orders as never } });
-    assertThrows(() => new Old(), Error, message);
   }
 });
 
-Deno.test("only defineMachine ignores the arguments of collection and index that 0.8 ignored", () => {
+Deno.test("machine refuses arguments of collection and index that are not their options", () => {
   const collections = [...["name"].map(collection), ...[text, { valu: text }, null].map(declare)];
   for (const orders of [...collections, ...[true, { uniqe: true }].map(indexWith)]) {
-    new (defineMachine({ ...MINIMAL, migrations: {}, collections: { orders: orders as never } }))();
     assertRefused({ collections: { orders } }, "orders");
   }
-});
-
-Deno.test("only a definition from machine is strict, also after a spread", () => {
-  const Shop = create({});
-  const classes = [Shop, defineMachine({ ...Shop.definition }), defineMachine({ ...MINIMAL, migrations: {} })];
-  assertEquals(classes.map((Class) => programOf(new Class())!.isStrict), [true, true, false]);
-});
-
-Deno.test("machine and defineMachine store the same rows for the same migration, commands, timers and actions", () => {
-  const common = {
-    name: "shop",
-    collections: { orders: collection<string, number>().index("bySize", (size) => [size]) },
-    actions: { mail: action<string>() },
-    recurring: { sweep: { everyMs: 500 } },
-  };
-  const data = each("orders", (size: number) => size * 10);
-  const calls = { drop: { argument: String } };
-  const Old = defineMachine({
-    ...common,
-    version: 2,
-    migrations: { 2: data },
-    calls: { 2: calls },
-    commands: {
-      buy({ orders }, key: string, { id, now, random }, timers) {
-        orders.set(key + id, random());
-        return [timers.schedule(now + 5000, "drop", key), timers.schedule(now, "mail", key)];
-      },
-      drop: ({ orders }, key: string) => orders.delete(key),
-      sweep: ({ orders }) => orders.set("swept", orders.count()),
-    },
-  });
-  const New = machine({
-    ...common,
-    versions: { 2: { data, calls } },
-    commands: {
-      buy({ orders }, key: string, { id, now, random, timers }) {
-        orders.set(key + id, random());
-        return [timers.schedule(now + 5000, "drop", key), timers.schedule(now, "mail", key)];
-      },
-      drop: ({ orders }, key: string) => orders.delete(key),
-      sweep: ({ orders }) => orders.set("swept", orders.count()),
-    },
-  });
-  const [before, after] = [new Old(), new New() as never].map((shop) => {
-    migrate(shop, { version: 1, items: { orders: [["1", 1], ["2", 2]] }, timers: [[900, "drop", 1]] });
-    const answers = [shop.do("buy", "a")];
-    claimActions(shop, "mail")[0]!.finish(["drop", "2"]);
-    setTime(shop, 1000);
-    answers.push(shop.do("buy", "b"));
-    assertEquals(collectionsOf(shop).orders.count(), 3);
-    return [answers, shop.save()];
-  });
-  assertEquals(after, before);
 });

@@ -1,8 +1,7 @@
-import { load } from "../../../src/embed/run_node.ts";
+import { load } from "../../src/embed/run_node.ts";
 import {
   collection,
   collectionsOf,
-  defineMachine,
   each,
   type Key,
   machine,
@@ -10,13 +9,13 @@ import {
   type MigrationStep,
   type StandardSchema,
   walk,
-} from "../../../src/machine/machine.ts";
-import { refusalOf } from "../../../src/node/state/machine_errors.ts";
-import { machineFailure } from "../../../src/node/state/refusals.ts";
-import { temporaryDirectory } from "../../../src/system/storage/temporary_directory.ts";
-import { assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
-import { fileOf } from "../../cli/backup_cluster.ts";
-import { systemTest } from "../../permissions.ts";
+} from "../../src/machine/machine.ts";
+import { refusalOf } from "../../src/node/state/machine_errors.ts";
+import { machineFailure } from "../../src/node/state/refusals.ts";
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
+import { assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { fileOf } from "../cli/backup_cluster.ts";
+import { systemTest } from "../permissions.ts";
 import { keyOf, repair, rowsOf, takeOver } from "./rows.ts";
 import { number, object, optional, schema, text, withDefault } from "./schemas.ts";
 
@@ -92,17 +91,6 @@ Deno.test("set does not name a key of a record that looks like data", () => {
 Deno.test("set refuses an async schema, without an unhandled rejection", () => {
   const service = billing(schema(() => Promise.reject(new Error("late"))));
   assertThrows(() => service.do("put", ["a", 1]), Error, "a collection's schema returned a promise");
-});
-
-Deno.test("with defineMachine, a schema is checked too, and needs migrations", () => {
-  const collections = { orgs: collection({ value: Org }) };
-  const Bare = defineMachine({
-    name: "billing",
-    collections,
-    commands: { put: ({ orgs }) => orgs.set(1, 1 as never) },
-  });
-  assertThrows(() => new Bare(), Error, "needs migrations");
-  assertThrows(() => new (defineMachine({ ...Bare.definition, migrations: {} }))().do("put"), Error, "does not fit");
 });
 
 Deno.test("a stored misfit can be read, corrected and deleted", () => {

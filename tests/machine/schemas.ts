@@ -1,5 +1,5 @@
 // Hand-written Standard Schemas, which behave like those of Zod and Valibot.
-import type { StandardSchema } from "../../../src/machine/machine.ts";
+import type { StandardSchema } from "../../src/machine/machine.ts";
 
 type Issue = { message: string; path?: PropertyKey[] };
 type Result = { value?: unknown; issues?: Issue[] };

@@ -8,9 +8,9 @@ import {
   Refusal,
   type Schema,
   walk,
-} from "../../../src/machine/machine.ts";
-import { programOf } from "../../../src/node/machine/replicated/program.ts";
-import { assertEquals, assertThrows } from "../../assert.ts";
+} from "../../src/machine/machine.ts";
+import { programOf } from "../../src/node/machine/replicated/program.ts";
+import { assertEquals, assertThrows } from "../assert.ts";
 import { keyOf, repair, rowsOf, takeOver } from "./rows.ts";
 
 const NAMES = ["events", "usage"];

@@ -8,12 +8,12 @@ import {
   migrate,
   type MigrationStep,
   Refusal,
-  type StateMachine,
-} from "../../../src/machine/machine.ts";
-import { Random } from "../../../src/machine/random.ts";
-import { assert, assertEquals, assertThrows } from "../../assert.ts";
-import { sampledTest } from "../../permissions.ts";
+} from "../../src/machine/machine.ts";
+import { Random } from "../../src/machine/random.ts";
+import { assert, assertEquals, assertThrows } from "../assert.ts";
+import { sampledTest } from "../permissions.ts";
 import { keyOf, rowsOf, runPage, takeOver } from "./rows.ts";
+import type { AnyMachine } from "./machines.ts";
 
 /** An item is its own index key, followed by a note that is not part of it. The index leaves `null` out. */
 type User = { login: IndexKey | null; note?: string };
@@ -57,7 +57,7 @@ function accepts(service: Directory, ...writes: Write[]): boolean {
   }
 }
 
-function withDuplicates(): StateMachine {
+function withDuplicates(): AnyMachine {
   const old = directory(false);
   assert(accepts(old, [1, ["ann"]], [2, ["ann"]], [3, ["bob"]]));
   return old;

@@ -1,0 +1,30 @@
+// Reaches the rows of a machine without a cluster, as a deploy, a repair or a single page of a migration does.
+import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
+import type { Key } from "../../src/machine/machine.ts";
+import { applyOrThrow } from "../../src/machine/migrations/migrate.ts";
+import { migrationUpdate } from "../../src/node/machine/replicated/maintenance_updates.ts";
+import type { Row } from "../../src/node/state/store/steps.ts";
+import type { AnyMachine } from "./machines.ts";
+
+export function rowsOf(machine: AnyMachine): [key: string, value: string][] {
+  return (machine.save() as Row[]).map(([key, value]) => [key, value]);
+}
+
+export function keyOf(collection: string, key: Key): string {
+  return `_machine/${collection}/${encodeKey(key)}`;
+}
+
+/** Gives a machine the rows that another file has written. Unlike `migrate`, it neither converts nor checks them. */
+export function takeOver<M extends AnyMachine>(machine: M, from: AnyMachine): M {
+  machine.restore(from.save());
+  return machine;
+}
+
+export function repair(machine: AnyMachine, key: string, item: unknown): void {
+  const value = JSON.stringify([".repair", { key, value: JSON.stringify(item) }]);
+  applyOrThrow(machine as never, { value, session: [0, "", 0] });
+}
+
+export function runPage(machine: AnyMachine, version: number): void {
+  applyOrThrow(machine as never, migrationUpdate(version));
+}
