@@ -27,7 +27,8 @@ for (const call of [["set", ["milk", 2]], ["set", ["tea", 2]], ["delete", "tea"]
     const run = (keys: Workspace) => program.command(keys, { value: JSON.stringify(call) }, place);
     const unlimited = shop.workspace();
     run(unlimited);
-    assertEquals(unlimited.writes.length, 2);
+    // A deleted item needs no marker.
+    assertEquals(unlimited.writes.length, call[0] === "set" ? 2 : 1);
     for (let limit = unlimited.weight; limit > 0; limit -= 10) {
       const keys = shop.workspace(rows, true, limit);
       assertThrows(() => run(keys), Error, "touches more than");

@@ -46,6 +46,7 @@ function guardAgainst(fatal: RegExp) {
 Deno.test("a fatal command, timer or query is refused without running, and the status says so", () => {
   const { callGuard, started } = guardAgainst(/"(add|keys)","bad"/);
   const cluster = new MachineCluster(Notes, {}, { callGuard });
+  started.length = 0;
   assertStringIncludes(cluster.command("add", "bad").text!, "crashed twice");
   cluster.command("later", ["bad", "bad", "good"]);
   assertEquals(cluster.everywhere("keys"), ["good"]);
@@ -62,6 +63,7 @@ Deno.test("a fatal command, timer or query is refused without running, and the s
 Deno.test("no call starts during a trial, and the timers of a suspended name wait", () => {
   const { callGuard, started } = guardAgainst(/never/);
   const cluster = new MachineCluster(Notes, {}, { callGuard });
+  started.length = 0;
   cluster.get("A", { key: SUSPECT, local: true });
   cluster.submit({ value: '["later",["a"]]' });
   cluster.get("A", { key: '["keys"]', local: true });
@@ -82,7 +84,7 @@ Deno.test("a fatal migration fails the switch, and runs once the refusal is lift
   assertEquals(cluster.command("add", "a").outcome, "chosen");
   const { callGuard, started } = guardAgainst(/never/);
   cluster.restart(NAMES, { callGuard });
-  assertEquals([cluster.node("B").state[DATA_VERSION]!.version, started[0]], [2, "migration to version 2"]);
+  assertEquals([cluster.node("B").state[DATA_VERSION]!.version, started[0]], [2, 'command [".migrate",2]']);
 });
 
 Deno.test("a node without peers proposes nothing until a trial has ended", () => {

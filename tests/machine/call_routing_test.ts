@@ -1,4 +1,3 @@
-import { judgeProposed } from "../../src/client/transport/answers.ts";
 import { collection, machine } from "../../src/machine/machine.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { ClientResponse } from "../../src/node/protocol/requests.ts";
@@ -183,14 +182,10 @@ Deno.test("other source text is a notice, but only on the same runtime", () => {
   assertEquals(notices(), []);
 });
 
-Deno.test("a crowded table of sessions keeps old clients from opening more, and new ones still see busy", () => {
+Deno.test("a command that no node can run is refused as busy, so that its client tries again", () => {
   const cluster = new Deployment(Second);
   cluster.deploy(First, ...NAMES);
   assertEquals(cluster.command("add").cause, "busy");
-  for (const { state } of cluster.nodes) Object.defineProperty(state.sessions, "fullness", { value: 0.5 });
-  const response = cluster.command("add");
-  const { value } = judgeProposed({ ...response, requestId: "", node: "A" });
-  assertEquals([response.cause, "cause" in value && value.cause], ["refused", "busy"]);
 });
 
 Deno.test("a master keeps its lease while a command is renamed, and the new name is unavailable", () => {

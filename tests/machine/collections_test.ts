@@ -1,4 +1,4 @@
-// Keyed machines without a cluster.
+// Machines without a cluster.
 import { decodeKey, encodeKey } from "../../src/machine/keyed/key_encoding.ts";
 import { type Collection, collection, type Key, machine, type Range, setTime } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
@@ -78,8 +78,9 @@ for (const [kind, keyOf] of Object.entries(KINDS)) {
             (from === undefined || compare(key, from) >= 0) && (after === undefined || compare(key, after) > 0) &&
             (before === undefined || compare(key, before) < 0)
           );
-          assertEquals(items.scan({ prefix, from, after, before, limit }), expected.slice(0, limit));
-          const reversed = items.scan({ prefix, from, after, before, limit, reverse: true });
+          const range = { ...(prefix !== undefined && { prefix }), from, after, before, limit };
+          assertEquals(items.scan(range), expected.slice(0, limit));
+          const reversed = items.scan({ ...range, reverse: true });
           assertEquals(reversed, expected.toReversed().slice(0, limit));
         }
         if (fails) throw new Error("undone");

@@ -1,4 +1,4 @@
-// Keyed machines beside the store, on virtual time.
+// Machines beside the store, on virtual time.
 import { collection, machine, type MigrationStep } from "../../src/machine/machine.ts";
 import type { ProposedResult } from "../../src/node/protocol/requests.ts";
 import type { Update } from "../../src/node/state/entry.ts";
@@ -63,7 +63,7 @@ function start(Machine: AnyMachineClass, ceiling?: number) {
   return { cluster, restart, propose, run, everywhere, versions };
 }
 
-Deno.test("plain writes work beside a keyed machine, but not on its keys", () => {
+Deno.test("plain writes work beside a machine, but not on its keys", () => {
   const { cluster, propose, run, everywhere } = start(Notes);
   assertEquals(cluster.node("A").state.quota, 256e6);
   run("append", ["a", "x"]);

@@ -129,7 +129,8 @@ function words(step?: MigrationStep) {
 
 Deno.test("during a conversion, a call reads as much as before, and a key without room for its marker waits", () => {
   const next = words(each("words", (word) => `${word}!`));
-  const items = { words: Array.from({ length: 45_001 }, (_, id) => [`${id}`, "abc"] as const) };
+  const keys = [...Array.from({ length: 45_000 }, (_, id) => `${id}`), "z"];
+  const items = { words: keys.map((key) => [key, "abc"] as const) };
   next.restore(migrate(words(), { version: 1, items }).save());
   next.apply(migrationUpdate(2), 100);
   assertEquals(next.ask("size"), 45_001);

@@ -30,9 +30,11 @@ Deno.test("the last of the versions is the machine's, and the oldest may be dele
   assertThrows(() => migrate(new Shop(), { version: 1 }), Error);
 });
 
-Deno.test("machine refuses an unknown option, and points from version, migrations and calls to versions", () => {
+Deno.test("machine refuses an unknown option, and needs collections and commands", () => {
   assertRefused({ timeLimit: 1 }, "shop cannot have the option timeLimit: use name, collections");
-  for (const option of ["version", "migrations", "calls"]) assertRefused({ [option]: {} }, "use versions: { 2:");
+  for (const option of ["version", "migrations", "calls"]) {
+    assertRefused({ [option]: {} }, `cannot have the option ${option}`);
+  }
   for (const option of ["collections", "commands"]) assertRefused({ [option]: undefined }, "needs collections and");
   assertThrows(() => machine(undefined as never), Error, "a machine needs collections and commands");
 });

@@ -157,5 +157,5 @@ Deno.test("the proposer refuses writes that no quorum can save", async () => {
   cluster.Machine = machine({ ...DICE, versions: { 2: { data, calls: {} } } });
   cluster.restart(NAMES, { measureRoom });
   assertEquals(cluster.node("A").state[DATA_VERSION]!.version, 1);
-  assertStringIncludes((await observe(cluster)).text, "no majority has room");
+  assertStringIncludes((await observe(cluster)).text, "the switch to version 2 waits for room");
 });

@@ -82,13 +82,12 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("a new version's period takes effect in a full store, and keeps a run that waits for room", () => {
+Deno.test("a new period takes effect in a full store, and keeps a run that waits for room", () => {
   const cluster = new MachineCluster(every(10_000));
   cluster.write({ key: "ballast", value: "x".repeat(50_000) });
   cluster.write({ value: null, steps: [], quota: 1000 });
   cluster.run(6000);
-  const recurring = { report: { everyMs: 3_600_000 } };
-  cluster.Machine = machine({ ...PLAIN, versions: { 2: { calls: {} } }, recurring });
+  cluster.Machine = every(3_600_000);
   cluster.restart(NAMES);
   assertEquals(idsOf(cluster, "all"), ["001800000010000-every-3600000-report"]);
   cluster.write({ value: null, steps: [], quota: 1_000_000 });

@@ -73,7 +73,8 @@ Deno.test("a session keeps the code of its refusal, so that a retry after a rest
   const { sessions, refusalCodes } = cluster.node("A").state.save();
   const [openedAt, id] = sessions[0]!;
   assertEquals(refusalCodes, [[id, "mismatch"]]);
-  const answers = cluster.propose("A", update.value, { ...update, session: [openedAt, id, 1] });
+  const retry = { ...update, session: [openedAt, id, 1] } as const;
+  const answers = cluster.request("A", { operation: "propose", requestId: "+retry", update: retry, timeoutMs: 1000 });
   cluster.run(100);
   assertEquals((answers[0] as ProposedResult).cause, "condition");
 });

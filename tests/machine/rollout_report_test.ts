@@ -11,6 +11,7 @@ import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import { Call } from "../../src/node/state/calls.ts";
 import { machineOptions } from "./machines.ts";
+import { stopsRollout } from "../../src/node/protocol/diagnostic.ts";
 
 function deploy(cluster: MachineCluster, Machine: MachineCluster["Machine"], ...names: string[]) {
   cluster.Machine = Machine;
@@ -78,7 +79,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.crash("B");
     cluster.start("B", { createMachine: () => new UnindexedCents() });
     for (let count = 0; count < 1000; count++, cluster.run(5)) {
-      assert(nodeOf(cluster, "B").health.status(null).troubles.some(({ code }) => code?.startsWith("switch_")));
+      assert(nodeOf(cluster, "B").health.status(null).troubles.some(stopsRollout));
     }
     await assertSeen(cluster, "C ready, status fails: switch_failed", "_machine/orders/", "negative", "--repair");
     assert((await observe(cluster)).text.includes("version 1; a majority has a new file, but the switch"));

@@ -27,7 +27,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("an idle cluster with migrations decides nothing", () => {
+Deno.test("an idle cluster that has migrated decides nothing", () => {
   const cluster = new MachineCluster(ByPrice);
   const { instanceNumber } = cluster.nodes[0]!;
   cluster.run(20_000);

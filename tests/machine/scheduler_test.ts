@@ -196,10 +196,11 @@ function withOrphans(count: number): MachineCluster {
 
 Deno.test("an idle cluster passes over many timers once, and then rests", () => {
   const cluster = withOrphans(4500);
+  const before = cluster.logged("machine timer").length;
   cluster.command("plan", [1, 600, "order", null]);
   cluster.run(800);
   assertEquals(countOf(cluster, "orders"), 1);
-  assert(cluster.logged("machine timer").length < 30);
+  assert(cluster.logged("machine timer").length - before < 20);
 });
 
 Deno.test("a slow command's timer runs although later ones were passed over meanwhile", () => {

@@ -38,26 +38,26 @@ function refusalAt(...path: unknown[]): string {
 }
 
 Deno.test("a call takes its schema's input and gets its output", () => {
-  const keyed = new Lengths();
-  setTime(keyed, 100);
-  assertEquals<number>(keyed.do("add", "abc"), 103);
-  assertEquals<boolean>(keyed.ask("exceeds", "ab"), true);
+  const lengths = new Lengths();
+  setTime(lengths, 100);
+  assertEquals<number>(lengths.do("add", "abc"), 103);
+  assertEquals<boolean>(lengths.ask("exceeds", "ab"), true);
   // @ts-expect-error: callers pass the input type.
-  assertThrows(() => keyed.do("add", 3), Error, "invalid argument: expected text");
+  assertThrows(() => lengths.do("add", 3), Error, "invalid argument: expected text");
   // @ts-expect-error: the argument is required.
-  assertThrows(() => keyed.ask("exceeds"), Error, "invalid argument: expected text");
-  assertEquals(keyed.ask("first").items, [[100, 3]]);
+  assertThrows(() => lengths.ask("exceeds"), Error, "invalid argument: expected text");
+  assertEquals(lengths.ask("first").items, [[100, 3]]);
 });
 
 Deno.test("an optional schema accepts an omitted argument and undefined, and a nullable one keeps null", () => {
-  const keyed = new Lengths();
-  assertEquals([keyed.ask("first"), keyed.ask("first", undefined), keyed.ask("first", 2)].map((a) => a.limit), [
+  const lengths = new Lengths();
+  assertEquals([lengths.ask("first"), lengths.ask("first", undefined), lengths.ask("first", 2)].map((a) => a.limit), [
     10,
     10,
     2,
   ]);
   assertEquals(withSchema(schema((value = 1) => ({ value })), (_, value) => value)(null, null), null);
-  assertThrows(() => keyed.do("add", null as never), Error, "expected text");
+  assertThrows(() => lengths.do("add", null as never), Error, "expected text");
 });
 
 Deno.test("a refusal names the field of the first issue, and keeps its message after a long path", () => {

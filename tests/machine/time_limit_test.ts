@@ -43,6 +43,8 @@ function runners(cluster: MachineCluster): string[] {
   return names;
 }
 
+const reservationsIn = ({ chain }: MachineCluster) => [...chain.values()].filter(({ reservedBy }) => reservedBy).length;
+
 /** Keeps a client at each node busy. Returns a function that stops them, and returns their number of chosen updates. */
 function load(cluster: MachineCluster, update: { key?: string; value: string }): () => number {
   let chosen = 0;
@@ -245,20 +247,21 @@ Deno.test("refusals without a run do not make a command count as quick", () => {
 Deno.test("a node that is about to stop uses its reservation, and makes no other", () => {
   const cluster = new MachineCluster(Counter, { nodeClass: MODES["with a master"] });
   const master = cluster.node(cluster.masters[0]!);
+  const before = reservationsIn(cluster);
   const answers = ["add", "rebuild"].map((name) => cluster.propose(master.name, JSON.stringify([name, 60])));
   assert(cluster.runUntil(() => master.paxos.proposer.accept !== null));
   assert(master[PARTS].runtime.leave());
   assert(cluster.runUntil(() => answers.every(({ length }) => length > 0), 1000));
-  const reservations = [...cluster.chain.values()].filter(({ reservedBy }) => reservedBy);
   assertEquals(master[PARTS].runtime.leave(), false);
-  assertEquals(reservations.length, 1);
+  assertEquals(reservationsIn(cluster) - before, 1);
 });
 
 Deno.test("only a command that may be slow, under a high time limit, costs an instance for its reservation", () => {
   const reservations = (timeLimitMs: number, mode: keyof typeof MODES, calls: number, ms = 0) => {
     const cluster = new MachineCluster(machine({ ...COUNTER, timeLimitMs }), { nodeClass: MODES[mode] });
+    const before = reservationsIn(cluster);
     for (let call = 0; call < calls; call++) cluster.command("add", ms);
-    return [...cluster.chain.values()].filter(({ reservedBy }) => reservedBy).length;
+    return reservationsIn(cluster) - before;
   };
   assertEquals(reservations(5000, "with a master", 12), 10);
   assertEquals(reservations(5000, "with a master", 12, 60), 10);

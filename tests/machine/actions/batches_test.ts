@@ -16,7 +16,7 @@ import { assert, assertEquals } from "../../assert.ts";
 import { DeployCluster } from "../deploys/deploy_cluster.ts";
 import { LoopingCluster, MODES, spend } from "../machine_cluster.ts";
 import { ClusterPost } from "./cluster_post.ts";
-import { FINAL, Post, type PostCalls, postWith, recording, standalone } from "./post.ts";
+import { FINAL, POST, Post, type PostCalls, postWith, recording, standalone } from "./post.ts";
 
 /** Lets results be folded from the first on. */
 const QUICK = { sizes: { ...DEFAULT_SIZES, quickCalls: 0 } };
@@ -71,8 +71,8 @@ const keysOf = ({ cluster }: ClusterPost, prefix: string): string[] =>
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`an action takes three writes, and its batch two more, ${mode}`, () => {
-    const post = new ClusterPost(new DeployCluster(Post, { nodeClass }));
-    // A node folds only the commands that it has seen to be quick.
+    const post = new ClusterPost(new DeployCluster(machine({ ...POST, timeLimitMs: 5000 }), { nodeClass }));
+    // Under a time limit this long, a node folds only the commands that it has seen to be quick.
     assertEquals(foldedIn(run(post, records(..."0123456789"))), 0);
     post.order({ count: 50 });
     const outputs = outputsOf(post, () => report(post, post.claim({ limit: 50 }), []));

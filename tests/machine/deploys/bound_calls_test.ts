@@ -36,7 +36,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       assertEquals(cluster.ask('["visitors"]@1', name), 0);
     }
     assertEquals(cluster.stored("payments"), Array(9).fill(100));
-    assertEquals(cluster.do('["pay",1]'), "unknown_name");
+    assertEquals(cluster.do('["pay",1]@3'), "unknown_name");
     assertEquals(cluster.do('["deposit",1]@1'), "outdated_call");
     assertEquals(cluster.ask('["total"]@2'), "outdated_call");
   });
