@@ -3,7 +3,6 @@ import { collection, each, machine, type MigrationStep, walk } from "../../src/m
 import { Random } from "../../src/machine/random.ts";
 import { closesMachine, isClosedBy } from "../../src/node/machine/deploys/replicated/layout.ts";
 import { Overlay } from "../../src/node/machine/keyed/overlay.ts";
-import { Contents } from "../../src/node/state/store/contents.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import { KeyedReplica } from "./keyed_replica.ts";
@@ -118,7 +117,7 @@ sampledTest(
 
 Deno.test("an overlay yields the same rows backwards as forwards", () => {
   const random = new Random(1);
-  const { rows } = new Contents(true);
+  const { rows } = new KeyedReplica(build({}, null)).store;
   const keyOf = (number: number) => `${number}${["", "\uffff", "😀"][number % 3]}`;
   rows.load(Array.from({ length: 1500 }, (_, number) => [keyOf(2 * number), "old", 0]));
   const overlay = new Overlay(rows);

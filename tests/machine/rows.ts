@@ -1,10 +1,10 @@
 // Reaches the rows of a machine without a cluster, as a deploy, a repair or a single page of a migration does.
 import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
 import type { Key } from "../../src/machine/machine.ts";
-import { applyOrThrow } from "../../src/machine/migrations/migrate.ts";
 import { migrationUpdate } from "../../src/node/machine/replicated/maintenance_updates.ts";
 import type { Row } from "../../src/node/state/store/steps.ts";
 import type { AnyMachine } from "./machines.ts";
+import type { Update } from "../../src/node/state/entry.ts";
 
 export function rowsOf(machine: AnyMachine): [key: string, value: string][] {
   return (machine.save() as Row[]).map(([key, value]) => [key, value]);
@@ -20,11 +20,16 @@ export function takeOver<M extends AnyMachine>(machine: M, from: AnyMachine): M 
   return machine;
 }
 
+function apply(machine: AnyMachine, update: Update): void {
+  const { applied, result } = machine.apply(update, 1);
+  if (!applied) throw new Error(result);
+}
+
 export function repair(machine: AnyMachine, key: string, item: unknown): void {
   const value = JSON.stringify([".repair", { key, value: JSON.stringify(item) }]);
-  applyOrThrow(machine as never, { value, session: [0, "", 0] });
+  apply(machine, { value, session: [0, "", 0] });
 }
 
 export function runPage(machine: AnyMachine, version: number): void {
-  applyOrThrow(machine as never, migrationUpdate(version));
+  apply(machine, migrationUpdate(version));
 }

@@ -32,6 +32,8 @@ const toCents = each("payments", inCents);
 
 export const WALLET_2 = machineOptions({
   ...WALLET_1,
+  // An embedded node needs it to deploy the version.
+  buildId: "cents",
   versions: {
     2: { data: toCents, calls: { pay: { argument: inCents, answer: inEuros }, balance: { answer: inEuros } } },
   },
@@ -61,6 +63,7 @@ const unwrap = ({ cents }: { cents: number }) => cents;
 
 export const WALLET_3 = machineOptions({
   ...WALLET_2,
+  buildId: "renamed",
   versions: {
     ...WALLET_2.versions,
     3: {
