@@ -26,6 +26,8 @@ const orders = collection<number, Order>().index("byEmail", (order) => [order.em
 
 export const CENTS = machineOptions({
   name: "shop",
+  // An embedded node needs it to deploy the version.
+  buildId: "cents",
   versions: {
     2: {
       data: each("orders", ({ email, euros }: OldOrder): Order => {
@@ -49,6 +51,7 @@ export const Cents = machine(CENTS);
 
 export const BY_PRICE = machineOptions({
   ...CENTS,
+  buildId: "by price",
   versions: { ...CENTS.versions, 3: { calls: {} } },
   collections: { orders: orders.index("byPrice", (order) => [order.cents]) },
   queries: {
