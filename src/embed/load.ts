@@ -1,8 +1,5 @@
 import { readSavedStore } from "../client/backup/saved_store.ts";
 import { standaloneOf } from "../machine/keyed/standalone.ts";
-import { runMaintenance } from "../machine/migrations/migrate.ts";
-import { isLimited } from "../machine/node_limits.ts";
-import type { Versions } from "../machine/versions.ts";
 import { DEFAULT_QUOTA_BYTES } from "../node/state/limits.ts";
 import { PLACE } from "../node/state/state_machine.ts";
 import type { MachineInstance } from "./run_options.ts";
@@ -23,7 +20,8 @@ export function load<M extends MachineInstance>(
   path: string,
   options: { readonly now?: number; readonly holdActions?: boolean; readonly at?: Date | string | number } = {},
 ): M {
-  const { catalog: { definition: { name, version = 1 }, build }, limits } = standaloneOf(machine);
+  const standalone = standaloneOf(machine);
+  const { definition: { name, version }, catalog: { build }, limits } = standalone;
   if (typeof path !== "string") throw new TypeError("load needs the path of a backup, as a string");
   if (!Number.isSafeInteger(options.now ?? 0)) {
     throw new Error(`the time is ${options.now}: use whole Unix milliseconds`);
@@ -34,13 +32,12 @@ export function load<M extends MachineInstance>(
     build,
     { ...options, at: textOfPoint(options) },
   );
-  const versions = machine as object as Versions;
-  limits.quota = isLimited(machine) ? quota : Infinity;
+  limits.quota = standalone.hasNodeLimits ? quota : Infinity;
   // A command's `id` comes from the instance number, and must not repeat one that is in the data.
-  versions[PLACE] = { instanceNumber: instance, position: 0, now };
-  versions.restore(rows);
-  runMaintenance(versions);
-  standaloneOf(machine).checkItems();
+  standalone[PLACE] = { instanceNumber: instance, position: 0, now };
+  standalone.restore(rows);
+  standalone.runMaintenance();
+  standalone.checkItems();
   return machine;
 }
 

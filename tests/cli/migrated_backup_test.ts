@@ -1,5 +1,4 @@
 import { machine } from "../../src/machine/machine.ts";
-import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { boardWith } from "../machine/indexes/boards.ts";
 import { BY_PRICE, Euros } from "../machine/shops.ts";
@@ -32,7 +31,7 @@ systemTest("a machine with versions is restored and repaired in place", async (t
   const migrated = () =>
     servers.until("the migration has ended", () =>
       servers.running.values().every(({ node: { state } }) => {
-        const { version, layout, isRestoring } = state[DATA_VERSION]!;
+        const { version, layout, isRestoring } = state.dataVersion!;
         return version === 3 && !isRestoring && layout.steps.length === 0 && !state.store.rows.get(timer);
       }));
   const timer = "_machine/.timers/000000000000001-1-1";

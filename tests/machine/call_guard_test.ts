@@ -6,7 +6,6 @@ import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 import { machineOptions } from "./machines.ts";
-import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 
 const NOTES = machineOptions({
   name: "notes",
@@ -80,11 +79,11 @@ Deno.test("a fatal migration fails the switch, and runs once the refusal is lift
   cluster.Machine = machine({ ...NOTES, versions: { 2: { data: () => {}, calls: {} } } });
   cluster.restart(["A", "B"], { callGuard: guardAgainst(/migrat/).callGuard });
   assert(cluster.logged("crashed twice").length > 0);
-  assertEquals(cluster.node("B").state[DATA_VERSION]!.version, 1);
+  assertEquals(cluster.node("B").state.dataVersion!.version, 1);
   assertEquals(cluster.command("add", "a").outcome, "chosen");
   const { callGuard, started } = guardAgainst(/never/);
   cluster.restart(NAMES, { callGuard });
-  assertEquals([cluster.node("B").state[DATA_VERSION]!.version, started[0]], [2, 'command [".migrate",2]']);
+  assertEquals([cluster.node("B").state.dataVersion!.version, started[0]], [2, 'command [".migrate",2]']);
 });
 
 Deno.test("a node without peers proposes nothing until a trial has ended", () => {

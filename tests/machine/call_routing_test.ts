@@ -1,8 +1,6 @@
 import { collection, machine } from "../../src/machine/machine.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { ClientResponse } from "../../src/node/protocol/requests.ts";
-import { PARTS } from "../../src/node/replica/context.ts";
-import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
@@ -122,7 +120,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     cluster.crash("C");
     cluster.expect("unavailable");
     assertEquals(cluster.write({ key: "plain", value: "x" }).outcome, "chosen");
-    assertEquals(cluster.nodes.flatMap((node) => node[PARTS].refusals.list()), []);
+    assertEquals(cluster.nodes.flatMap((node) => node.refusals.list()), []);
   });
 
   Deno.test(`the old file serves after a failed switch, and the lease comes to rest, ${mode}`, () => {
@@ -135,7 +133,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     cluster.expect("ok");
     assertEquals(cluster.handovers, handovers);
     cluster.deploy(Second, first);
-    assertEquals(cluster.node(first).state[DATA_VERSION]!.version, 2);
+    assertEquals(cluster.node(first).state.dataVersion!.version, 2);
   });
 
   Deno.test(`a call or timer that only a distant member has runs there, beside plain writes, ${mode}`, () => {
@@ -156,7 +154,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     cluster.deploy(Second, first);
     cluster.crash(second);
     cluster.schedule(200, () => cluster.start(second, { createMachine: () => new Second() }));
-    assert(cluster.writeUntil(last, () => cluster.node(last).state[DATA_VERSION]!.version === 2));
+    assert(cluster.writeUntil(last, () => cluster.node(last).state.dataVersion!.version === 2));
   });
 }
 

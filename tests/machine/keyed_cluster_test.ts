@@ -8,7 +8,6 @@ import { longTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import Queue from "./examples/queue.ts";
 import { type AnyMachineClass, machineOptions } from "./machines.ts";
-import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 import { MachineCluster } from "./machine_cluster.ts";
 
 const NAMES = ["A", "B", "C"];
@@ -59,7 +58,7 @@ function start(Machine: AnyMachineClass, ceiling?: number) {
     assertEquals(answers.size, 1);
     return JSON.parse([...answers][0] ?? "null");
   };
-  const versions = () => cluster.nodes.map(({ state }) => state[DATA_VERSION]!.version);
+  const versions = () => cluster.nodes.map(({ state }) => state.dataVersion!.version);
   return { cluster, restart, propose, run, everywhere, versions };
 }
 
@@ -151,7 +150,7 @@ Deno.test("a migration that is too large leaves the old version running", () => 
   cluster.Machine = machine({ ...NOTES, versions: { 2: { data, calls: {} } } });
   cluster.restart(["A", "B"]);
   assertEquals(cluster.command("append", ["A", "y"]).outcome, "chosen");
-  assertEquals(cluster.nodes.map(({ state }) => state[DATA_VERSION]!.version), [1, 1, 1]);
+  assertEquals(cluster.nodes.map(({ state }) => state.dataVersion!.version), [1, 1, 1]);
   assert(cluster.logged("changes more than").length > 0);
 });
 

@@ -8,7 +8,6 @@ import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 import { observe } from "./operator_view.ts";
 import { machineOptions } from "./machines.ts";
-import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 
 let runs = 0;
 
@@ -156,6 +155,6 @@ Deno.test("the proposer refuses writes that no quorum can save", async () => {
   const data: MigrationStep<"items"> = ({ items }) => items.set("large", "x".repeat(60_000));
   cluster.Machine = machine({ ...DICE, versions: { 2: { data, calls: {} } } });
   cluster.restart(NAMES, { measureRoom });
-  assertEquals(cluster.node("A").state[DATA_VERSION]!.version, 1);
+  assertEquals(cluster.node("A").state.dataVersion!.version, 1);
   assertStringIncludes((await observe(cluster)).text, "the switch to version 2 waits for room");
 });

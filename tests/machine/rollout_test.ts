@@ -1,12 +1,11 @@
 import { collection, each, eachTimer, machine, type MigrationStep } from "../../src/machine/machine.ts";
 import { DEFAULT_SIZES } from "../../src/node/replica/sizes.ts";
-import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { ByPrice, Cents, Euros } from "./shops.ts";
 import { machineOptions } from "./machines.ts";
 
-const versions = (cluster: MachineCluster) => cluster.nodes.map(({ state }) => state[DATA_VERSION]!.version);
+const versions = (cluster: MachineCluster) => cluster.nodes.map(({ state }) => state.dataVersion!.version);
 
 function deploy(cluster: MachineCluster, Machine: MachineCluster["Machine"], ...names: string[]) {
   cluster.Machine = Machine;

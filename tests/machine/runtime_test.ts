@@ -4,7 +4,6 @@ import { assertComplete, assertCurrent, assertNoEffect } from "../../src/node/ma
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
 import { PLAIN_RUNTIME } from "../../src/node/machine/plain_runtime.ts";
 import { migrationUpdate } from "../../src/node/machine/replicated/maintenance_updates.ts";
-import { PARTS } from "../../src/node/replica/context.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import { InvariantViolation } from "../../src/paxos/chain/invariant.ts";
 import { withParts } from "../../src/sim/world/with_parts.ts";
@@ -13,7 +12,6 @@ import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { MachineCluster } from "./machine_cluster.ts";
 import { Rollout } from "../../src/node/machine/deploys/rollout.ts";
 import { Call } from "../../src/node/state/calls.ts";
-import { DATA_VERSION } from "../../src/node/apply/chain_state.ts";
 
 const Counter = machine({
   name: "counter",
@@ -25,7 +23,7 @@ const Counter = machine({
 const ADD: Update = { value: '["add"]', session: [0, "direct", 1] };
 
 Deno.test("the built-in store has the plain runtime", () => {
-  assert(new VirtualCluster().node("A")[PARTS].runtime === PLAIN_RUNTIME);
+  assert(new VirtualCluster().node("A").runtime === PLAIN_RUNTIME);
 });
 
 Deno.test("the stored form of a maintenance update never changes", () => {
@@ -55,7 +53,7 @@ Deno.test("a run that changes the state of a machine violates an invariant", () 
 Deno.test("a page that runs although no migration is due violates an invariant", () => {
   class Eager extends Rollout {
     override get work(): Rollout["work"] {
-      return this.node.state[DATA_VERSION]?.isEmpty ? super.work : super.work ?? "page";
+      return this.node.state.dataVersion?.isEmpty ? super.work : super.work ?? "page";
     }
   }
   const nodeClass = withParts(FollowingNode, { Rollout: Eager });

@@ -1,5 +1,4 @@
 import { collection, machine } from "../../src/machine/machine.ts";
-import { PARTS } from "../../src/node/replica/context.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
@@ -294,7 +293,7 @@ Deno.test("slow queries and timers wait for the retry of a refused write, and th
     else for (let count = 0; count < 9; count++) ask(cluster, master, ["report", [1200, count]]);
     cluster.runUntil(() => runs === 2);
     cluster.run(1210);
-    cluster.node(master)[PARTS].runtime.pacing.awaitRetry();
+    cluster.node(master).runtime.pacing.awaitRetry();
     cluster.run(1400);
     assertEquals(runs, 2, kind);
     assert(cluster.runUntil(() => runs === 9, 15_000), kind);

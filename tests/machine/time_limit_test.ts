@@ -1,13 +1,11 @@
 import vm from "node:vm";
 import { collection, machine } from "../../src/machine/machine.ts";
-import { HOLDS } from "../../src/node/replica/pending_updates.ts";
 import { runWithin } from "../../src/system/platform/run_within.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import { SortedMap } from "../../src/node/state/store/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { sampledTest, scaledTest, systemTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
-import { PARTS } from "../../src/node/replica/context.ts";
 import { machineOptions } from "./machines.ts";
 
 let onRun = () => {};
@@ -179,7 +177,7 @@ Deno.test("a node that catches up by a snapshot waits for no reservation that ha
   for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
   cluster.run(2000);
   cluster.propose("A", '["add",0]');
-  assert(cluster.runUntil(() => cluster.node("C").proposals[HOLDS] !== null, 1000));
+  assert(cluster.runUntil(() => cluster.node("C").proposals.holds !== null, 1000));
   cluster.isolate("C");
   for (let count = 0; count < 3; count++) cluster.write({ key: "other", value: "2" });
   cluster.heal();
@@ -192,11 +190,11 @@ Deno.test("a node that has missed the end of a reservation finds that out before
   for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
   cluster.run(2000);
   const first = cluster.propose("A", '["add",0]');
-  assert(cluster.runUntil(() => cluster.node("C").proposals[HOLDS] !== null, 1000));
+  assert(cluster.runUntil(() => cluster.node("C").proposals.holds !== null, 1000));
   cluster.isolate("C");
   cluster.run(1000);
   assertEquals(first.length, 1);
-  assert(cluster.node("C").proposals[HOLDS] !== null);
+  assert(cluster.node("C").proposals.holds !== null);
   cluster.heal();
   const answers = cluster.propose("C", '["add",0]');
   assert(cluster.runUntil(() => answers.length > 0, 500));
@@ -209,7 +207,7 @@ Deno.test("a node gives its reservation up if it no longer has the command", () 
   cluster.propose("A", '["add",0]');
   assert(cluster.runUntil(() => cluster.node("A").paxos.proposer.accept !== null));
   cluster.node("A").proposals.handOver();
-  assert(cluster.runUntil(() => cluster.node("C").proposals[HOLDS] !== null, 1000));
+  assert(cluster.runUntil(() => cluster.node("C").proposals.holds !== null, 1000));
   const answers = cluster.propose("C", '["add",0]');
   assert(cluster.runUntil(() => answers.length > 0, 1000));
 });
@@ -224,7 +222,7 @@ Deno.test("a node that catches up by a snapshot tells its peers that it has give
   assert(cluster.runUntil(() => a.paxos.proposer.accept !== null));
   a.proposals.handOver();
   const { instanceNumber } = a;
-  assert(cluster.runUntil(() => a.instanceNumber > instanceNumber && b.proposals[HOLDS] !== null, 1000));
+  assert(cluster.runUntil(() => a.instanceNumber > instanceNumber && b.proposals.holds !== null, 1000));
   cluster.isolate("A");
   for (let count = 0; count < 3; count++) {
     const answers = cluster.propose("B", "2", { key: "other" });
@@ -250,9 +248,9 @@ Deno.test("a node that is about to stop uses its reservation, and makes no other
   const before = reservationsIn(cluster);
   const answers = ["add", "rebuild"].map((name) => cluster.propose(master.name, JSON.stringify([name, 60])));
   assert(cluster.runUntil(() => master.paxos.proposer.accept !== null));
-  assert(master[PARTS].runtime.leave());
+  assert(master.runtime.leave());
   assert(cluster.runUntil(() => answers.every(({ length }) => length > 0), 1000));
-  assertEquals(master[PARTS].runtime.leave(), false);
+  assertEquals(master.runtime.leave(), false);
   assertEquals(reservationsIn(cluster) - before, 1);
 });
 
@@ -295,7 +293,7 @@ Deno.test("the copies of a request that arrive during its slow query do not run 
   cluster.request("A", request);
   cluster.run(1000);
   assertEquals(ran, ["A", "A", "A"]);
-  const { reports } = cluster.node("A")[PARTS].runtime;
+  const { reports } = cluster.node("A").runtime;
   assertEquals([reports.takeCauseOf(1000), reports.takeCauseOf(1000)], ["the query count", null]);
 });
 

@@ -11,7 +11,6 @@ import { shownState } from "../host/shown_state.ts";
 import type { ReplicatedValue as Node } from "../../node/service/replicated_value.ts";
 import { defaultKeyValue } from "../../node/service/replies.ts";
 import { RecentRefusals } from "../../node/service/recent_refusals.ts";
-import { PARTS } from "../../node/replica/context.ts";
 import type { Activity, CallType } from "../../node/protocol/activity.ts";
 
 export type { NodeState, RecentRefusals };
@@ -45,7 +44,7 @@ export interface ServerView extends Pick<LocalNode, "connect"> {
 
 /** Returns where to record refusals for the node's status. A node from another copy of the library reports none. */
 export function refusalsOf(node: Node): RecentRefusals {
-  return node[PARTS]?.refusals ?? new RecentRefusals(() => node.env.now());
+  return node.refusals ?? new RecentRefusals(() => node.env.now());
 }
 
 /** Returns how many bytes HTTP connections may take now. */
@@ -60,12 +59,12 @@ export function surplusMemory({ node }: ServerView): number {
 
 /** Keeps the node free of slow queries and timers until a refused client has retried. */
 export function awaitRetry(node: Node): void {
-  node[PARTS]?.runtime.pacing.awaitRetry();
+  node.runtime.pacing.awaitRetry();
 }
 
 /** Returns `null` if the node has no state machine, or is from another copy of the library. */
 export function activityOf(node: Node, isVisible: (type: CallType, name: string) => boolean): Activity | null {
-  return node[PARTS]?.runtime.reports.activity(isVisible, node.health.isInTouch) ?? null;
+  return node.runtime.reports.activity(isVisible, node.health.isInTouch) ?? null;
 }
 
 /** Returns whether the node runs a state machine, and so takes commands and queries. */
@@ -75,7 +74,7 @@ export function hasMachine({ state }: NodeView): boolean {
 
 /** Returns `false` if an interrupted step may have left half a command in the state. Ask only outside a step. */
 export function isIntact(state: NodeView["state"]): boolean {
-  return state[STEP] === undefined;
+  return state.stepStatus === undefined;
 }
 
 /**

@@ -3,8 +3,6 @@ import { LiveNode } from "../../../src/client/calls/live_node.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { Exchange } from "../../../src/client/transport/exchange.ts";
 import { openLocalClient } from "../../../src/embed/own_node.ts";
-import { PARTS } from "../../../src/node/replica/context.ts";
-import { IS_WATCHED } from "../../../src/node/replica/service.ts";
 import { Reads } from "../../../src/node/service/reads.ts";
 import { respondList } from "../../../src/node/service/store_replies.ts";
 import { parseConfiguration } from "../../../src/system/config/configuration.ts";
@@ -58,7 +56,7 @@ for (const [fault, inject] of Object.entries(FAULTS)) {
       const counts = watch(site, client);
       await site.sleep(2100);
       assertEquals([...new Set(site.runs)], ["A"]);
-      assert(site.node("A").server.node.watchers[IS_WATCHED], "the node must not become a spare follower");
+      assert(site.node("A").server.node.watchers.isWatched, "the node must not become a spare follower");
       await inject(site, "A");
       await Promise.all([add(), site.sleep(fault === "is killed" ? 500 : MOVE_MS)]);
       assertEquals(counts, [1, 2]);
@@ -83,7 +81,7 @@ systemTest("a live query at a slow node does not draw other calls there", () =>
 
 systemTest("a live query goes to other nodes if its own has no room", () =>
   run(async (site, add) => {
-    site.node("A").server.node[PARTS].runtime.queries.live!.subscribe = (_, { wake }) => (wake("no_room"), null);
+    site.node("A").server.node.runtime.queries.live!.subscribe = (_, { wake }) => (wake("no_room"), null);
     using client = await site.client();
     const counts = watch(site, client);
     for (let count = 2; count < 5; count++) {

@@ -9,7 +9,6 @@ import { Overlay } from "../../../src/node/machine/keyed/overlay.ts";
 import type { Rows } from "../../../src/node/machine/replicated/workspace.ts";
 import { MAX_SHARED } from "../../../src/node/machine/actions/replicated/shared_claims.ts";
 import type { Claim } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
-import { PARTS } from "../../../src/node/replica/context.ts";
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
 import type { Output } from "../../../src/node/state/entry.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -139,7 +138,7 @@ Deno.test("every node counts folded results under their command", () => {
   const post = jobs();
   assertEquals(foldedIn(run(post, records("a", "b"))), 2);
   for (const node of post.cluster.nodes) {
-    const { calls } = Object(node[PARTS].runtime);
+    const { calls } = Object(node.runtime);
     assertEquals(calls.scheduler.counts.report("commands", (_: string, name: string) => name === "record")[0].ok, 2);
   }
 });

@@ -1,6 +1,5 @@
 import type { ClientRequest } from "../../../src/node/protocol/requests.ts";
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
-import { DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import type { ClusterOptions } from "../../support/virtual_cluster.ts";
 import { MachineCluster, NAMES } from "../machine_cluster.ts";
@@ -14,7 +13,7 @@ export class DeployCluster extends MachineCluster {
   }
 
   get data() {
-    return this.nodes[0]!.state[DATA_VERSION]!;
+    return this.nodes[0]!.state.dataVersion!;
   }
 
   /** Restarts these nodes with a file, one at a time. */

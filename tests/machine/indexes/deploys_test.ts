@@ -1,7 +1,6 @@
 // Indexes across restarts and deploys, on virtual time.
 import { each, walk } from "../../../src/machine/machine.ts";
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
-import { DATA_VERSION, INDEXES } from "../../../src/node/apply/chain_state.ts";
 import { assert, assertEquals, assertNotEquals, assertThrows } from "../../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
 import { assertSeen } from "../operator_view.ts";
@@ -74,7 +73,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const migration = each("cards", ({ column }: Card) => (spend(5), { lane: column }));
     let answersDuringConversion = 0;
     cluster.answered = ({ node, result }) => {
-      if (result === "value" && cluster.node(node).state[DATA_VERSION]!.layout.steps.length > 0) {
+      if (result === "value" && cluster.node(node).state.dataVersion!.layout.steps.length > 0) {
         answersDuringConversion++;
       }
     };
@@ -91,9 +90,9 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, "ABC ready, nothing fails: newer_file");
     cluster.reboot(["B"], SMALL_PAGES);
     const { state } = cluster.node("A");
-    assert(cluster.runUntil(() => state[DATA_VERSION]!.blocker?.kind === "closed"));
-    assert(cluster.runUntil(() => state[DATA_VERSION]!.blocker === null));
-    assertEquals(state[INDEXES]!.outage, null);
+    assert(cluster.runUntil(() => state.dataVersion!.blocker?.kind === "closed"));
+    assert(cluster.runUntil(() => state.dataVersion!.blocker === null));
+    assertEquals(state.indexes!.outage, null);
     assertEquals(readAt(cluster, "A", "count", "todo"), 20);
     assertEquals(cluster.logged("the index"), []);
   });

@@ -2,7 +2,6 @@
 import { each, walk } from "../../../src/machine/machine.ts";
 import { stopsRollout } from "../../../src/node/protocol/diagnostic.ts";
 import type { CallGuard } from "../../../src/node/replica/call_guard.ts";
-import { DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
 import { REFUSALS } from "../../../src/node/state/refusals.ts";
 import { assert, assertEquals, assertNotEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { LoopingCluster, MachineCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
@@ -137,7 +136,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, "C ready, status fails: index_failed,newer_file", "negative");
     assertEquals(cluster.logged("has halted"), []);
     callAt(cluster, "A", "command", ".repair", { key: "_machine/orders/#a0", value: '{"email":"ann","euros":1}' });
-    assert(cluster.runUntil(() => cluster.node("A").state[DATA_VERSION]!.version === 2));
+    assert(cluster.runUntil(() => cluster.node("A").state.dataVersion!.version === 2));
     assertEquals(readAt(cluster, "A", "of", "ann"), [0]);
   });
 

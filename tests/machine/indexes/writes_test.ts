@@ -1,6 +1,5 @@
 // How the writes of a cluster reach its indexes and their live queries, and what that costs.
 import { ReadSet } from "../../../src/node/machine/replicated/read_set.ts";
-import { INDEXES } from "../../../src/node/apply/chain_state.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { KeyedReplica } from "../keyed_replica.ts";
 import { MachineCluster, MODES } from "../machine_cluster.ts";
@@ -18,7 +17,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.propose(cluster.masters[0] ?? "A", '["fill",5]');
     assert(cluster.runUntil(() => state.store!.rows.get("_machine/cards/#a4") !== undefined));
     assertEquals(calls, 0);
-    assert(cluster.runUntil(() => state[INDEXES]!.all.every(({ backlog }) => backlog === 0), 100));
+    assert(cluster.runUntil(() => state.indexes!.all.every(({ backlog }) => backlog === 0), 100));
     assertEquals(cluster.everywhere("count", "todo"), 5);
     assertEquals(calls, 5);
   });

@@ -4,7 +4,6 @@ import { queryAdvice } from "../../../src/cli/watch/watch.ts";
 import { LiveNode } from "../../../src/client/calls/live_node.ts";
 import { namesQuery } from "../../../src/client/calls/live_query.ts";
 import { routerOf } from "../../../src/client/calls/drain.ts";
-import { PARTS } from "../../../src/node/replica/context.ts";
 import { collection, machine, Refusal } from "../../../src/machine/machine.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { FakeTerminal, paxos } from "../../cli/fake_terminal.ts";
@@ -144,7 +143,7 @@ systemTest("live queries", async (t) => {
       await servers.stop(client.preferredNode);
       await book("Gus");
       assertEquals((await next).value, "Gus");
-      for (const node of nodes) node[PARTS].runtime.queries.live!.subscribe = (_, { wake }) => (wake("no_room"), null);
+      for (const node of nodes) node.runtime.queries.live!.subscribe = (_, { wake }) => (wake("no_room"), null);
       await book("Hal");
       assertEquals((await answers.next()).value, "Hal");
       const last = answers.next();

@@ -1,6 +1,5 @@
 // Between a lost step and the node's exit, its store may hold the changes of a command that was never chosen.
 import type { PaxosClient } from "../../../src/client/client.ts";
-import { STEP } from "../../../src/node/state/step_status.ts";
 import { PriorState } from "../../../src/server/consul/prior_state.ts";
 import type { Access } from "../../../src/server/http/access/access.ts";
 import { EventFeed } from "../../../src/server/http/event_feed.ts";
@@ -17,7 +16,7 @@ function withValue() {
   cluster.propose("A", "chosen");
   cluster.run(1000);
   const node = cluster.node("A");
-  const loseStep = () => node.state[STEP] = "running";
+  const loseStep = () => node.state.stepStatus = "running";
   return { observed: { node } as ServerView, loseStep };
 }
 
@@ -55,6 +54,6 @@ Deno.test("no route reads the node's own store after a lost step", () => {
     PriorState.fromCopy({ node, client: {} } as never, [{ verb: "get", key: "a" }] as never) !== null,
   ];
   assertEquals(uses(), [true, true, true]);
-  node.state[STEP] = "running";
+  node.state.stepStatus = "running";
   assertEquals(uses(), [false, false, false]);
 });
