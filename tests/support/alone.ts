@@ -4,10 +4,13 @@ import type { Entry, Update } from "../../src/node/state/entry.ts";
 import type { PeerMessage } from "../../src/node/protocol/messages.ts";
 import { DEFAULT_SETTINGS, type Effect, type NodeOptions } from "../../src/node/replica/ports.ts";
 import type { ReplicatedValue } from "../../src/node/service/replicated_value.ts";
-import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
+import { foundedStates } from "./states.ts";
 import { formatAnnouncement, formatMessage, formatResult } from "./story.ts";
 
 const NAMES = ["A", "B", "C"];
+
+/** The cluster ID of the node that `begin` returns. */
+export const CLUSTER_ID = "first";
 
 /** Options for one member of a three-node cluster, with a frozen clock. */
 export function optionsFor(name: string): NodeOptions {
@@ -18,7 +21,7 @@ export function optionsFor(name: string): NodeOptions {
 /** Starts node A of a bootstrapped three-node cluster at instance 1. */
 export function begin<T extends ReplicatedValue>(nodeClass: new (options: NodeOptions) => T): T {
   const node = new nodeClass(optionsFor("A"));
-  node.restore(bootstrappedStates(NAMES).get("A")!);
+  node.restore(foundedStates(NAMES).get("A")!);
   node.step({ kind: "start" });
   node.takeEffects();
   return node;
@@ -36,7 +39,9 @@ export function answers(
   message: PeerMessage | PaxosMessage<Entry>,
   instanceNumber = node.instanceNumber,
 ): string[] {
-  node.step({ kind: "message", from, message: { instanceNumber, ...message } as PeerMessage });
+  const { clusterId } = node.state;
+  const addressed = { instanceNumber, ...(clusterId !== undefined && { clusterId }), ...message };
+  node.step({ kind: "message", from, message: addressed as PeerMessage });
   return node.takeEffects().flatMap(formatEffect);
 }
 

@@ -1,8 +1,7 @@
 // Runs nodes in the test process on real sockets and files, so that tests can observe events and inject disk faults.
-import { FollowingNode, type NodeOptions } from "../../src/mod.ts";
+import type { NodeOptions } from "../../src/mod.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
-import type { StateMachine } from "../../src/node/state/state_machine.ts";
 import type { Machine } from "../../src/system/storage/atomic_file.ts";
 import { parseConfiguration } from "../../src/system/config/configuration.ts";
 import type { NodeEvent } from "../../src/server/host/log.ts";
@@ -23,22 +22,13 @@ export interface StartOptions {
   readonly master?: boolean;
   /** Replaces the file system. */
   readonly machine?: Machine;
-  readonly createMachine?: () => StateMachine;
+  readonly createMachine?: NodeOptions["createMachine"];
   /** Replaces the class that `master` selects. */
   readonly nodeClass?: ServerOptions["composition"]["nodeClass"];
   /** Replaces DNS. */
   readonly lookup?: ServerOptions["lookup"];
   /** Extra configuration keys. */
   readonly config?: Readonly<Record<string, unknown>>;
-}
-
-/** Imitates an older release. */
-export function limitedTo(newestVersion: number) {
-  return class extends FollowingNode {
-    constructor(options: NodeOptions) {
-      super({ ...options, newestVersion });
-    }
-  };
 }
 
 /** The short suite saves the cost of syncs. The long suite, and nodes in their own processes, have real ones. */

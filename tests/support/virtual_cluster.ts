@@ -5,7 +5,7 @@ import { EffectLoop } from "../../src/node/replica/effect_loop.ts";
 import type { Entry, Update } from "../../src/node/state/entry.ts";
 import { ChangeLog } from "../../src/node/replica/log/change_log.ts";
 import type { PeerMessage } from "../../src/node/protocol/messages.ts";
-import { decodeState } from "../../src/node/replica/node_state.ts";
+import { decodeState, encodeState } from "../../src/node/replica/node_state.ts";
 import {
   type Announcement,
   DEFAULT_SETTINGS,
@@ -14,17 +14,16 @@ import {
   type Settings,
   type Store,
 } from "../../src/node/replica/ports.ts";
-import { NEWEST_VERSION } from "../../src/node/state/rules.ts";
 import type { ReplicatedValue } from "../../src/node/service/replicated_value.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/protocol/requests.ts";
 import { isFetch } from "../../src/node/protocol/sync.ts";
 import { PlainNode } from "../../src/mod.ts";
-import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { EventQueue } from "../../src/sim/world/event_queue.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";
-import { DEFAULT_QUOTA_BYTES, jsonBytes } from "../../src/node/state/limits.ts";
+import { jsonBytes } from "../../src/node/state/limits.ts";
 import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/node/wire/datagram.ts";
 import type { Scheduler } from "./scheduler.ts";
+import { foundedStates } from "./states.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
 import { fileOf, VirtualDisks } from "./virtual_disks.ts";
 
@@ -32,15 +31,13 @@ export interface ClusterOptions extends
   Partial<
     Pick<
       NodeOptions,
-      "createMachine" | "maxSessions" | "recalls" | "logsChanges" | "sizes" | "newestVersion" | "program"
+      "createMachine" | "maxSessions" | "recalls" | "logsChanges" | "sizes" | "program"
     >
   > {
   /** The initial members. */
   readonly nodes?: readonly string[];
   /** Whether the cluster starts bootstrapped and running (the default). Otherwise the test starts each node. */
   readonly founded?: boolean;
-  /** The protocol version of a bootstrapped cluster. */
-  readonly version?: number;
   readonly nodeClass?: new (options: NodeOptions) => ReplicatedValue;
   readonly settings?: Partial<Settings>;
   /** One-way network delay. */
@@ -94,19 +91,12 @@ export class VirtualCluster {
   #seed: number;
 
   constructor(readonly options: ClusterOptions = {}) {
-    const { nodes = ["A", "B", "C"], founded = true, createMachine, settings, seed = 1, version = NEWEST_VERSION } =
-      options;
+    const { nodes = ["A", "B", "C"], founded = true, createMachine, settings, seed = 1 } = options;
     this.#seed = seed;
     this.settings = { ...DEFAULT_SETTINGS, followersCountVotes: true, ...settings };
     this.founders = new Map(nodes.map((name) => [name, name]));
     if (!founded) return;
-    const states = bootstrappedStates(
-      nodes,
-      createMachine,
-      version,
-      (options.logsChanges ?? true) && createMachine === undefined ? DEFAULT_QUOTA_BYTES : undefined,
-    );
-    for (const [name, state] of states) this.disks.set(name, fileOf(name, state, createMachine !== undefined));
+    for (const [name, state] of foundedStates(nodes, createMachine)) this.disks.set(name, fileOf(name, state));
     for (const name of nodes) this.start(name);
   }
 
@@ -132,14 +122,13 @@ export class VirtualCluster {
       ...options,
       settings: this.settings,
     });
-    const hasOwnMachine = node.options.createMachine !== undefined;
     const timers = new Map<string, object>();
     const stateFile: Store = {
       save: (state, done) => {
         const fate = this.saveFate(name);
         if (fate === "fails") done(new Error("the disk is full"));
         if (fate !== "done") return;
-        const file = fileOf(name, state, hasOwnMachine);
+        const file = fileOf(name, state);
         const saveMs = this.saveMsOf.get(name) ?? this.saveMs;
         const finish = () => {
           node.heartbeats.saveTimes.add(saveMs);
@@ -157,7 +146,7 @@ export class VirtualCluster {
     const disk = this.disks.get(name);
     const saved = disk === undefined ? null : decodeState(disk, { name, cluster: "test" });
     if (saved !== null) node.restore(changeLog?.load(saved) ?? saved);
-    else this.disks.set(name, fileOf(name, node.save(), hasOwnMachine));
+    else this.disks.set(name, fileOf(name, node.save()));
     const outside: Outside = {
       send: (to, message) => {
         this.#whenIdle(name, () => this.#transmit(name, to, message));
@@ -256,6 +245,12 @@ export class VirtualCluster {
     const host = this.#hosts.get(name);
     if (host === undefined) throw new Error(`node ${name} is not running`);
     return host.node;
+  }
+
+  /** Returns a state file of a running node that has all keys, so that it can be used without its segments. */
+  exportState(name: string): string {
+    const node = this.node(name);
+    return encodeState({ ...node.save(), snapshot: node.state.save() }, { name, cluster: "test" });
   }
 
   /** All nodes that are up. */

@@ -4,13 +4,12 @@ import { isLongSuite } from "../permissions.ts";
 /** The text of a state file, or a function that encodes it. */
 type StateFile = string | (() => string);
 
-/** Checks the invariants of a state. Most saves are never read, so the encoding waits if the state is immutable. */
-export function fileOf(name: string, state: NodeState, hasOwnMachine: boolean): StateFile {
+/** Checks the invariants of a state. Most saves are never read, so the encoding waits. */
+export function fileOf(name: string, state: NodeState): StateFile {
   checkInvariants(state);
   const encode = () => encodeState(state, { name, cluster: "test" });
-  // A user's state machine may change what it has saved, unless its data is in the store's change log.
-  // The long suite does not trust the node either.
-  return isLongSuite || (hasOwnMachine && state.log === undefined) ? encode() : encode;
+  // The long suite does not trust the node to leave a saved state unchanged.
+  return isLongSuite ? encode() : encode;
 }
 
 /** The state file of each node of a virtual cluster. */
