@@ -1,4 +1,6 @@
 import type { StatusResult } from "../../src/client/client.ts";
+import { heartbeatSync, helloOf } from "../../src/node/protocol/sync.ts";
+import { decodeDatagram, encodePeerMessage } from "../../src/node/wire/datagram.ts";
 import { compareProposalIds } from "../../src/paxos/instance/proposal_id.ts";
 import { writeAddress } from "../../src/system/net/addresses.ts";
 import { openSocket, receiveAll } from "../../src/system/net/datagram_socket.ts";
@@ -23,14 +25,12 @@ export interface NodeReport {
 const BURST = 100;
 /** A node that takes longer to answer is considered hung. */
 const TIMEOUT_MS = 20_000;
-const MAX_CONFIRMATIONS = 100;
 
 /**
  * Sends fuzzed datagrams to a running node. With a secret, which the sender lacks, the node must ignore them all.
  * Without one they can pass as peer messages, so it must only survive and never lower its promise or instance.
- * With `isOld`, the chain is still at protocol version 1, and has no cluster ID.
  */
-export async function fuzzNode(seed: number, count: number, secret: boolean, isOld = false): Promise<NodeReport> {
+export async function fuzzNode(seed: number, count: number, secret: boolean): Promise<NodeReport> {
   await using cluster = await Cluster.create({ program: FAULTY_NODE, secret });
   // The example state in storage.md makes the node a voting member.
   const [page] = blocksOf(read("src/docs/internals/storage.md"), "json");
@@ -39,7 +39,7 @@ export async function fuzzNode(seed: number, count: number, secret: boolean, isO
     page!,
   );
   const store = StateStore.open(cluster.stateFile("A"));
-  store.save(JSON.stringify({ ...(isOld ? atVersion1(state) : JSON.parse(state)), cluster: cluster.cluster }));
+  store.save(JSON.stringify({ ...JSON.parse(state), cluster: cluster.cluster }));
   store.close();
   await cluster.start("A");
   const node = cluster.running.get("A")!;
@@ -50,14 +50,10 @@ export async function fuzzNode(seed: number, count: number, secret: boolean, isO
   const socket = sockets.adopt(openSocket({ hostname: "127.0.0.1", port: 0 }), (socket) => socket.close());
   receiveAll(socket, () => answers++);
   const to: Deno.NetAddr = { transport: "udp", hostname: "127.0.0.1", port: cluster.nodes.A!.port };
-  const mutator = new Mutator(new Random(seed), exampleDatagrams(cluster.cluster, isOld));
+  const mutator = new Mutator(new Random(seed), exampleDatagrams(cluster.cluster));
 
+  if (!secret) await confirmState(cluster, to);
   let before = await statusOf();
-  // A node without a vote would ignore most messages, and its peers are not running to answer the rollback check.
-  for (let round = 0; !secret && !before?.votes; round++, before = await statusOf()) {
-    if (round === MAX_CONFIRMATIONS) throw new Error(`the node gets no vote: ${node.tail}`);
-    for (const from of ["B", "C"]) await socket.send(confirmation(cluster.cluster, from, isOld), to);
-  }
   const quartersMiB: number[] = [];
   let sent = 0;
   while (sent < count && violations.length === 0) {
@@ -84,21 +80,31 @@ export async function fuzzNode(seed: number, count: number, secret: boolean, isO
   };
 }
 
-/** A peer's heartbeat that remembers no vote of A. At protocol version 3, it need not echo a request. */
-function confirmation(cluster: string, from: string, isOld: boolean): Uint8Array {
-  const hello = {
-    version: 3,
-    memory: `${from.toLowerCase()}1`,
-    asks: false,
-    recalls: { memory: "a1", progress: null },
-  };
-  const message = { type: "sync", instanceNumber: 7, hello, ...(!isOld && { clusterId: "x7" }) };
-  return new TextEncoder().encode(JSON.stringify({ cluster, from, leaseWindowMs: 0, message }));
-}
-
-function atVersion1(text: string): object {
-  const { log: _, snapshot: { members, watermark }, ...state } = JSON.parse(text);
-  return { ...state, format: 2, snapshot: { members, sessions: [], watermark, machine: [["", "green", 6]] } };
+/**
+ * Answers the rollback check of A in place of its peers, which are not running. A node without a vote would ignore most
+ * messages.
+ */
+async function confirmState(cluster: Cluster, to: Deno.NetAddr): Promise<void> {
+  using sockets = new DisposableStack();
+  for (const from of ["B", "C"]) {
+    const socket = openSocket({ hostname: "127.0.0.1", port: cluster.nodes[from]!.port });
+    sockets.defer(() => socket.close());
+    receiveAll(socket, (bytes) => {
+      const datagram = decodeDatagram(new TextDecoder().decode(bytes));
+      const asked = datagram.kind === "peer" ? helloOf(datagram.message) : undefined;
+      if (asked?.check === undefined) return;
+      const heartbeat = heartbeatSync(7, {
+        version: asked.version,
+        memory: `${from.toLowerCase()}1`,
+        asks: false,
+        recalls: { memory: asked.memory, progress: null },
+        answersCheck: asked.check,
+      });
+      const sender = { cluster: cluster.cluster, from, leaseWindowMs: 0 };
+      socket.send(new TextEncoder().encode(encodePeerMessage({ ...heartbeat, clusterId: "x7" }, sender)), to);
+    });
+  }
+  await cluster.until("A", "it votes", ({ votes }) => votes);
 }
 
 function compare(before: StatusResult, now: StatusResult, isUnauthenticated: boolean): string[] {

@@ -23,15 +23,9 @@ const NUMBERS = [
 /** Replacements for JSON strings. */
 const STRINGS = ['""', '"A"', '"B"', '"\\ud800"', '"\\u0000"', '"__proto__"', '"constructor"', "null", "7", "[]", "{}"];
 
-/**
- * Returns the datagrams of the example conversation, which cover every type, addressed to `cluster`; `isOld` strips its
- * ID and quota.
- */
-export function exampleDatagrams(cluster = "test", isOld = false): Uint8Array[] {
-  const { text: current } = read("tests/node/wire/conversation.txt");
-  const text = isOld
-    ? current.replace(/,"(clusterId":"\w+"|version":\d+(?=,"clusterId)|quota":\d+|digest":\{.*?\})/g, "")
-    : current;
+/** Returns the datagrams of the example conversation, which cover every type, addressed to `cluster`. */
+export function exampleDatagrams(cluster = "test"): Uint8Array[] {
+  const { text } = read("tests/node/wire/conversation.txt");
   return [...text.matchAll(/^\w+ → \w+: (\{.*\})$/gm)].map(([, datagram]) =>
     encoder.encode(datagram!.replace('"cluster":"example"', `"cluster":"${cluster}"`))
   );

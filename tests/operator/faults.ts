@@ -7,7 +7,6 @@ import { Identity } from "../../src/node/replica/membership/identity.ts";
 import { MemberChanges } from "../../src/node/replica/membership/member_changes.ts";
 import type { MemberChange } from "../../src/node/state/members.ts";
 import { RollbackDetector } from "../../src/node/replica/membership/rollback_detector.ts";
-import type { Hello } from "../../src/node/protocol/messages.ts";
 import { Lease } from "../../src/node/strategies/lease/lease.ts";
 import type { Action } from "./mistakes.ts";
 import type { Chain } from "../../src/node/replica/chain.ts";
@@ -54,10 +53,11 @@ export const FAULTS: Readonly<Record<string, PlantedFault>> = {
         start.call(this);
         // The check ends as if every peer had answered that it remembers nothing.
         setTimeout(() => {
-          const { voter, state: { members } } = this.node as Chain;
+          const { voter, heartbeats, state: { members } } = this.node as Chain;
           for (const { name, memory } of this.isAsking ? members.save().members : []) {
-            // Version 3 need not echo the request.
-            this.hear(name, { version: 3, memory, recalls: { memory: voter.storageId, progress: null } } as Hello);
+            const hello = heartbeats.helloTo(name);
+            const recalls = { memory: voter.storageId, progress: null };
+            this.hear(name, { ...hello, memory: memory!, recalls, answersCheck: hello.check! });
           }
         }, 5000);
       },

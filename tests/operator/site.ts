@@ -4,10 +4,9 @@ import { parseConfiguration } from "../../src/system/config/configuration.ts";
 import { Random } from "../../src/machine/random.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { NodeAddress } from "../../src/system/net/addresses.ts";
-import type { Settings } from "../../src/node/replica/ports.ts";
+import type { NodeOptions, Settings } from "../../src/node/replica/ports.ts";
 import type { NodeEvent } from "../../src/server/host/log.ts";
 import { Server } from "../../src/server/host/server.ts";
-import type { StateMachine } from "../../src/node/state/state_machine.ts";
 import { Network } from "../support/network.ts";
 import { type Process, Scheduler } from "../support/scheduler.ts";
 import { installSecret } from "./secret.ts";
@@ -34,7 +33,7 @@ export class Violation extends Error {
 export interface SiteOptions {
   readonly seed: number;
   readonly master?: boolean;
-  readonly createMachine?: (() => StateMachine) | undefined;
+  readonly createMachine?: NodeOptions["createMachine"] | undefined;
   readonly size?: number;
   /** Whether nodes and clients encrypt with a shared secret. */
   readonly secret?: boolean | undefined;

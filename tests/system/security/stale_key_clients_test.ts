@@ -1,13 +1,14 @@
 import { MessageSecurity, PLAIN } from "../../../src/system/security/message_security.ts";
 import { STALE_CLIENT_TTL_MS, StaleKeyClients } from "../../../src/system/security/stale_key_clients.ts";
 import { assertEquals } from "../../assert.ts";
+import { ring } from "./secrets.ts";
 
 Deno.test("a host is reported until all its stale clients use the primary secret, are locked out or expire", async () => {
   const old = new Uint8Array(32).fill(1);
   const next = new Uint8Array(32).fill(2);
   const security = await MessageSecurity.create("A", old);
   const { protection: oldProtection, fingerprints: [fingerprint] } = security;
-  security.use({ ring: [next, old, null], allowsSigned: true });
+  security.use(ring(next, old, null));
   let nowMs = 0;
   const clients = new StaleKeyClients(security, () => nowMs);
   const receive = (hostname: string, port: number, protection: string) =>
@@ -16,13 +17,14 @@ Deno.test("a host is reported until all its stale clients use the primary secret
   for (const port of [1, 2, 3]) receive("old", port, oldProtection);
   receive("old", 1, security.protection);
   nowMs = 5;
-  assertEquals(clients.report(), [{ host: "old", fingerprint: fingerprint!, signs: false, heardMs: 5 }]);
+  const reported = clients.report().map(({ host, fingerprint, heardMs }) => [host, fingerprint, heardMs]);
+  assertEquals(reported, [["old", fingerprint!, 5]]);
   for (const port of [2, 3]) receive("old", port, security.protection);
   receive("plain", 1, PLAIN);
-  receive("signing", 1, security.signedProtection);
-  assertEquals(hosts(), ["signing", "plain"]);
-  security.use({ ring: [next], allowsSigned: true });
-  assertEquals(hosts(), ["signing"]);
+  receive("late", 1, oldProtection);
+  assertEquals(hosts(), ["late", "plain"]);
+  security.use(ring(next, old));
+  assertEquals(hosts(), ["late"]);
   nowMs += STALE_CLIENT_TTL_MS + 1;
   assertEquals(hosts(), []);
 });
