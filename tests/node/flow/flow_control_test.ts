@@ -137,11 +137,11 @@ Deno.test("replicas agree if a faulty client sends different large values with o
   assertEquals([...new Set(valuesOf(cluster))].map((value) => value?.length), [100_000]);
 });
 
-Deno.test("a member without flow control gets whole messages, also after a downgrade", () => {
-  let isOld = false;
-  const cluster = new SlowCluster({ hasFlowControl: (name) => name !== "C" || !isOld });
+Deno.test("a member without flow control gets whole messages, also if it had it before its restart", () => {
+  let hasRestarted = false;
+  const cluster = new SlowCluster({ hasFlowControl: (name) => name !== "C" || !hasRestarted });
   cluster.links.bytesPerMs = 100_000;
-  isOld = true;
+  hasRestarted = true;
   for (const name of "BC") cluster.crash(name);
   cluster.start("C");
   cluster.run(4000);
@@ -152,24 +152,11 @@ Deno.test("a member without flow control gets whole messages, also after a downg
   }
 });
 
-Deno.test("a member that returns on another release gets no chunks after its first heartbeat", () => {
-  let isOld = false;
-  const cluster = new SlowCluster({ program: "0.5.0", hasFlowControl: (name) => name !== "C" || !isOld });
-  isOld = true;
-  cluster.crash("C");
-  write(cluster, "A", "x".repeat(5000));
-  cluster.run(100);
-  // Only a heartbeat with an echo says whether its sender has flow control, and that may follow seconds later.
-  lose(cluster, (from, _to, message) => from === "C" && message.type === "sync" && message.hello?.echoMs !== undefined);
-  cluster.start("C", { program: "0.4.0" });
-  assert(cluster.runUntil(() => cluster.node("C").instanceNumber === cluster.node("A").instanceNumber, 400));
-});
-
-Deno.test("heartbeats without an echo from another release do not interrupt a large write", () => {
-  const cluster = new SlowCluster({ nodeClass: MasterNode, program: "0.5.0" });
+Deno.test("heartbeats without an echo from another program do not interrupt a large write", () => {
+  const cluster = new SlowCluster({ nodeClass: MasterNode, program: "first" });
   const [peer, other] = [..."ABC"].filter((name) => name !== cluster.at("A")) as [string, string];
   cluster.crash(peer);
-  cluster.start(peer, { program: "0.6.0" });
+  cluster.start(peer, { program: "second" });
   cluster.run(4000);
   cluster.crash(other);
   lose(cluster, (_from, to, message) => to === peer && message.type === "sync" && message.hello !== undefined);

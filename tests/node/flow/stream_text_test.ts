@@ -17,7 +17,7 @@ Deno.test("swapping bytes gives the same stream as replacing characters, and eac
 });
 
 for (const [name, swap] of Object.entries({ characters: undefined, bytes: swapAscii })) {
-  Deno.test(`swapping ${name} keeps the released format, and refuses a malformed stream`, () => {
+  Deno.test(`swapping ${name} keeps the wire format, and refuses a malformed stream`, () => {
     assertEquals(toStreamText(['"`\\^'], swap), '[`^`"^^\\`]');
     for (const text of ["", "[`a", '["a"]', "\ufeff[]"]) assertEquals(fromStreamText(text, swap), null);
   });

@@ -13,7 +13,7 @@ const size = { sum: 0, keys: 0, bytes: 0 };
 const flow = { wants: "u" };
 const decidedId = { number: 4, node: "C" };
 
-/** A message of each kind, and the fields that follow its type in release 0.6, in their order. */
+/** A message of each kind, and the fields that follow its type, in their order. */
 const SAMPLES: Record<sync.SyncKind, readonly [SyncMessage, object]> = {
   position: [sync.positionSync(7), { instanceNumber: 7 }],
   decision: [sync.decisionSync(7, decidedId), { instanceNumber: 7, decidedId }],
@@ -29,7 +29,7 @@ const SAMPLES: Record<sync.SyncKind, readonly [SyncMessage, object]> = {
 
 const kindOf = (fields: Partial<SyncMessage>) => sync.classifySync({ ...sync.positionSync(7), ...fields }).kind;
 
-Deno.test("each sync constructor builds its own kind, with the released bytes", () => {
+Deno.test("each sync constructor builds its own kind, with its fields in order", () => {
   for (const [kind, [message, fields]] of Object.entries(SAMPLES)) {
     assertEquals(kindOf(message), kind);
     assertEquals(JSON.stringify(message), JSON.stringify({ type: "sync", ...fields }));
@@ -50,10 +50,10 @@ Deno.test("isSync accepts only one kind for a message, and no message of another
   assert(!sync.isSync({ type: "prepare", instanceNumber: 7, proposalId: decidedId, decidedId }, "decision"));
 });
 
-Deno.test("poll numbers keep their released meanings", () => {
-  const numbers = [0, 1, 2 ** 44 - 1, 2 ** 44, 2 ** 48 - 1, 2 ** 48, 2 ** 48 + 1];
+Deno.test("a poll's number tells its purpose", () => {
+  const numbers = [0, 1, 2 ** 44 - 1, 2 ** 44, 2 ** 48 - 1];
   assertEquals(
     numbers.map((poll) => classifyPoll({ type: "position_request", poll })),
-    ["untracked", "ordinary", "ordinary", "status", "status", "release probe", "control probe"],
+    ["untracked", "ordinary", "ordinary", "status", "status"],
   );
 });

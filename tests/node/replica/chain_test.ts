@@ -5,12 +5,11 @@ import { Chain } from "../../../src/node/replica/chain.ts";
 import type { Entry } from "../../../src/node/state/entry.ts";
 import { DEFAULT_SETTINGS } from "../../../src/node/replica/ports.ts";
 import { ReplicatedValue } from "../../../src/node/service/replicated_value.ts";
-import { type Heartbeats, type Hello, MasterNode } from "../../../src/mod.ts";
+import { MasterNode } from "../../../src/mod.ts";
 import { Resolution } from "../../../src/paxos/strategies/resolution.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { accept, accepted, copy, id, nack, prepare, promise } from "../../paxos/instance/ids.ts";
 import { answers, begin, entry } from "../../support/alone.ts";
-import { PARTS } from "../../../src/node/replica/context.ts";
 
 /** Lets the node learn that its instance chose the value. */
 function choose(node: ReplicatedValue, proposalId: string, value: string): string[] {
@@ -35,7 +34,7 @@ Deno.test("a proposal is dropped if its ID names a node other than the sender (S
 Deno.test("an instance is decided when a quorum has accepted, and the node moves on to the next one", () => {
   const node = begin(ReplicatedValue);
   assertEquals(choose(node, "1.B", "x"), ["learns that instance 1 chose x"]);
-  assertEquals([node.instanceNumber, node.state.machine.read("")], [2, "x"]);
+  assertEquals([node.instanceNumber, node.state.read("")], [2, "x"]);
 });
 
 Deno.test("advancing keeps the promise and clears the accepted proposal (S4)", () => {
@@ -60,7 +59,7 @@ Deno.test("a snapshot only moves a node forward, and keeps its promise (S4, A1)"
   const newer = { ...old, instanceNumber: 3, snapshot: copy(ahead.state.save()) };
   assertEquals(answers(node, "B", newer), ["catches up with B to instance 3"]);
   assertEquals(answers(node, "B", old), []);
-  assertEquals([node.instanceNumber, node.state.machine.read("")], [3, "y"]);
+  assertEquals([node.instanceNumber, node.state.read("")], [3, "y"]);
   assertEquals(node.save().acceptor, { promisedId: id("5.B"), acceptedId: null, acceptedValue: null });
   assertEquals(node.paxos.prepare(), prepare("6.A"), "numbers that were seen in use are in use still");
 });
@@ -147,22 +146,4 @@ Deno.test("at most five calls lie between Chain.step and the proposer", () => {
     answers(node, "B", promise<Entry>("1.A"));
     assert(methods.length > 0 && methods.length <= 5, methods.join(", "));
   }
-});
-
-Deno.test("the internal parts use the heartbeats that a subclass has put in place", () => {
-  const Built = begin(ReplicatedValue).heartbeats.constructor as typeof Heartbeats;
-  class Acquainted extends Built {
-    override of(): Hello {
-      return { version: 2 } as Hello;
-    }
-  }
-  class Mine extends ReplicatedValue {
-    override readonly introductions: Heartbeats = new Acquainted(this);
-  }
-  const waits = [ReplicatedValue, Mine].map((NodeClass) => {
-    const node = new NodeClass(begin(ReplicatedValue).options);
-    node.save();
-    return node[PARTS].v1Peers.delaysBootstrap("B");
-  });
-  assertEquals(waits, [true, false]);
 });

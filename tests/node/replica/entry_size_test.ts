@@ -73,20 +73,12 @@ longTest("3,000 clients write 100 bytes over 10,000 times a second, and no updat
   }
 });
 
-Deno.test("entries fit in a datagram on a fast link, without a quota, and before protocol version 4", () => {
-  const nodeClass = class extends FollowingNode {
-    constructor(options: ConstructorParameters<typeof FollowingNode>[0]) {
-      super({ ...options, newestVersion: 3 });
-    }
-  };
-  const cases = [{ latencyMs: 5 }, { logsChanges: false }, { nodeClass, version: 3, logsChanges: false }];
-  for (const options of cases) {
-    const cluster = distant(options);
-    let largest = 0;
-    cluster.delayMs = (_from, _to, bytes) => (largest = Math.max(largest, bytes), cluster.options.latencyMs!);
-    assert(new ClosedLoop(cluster, ["A"], 50, VALUE).rate(30 * cluster.options.latencyMs!) > 0);
-    assert(largest < MAX_DATAGRAM_BYTES, `${largest} bytes with ${Object.keys(options)}`);
-  }
+Deno.test("entries fit in a datagram on a fast link", () => {
+  const cluster = distant({ latencyMs: 5 });
+  let largest = 0;
+  cluster.delayMs = (_from, _to, bytes) => (largest = Math.max(largest, bytes), 5);
+  assert(new ClosedLoop(cluster, ["A"], 50, VALUE).rate(150) > 0);
+  assert(largest < MAX_DATAGRAM_BYTES, `${largest} bytes`);
 });
 
 longTest("entries do not grow while a member has no flow control", () => {

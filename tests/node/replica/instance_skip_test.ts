@@ -23,12 +23,8 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
   });
 }
 
-Deno.test("a skip is refused while a member lacks protocol version 3, and beyond the limit (M15)", () => {
-  const cluster = new VirtualCluster({ version: 2 });
-  cluster.crash("C");
-  cluster.start("C", { newestVersion: 2 });
-  cluster.run(3000);
-  assertEquals(advance(cluster, "A", 1000).map(formatResult), ["refused"]);
+Deno.test("a skip beyond the limit is refused (M15)", () => {
+  const cluster = new VirtualCluster();
   assertThrows(() => advance(cluster, "A", MAX_SKIP_TO + 1), Error, "the codec refuses");
 });
 

@@ -1,17 +1,15 @@
 import { MasterNode, PlainNode } from "../../../src/mod.ts";
 import type { Update } from "../../../src/node/state/entry.ts";
 import { IDLE_TIMEOUT_MS, OVERLOADED_IDLE_TIMEOUT_MS } from "../../../src/node/replica/idle_sessions.ts";
-import { jsonBytes, MAX_ACTIVE_SESSIONS, MAX_SESSIONS, MAX_STATE_BYTES } from "../../../src/node/state/limits.ts";
-import { NEWEST_VERSION, rulesOf } from "../../../src/node/state/rules.ts";
-import type { SessionsState } from "../../../src/node/state/sessions.ts";
-import { Values } from "../../../src/node/state/values.ts";
+import { jsonBytes, MAX_ACTIVE_SESSIONS, MAX_SESSIONS } from "../../../src/node/state/limits.ts";
+import type { ChainState, Snapshot } from "../../../src/node/apply/chain_state.ts";
+import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
 import { MAX_LINE_BYTES } from "../../../src/system/net/connection.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest, repeatedTest } from "../../permissions.ts";
 import { type Answers, VirtualCluster } from "../../support/virtual_cluster.ts";
-import { ChainState } from "../../../src/node/apply/chain_state.ts";
-import { Members } from "../../../src/node/state/members.ts";
+import { emptyState } from "../../support/states.ts";
 
 function tally(all: readonly Answers[]): Record<string, number> {
   const counts: Record<string, number> = {};
@@ -33,7 +31,7 @@ function write(cluster: VirtualCluster, clients: number, sequence: number): Reco
   return tally(told);
 }
 
-const sizes = ({ nodes }: VirtualCluster) => nodes.map(({ state }) => state.saveContent().sessions.length);
+const sizes = ({ nodes }: VirtualCluster) => nodes.map(({ state }) => state.save().sessions.length);
 
 function evictIdleSessions(clients: number): void {
   for (const nodeClass of [PlainNode, MasterNode]) {
@@ -46,7 +44,7 @@ function evictIdleSessions(clients: number): void {
     cluster.run(2000);
     write(cluster, 1, 4);
     assertEquals(sizes(cluster), [MAX_SESSIONS, MAX_SESSIONS, MAX_SESSIONS]);
-    for (const { state } of cluster.nodes) assertEquals(state.saveContent(), cluster.node("A").state.saveContent());
+    for (const { state } of cluster.nodes) assertEquals(state.save(), cluster.node("A").state.save());
     // Only the first client has written since. The others repeat their last write.
     const { state } = cluster.node("A");
     const rows = structuredClone(state.store!.rows.list);
@@ -109,33 +107,39 @@ longTest("an overloaded node shortens its queue so that some updates meet their 
   assertEquals(offer(4).unknown, undefined, "a burst finds room again");
 });
 
-Deno.test("a snapshot with a full session table and state fits the message size limit in base64", () => {
-  const state = new ChainState(
-    new Members([]),
-    Object.assign(new Values(), {
-      apply: ({ value }: Update) => ({ applied: true, ...(value && { result: value }) }),
-    }),
-  );
-  state.rules = rulesOf(NEWEST_VERSION);
-  for (const [value, sequence] of [["", 1], ["\u0001".repeat(1000), 2 ** 52]] as const) {
-    const ids = Array.from({ length: MAX_ACTIVE_SESSIONS }, (_, i) => `${i}`);
-    state.applyUpdates(ids.map((id) => ({ value, session: [0, id, sequence] })), 1);
+Deno.test("a snapshot with a full session table and a slice fits the message size limit in base64", () => {
+  const state = emptyState();
+  for (const [result, sequence] of [["", 1], ["\u0001".repeat(1000), 2 ** 52]] as const) {
+    for (let id = 0; id < MAX_ACTIVE_SESSIONS; id++) {
+      const update: Update = { value: "", session: [0, `${id}`, sequence] };
+      if (state.sessions.screen(update, 1) === null) state.sessions.record(update, 1, { applied: true, result });
+    }
   }
-  assert((jsonBytes(state.saveContent()) + MAX_STATE_BYTES + 60_000) * 4 / 3 < MAX_LINE_BYTES);
+  assert(state.sessions.fullness >= 1);
+  assert((jsonBytes(state.head()) + DEFAULT_SIZES.slice + 60_000) * 4 / 3 < MAX_LINE_BYTES);
 });
+
+/** Returns a state that keeps one idle session, and admits no more than five sessions or 130 bytes. */
+function withTinyTable(): ChainState {
+  const state = emptyState();
+  const fullness = () => {
+    const { sessions } = state.sessions.saveTable();
+    return Math.max(sessions.length / 5, jsonBytes(sessions) / 130);
+  };
+  Object.defineProperties(state.sessions, { maxSessions: { value: 1 }, fullness: { get: fullness } });
+  return state;
+}
 
 /**
  * Sends copies of updates through a tiny table that drops sessions at any time. Returns which rules were broken, and
  * what was seen.
  */
-function storms(restored: (state: SessionsState) => SessionsState): string[] {
+function storms(restored: (state: Snapshot) => Snapshot): string[] {
   const seen = new Set<string>();
   for (let seed = 0; seed < 200; seed++) {
     const random = new Random(seed);
-    const rules = { ...rulesOf(NEWEST_VERSION), maxSessions: 1, maxSessionsAtWork: 5, maxBytesAtWork: 130 };
-    const create = () => Object.assign(new ChainState(new Members([])), { rules });
-    const steady = create();
-    let restarted = create();
+    const steady = withTinyTable();
+    let restarted = withTinyTable();
     const sent: Update[] = [];
     const outcomes = new Map<Update, boolean>();
     for (let instance = 0; instance < 60; instance++) {
@@ -145,9 +149,8 @@ function storms(restored: (state: SessionsState) => SessionsState): string[] {
       sent.push({ session, ...random.pick([{ value: "x" }, { value: "x" }, { value: "x", expect: "y" }, renewal]) });
       const updates = [random.pick(sent.slice(-8)), sent.at(-1)!];
       const idleUpTo = instance - random.pick([1, 5, 9, 99, 99, 99]);
-      for (const state of [steady, restarted]) state.sessions.forget(idleUpTo);
-      steady.applyUpdates(updates, instance);
-      for (const { update, applied, expired, isNew } of restarted.applyUpdates(updates, instance)) {
+      steady.apply({ updates, idleUpTo }, instance);
+      for (const { update, applied, expired, isNew } of restarted.apply({ updates, idleUpTo }, instance)) {
         seen.add(expired ? "unknown" : applied ? "chosen" : "not chosen");
         if (applied && isNew && outcomes.get(update) === true) seen.add("applied twice");
         if (!expired && outcomes.get(update) === !applied) seen.add("outcome changed");
@@ -159,10 +162,10 @@ function storms(restored: (state: SessionsState) => SessionsState): string[] {
         if (!expired && outcomes.get(update) === !applied) seen.add("outcome changed");
         if (!expired) outcomes.set(update, applied!);
       }
-      const text = JSON.stringify(restarted.saveContent());
-      if (text !== JSON.stringify(steady.saveContent())) seen.add("nodes differ");
-      restarted = create();
-      restarted.restoreContent(restored(JSON.parse(text)));
+      const text = JSON.stringify(restarted.save());
+      if (text !== JSON.stringify(steady.save())) seen.add("nodes differ");
+      restarted = withTinyTable();
+      restarted.restore(restored(JSON.parse(text)));
     }
   }
   return [...seen].sort();

@@ -37,6 +37,5 @@ Deno.test("a state file from another node, cluster or newer program is refused, 
   const kindOf = (text: string, owner = OWNER) => assertThrows(() => decodeState(text, owner), StateDamage).kind;
   assertEquals(kindOf(text, { ...OWNER, name: "B" }), "foreign");
   assertEquals(kindOf(text, { ...OWNER, cluster: "other" }), "foreign");
-  assertEquals(kindOf(text.replace('"format":2', '"format":6')), "newer");
-  assertEquals(kindOf(text.replace('"watermark"', '"version":99,"watermark"')), "newer");
+  assertEquals(kindOf(text.replace(/"format":\d+/, '"format":99')), "newer");
 });

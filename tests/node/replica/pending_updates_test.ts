@@ -1,8 +1,7 @@
 // Batching of updates into entries, and the size limits.
-import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import type { Update } from "../../../src/node/state/entry.ts";
-import { jsonBytes, MAX_COMMAND_BYTES, MAX_DATAGRAM_BYTES, tooLarge } from "../../../src/node/state/limits.ts";
-import { Members, NO_SEAT } from "../../../src/node/state/members.ts";
+import { jsonBytes, MAX_DATAGRAM_BYTES, MAX_UPDATE_BYTES, tooLarge } from "../../../src/node/state/limits.ts";
+import { Members } from "../../../src/node/state/members.ts";
 import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
 import { MAX_PROPOSALS, PendingUpdates, type Proposal } from "../../../src/node/replica/pending_updates.ts";
 import { POSITIONS } from "../../../src/node/state/store/steps.ts";
@@ -90,12 +89,6 @@ Deno.test("an entry of the smallest updates has a revision for each of them", ()
   assert(valuesOf(waiting(...updates)).length < POSITIONS - 1);
 });
 
-Deno.test("a conditional update ends the entry for a custom state machine, whose keys may depend on each other", () => {
-  const proposals = new PendingUpdates();
-  for (const key of ["x", "y"]) proposals.add(waitingFor(update(key, { key, expect: null }), "r"));
-  assertEquals(valuesOf(proposals), ["x"]);
-});
-
 Deno.test("a forwarded update has no client to answer, unless that client retries here", () => {
   const proposals = waiting(update("own"));
   for (const value of ["own", "settled", "retried", "late"]) proposals.addForwarded(update(value), 9);
@@ -126,28 +119,11 @@ Deno.test("an entry fills its datagram without exceeding it, however the values 
 Deno.test("a command that is too large is refused, with its size in bytes and the limit", () => {
   for (const character of CHARACTERS) {
     const each = new TextEncoder().encode(JSON.stringify(character)).length - 2;
-    const most = Math.floor((MAX_COMMAND_BYTES - 2) / each);
-    assertEquals(tooLarge(jsonBytes(character.repeat(most)), MAX_COMMAND_BYTES), null);
+    const most = Math.floor((MAX_UPDATE_BYTES - 2) / each);
+    assertEquals(tooLarge(jsonBytes(character.repeat(most))), null);
     assertStringIncludes(
-      tooLarge(jsonBytes(character.repeat(most + 1)), MAX_COMMAND_BYTES)!,
+      tooLarge(jsonBytes(character.repeat(most + 1)))!,
       `${(most + 1) * each + 2} bytes`,
     );
   }
-});
-
-Deno.test("the largest possible snapshot fits a datagram", () => {
-  const state = new ChainState(new Members([]));
-  for (let i = 0; i < 41; i++) {
-    const seat = { name: `node-${i}`, address: `192.168.100.${i}:50000` };
-    state.apply({ members: [{ kind: "admit", ...seat, memory: "1a2b3c4d5e6", instead: NO_SEAT }] }, i);
-    if (i >= 9) state.apply({ members: [{ kind: "remove", name: seat.name, instead: "1a2b3c4d5e6" }] }, i);
-  }
-  for (let i = 0; i < 600; i++) {
-    const session = [1000 + i, `1a2b3c4d${i}`, 1] as const;
-    state.apply({ updates: [{ key: `k${i}`, value: "x".repeat(i % 100), session }] }, 1000 + i);
-  }
-  const snapshot = state.save();
-  assertEquals([snapshot.members.members.length, snapshot.members.removed.length], [9, 32]);
-  const bytes = bytesOf({ type: "snapshot", instanceNumber: 1600, snapshot, lease: "none", answers: null });
-  assert(bytes <= MAX_DATAGRAM_BYTES && bytes > 50_000, `${bytes} bytes`);
 });

@@ -1,12 +1,10 @@
-// Catching up under a quota, in virtual time.
-import { FollowingNode, MasterNode, Values } from "../../../src/mod.ts";
+// Catching up, in virtual time.
+import { FollowingNode, MasterNode } from "../../../src/mod.ts";
 import type { PeerMessage, Slice } from "../../../src/node/protocol/messages.ts";
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
 import { Stage } from "../../../src/node/replica/transfer/stage.ts";
 import type { Cursor } from "../../../src/node/state/store/changes.ts";
 import type { Row } from "../../../src/node/state/store/steps.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../../src/node/state/limits.ts";
-import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
 
@@ -299,52 +297,3 @@ Deno.test("a snapshot that names two clusters is ignored", () => {
   cluster.run(100);
   assertInStep(cluster, "C");
 });
-
-class OwnState extends Values {
-  override save() {
-    return super.save();
-  }
-}
-
-class Observer extends Values {
-  override apply(...given: Parameters<Values["apply"]>) {
-    return super.apply(...given);
-  }
-}
-
-Deno.test("a new cluster gets a quota only if every member keeps a change log of plain Values", () => {
-  const quotaWith = (all: ClusterOptions, onlyC = {}) => {
-    const cluster = new VirtualCluster({ founded: false, ...all });
-    for (const name of ["A", "B", "C"]) cluster.start(name, name === "C" ? onlyC : {});
-    cluster.run(5000);
-    assertEquals([write(cluster, "x"), cluster.node("A").state.version], ["chosen", NEWEST_VERSION]);
-    return cluster.node("A").state.quota;
-  };
-  assertEquals(quotaWith({}), DEFAULT_QUOTA_BYTES);
-  assertEquals(quotaWith({}, { logsChanges: false }), undefined);
-  for (const Machine of [OwnState, Observer]) {
-    assertEquals(quotaWith({ createMachine: () => new Machine() }), undefined);
-  }
-});
-
-for (
-  const [what, options] of [["its own Store", { logsChanges: false }], ["a subclass that saves its state", {
-    createMachine: () => new OwnState(),
-  }]] as const
-) {
-  Deno.test(`a node with ${what} joins a cluster with a quota, is not outvoted, and refills a peer`, () => {
-    const cluster = filled();
-    cluster.wipe("C");
-    cluster.start("C", options);
-    assertInStep(cluster, "C");
-    write(cluster, "x");
-    cluster.run(20_000);
-    const troubles = cluster.nodes.flatMap((node) => node.health.status(null).troubles);
-    assertEquals(troubles.map(({ text }) => text.includes("node C saves all keys at every commit")), [true]);
-    cluster.wipe("B");
-    cluster.isLost = (from, to, message) =>
-      from === "A" && to === "B" && (message.type === "snapshot" || "piece" in message);
-    cluster.start("B");
-    assertInStep(cluster, "B");
-  });
-}

@@ -5,16 +5,14 @@ import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
 import { WINDOW_MS } from "../../../src/node/service/answer_budget.ts";
 import { MAX_SCANNED } from "../../../src/node/service/watch/change_reader.ts";
 import { revisionAt, revisionOf, type Step } from "../../../src/node/state/store/steps.ts";
-import { Values } from "../../../src/node/state/values.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import Counter from "../../support/counter.ts";
 import { type Answers, type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
 import { expect, proposal, send, timeoutMs, transact } from "./store_requests.ts";
 
 const set = (key: string, value = "v"): Step => ({ op: "set", key, value });
 
 function clusterOf(history = Infinity, options: ClusterOptions = {}): VirtualCluster {
-  return new VirtualCluster({ logsChanges: true, sizes: { ...DEFAULT_SIZES, history }, ...options });
+  return new VirtualCluster({ sizes: { ...DEFAULT_SIZES, history }, ...options });
 }
 
 function ask(cluster: VirtualCluster, after: number, more: Partial<ChangesRequest> = {}, node = "A"): Answers {
@@ -155,17 +153,6 @@ Deno.test("a revision that the chain has skipped is a gap, also after a catch-up
     assertEquals(expect(cluster, "gap", answers).oldest, revisionAt(1000) - 1);
   }
   assertEquals(summary(ask(cluster, revisionAt(1000) - 1, {}, "C")), [["p/a=v"]]);
-});
-
-Deno.test("changes are refused where the store's rows are not what readers see", () => {
-  class Hiding extends Values {
-    override read = () => null;
-  }
-  for (const createMachine of [() => new Counter(), () => new Hiding()]) {
-    const cluster = new VirtualCluster({ createMachine });
-    const { cause, reason } = expect(cluster, "refused", ask(cluster, now(cluster)));
-    assert(cause === "unsupported", reason);
-  }
 });
 
 for (const nodeClass of [FollowingNode, MasterNode]) {

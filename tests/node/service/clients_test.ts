@@ -5,7 +5,7 @@ import { MAX_PROPOSALS } from "../../../src/node/replica/pending_updates.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { accept, accepted } from "../../paxos/instance/ids.ts";
-import { begin, entry } from "../../support/alone.ts";
+import { begin, CLUSTER_ID, entry } from "../../support/alone.ts";
 import { formatResult } from "../../support/story.ts";
 import { type Answers, VirtualCluster } from "../../support/virtual_cluster.ts";
 
@@ -34,7 +34,7 @@ Deno.test("an update retried on any node is applied once and gets the same respo
   const late = cluster.request("B", request);
   cluster.run(100);
   assertEquals(late.map(formatResult), ["chosen 1"]);
-  assertEquals(cluster.node("A").state.machine.read(""), "y");
+  assertEquals(cluster.node("A").state.read(""), "y");
 });
 
 Deno.test("an update that times out without a quorum is unknown, and may still be chosen (C3)", () => {
@@ -47,7 +47,7 @@ Deno.test("an update that times out without a quorum is unknown, and may still b
   assertEquals(responses.map(formatResult), ["unknown"]);
   cluster.heal();
   cluster.run(5000);
-  assertEquals(cluster.node("B").state.machine.read(""), "x");
+  assertEquals(cluster.node("B").state.read(""), "x");
 });
 
 Deno.test("a client gets its outcome when the node learns it from a snapshot", () => {
@@ -81,11 +81,15 @@ Deno.test("a response waits only for the save of the node's own vote (S1)", () =
       from: "",
       request: { operation: "propose", requestId: "r", update: update!, timeoutMs: 9 },
     });
-    const message = { instanceNumber: 1, ...accept("9.B", entry("x")) };
+    const message = { instanceNumber: 1, clusterId: CLUSTER_ID, ...accept("9.B", entry("x")) };
     node.step({ kind: "message", from: "B", message });
     // Taking the effects counts as saving the vote.
     if (hasVotedBefore) node.takeEffects();
-    node.step({ kind: "message", from: "B", message: { instanceNumber: 1, ...accepted("9.B") } });
+    node.step({
+      kind: "message",
+      from: "B",
+      message: { instanceNumber: 1, clusterId: CLUSTER_ID, ...accepted("9.B") },
+    });
     const effects = node.takeEffects();
     const answer = effects.find(({ kind }) => kind === "respond");
     assert(answer?.kind === "respond");

@@ -44,22 +44,6 @@ Deno.test("after a longer outage, holders get time to renew before their keys ex
   }
 });
 
-Deno.test("before protocol version 4, holders get that time too", () => {
-  const cluster = new VirtualCluster({ version: 3 });
-  for (const name of ["A", "B", "C"]) {
-    cluster.crash(name);
-    cluster.start(name, { newestVersion: 3 });
-  }
-  const isGone = register(cluster, 10_000);
-  cluster.isolate("A");
-  cluster.crash("B");
-  cluster.run(60_000);
-  cluster.heal();
-  assert(!cluster.runUntil(isGone, 10_000));
-  assert(cluster.runUntil(isGone, 10_000));
-  assert([...cluster.chain.values()].every(({ leaseClockMs }) => leaseClockMs === undefined));
-});
-
 longTest("a key expires although every node restarts several times in its lifetime (C7)", () => {
   for (const together of [false, true]) {
     for (const cluster of clusters()) {

@@ -1,18 +1,16 @@
 // `LeaseExpiry` on a lone state, without messages or saves, so that tests can afford many leases.
 import type { ChainView } from "../../../src/node/service/chain_view.ts";
 import { LeaseExpiry } from "../../../src/node/service/lease_expiry.ts";
-import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import type { Entry, Update } from "../../../src/node/state/entry.ts";
-import { Members } from "../../../src/node/state/members.ts";
-import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import type { Step } from "../../../src/node/state/store/steps.ts";
 import type { Store, StoredLease } from "../../../src/node/state/store/store.ts";
 import { assert } from "../../assert.ts";
+import { emptyState } from "../../support/states.ts";
 
 /** A node whose proposals are all chosen, each after a millisecond. */
 export class LeaseNode {
   readonly name = "A";
-  readonly state = new ChainState(new Members(new Map([["A", "A"]])));
+  readonly state = emptyState();
   readonly env = { now: () => this.nowMs };
   readonly out = { setTimer: (_name: string, delayMs: number) => this.#timerAtMs = this.nowMs + delayMs };
   readonly heartbeats = { roundTrips: { quorumMs: 1 } };
@@ -28,7 +26,6 @@ export class LeaseNode {
   #updates = 0;
 
   constructor() {
-    this.state.apply({ version: NEWEST_VERSION, quota: 256_000_000 }, 0);
     this.restart();
   }
 

@@ -73,9 +73,7 @@ Deno.test("removal accepts an initial member that never ran, but refuses the las
 });
 
 for (const nodeClass of [PlainNode, MasterNode]) {
-  /** Asks for the status first, as every release of the client does. Those that send it to all nodes omit `reach`. */
-  const removeAfterStatus = (cluster: VirtualCluster, via: string, member: string, reach: boolean): Answers => {
-    cluster.request(via, { operation: "status", requestId: "status", reach });
+  const removeAndWait = (cluster: VirtualCluster, via: string, member: string): Answers => {
     const answers = remove(cluster, via, member);
     cluster.run(1500);
     return answers;
@@ -88,28 +86,18 @@ for (const nodeClass of [PlainNode, MasterNode]) {
     return [cluster, master, follower!, third!];
   };
 
-  Deno.test(`${nodeClass.name}: a client that sends a removal to all nodes gets the reason, but no final answer`, () => {
-    for (const isMasterAsked of [true, false]) {
-      const [cluster, master, follower, third] = start();
-      cluster.crash(third);
-      const [answer] = removeAfterStatus(cluster, isMasterAsked ? master : follower, follower, false);
-      assert(answer?.result === "proposed" && answer.outcome === "unknown", JSON.stringify(answer));
-      assertStringIncludes(answer.text!, `would have no quorum (no vote from ${third})`);
-      assertEquals(cluster.node(master).state.members.names, ["A", "B", "C"]);
-    }
-  });
-
-  Deno.test(`${nodeClass.name}: a client that sends a removal to one node gets a refusal`, () => {
+  Deno.test(`${nodeClass.name}: a removal is refused if the remaining members would have no quorum`, () => {
     const [cluster, master, follower, third] = start();
     cluster.crash(third);
-    cluster.request(master, { operation: "status", requestId: "first", reach: true });
-    // The command asks again without `reach` to explain a long wait.
-    assertEquals(removeAfterStatus(cluster, master, follower, false).map(formatResult), ["refused"]);
+    const [answer] = removeAndWait(cluster, master, follower);
+    assert(answer?.result === "refused", JSON.stringify(answer));
+    assertStringIncludes(answer.reason, `would have no quorum (no vote from ${third})`);
+    assertEquals(cluster.node(master).state.members.names, ["A", "B", "C"]);
   });
 
-  Deno.test(`${nodeClass.name}: a safe removal that is sent to all nodes is made, or redirected to the master`, () => {
+  Deno.test(`${nodeClass.name}: a safe removal is made, or redirected to the master`, () => {
     const [cluster, , follower, third] = start();
-    const [answer] = removeAfterStatus(cluster, follower, third, false);
+    const [answer] = removeAndWait(cluster, follower, third);
     assertEquals(answer?.result, nodeClass === MasterNode ? "redirected" : "proposed");
     assertEquals(cluster.node(follower).state.members.names.length, nodeClass === MasterNode ? 3 : 2);
   });

@@ -1,13 +1,13 @@
 // Transactions, lists and key leases, through the requests of a virtual cluster.
 import { Random } from "../../../src/machine/random.ts";
 import type { Update } from "../../../src/node/state/entry.ts";
-import { MAX_STATE_BYTES } from "../../../src/node/state/limits.ts";
+import { DEFAULT_QUOTA_BYTES, MAX_ACTIVE_SESSION_BYTES, RENEWAL_RESERVE } from "../../../src/node/state/limits.ts";
+import type { SessionState } from "../../../src/node/state/sessions.ts";
 import type { Step } from "../../../src/node/state/store/steps.ts";
 import { decodeDatagram } from "../../../src/node/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { Mutator } from "../../fuzz/mutation.ts";
-import Counter from "../../support/counter.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { expect, list, proposal, register, send, timeoutMs, transact } from "./store_requests.ts";
 import { keyValueOf, storedBytes } from "../../../src/node/state/store/row.ts";
@@ -43,12 +43,12 @@ Deno.test("a list is sorted by UTF-8 bytes, and its watcher wakes on a deletion 
   assertEquals([list(cluster, "p/").revision, list(cluster, "p/").rows.length], [deleted.revision, 3]);
 });
 
-Deno.test("released clients see transactions and expiry, but neither binary values nor new fields", () => {
+Deno.test("get and watch see transactions and expiry, but no binary values, and a request ID without + gets no revision", () => {
   const cluster = new VirtualCluster();
   transact(cluster, { op: "set", key: "bytes", value: "/w==", binary: true }, { op: "set", key: "text", value: "t" });
   register(cluster, 100);
   cluster.run(200);
-  const watch = cluster.request("B", { operation: "watch", requestId: "old", key: "k", from: 1, timeoutMs });
+  const watch = cluster.request("B", { operation: "watch", requestId: "w", key: "k", from: 1, timeoutMs });
   assertEquals(expect(cluster, "updates", watch).updates, [[2, "v"], [3, null]]);
   assertEquals(expect(cluster, "value", cluster.get("A", { key: "*" })).value, '{"text":"t"}');
   assertStringIncludes(expect(cluster, "refused", cluster.get("A", { key: "bytes" })).reason, "paxos kv get");
@@ -57,42 +57,15 @@ Deno.test("released clients see transactions and expiry, but neither binary valu
   assert(!("revision" in expect(cluster, "proposed", cluster.propose("A", "x", { key: "bytes" }))));
 });
 
-Deno.test("transactions and lists are refused until every member supports them, and by a custom state machine", () => {
-  const refusals = (cluster: VirtualCluster) =>
-    [proposal({ value: null, steps: [] }), { operation: "leases", timeoutMs } as const]
-      .map((request) => expect(cluster, "refused", send(cluster, request)))
-      .map(({ cause, reason }) => `${cause}: ${reason}`);
-  const cluster = new VirtualCluster({ version: 2 });
-  cluster.crash("C");
-  cluster.start("C", { newestVersion: 2 });
-  cluster.run(10_000);
-  for (const text of refusals(cluster)) assert(/^unsupported: .* version 3, .* upgrade C,/.test(text), text);
-  cluster.crash("C");
-  cluster.start("C");
-  cluster.run(10_000);
-  assertEquals(transact(cluster, { op: "set", key: "k", value: "v" }).outcome, "chosen");
-  const custom = new VirtualCluster({ createMachine: () => new Counter() });
-  for (const text of refusals(custom)) assert(/^unsupported: .* custom state machine$/.test(text), text);
-});
-
-Deno.test("keepRevision is refused while a member would discard it", () => {
-  const cluster = new VirtualCluster({ version: 3, logsChanges: false });
-  cluster.crash("C");
-  cluster.start("C", { newestVersion: 3 });
-  cluster.run(10_000);
-  const steps = [{ op: "set", key: "k", value: "v", keepRevision: true }] as const;
-  assertEquals(expect(cluster, "refused", send(cluster, proposal({ value: null, steps }))).cause, "unsupported");
-});
-
 Deno.test("status shows how full the store is", () => {
-  const cluster = new VirtualCluster({ logsChanges: false });
+  const cluster = new VirtualCluster();
   register(cluster, 1000);
   const { bytes, maxBytes, keys, leases } = expect(
     cluster,
     "status",
     send(cluster, { operation: "status", reach: false }),
   ).usage!;
-  assertEquals([bytes, maxBytes, keys, leases], [storedBytes("k", "v", { lease: "l" }), MAX_STATE_BYTES, 1, 1]);
+  assertEquals([bytes, maxBytes, keys, leases], [storedBytes("k", "v", { lease: "l" }), DEFAULT_QUOTA_BYTES, 1, 1]);
 });
 
 function datagramOf(request: object): string {
@@ -152,10 +125,14 @@ longTest("mutated store requests are refused or answered, and leave a state that
 Deno.test("a full session table refuses new clients, but not the renewal of a lease", () => {
   const cluster = new VirtualCluster();
   register(cluster, 60_000);
-  for (const { state } of cluster.nodes) {
-    const rules = { ...state.rules, maxBytesAtWork: 1000 };
-    Object.defineProperty(state, "rules", { get: () => rules, set() {} });
-  }
+  // Each of these sessions takes 1,000 bytes.
+  const fillTo = (bytes: number) => {
+    const sessions = Array.from({ length: bytes / 1000 }, (_, index): SessionState => {
+      return [1, `${index}`.padStart(3, "0"), 1, 1, true, "x".repeat(978)];
+    });
+    for (const { state } of cluster.nodes) state.restore({ ...state.save(), sessions });
+  };
+  fillTo(MAX_ACTIVE_SESSION_BYTES - 1000);
   while (transact(cluster, { op: "check", key: "k" }).outcome === "chosen");
   assertEquals(expect(cluster, "refused", send(cluster, { operation: "open" })).cause, "busy");
   const renew = () => {
@@ -163,6 +140,8 @@ Deno.test("a full session table refuses new clients, but not the renewal of a le
     const update: Update = { value: null, steps: [{ op: "renew", lease: "l" }], session: [...session, 1] };
     return expect(cluster, "proposed", send(cluster, { operation: "propose", update, timeoutMs })).outcome;
   };
-  const outcomes = Array.from({ length: 12 }, renew);
-  assertEquals([outcomes[0], outcomes.at(-1)], ["chosen", "unknown"], "the reserve is bounded too");
+  assertEquals(renew(), "chosen");
+  cluster.run(50);
+  fillTo((1 + RENEWAL_RESERVE) * MAX_ACTIVE_SESSION_BYTES);
+  assertEquals(renew(), "unknown", "the reserve is bounded too");
 });

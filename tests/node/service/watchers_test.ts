@@ -6,6 +6,9 @@ import { assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { type Answers, VirtualCluster } from "../../support/virtual_cluster.ts";
 
+/** Nodes that keep no history send a lagging peer their keys instead of its missed changes. */
+const WITHOUT_HISTORY = { sizes: { ...DEFAULT_SIZES, history: 0 } };
+
 let requests = 0;
 
 function watch(cluster: VirtualCluster, name: string, from: number | null, key?: string, timeoutMs = 600_000): Answers {
@@ -47,7 +50,7 @@ Deno.test("a watch replays past updates in order and omits rejected ones", () =>
 });
 
 Deno.test("a watcher sees a gap when its node catches up from a snapshot", () => {
-  const cluster = new VirtualCluster({ logsChanges: false });
+  const cluster = new VirtualCluster(WITHOUT_HISTORY);
   const waiting = watch(cluster, "C", 1);
   cluster.isolate("C");
   choose(cluster, ["x", "y"]);
@@ -69,7 +72,7 @@ Deno.test("the watcher of an idle key gets no traffic until other keys fill half
 Deno.test("the watcher of an idle key gets a new position and no gap while other keys fill the history", () => {
   const cluster = new VirtualCluster({ nodes: ["A"] });
   cluster.crash("A");
-  cluster.start("A", { sizes: { ...DEFAULT_SIZES, history: 0 } });
+  cluster.start("A", WITHOUT_HISTORY);
   const idle = watch(cluster, "A", 1, "idle");
   const next = MAX_RECENT / 2 + 1;
   choose(cluster, Array(next - 1).fill("x"));
@@ -107,26 +110,30 @@ longTest("watchers beyond the limit are refused, and expired watchers get no res
   assertEquals(cluster.node("A").watchers.size, 0);
 });
 
-Deno.test("the watch history keeps the updates before and after a skipped instance", () => {
-  const cluster = new VirtualCluster({ logsChanges: false });
-  for (const value of ["before", "missed", "after"]) {
-    if (value === "missed") cluster.isolate("C");
-    cluster.propose("A", value);
-    cluster.run(100);
-    cluster.heal();
-    cluster.run(3000);
+Deno.test("the watch history keeps the updates before and after skipped instances", () => {
+  const cluster = new VirtualCluster();
+  for (const name of "AB") {
+    cluster.crash(name);
+    cluster.start(name, WITHOUT_HISTORY);
   }
+  choose(cluster, ["before"]);
+  cluster.isolate("C");
+  // Every history has the latest instance, so C must miss two.
+  choose(cluster, ["missed", "missed too"]);
+  cluster.heal();
+  cluster.run(3000);
+  choose(cluster, ["after"]);
   const batches = [1, 2].map((from) => {
     const answers = cluster.request("C", { operation: "watch", requestId: `from ${from}`, from, timeoutMs: 1000 });
     cluster.run(10);
     const answer = Object(answers[0]);
     return [answer.from, answer.next, answer.updates];
   });
-  assertEquals(batches, [[1, 2, [[1, "before"]]], [3, 4, [[3, "after"]]]]);
+  assertEquals(batches, [[1, 2, [[1, "before"]]], [4, 5, [[4, "after"]]]]);
 });
 
 Deno.test("a snapshot is no gap for a key whose value is older than the watch", () => {
-  const cluster = new VirtualCluster({ logsChanges: false });
+  const cluster = new VirtualCluster(WITHOUT_HISTORY);
   for (const key of ["idle", "changed", "deleted"]) choose(cluster, ["x"], key);
   const waiting = ["idle", "changed", "deleted"].map((key) => watch(cluster, "C", 4, key));
   cluster.isolate("C");

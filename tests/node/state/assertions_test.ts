@@ -2,19 +2,13 @@
 import { Sweep } from "../../../src/node/replica/log/sweep.ts";
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
 import { Stage } from "../../../src/node/replica/transfer/stage.ts";
-import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import type { InstanceChanges } from "../../../src/node/state/store/changes.ts";
 import { Contents } from "../../../src/node/state/store/contents.ts";
 import { revisionAt } from "../../../src/node/state/store/steps.ts";
-import { type NamedValue, Values } from "../../../src/node/state/values.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";
 import { transact } from "../service/store_requests.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { Replica, set } from "./replica.ts";
-
-class Saving extends Values {
-  override save = (): readonly NamedValue[] => super.save();
-}
 
 const TWO_WRITES = [{ key: "k", value: "1" }, { key: "k", value: "2" }];
 const recordAt = (at: number): InstanceChanges => [at, [["k", "", at]]];
@@ -23,27 +17,21 @@ function assertViolates(rule: string, run: () => unknown): void {
   assertThrows(run, Error, `invariant violated: ${rule}`);
 }
 
-Deno.test("a repeated or falling revision stops either writer instead of becoming a refusal", () => {
-  for (const Machine of [Values, class extends Values {}, Saving]) {
-    for (const slope of [0, -1]) {
-      const replica = new Replica(NEWEST_VERSION, new Machine());
-      Object.assign(replica.state, { revisionAt: (at: number, position: number) => revisionAt(at, slope * position) });
-      assertViolates("revisions rise", () => replica.apply(TWO_WRITES));
-    }
+Deno.test("a repeated or falling revision stops the node instead of becoming a refusal", () => {
+  for (const slope of [0, -1]) {
+    const replica = new Replica();
+    Object.assign(replica.state, { revisionAt: (at: number, position: number) => revisionAt(at, slope * position) });
+    assertViolates("revisions rise", () => replica.apply(TWO_WRITES));
   }
 });
 
-Deno.test("a program may apply an entry at an earlier instance, but the node itself may not", () => {
-  for (const Machine of [Values, class extends Values {}, Saving]) {
-    const cluster = new VirtualCluster({ nodes: ["A"], createMachine: () => new Machine() });
-    transact(cluster, set("k", "1"));
-    const node = cluster.node("A");
-    const entry = (value: string) => ({ updates: [{ value, session: [0, value, 1] }] } as const);
-    node.state.apply(entry("direct"), 0);
-    assertEquals(node.state.read(""), "direct");
-    node.instanceNumber = 0;
-    assertViolates("the history is in the order", () => node["applyChosenEntry"](entry("chosen")));
-  }
+Deno.test("a node stops if it applies an entry at an earlier instance", () => {
+  const cluster = new VirtualCluster({ nodes: ["A"] });
+  transact(cluster, set("k", "1"));
+  const node = cluster.node("A");
+  node.instanceNumber = 0;
+  const entry = { updates: [{ value: "late", session: [0, "late", 1] }] } as const;
+  assertViolates("the history is in the order", () => node["applyChosenEntry"](entry));
 });
 
 Deno.test("a change that bypasses the size accounting stops the next update or expiry", () => {

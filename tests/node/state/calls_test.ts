@@ -1,6 +1,5 @@
 import { Random } from "../../../src/machine/random.ts";
 import { bind, Call, callOf, MAINTENANCE_KEY, nextPageCall, withoutArgument } from "../../../src/node/state/calls.ts";
-import { refusesBindings } from "../../../src/node/state/rules.ts";
 import { assert, assertEquals } from "../../assert.ts";
 
 const PIECES = ["]", "]@", "]@1", "@", "-", "0", "2", "2-3", '"', "\\", "\n", " ", "[", "😀"];
@@ -38,10 +37,6 @@ Deno.test("a malformed suffix stays part of the call", () => {
 Deno.test("errors and metrics name a bound call without its argument", () => {
   assertEquals(withoutArgument('["find","private"]@1-2'), '["find"]');
   assertEquals(new Call("command", '[["add","private"],["take"]]@2').names, ["add", "take"]);
-});
-
-Deno.test("only the protocol versions 2 to 6 refuse bindings", () => {
-  assertEquals([1, 2, 3, 4, 5, 6, 7, 8, 1000].filter(refusesBindings), [2, 3, 4, 5, 6]);
 });
 
 Deno.test("a call has the name and form that parsing all of its text would give", () => {

@@ -1,14 +1,12 @@
 // Conditional writes that are sure to fail share an entry, and fencing tokens still rise (C5 in safety.md).
-import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { FORECAST, PendingUpdates } from "../../../src/node/replica/pending_updates.ts";
 import type { Entry, Update } from "../../../src/node/state/entry.ts";
 import { footprintOf } from "../../../src/node/state/footprint.ts";
 import { Forecast } from "../../../src/node/state/forecast.ts";
-import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import type { Step } from "../../../src/node/state/store/steps.ts";
-import { Values } from "../../../src/node/state/values.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
 import { MachineCluster, MODES, spend } from "../../machine/machine_cluster.ts";
@@ -25,8 +23,8 @@ function entryOf({ state }: Replica, commands: readonly Command[]): readonly Upd
   return proposals.nextEntry(state.members)!.updates!;
 }
 
-function withHeldLock(machine = new Values()): Replica {
-  const replica = new Replica(NEWEST_VERSION, machine);
+function withHeldLock(): Replica {
+  const replica = new Replica();
   assertEquals(replica.run({ op: "grant", lease: "holder" }, { op: "grant", lease: "other" }, acquire("holder")), "ok");
   return replica;
 }
@@ -41,9 +39,8 @@ const LOSERS = {
 };
 
 for (const [name, loser] of Object.entries(LOSERS)) {
-  Deno.test(`writes with ${name} share an entry, except with a subclass of Values`, () => {
+  Deno.test(`writes with ${name} share an entry`, () => {
     assertEquals(entryOf(withHeldLock(), [loser, loser, loser]).length, 3);
-    assertEquals(entryOf(withHeldLock(new class extends Values {}()), [loser, loser, loser]).length, 1);
   });
 }
 
@@ -113,8 +110,9 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 }
 
 Deno.test("writes that were sure to fail do not follow a slow command into a later instance", () => {
-  const Slow = defineMachine({
+  const Slow = machine({
     name: "slow",
+    timeLimitMs: 5000,
     collections: { items: collection<string, number>() },
     commands: { work: (_, ms: number) => spend(ms) },
   });

@@ -1,4 +1,4 @@
-import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { fromJson } from "../../../src/node/state/json.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";
@@ -25,7 +25,7 @@ Deno.test("a name with an escape changes nothing else about parsing", () => {
 });
 
 Deno.test("a state machine keeps names that V8's parser would confuse", () => {
-  const Keyed = defineMachine({
+  const Documents = machine({
     name: "documents",
     collections: { documents: collection<string, object>() },
     commands: {
@@ -35,9 +35,9 @@ Deno.test("a state machine keeps names that V8's parser would confuse", () => {
       },
     },
   });
-  const machine = new Keyed();
+  const instance = new Documents();
   for (const name of ["dir\\", 'dir"', "dir\n"]) {
-    assertEquals(Object.keys(machine.do("store", { confused: 1, [name]: 2 })!), ["confused", name]);
+    assertEquals(Object.keys(instance.do("store", { confused: 1, [name]: 2 })!), ["confused", name]);
   }
 });
 

@@ -4,9 +4,9 @@ import { Random } from "../../../src/machine/random.ts";
 import { compareKeys } from "../../../src/node/state/store/key_order.ts";
 import { folderOf, seekIn, type Selection, takeRows } from "../../../src/node/state/store/listing.ts";
 import { revisionAt, type Row } from "../../../src/node/state/store/steps.ts";
-import { Store } from "../../../src/node/state/store/store.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
+import { emptyState } from "../../support/states.ts";
 
 const PARTS = ["a", "b", "/", "/", "\udfff", "\uffff", "😀"];
 
@@ -16,11 +16,10 @@ function randomKey(random: Random, maxLength = 4): string {
 
 /** A store in which each write has its own instance. */
 class Writes {
-  readonly store = new Store();
+  readonly store = emptyState().store!;
   instanceNumber = 0;
 
-  constructor(readonly random: Random, isSorted: boolean) {
-    if (isSorted) this.store.sort();
+  constructor(readonly random: Random) {
     for (let count = 0; count < 60; count++) this.write();
   }
 
@@ -45,55 +44,51 @@ function randomSelection(random: Random): Selection {
   };
 }
 
-for (const isSorted of [true, false]) {
-  const mode = isSorted ? "with a quota" : "without a quota";
-
-  sampledTest(`consecutive pages hold each key or folder once and in order, ${mode}`, (scale) => {
-    const random = new Random(1);
-    const writes = new Writes(random, isSorted);
-    for (let round = 0; round < scale(40, 300); round++, writes.write()) {
-      const selection = randomSelection(random);
-      const { key: prefix, after, separator, within } = selection;
-      const nameOf = (key: string) => folderOf(key, prefix, separator) ?? key;
-      const expected = writes.store.rows.list.map(([key]) => key).sort(compareKeys)
-        .filter((key) => key.startsWith(prefix))
-        .filter((key) => within?.some(([part, isPrefix]) => isPrefix ? key.startsWith(part) : key === part) ?? true)
-        .filter((key) => after === undefined || (compareKeys(key, after) > 0 && nameOf(key) !== nameOf(after)))
-        .filter((key, index, keys) => index === 0 || nameOf(key) !== nameOf(keys[index - 1]!));
-      const keys: string[] = [];
-      for (let more = true; more;) {
-        const { items, next } = writes.store.list(
-          { ...selection, ...(keys.length > 0 && { after: keys.at(-1)! }) },
-          70,
-        );
-        assert(items.length <= selection.limit! && (items.length === 1 || JSON.stringify(items).length <= 71));
-        keys.push(...items.map(([key]) => key));
-        more = next !== undefined;
-        assert(keys.length <= expected.length && (items.length > 0 || !more));
-      }
-      assertEquals(keys, expected, JSON.stringify(selection));
-    }
-  });
-
-  sampledTest(`the revision of a page grows whenever its rows or its end change, ${mode}`, (scale) => {
-    const random = new Random(2);
-    const writes = new Writes(random, isSorted);
-    const selections = Array.from({ length: 15 }, () => randomSelection(random));
-    const read = () =>
-      selections.map((selection) => {
-        const { items, next, revision } = writes.store.list(selection, 100);
-        return { text: JSON.stringify([items, next === undefined]), revision };
-      });
-    for (let round = 0, before = read(); round < scale(40, 300); round++) {
-      writes.write();
-      const after = read();
-      after.forEach(({ text, revision }, index) =>
-        assert(revision >= before[index]!.revision + Number(text !== before[index]!.text), `round ${round}`)
+sampledTest("consecutive pages hold each key or folder once and in order", (scale) => {
+  const random = new Random(1);
+  const writes = new Writes(random);
+  for (let round = 0; round < scale(40, 300); round++, writes.write()) {
+    const selection = randomSelection(random);
+    const { key: prefix, after, separator, within } = selection;
+    const nameOf = (key: string) => folderOf(key, prefix, separator) ?? key;
+    const expected = writes.store.rows.list.map(([key]) => key).sort(compareKeys)
+      .filter((key) => key.startsWith(prefix))
+      .filter((key) => within?.some(([part, isPrefix]) => isPrefix ? key.startsWith(part) : key === part) ?? true)
+      .filter((key) => after === undefined || (compareKeys(key, after) > 0 && nameOf(key) !== nameOf(after)))
+      .filter((key, index, keys) => index === 0 || nameOf(key) !== nameOf(keys[index - 1]!));
+    const keys: string[] = [];
+    for (let more = true; more;) {
+      const { items, next } = writes.store.list(
+        { ...selection, ...(keys.length > 0 && { after: keys.at(-1)! }) },
+        70,
       );
-      before = after;
+      assert(items.length <= selection.limit! && (items.length === 1 || JSON.stringify(items).length <= 71));
+      keys.push(...items.map(([key]) => key));
+      more = next !== undefined;
+      assert(keys.length <= expected.length && (items.length > 0 || !more));
     }
-  });
-}
+    assertEquals(keys, expected, JSON.stringify(selection));
+  }
+});
+
+sampledTest("the revision of a page grows whenever its rows or its end change", (scale) => {
+  const random = new Random(2);
+  const writes = new Writes(random);
+  const selections = Array.from({ length: 15 }, () => randomSelection(random));
+  const read = () =>
+    selections.map((selection) => {
+      const { items, next, revision } = writes.store.list(selection, 100);
+      return { text: JSON.stringify([items, next === undefined]), revision };
+    });
+  for (let round = 0, before = read(); round < scale(40, 300); round++) {
+    writes.write();
+    const after = read();
+    after.forEach(({ text, revision }, index) =>
+      assert(revision >= before[index]!.revision + Number(text !== before[index]!.text), `round ${round}`)
+    );
+    before = after;
+  }
+});
 
 Deno.test("a list in several pages has a lower revision than a write that it has missed", () => {
   const first = { revision: revisionAt(3), nodeInstanceNumber: 10 };

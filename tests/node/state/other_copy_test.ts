@@ -1,13 +1,11 @@
 // A query string makes Deno load a module a second time.
 import { MISSING } from "../../../src/node/state/snapshot.ts?copy";
 import { Contents } from "../../../src/node/state/store/contents.ts?copy";
-import { DEFAULT_QUOTA_BYTES } from "../../../src/node/state/limits.ts";
 import { assertEquals } from "../../assert.ts";
 import { Replica } from "./replica.ts";
 
 Deno.test("a node restores the keys that a host with another copy of the library has loaded", () => {
   const { state } = new Replica();
-  state.apply({ quota: DEFAULT_QUOTA_BYTES }, 1);
   state.apply({ updates: [{ key: "k", value: "v", session: [0, "s", 1] }] }, 2);
   const loaded = new Contents();
   loaded.rows.load(state.contents!.rows.list);

@@ -1,5 +1,5 @@
-// Earlier releases apply every command as a transaction, so the direct commit must leave exactly the same state.
-import { collection, defineMachine } from "../../../src/machine/machine.ts";
+// The direct commit of a command's writes is a shortcut, so it must leave exactly the same state as a transaction.
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { maintenanceUpdate, migrationUpdate } from "../../../src/node/machine/replicated/maintenance_updates.ts";
 import { CommandWriter } from "../../../src/node/machine/replicated/command_writer.ts";
@@ -13,22 +13,20 @@ import {
   DEFAULT_QUOTA_BYTES,
   MAX_CHANGE_BYTES,
   MAX_KEYS,
-  maxLeaseBytesOf,
 } from "../../../src/node/state/limits.ts";
 import { refusalOf } from "../../../src/node/state/machine_errors.ts";
-import { NEWEST_VERSION, rulesOf } from "../../../src/node/state/rules.ts";
 import { revisionAt, type Step } from "../../../src/node/state/store/steps.ts";
 import { Store } from "../../../src/node/state/store/store.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
-import { set } from "./replica.ts";
+import { LEASE_LIMIT_BYTES, set } from "./replica.ts";
+import { RULES } from "../../support/states.ts";
 
 type Call = readonly [Update, Output?];
 
-const Notes = defineMachine({
+const Notes = machine({
   name: "notes",
   collections: { notes: collection<string, string>().index("byLength", (text) => [text.length]) },
-  migrations: {},
   commands: {},
 });
 
@@ -87,8 +85,8 @@ class Pair {
   readonly #writers: CommandWriter[];
   #instanceNumber = 0;
 
-  constructor(version = NEWEST_VERSION) {
-    this.limits = { rules: rulesOf(version), quota: DEFAULT_QUOTA_BYTES };
+  constructor() {
+    this.limits = { rules: RULES, quota: DEFAULT_QUOTA_BYTES };
     this.#writers = [this.store, this.reference].map((store) => {
       store.sort();
       const header = headerOf({ name: "notes", version: 1 });
@@ -160,7 +158,7 @@ function randomCall(random: Random): Call {
 sampledTest("random commands have the same effects with direct commits as with transactions", (scale) => {
   for (let seed = 1; seed <= scale(1, 12); seed++) {
     const random = new Random(seed);
-    const pair = new Pair([5, NEWEST_VERSION, 6, NEWEST_VERSION][seed % 4]);
+    const pair = new Pair();
     const { store, limits } = pair;
     let marks = 0;
     for (let entry = 0; entry < 200; entry++) {
@@ -212,7 +210,7 @@ Deno.test("a command is refused at the same size of its changes as in a transact
 
 Deno.test("a long result is refused when the leases are full, although its writes would fit", () => {
   const pair = new Pair();
-  pair.inflate("leases", 1, 0.75 * maxLeaseBytesOf(DEFAULT_QUOTA_BYTES) - 3000);
+  pair.inflate("leases", 1, 0.75 * LEASE_LIMIT_BYTES - 3000);
   const write = (length: number) => pair.write(COMMAND, [[ITEMS[0]!, "1"]], { result: "1".repeat(length) });
   assertReachesLimit([1, 2000, 4000].map(write));
 });

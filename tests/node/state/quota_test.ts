@@ -1,25 +1,19 @@
-// The store under a quota: its limits, its digest and its history.
+// The limits of the store, its digest and its history.
 import { Random } from "../../../src/machine/random.ts";
-import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import type { Cursor } from "../../../src/node/state/store/changes.ts";
 import { Contents } from "../../../src/node/state/store/contents.ts";
 import { leaseHash } from "../../../src/node/state/store/digest.ts";
 import type { Entry, Update } from "../../../src/node/state/entry.ts";
-import { DEFAULT_QUOTA_BYTES, jsonBytes, MAX_CHANGE_BYTES } from "../../../src/node/state/limits.ts";
-import { Members } from "../../../src/node/state/members.ts";
+import { jsonBytes, MAX_CHANGE_BYTES } from "../../../src/node/state/limits.ts";
 import { causeOfCode } from "../../../src/node/state/refusals.ts";
-import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import type { Row, Step } from "../../../src/node/state/store/steps.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { rowHash } from "../../../src/node/state/store/row.ts";
+import { emptyState } from "../../support/states.ts";
 
 class Replica {
-  readonly state = new ChainState(new Members([]));
+  readonly state = emptyState();
   at = 1;
-
-  constructor(first: Entry = { version: NEWEST_VERSION, quota: DEFAULT_QUOTA_BYTES }) {
-    this.state.apply(first, 0);
-  }
 
   get contents() {
     return this.state.store!.contents;
@@ -39,21 +33,18 @@ class Replica {
 
 const set = (key: string, value: string, more = {}): Step => ({ op: "set", key, value, ...more });
 
-Deno.test("the first quota sorts the keys, and a later entry's first quota does not replace it", () => {
-  const replica = new Replica({ version: NEWEST_VERSION });
+Deno.test("the head of a state has a digest in place of the keys, and cannot be restored alone", () => {
+  const replica = new Replica();
   replica.txn([set("b", "1"), set("a", "2")]);
-  assertEquals([replica.state.read("*"), replica.state.head().digest], ['{"b":"1","a":"2"}', undefined]);
-  replica.apply([], { quota: 5000 });
-  replica.apply([], { quota: 9000 });
-  assertEquals([replica.contents.rows.list.map(([key]) => key), replica.state.quota], [["a", "b"], 5000]);
   assertEquals([replica.state.head().machine, replica.state.head().digest?.keys], [[], 2]);
   assertThrows(() => new Replica().state.restore(replica.state.head()), Error, "only a digest");
-  for (const key of ["d", "c", "a"]) replica.txn([set(key, "3")]);
-  assertEquals(Object.keys(JSON.parse(replica.state.read("*")!)), ["a", "b", "d", "c"]);
 });
 
-Deno.test("protocol version 3 ignores a quota", () => {
-  assertEquals(new Replica({ version: 3, quota: 5000 }).state.quota, undefined);
+Deno.test("the keys are sorted, but a read of all values has the oldest first", () => {
+  const replica = new Replica();
+  for (const key of ["b", "a", "d", "c", "a"]) replica.txn([set(key, "1")]);
+  assertEquals(replica.contents.rows.list.map(([key]) => key), ["a", "b", "c", "d"]);
+  assertEquals(Object.keys(JSON.parse(replica.state.read("*")!)), ["b", "a", "d", "c"]);
 });
 
 Deno.test("a quota below the present use refuses growth, and allows deletions and smaller values", () => {

@@ -1,27 +1,27 @@
 // The replicated state without a cluster, and random commands for it.
 import type { Random } from "../../../src/machine/random.ts";
 import type { Entry, Update } from "../../../src/node/state/entry.ts";
-import { Members } from "../../../src/node/state/members.ts";
-import { storeOf, Values } from "../../../src/node/state/values.ts";
-import { ChainState } from "../../../src/node/apply/chain_state.ts";
+import type { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { causeOfCode } from "../../../src/node/state/refusals.ts";
-import { failedStepOf } from "../../../src/node/protocol/legacy_wording.ts";
-import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import type { SetStep, Step } from "../../../src/node/state/store/steps.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../../src/node/state/limits.ts";
+import { emptyState } from "../../support/states.ts";
 
 export type Command = Omit<Update, "session">;
+
+/** The limit on the size of all leases. */
+export const LEASE_LIMIT_BYTES = 40_000_000;
 
 export class Replica {
   readonly state: ChainState;
   instanceNumber = 1;
 
-  constructor(version = NEWEST_VERSION, machine = new Values()) {
-    this.state = new ChainState(new Members([]), machine);
-    this.state.apply({ version }, 0);
+  constructor(quota = DEFAULT_QUOTA_BYTES) {
+    this.state = emptyState({ quota });
   }
 
   get store() {
-    return storeOf(this.state.machine)!;
+    return this.state.store!;
   }
 
   apply(commands: readonly Command[], more: Entry = {}) {
@@ -33,7 +33,7 @@ export class Replica {
   /** Returns `ok`, the failure of a step, or the cause. */
   run(...steps: Step[]): string {
     const { applied, code, result = "" } = this.apply([{ value: null, steps }])[0]!;
-    return applied ? "ok" : failedStepOf(result)?.failure ?? causeOfCode(code);
+    return applied ? "ok" : /^steps\[\d+\] failed \((\w+)\)/.exec(result)?.[1] ?? causeOfCode(code);
   }
 
   expire(id: string): void {

@@ -15,7 +15,7 @@ import type { KeyAttributes, Row } from "../../../src/node/state/store/steps.ts"
 import { row as rowShape } from "../../../src/node/wire/store_shapes.ts";
 import { assert, assertEquals } from "../../assert.ts";
 
-const RELEASED: readonly (readonly [Row, bytes: number, hash: number])[] = [
+const STORED: readonly (readonly [Row, bytes: number, hash: number])[] = [
   [["k", "v", 1], 12, 625012332],
   [["k", "é", 1, 2], 13, -38513280],
   [["k", "v", 1, 0, 2048], 12, -1101250422],
@@ -33,8 +33,8 @@ const LARGEST: Required<KeyAttributes> = {
   lockIndex: 2 ** 52,
 };
 
-Deno.test("rows keep the layout, size and hash of 0.4", () => {
-  for (const [row, bytes, hash] of RELEASED) {
+Deno.test("rows keep the layout, size and hash that stored digests depend on", () => {
+  for (const [row, bytes, hash] of STORED) {
     const { key, value, revision, createRevision, ...rest } = keyValueOf(row);
     const built = createRow(key, value, revision, createRevision, pickAttributes(rest));
     assertEquals([JSON.stringify(built), rowBytes(built), rowHash(built)], [JSON.stringify(row), bytes, hash]);

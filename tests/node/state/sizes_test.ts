@@ -2,14 +2,7 @@ import { Random } from "../../../src/machine/random.ts";
 import { type Change, minChangeBytes } from "../../../src/node/state/store/changes.ts";
 import { leaseHash } from "../../../src/node/state/store/digest.ts";
 import { jsonBytes, stepsTooLarge } from "../../../src/node/state/limits.ts";
-import {
-  leaseBytes,
-  measureList,
-  outputBytes,
-  scalarBytes,
-  updateBytes,
-  valueBytes,
-} from "../../../src/node/state/sizes.ts";
+import { leaseBytes, outputBytes, scalarBytes, updateBytes, valueBytes } from "../../../src/node/state/sizes.ts";
 import type { Step } from "../../../src/node/state/store/steps.ts";
 import { assertEquals } from "../../assert.ts";
 
@@ -28,19 +21,6 @@ Deno.test("computed sizes match JSON.stringify for every character and digit cou
       ...(random.chance(0.5) && { key: '"', expect: null, expectInstance: i }),
     };
     assertEquals(updateBytes(update), bytesOf(update));
-  }
-});
-
-Deno.test("an incrementally measured list matches its JSON size", () => {
-  const random = new Random(1);
-  let measured = measureList([], null);
-  for (let i = 0; i < 2000; i++) {
-    const added = random.chance(0.5) ? [[random.pick(["", "\n", "€"]), i]] : [];
-    measured = measureList(
-      measured.list.toSpliced(random.pick([0, 0, 1, 3]), random.pick([0, 1, 1]), ...added),
-      measured,
-    );
-    assertEquals(measured.bytes, bytesOf(measured.list));
   }
 });
 

@@ -1,25 +1,15 @@
 // The built-in store without a cluster.
 import { Random } from "../../../src/machine/random.ts";
 import { footprintOf } from "../../../src/node/state/footprint.ts";
-import {
-  jsonBytes,
-  LEASED_RESERVE_BYTES,
-  MAX_ACTIVE_SESSION_BYTES,
-  MAX_ACTIVE_SESSIONS,
-  MAX_CACHED_REFUSAL_BYTES,
-  MAX_LEASE_BYTES,
-  MAX_STATE_BYTES,
-  MAX_TRANSACTION_BYTES,
-} from "../../../src/node/state/limits.ts";
-import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
-import { updateBytes } from "../../../src/node/state/sizes.ts";
-import { POSITIONS, revisionAt, type SetStep, type Step } from "../../../src/node/state/store/steps.ts";
-import { MAX_LINE_BYTES } from "../../../src/system/net/connection.ts";
+import { LEASED_RESERVE_BYTES } from "../../../src/node/state/limits.ts";
+import { POSITIONS, revisionAt, type Step } from "../../../src/node/state/store/steps.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "../../../src/sim/checkers/store_model.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest, sampledTest } from "../../permissions.ts";
 import { storedBytes } from "../../../src/node/state/store/row.ts";
-import { randomCommand, Replica, set } from "./replica.ts";
+import { LEASE_LIMIT_BYTES, randomCommand, Replica, set } from "./replica.ts";
+
+const SMALL_QUOTA = 300_000;
 
 sampledTest("random transactions agree with the sequential model (C4)", (scale) => {
   const random = new Random(48);
@@ -99,19 +89,22 @@ Deno.test("a lock excludes other holders until its lease and lock delay have end
 });
 
 Deno.test("a full store still acquires, renews, releases, deletes and expires", () => {
-  const replica = new Replica();
-  const big = "x".repeat(MAX_STATE_BYTES - storedBytes("big", ""));
+  const replica = new Replica(SMALL_QUOTA);
+  const big = "x".repeat(SMALL_QUOTA - storedBytes("big", ""));
   assertEquals([replica.run(set("big", big)), replica.run(set("k")), replica.run(set("big", `${big}x`))], [
     "ok",
     "no_room",
     "no_room",
   ]);
+  // The table counts leases that it does not hold, because filling it would take seconds.
+  replica.run({ op: "grant", lease: "first" });
+  replica.store.leases.finishWrites(LEASE_LIMIT_BYTES - 150_000);
   let leases = 0;
   while (
     replica.run({ op: "grant", lease: `l${leases}`, behavior: "release", lockDelayMs: 1, note: "n".repeat(200) }) ===
       "ok"
   ) leases++;
-  assert(replica.store.leases.bytes > MAX_LEASE_BYTES - 400 && replica.store.leases.bytes <= MAX_LEASE_BYTES);
+  assert(replica.store.leases.bytes > LEASE_LIMIT_BYTES - 400 && replica.store.leases.bytes <= LEASE_LIMIT_BYTES);
   let locks = 0;
   while (replica.run(set(`k${locks}`, "v", { lease: `l${locks}`, acquire: true })) === "ok") locks++;
   assert(locks > 100 && locks < leases, `${locks} locks fit`);
@@ -142,43 +135,15 @@ Deno.test("rewriting a key with a new lease does not accumulate leases", () => {
   assertEquals(replica.store.rows.get("k")?.[5], undefined);
 });
 
-longTest("one transaction restores a full store of the shortest keys, whose snapshot fits in a message", () => {
-  const steps: SetStep[] = [];
-  for (let bytes = 0; bytes + 13 <= MAX_STATE_BYTES; bytes += storedBytes(steps.at(-1)!.key, "")) {
-    steps.push(set(steps.length.toString(36), "", { ifExists: false }));
-  }
-  assert(updateBytes({ value: null, steps, session: [2 ** 41, "x".repeat(16), 1] }) <= MAX_TRANSACTION_BYTES);
-  const replica = new Replica();
-  replica.instanceNumber = 2 ** 41;
-  assertEquals(replica.run(...steps), "ok");
-  assertEquals(replica.run(...steps.map(({ key }) => set(key))), "ok");
-  const refusals = MAX_CACHED_REFUSAL_BYTES + MAX_ACTIVE_SESSIONS * jsonBytes(["x".repeat(16), "machine_failed"]);
-  // Lock delays can hold as much again as the keys.
-  const others = MAX_LEASE_BYTES + MAX_STATE_BYTES + MAX_ACTIVE_SESSION_BYTES + refusals + 200_000;
-  assert((jsonBytes(replica.state.save()) + others) * 4 / 3 < MAX_LINE_BYTES);
-});
-
 Deno.test("updates beyond the revisions of an instance are left for a later one", () => {
   const results = new Replica().apply(Array.from({ length: POSITIONS }, () => ({ value: "" })));
   assertEquals(results.at(-1)?.revision, revisionAt(1, POSITIONS - 2));
 });
 
-Deno.test("before protocol version 3 the snapshot has nothing new, and a retry later gets no revision", () => {
-  const replica = new Replica(2);
-  const [first] = replica.apply([{ value: "x" }, { value: "y" }, { key: "k", value: null }]);
-  const { machine, store, sessions } = replica.state.save();
-  assertEquals(machine, [["", "y", 1]]);
-  assertEquals(store, undefined);
-  assertEquals(sessions[1], [0, "1", 1, 1, true]);
-  replica.apply([], { version: 3 });
-  assertEquals(replica.state.sessions.resultOf(first!.update, 3)?.revision, undefined);
-  assertEquals(replica.run(set("", "z", { ifRevision: revisionAt(1) })), "ok");
-});
-
 /** Returns the largest size that a store reaches under clients who try to leave key names behind in lock delays. */
-function peakBytes(version: number, seed: number): number {
+function peakBytes(seed: number): number {
   const random = new Random(seed);
-  const replica = new Replica(version);
+  const replica = new Replica(SMALL_QUOTA);
   const namesOf = (round: number) => Array.from({ length: 400 }, (_, index) => `${round}/${index}/`.padEnd(200, "k"));
   let peak = 0;
   let latest = 0;
@@ -200,14 +165,10 @@ function peakBytes(version: number, seed: number): number {
   return peak;
 }
 
-longTest(
-  "keys in their lock delay cannot grow the store without limit, as they could under protocol version 3 (C8)",
-  () => {
-    const maxBytes = 2 * (MAX_STATE_BYTES + LEASED_RESERVE_BYTES);
-    for (let seed = 0; seed < 4; seed++) assert(peakBytes(NEWEST_VERSION, seed) < maxBytes, `seed ${seed}`);
-    assert(peakBytes(3, 0) > maxBytes);
-  },
-);
+longTest("keys in their lock delay cannot grow the store without limit (C8)", () => {
+  const maxBytes = 2 * (SMALL_QUOTA + LEASED_RESERVE_BYTES);
+  for (let seed = 0; seed < 4; seed++) assert(peakBytes(seed) < maxBytes, `seed ${seed}`);
+});
 
 Deno.test("a lease that ends where it was granted leaves the same snapshot on a restarted replica", () => {
   const steady = new Replica();

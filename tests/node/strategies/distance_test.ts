@@ -6,16 +6,16 @@ import { LEAVE } from "../../../src/node/strategies/lease/leadership_transfer.ts
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest, repeatedTest } from "../../permissions.ts";
 import { ClosedLoop } from "../../support/closed_loop.ts";
-import Counter from "../../support/counter.ts";
 import { formatResult } from "../../support/story.ts";
 import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
+import { ADD_ONE, Tally } from "../tally.ts";
 
 /** Returns how long a write takes after a pause. It follows redirections. */
 function write(cluster: VirtualCluster, name: string, pauseMs = 1500): number {
   cluster.run(pauseMs);
   const { nowMs } = cluster;
   for (;;) {
-    const answers = cluster.propose(name, "1");
+    const answers = cluster.propose(name, cluster.options.createMachine ? ADD_ONE : "1");
     assert(cluster.runUntil(() => answers.length > 0, 5000));
     if (answers[0]!.result !== "redirected") {
       assert(formatResult(answers[0]!).startsWith("chosen"), formatResult(answers[0]!));
@@ -245,7 +245,7 @@ Deno.test("a key lease that is almost over when an outage begins gets time for a
 });
 
 Deno.test("a node proposes an occasional command itself, so that one that loops stops no other node", () => {
-  const { cluster, sent } = apart({ createMachine: () => new Counter() });
+  const { cluster, sent } = apart({ createMachine: () => new Tally() });
   assertEquals([write(cluster, "B"), sent[0], write(cluster, "B")], [40, "prepare BA", 20]);
 });
 

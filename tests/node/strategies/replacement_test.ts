@@ -13,7 +13,6 @@ import {
   SingleRoundTrip,
   Synchronization,
 } from "../../../src/mod.ts";
-import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { formatResult } from "../../support/story.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
@@ -78,20 +77,19 @@ const CASES: readonly (readonly [strategy: string, shipped: NodeClass, replaced:
   ["LeadershipTransfer", LeadershipTransfer(MasterLease(PlainNode)), Abdicates],
 ];
 
-function assertHeartbeatsAndUpgrade(cluster: VirtualCluster): void {
+function assertHeartbeats(cluster: VirtualCluster): void {
   // Long enough for the heartbeats sent at startup to expire.
   cluster.run(12_000);
-  for (const { name, peers, heartbeats, state } of cluster.nodes) {
-    assertEquals(state.version, NEWEST_VERSION);
+  for (const { name, peers, heartbeats } of cluster.nodes) {
     assert(peers.every((peer) => heartbeats.of(peer) !== null), `${name} misses heartbeats`);
   }
 }
 
 for (const [strategy, ...nodeClasses] of CASES) {
-  Deno.test(`a cluster upgrades, writes, catches up and reads with ${strategy} and with a replacement`, () => {
+  Deno.test(`a cluster writes, catches up and reads with ${strategy} and with a replacement`, () => {
     for (const nodeClass of nodeClasses) {
-      const cluster = new VirtualCluster({ nodeClass, version: 1 });
-      assertHeartbeatsAndUpgrade(cluster);
+      const cluster = new VirtualCluster({ nodeClass });
+      assertHeartbeats(cluster);
       const stopped = cluster.masters[0] ?? "C";
       cluster.fire(stopped, "leave");
       cluster.run(100);
@@ -109,6 +107,6 @@ for (const [strategy, ...nodeClasses] of CASES) {
   });
 }
 
-Deno.test("heartbeats and protocol upgrades work without any synchronization strategy", () => {
-  assertHeartbeatsAndUpgrade(new VirtualCluster({ nodeClass: Resolution(ReplicatedValue), version: 1 }));
+Deno.test("heartbeats work without any synchronization strategy", () => {
+  assertHeartbeats(new VirtualCluster({ nodeClass: Resolution(ReplicatedValue) }));
 });

@@ -115,16 +115,6 @@ Deno.test("a read on another node sees the last write without a snapshot or a pr
   assertEquals(sent.filter((text) => /prepare|snapshot/.test(text)), []);
 });
 
-Deno.test("before protocol version 3 nothing is forwarded and every proposal has both phases", () => {
-  const nodeClass = class extends FollowingNode {
-    constructor(options: ConstructorParameters<typeof FollowingNode>[0]) {
-      super({ ...options, newestVersion: 2 });
-    }
-  };
-  const { cluster, sent } = loaded({ nodeClass, version: 2 });
-  assertEquals([write(cluster, "A"), write(cluster, "B"), sent.includes("B forward")], [4, 4, false]);
-});
-
 /** Keeps A busy, and puts E 10 ms farther away than the others. */
 function withDistantNode(): VirtualCluster {
   const { cluster } = loaded({ nodes: [..."ABCDE"], latencyMs: 0.5 });

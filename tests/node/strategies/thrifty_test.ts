@@ -160,7 +160,7 @@ Deno.test("nothing is held without load, on slow links, or for a follower that h
   const arrangements: ((cluster: VirtualCluster, writer: ClosedLoop) => void)[] = [
     (_, writer) => writer.pauseMs = () => 60,
     (cluster) => cluster.delayMs = () => 30,
-    // As with release 0.4.
+    // As with followers that lack this strategy.
     (cluster) => {
       for (const node of cluster.nodes) {
         const step = node.step.bind(node);

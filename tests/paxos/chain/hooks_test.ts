@@ -126,16 +126,20 @@ Deno.test("a node's public parts can be called directly", () => {
   cluster.run(100);
   const { instanceNumber } = node;
   const watch = { operation: "watch", requestId: "w", from: null, timeoutMs: 9 } as const;
+  const refusal = { result: "refused", reason: "no", requestId: "n", node: node.name } as const;
   const update = { value: "y", session: [instanceNumber, "s", 1] } as const;
-  assertEquals(told(() => node.clients.respondValue(asker("v"), "", "local")), ["value x"]);
   assertEquals(told(() => node.reads.begin(asker("r"), "", node.env.now() + 9)), ["value x"]);
   assertEquals(told(() => node.watchers.add(asker("w"), watch)).length, 1);
   assertEquals(told(() => node.health.ask(asker("h"), false)).length, 1);
-  assertEquals(told(() => node.clients.respond(asker("n"), { result: "refused", reason: "no" })), ["refused"]);
+  assertEquals(told(() => node.out.respond("client", refusal)), ["refused"]);
   assert(node.proposals.add({ update, bytes: 9, asker: asker("p"), deadlineMs: node.env.now() + 99 }));
   assertEquals(node.nextEntry()?.updates, [update]);
   assertEquals([node.reads.wantDecision, node.reads.size, node.watchers.size], [false, 0, 0]);
-  assertEquals([node.voter.hasVote, node.voter.leaseWindowMs, node.voter.leaseWaitMs], [true, 0, 0]);
+  assertEquals([node.voter.hasVote, node.leaseGuard.savedWindowMs, node.leaseGuard.waitMs(node.env.now())], [
+    true,
+    0,
+    0,
+  ]);
   assertEquals(node.decisions.recall(instanceNumber - 1)?.text, "x");
   assertEquals(node.polls.position, { instanceNumber, voter: node.voter.storageId, hasAccepted: false });
 });

@@ -2,7 +2,7 @@ import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { nack } from "../instance/ids.ts";
-import { begin, entry } from "../../support/alone.ts";
+import { begin, CLUSTER_ID, entry } from "../../support/alone.ts";
 import { formatResult } from "../../support/story.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 
@@ -49,7 +49,11 @@ Deno.test("each nack doubles the backoff window up to 2 s, and a decision resets
   const refuse = (): number[] => {
     node.drive();
     const { number } = node.paxos.proposer.proposalId!;
-    const message = { ...nack(`${number}.A`, `${number}.B`), instanceNumber: node.instanceNumber };
+    const message = {
+      ...nack(`${number}.A`, `${number}.B`),
+      instanceNumber: node.instanceNumber,
+      clusterId: CLUSTER_ID,
+    };
     for (let i = 0; i < 2; i++) node.step({ kind: "message", from: "B", message });
     return waits();
   };
@@ -86,7 +90,7 @@ Deno.test("another node completes a silent proposer's accepted value after 3 s",
   cluster.run(2900);
   assertEquals(cluster.chain.size, 0);
   assert(cluster.runUntil(() => cluster.node("C").instanceNumber === 2, 1000));
-  assertEquals(cluster.node("C").state.machine.read(""), "x");
+  assertEquals(cluster.node("C").state.read(""), "x");
 });
 
 Deno.test("a restarted node completes a value that only it has accepted", () => {
@@ -98,7 +102,7 @@ Deno.test("a restarted node completes a value that only it has accepted", () => 
   cluster.heal();
   cluster.start("A");
   assert(cluster.runUntil(() => cluster.node("B").instanceNumber === 2, 5000));
-  assertEquals(cluster.node("B").state.machine.read(""), "x");
+  assertEquals(cluster.node("B").state.read(""), "x");
 });
 
 Deno.test("a proposer that has given up a refused accept proposes again for the next client", () => {

@@ -7,8 +7,6 @@ import { VirtualCluster } from "../../../support/virtual_cluster.ts";
 
 const FIVE = ["A", "B", "C", "D", "E"];
 const THREE = { founders: listOf(["A", "B", "C"]) };
-/** With a cluster ID, the receiver drops the messages that these nodes must not send. */
-const WITHOUT_ID = { newestVersion: 2 };
 
 function choose(cluster: VirtualCluster, name: string, value: string): void {
   const told = cluster.propose(name, value);
@@ -23,12 +21,12 @@ function diagnosticAbout(cluster: VirtualCluster, name: string, about: string): 
 }
 
 function valueAt(cluster: VirtualCluster, name: string): string | null {
-  return cluster.node(name).state.machine.read("");
+  return cluster.node(name).state.read("");
 }
 
 /** C, D and E bootstrap a cluster. A and B are partitioned from them, and their own bootstrap stalls. */
-function withStalledBootstrap(options = {}): VirtualCluster {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false, ...options });
+function withStalledBootstrap(): VirtualCluster {
+  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
   cluster.isLost = (from, to, { type }) =>
     "AB".includes(from) !== "AB".includes(to) || ("AB".includes(to) && type === "accept");
   for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
@@ -109,7 +107,7 @@ longTest("separately bootstrapped clusters stay apart in storms", () => {
 });
 
 Deno.test("a node that switches clusters leaks no state into the one it left (M12)", () => {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false, ...WITHOUT_ID });
+  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
   cluster.chain.get = () => undefined;
   // C asks A and B for its seat, and never hears that it has got it.
   cluster.isLost = (_from, to, message) => to === "C" && "instanceNumber" in message && message.type !== "sync";
@@ -123,17 +121,12 @@ Deno.test("a node that switches clusters leaks no state into the one it left (M1
   for (const value of ["1", "2", "3", "4"]) choose(cluster, "C", value);
 
   // Without C's heartbeats, A and B still treat it as their member.
-  const proposals: string[] = [];
-  cluster.isLost = (from, to, message) => {
-    if (from === "C" && "AB".includes(to) && "proposalId" in message) proposals.push(message.type);
-    return "hello" in message;
-  };
+  cluster.isLost = (_from, _to, message) => "hello" in message;
   cluster.crash("C");
   cluster.start("C");
   choose(cluster, "C", "y");
   cluster.run(10_000);
   assertEquals(FIVE.map((name) => valueAt(cluster, name)), ["x", "x", "y", "y", "y"]);
-  assertEquals(proposals, []);
 });
 
 Deno.test("a bootstrap vote does not count after the configured initial members change (M12)", () => {
@@ -189,16 +182,4 @@ Deno.test("a node that abandons a bootstrap is not admitted under its former sto
   assertEquals([valueAt(cluster, "A"), cluster.node("C").state.members.seatOf("A")], ["y", "open"]);
   cluster.heal();
   assert(cluster.runUntil(() => cluster.node("A").voter.isMember, 10_000));
-});
-
-Deno.test("a node that abandons a bootstrap does not request admission from its former peers (M12)", () => {
-  const cluster = withStalledBootstrap(WITHOUT_ID);
-  const former = cluster.node("A").voter.storageId;
-  const asked = new Set<string>();
-  cluster.isLost = (from, to, message) => {
-    if (from === "A" && message.type === "join" && message.memory !== former && message.instead) asked.add(to);
-    return from === "B" || to === "B";
-  };
-  assert(cluster.runUntil(() => cluster.node("A").voter.isMember, 20_000));
-  assert(asked.size > 0 && !asked.has("B"), [...asked].join());
 });

@@ -4,9 +4,9 @@ import type { PeerMessage } from "../../../../src/node/protocol/messages.ts";
 import { assert, assertEquals } from "../../../assert.ts";
 import { VirtualCluster } from "../../../support/virtual_cluster.ts";
 
-function withoutA(options = {}): VirtualCluster {
+function withoutA(): VirtualCluster {
   const cluster = new VirtualCluster({ founded: false });
-  for (const name of "BC") cluster.start(name, options);
+  for (const name of "BC") cluster.start(name);
   cluster.run(20_000);
   return cluster;
 }
@@ -25,8 +25,10 @@ function chooseWithA(cluster: VirtualCluster, request: () => unknown): void {
 
 /** Another cluster invites A, but never admits it. A then restarts. */
 function turnAway(cluster: VirtualCluster): void {
-  const other = new VirtualCluster({ nodes: ["D", "E", "F"], logsChanges: false });
-  const { instanceNumber, snapshot, snapshot: { clusterId } } = other.node("D").save();
+  const other = new VirtualCluster({ nodes: ["D", "E", "F"] });
+  const { instanceNumber } = other.node("D");
+  const snapshot = other.node("D").state.save();
+  const { clusterId } = snapshot;
   const { identity, voter, state } = cluster.node("A");
   assert(cluster.runUntil(() => identity.isSearching));
   const answers = voter.storageId;
@@ -68,40 +70,5 @@ Deno.test("a node that has voted for its own removal does not claim the seat tha
   assertEquals(cluster.node("A").state.members.names, ["B", "C"]);
   turnAway(cluster);
   cluster.heal();
-  assertWaitsWithC(cluster);
-});
-
-Deno.test("a node that has voted for the cluster ID does not claim its seat in a state from before that (M13)", () => {
-  const cluster = withoutA({ newestVersion: 2 });
-  const { instanceNumber } = cluster.node("C");
-  // B and C are upgraded. C accepts nothing, so B's upgrade needs A, and only A learns that it was chosen.
-  const reachesC = ["nack", "prepare", "promise", "sync", "position", "position_request"];
-  cluster.isLost = (from, to, message) => {
-    const { type, clusterId } = message;
-    if ([from, to].includes("C") && (!reachesC.includes(type) || (from === "C" && type === "prepare"))) return true;
-    const tellsOfVote = type === "join" || type === "accepted" || "forward" in message || clusterId !== undefined;
-    return from === "A" && (isProposal(message) || (tellsOfVote && cluster.node("A").voter.isCleared));
-  };
-  for (const name of "BC") {
-    cluster.crash(name);
-    cluster.start(name);
-  }
-  cluster.run(8000);
-  cluster.propose("B", "v", {}, 60_000);
-  cluster.run(100);
-  cluster.start("A");
-  assert(cluster.runUntil(() => cluster.node("A").state.clusterId !== undefined));
-  assertEquals(cluster.node("C").instanceNumber, instanceNumber);
-  cluster.isolate("A");
-  cluster.cut("B", "C");
-  turnAway(cluster);
-
-  // A's search needs the answers of both, and B then crashes.
-  cluster.heal();
-  cluster.cut("B", "C");
-  cluster.isLost = (from, _to, message) =>
-    from === "B" && !(message.type === "snapshot" && message.answers?.endsWith("-probe"));
-  assert(cluster.runUntil(() => cluster.node("A").state.clusterId === undefined));
-  cluster.crash("B");
   assertWaitsWithC(cluster);
 });

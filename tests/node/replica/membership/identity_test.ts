@@ -1,8 +1,6 @@
 // Clusters of the same name.
 import { FollowingNode, MasterNode } from "../../../../src/mod.ts";
-import { NEWEST_VERSION } from "../../../../src/node/state/rules.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../assert.ts";
-import { longTest } from "../../../permissions.ts";
 import { VirtualCluster } from "../../../support/virtual_cluster.ts";
 
 function choose(cluster: VirtualCluster, name: string, value: string): void {
@@ -13,7 +11,7 @@ function choose(cluster: VirtualCluster, name: string, value: string): void {
 
 /** Returns a new cluster, and the state file of node C of an earlier one that got further. */
 function recreated(): { cluster: VirtualCluster; oldDisk: string } {
-  const old = new VirtualCluster({ logsChanges: false });
+  const old = new VirtualCluster();
   for (let count = 0; count < 20; count++) choose(old, "C", "old");
   old.run(100);
   const cluster = new VirtualCluster({ founded: false, recalls: true, nodeClass: FollowingNode });
@@ -21,7 +19,7 @@ function recreated(): { cluster: VirtualCluster; oldDisk: string } {
   cluster.run(5000);
   choose(cluster, "A", "new");
   cluster.run(100);
-  return { cluster, oldDisk: old.disks.get("C")! };
+  return { cluster, oldDisk: old.exportState("C") };
 }
 
 Deno.test("each bootstrap chooses its own cluster ID, which survives restarts (M13)", () => {
@@ -49,7 +47,7 @@ Deno.test("a node of an earlier cluster changes nothing, and both sides report i
   cluster.send("C", "A", { type: "accept", instanceNumber, proposalId, value: {}, clusterId: "first" });
   cluster.run(10_000);
   assertEquals([cluster.node("A").instanceNumber, acceptor.save()], [instanceNumber, before]);
-  assertEquals(cluster.node("C").state.machine.read(""), "old");
+  assertEquals(cluster.node("C").state.read(""), "old");
   const told = (name: string) => cluster.node(name).voter.troubles.map(({ text }) => text).join();
   assertStringIncludes(told("A"), `node C at C has the cluster ID first, and node A has ${clusterId}`);
   assertStringIncludes(told("C"), `has the cluster ID ${clusterId}, and node C has first`);
@@ -67,19 +65,19 @@ Deno.test("an empty node that first meets a node of an earlier cluster finds the
   assertStringIncludes(node.voter.troubles.map(({ text }) => text).join(), "cluster with ID first, but no majority");
   cluster.heal();
   assert(cluster.runUntil(() => node.voter.hasVote, 5000));
-  assertEquals([node.state.clusterId, node.state.machine.read("")], [
+  assertEquals([node.state.clusterId, node.state.read("")], [
     cluster.node("A").state.clusterId,
     "new",
   ]);
 });
 
 /** Returns a cluster whose new node D follows a leftover C of an earlier one, until `findLiveCluster`. */
-function misled(oldDisk: string, { nodes = "ABC", started = nodes, newestVersion = NEWEST_VERSION }: Live = {}) {
+function misled(oldDisk: string, { nodes = "ABC", started = nodes }: { nodes?: string; started?: string } = {}) {
   const cluster = new VirtualCluster({ founded: false, recalls: true, nodeClass: FollowingNode, nodes: [...nodes] });
-  for (const name of started) cluster.start(name, { newestVersion });
+  for (const name of started) cluster.start(name);
   cluster.run(15_000);
   choose(cluster, "A", "new");
-  cluster.crash("C");
+  cluster.wipe("C");
   cluster.disks.set("C", oldDisk);
   cluster.start("C");
   for (const name of started.replace("C", "")) cluster.cut(name, "D");
@@ -88,7 +86,6 @@ function misled(oldDisk: string, { nodes = "ABC", started = nodes, newestVersion
   assertEquals(cluster.node("D").state.read(""), "old");
   return cluster;
 }
-type Live = { nodes?: string; started?: string; newestVersion?: number };
 
 /** Asserts that the requests wait at D, and end with an unknown outcome once it has turned. */
 function findLiveCluster(cluster: VirtualCluster, ...requests: (readonly object[])[]): void {
@@ -100,28 +97,25 @@ function findLiveCluster(cluster: VirtualCluster, ...requests: (readonly object[
   assertEquals(requests.flat().map((answer) => Object(answer).outcome), requests.map(() => "unknown"));
 }
 
-Deno.test("updates that wait for a dead cluster do not reach the live one, whatever its version (M13)", () => {
-  const { oldDisk } = recreated();
-  for (const newestVersion of [1, 2, 3, NEWEST_VERSION]) {
-    const cluster = misled(oldDisk, { newestVersion });
-    const steps = [{ op: "set", key: "x", value: "1" }] as const;
-    findLiveCluster(
-      cluster,
-      cluster.propose("D", null, { steps, session: [1, "transaction", 1] }, 60_000),
-      cluster.propose("D", "1", { key: "y", session: [1, "write", 1] }, 60_000),
-    );
-    assertEquals(["", "x", "y"].map((key) => cluster.node("A").state.read(key)), ["new", null, null]);
-  }
+Deno.test("updates that wait for a dead cluster do not reach the live one (M13)", () => {
+  const cluster = misled(recreated().oldDisk);
+  const steps = [{ op: "set", key: "x", value: "1" }] as const;
+  findLiveCluster(
+    cluster,
+    cluster.propose("D", null, { steps, session: [1, "transaction", 1] }, 60_000),
+    cluster.propose("D", "1", { key: "y", session: [1, "write", 1] }, 60_000),
+  );
+  assertEquals(["", "x", "y"].map((key) => cluster.node("A").state.read(key)), ["new", null, null]);
 });
 
 Deno.test("a removal and a skip that wait for a dead cluster do not reach the live one (M13)", () => {
   // B has never started, so its seat is open in both clusters.
-  const old = new VirtualCluster({ founded: false, logsChanges: false, seed: 7 });
+  const old = new VirtualCluster({ founded: false, seed: 7 });
   for (const name of "AC") old.start(name);
   old.run(15_000);
   for (let count = 0; count < 20; count++) choose(old, "C", "old");
   old.run(100);
-  const cluster = misled(old.disks.get("C")!, { nodes: "ABCEF", started: "ACEF" });
+  const cluster = misled(old.exportState("C"), { nodes: "ABCEF", started: "ACEF" });
   const timeoutMs = 60_000;
   findLiveCluster(
     cluster,
@@ -133,11 +127,11 @@ Deno.test("a removal and a skip that wait for a dead cluster do not reach the li
 });
 
 Deno.test("a member that missed the choice of the ID catches up (M13)", () => {
-  const cluster = new VirtualCluster({ version: 2 });
-  cluster.run(100);
-  cluster.isolate("C");
+  const cluster = new VirtualCluster({ founded: false });
+  cluster.isLost = (_from, to, { type, clusterId }) => to === "C" && (type === "accepted" || clusterId !== undefined);
+  for (const name of "ABC") cluster.start(name);
   choose(cluster, "A", "x");
-  assertEquals([cluster.node("A").state.version, cluster.node("C").state.clusterId], [NEWEST_VERSION, undefined]);
+  assertEquals(cluster.node("C").state.clusterId, undefined);
   cluster.heal();
   assert(cluster.runUntil(() => cluster.node("C").state.clusterId === cluster.node("A").state.clusterId, 3000));
   cluster.crash("B");
@@ -179,87 +173,23 @@ Deno.test("initial members that meet a node of an earlier cluster keep the seats
   choose(cluster, "B", "x");
 });
 
-longTest(
-  "a node that never voted leaves a dead cluster, also after a restart, whichever has a cluster ID (M13)",
-  () => {
-    for (const [deadVersion, liveVersion] of [[3, 3], [3, 1], [3, 2], [2, 3], [2, 2], [1, 1]] as const) {
-      const old = new VirtualCluster({ version: deadVersion });
-      for (const name of "ABC") old.crash(name);
-      for (const name of "ABC") old.start(name, { newestVersion: deadVersion });
-      for (let count = 0; count < 20; count++) choose(old, "C", "old");
-      old.run(100);
-      const cluster = new VirtualCluster({ founded: false, recalls: true, nodeClass: FollowingNode });
-      for (const name of "ABC") cluster.start(name, { newestVersion: liveVersion });
-      cluster.run(5000);
-      choose(cluster, "A", "new");
-      cluster.crash("C");
-      cluster.disks.set("C", old.disks.get("C")!);
-      cluster.start("C");
-      for (const name of "AB") cluster.cut(name, "D");
-      cluster.start("D", { join: true });
-      cluster.run(5000);
-      assertEquals(cluster.node("D").state.read(""), "old");
-      cluster.crash("D");
-      cluster.heal();
-      cluster.start("D", { join: true });
-      assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 15_000), `${deadVersion} to ${liveVersion}`);
-      assertEquals(cluster.node("D").state.save(), cluster.node("A").state.save());
-    }
-  },
-);
+Deno.test("a node that never voted leaves a dead cluster, also after a restart (M13)", () => {
+  const cluster = misled(recreated().oldDisk);
+  cluster.crash("D");
+  cluster.heal();
+  cluster.start("D", { join: true });
+  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 15_000));
+  assertEquals(cluster.node("D").state.save(), cluster.node("A").state.save());
+});
 
-Deno.test("a node that waits for its cluster does not follow a minority of one without an ID (M13)", () => {
-  const old = new VirtualCluster({ version: 2 });
-  const { cluster } = recreated();
-  cluster.crash("C");
-  cluster.disks.set("C", old.disks.get("C")!);
+Deno.test("a node that waits for its cluster does not follow a minority of another (M13)", () => {
+  const { cluster, oldDisk } = recreated();
+  cluster.wipe("C");
+  cluster.disks.set("C", oldDisk);
   cluster.crash("B");
   cluster.start("D", { join: true });
   cluster.run(1000);
   cluster.start("C");
   assert(!cluster.runUntil(() => cluster.node("D").state.read("") !== "new", 15_000));
   assert(cluster.node("D").identity.isSearching);
-});
-
-Deno.test("a node that follows a dead cluster counts its own seat towards the live cluster's majority (M13)", () => {
-  const { snapshot, instanceNumber } = JSON.parse(recreated().oldDisk);
-  const cluster = new VirtualCluster({ founded: false });
-  // C is admitted to a cluster without an ID, but does not learn it.
-  cluster.isLost = (from, to, { type }) => to === "C" && (type === "accepted" || cluster.node(from).instanceNumber > 0);
-  for (const name of "ABC") cluster.start(name, { newestVersion: name === "C" ? NEWEST_VERSION : 2 });
-  cluster.run(1000);
-  const { voter } = cluster.node("C");
-  assertEquals(cluster.node("A").state.members.seatOf("C"), voter.storageId);
-  cluster.crash("B");
-  cluster.heal();
-  const message = { snapshot, instanceNumber, lease: "none", answers: null, clusterId: "first" } as const;
-  cluster.send("D", "C", { type: "snapshot", ...message });
-  assert(cluster.runUntil(() => cluster.node("C").state.clusterId === "first", 100));
-  assert(cluster.runUntil(() => voter.isMember, 15_000), "C still follows the dead cluster");
-  choose(cluster, "C", "x");
-});
-
-Deno.test("a node that follows a dead cluster also asks the members that joined the live one later (M13)", () => {
-  const { snapshot, instanceNumber } = JSON.parse(recreated().oldDisk);
-  const cluster = new VirtualCluster({ founded: false });
-  for (const name of "ABC") cluster.start(name, { newestVersion: 2 });
-  cluster.run(1000);
-  cluster.start("D", { join: true, newestVersion: 2 });
-  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 15_000));
-  cluster.crash("C");
-  cluster.disks.delete("C");
-  for (const name of "ABD") cluster.cut(name, "C");
-  cluster.start("C");
-  const node = cluster.node("C");
-  const message = { snapshot, instanceNumber, lease: "none", answers: null, clusterId: "first" } as const;
-  cluster.send("E", "C", { type: "snapshot", ...message });
-  assert(cluster.runUntil(() => node.state.clusterId === "first", 100));
-  cluster.heal();
-  cluster.cut("C", "D");
-  cluster.run(10_000);
-  assertEquals(node.state.clusterId, "first", "A and B are no majority of four");
-  assertEquals(node.identity.searchedAddressOf("D"), cluster.node("A").state.members.find("D")!.address);
-  cluster.heal();
-  assert(cluster.runUntil(() => node.voter.isMember, 15_000), "C still follows the dead cluster");
-  choose(cluster, "C", "x");
 });

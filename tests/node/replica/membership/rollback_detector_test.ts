@@ -54,13 +54,13 @@ Deno.test("a node with a current state file votes once all peers confirm it, or 
   const cluster = new VirtualCluster({ recalls: true });
   cluster.run(5000);
   write(cluster, "1");
-  const { memory } = cluster.node("B").voter;
+  const { storageId } = cluster.node("B").voter;
   const restart = (limitMs: number) => {
     cluster.crash("B");
     cluster.start("B");
     const beganMs = cluster.nowMs;
     assert(cluster.runUntil(() => cluster.node("B").voter.hasVote, limitMs));
-    assertEquals(cluster.node("B").voter.storageId, memory);
+    assertEquals(cluster.node("B").voter.storageId, storageId);
     return cluster.nowMs - beganMs;
   };
   assertEquals(restart(10), 2);
@@ -89,50 +89,15 @@ Deno.test("a peer that has lost its disk cannot vouch for a state file (M10)", (
   assert(!cluster.runUntil(() => cluster.node("B").voter.hasVote, 20_000));
 });
 
-const RELEASE_0_1 = { recalls: false, newestVersion: 1 };
-
-/** A stopped cluster at protocol version 1, in which all heartbeats are lost. */
-function withoutHeartbeats(names = "ABC") {
-  const cluster = new VirtualCluster({ recalls: true, version: 1, nodes: [...names] });
-  cluster.isLost = (_from, _to, message) => "hello" in message;
-  for (const name of names) cluster.crash(name);
-  cluster.run(10);
-  return cluster;
-}
-
-Deno.test("neither silence nor lost heartbeats end the rollback check under protocol version 1 (M10)", () => {
+Deno.test("neither silence nor lost heartbeats end the rollback check (M10)", () => {
   for (const running of ["B", "ABC"]) {
-    const cluster = withoutHeartbeats();
+    const cluster = new VirtualCluster({ recalls: true });
+    cluster.isLost = (_from, _to, message) => "hello" in message;
+    for (const name of "ABC") cluster.crash(name);
+    cluster.run(10);
     for (const name of running) cluster.start(name);
     assert(!cluster.runUntil(() => cluster.node("B").voter.hasVote, 30_000), running);
   }
-});
-
-Deno.test("beside a node of 0.1, the rollback check ends after five seconds without a majority", () => {
-  const cluster = withoutHeartbeats("ABCDE");
-  cluster.start("A", RELEASE_0_1);
-  cluster.start("B");
-  assert(cluster.runUntil(() => cluster.node("B").voter.hasVote, 5200) && cluster.nowMs >= 5000);
-});
-
-Deno.test("a check that a node of 0.1 has cut short resumes under a later protocol version (M10)", () => {
-  const cluster = withoutHeartbeats();
-  cluster.start("A", RELEASE_0_1);
-  cluster.start("B");
-  const node = cluster.node("B");
-  assert(cluster.runUntil(() => node.voter.hasVote, 1100));
-  const snapshot = { ...node.state.save(), version: 2 };
-  cluster.send("C", "B", { type: "snapshot", instanceNumber: 9, snapshot, lease: "none", answers: null });
-  cluster.run(10_000);
-  assertEquals([node.instanceNumber, node.voter.status], [9, "recovering"]);
-});
-
-Deno.test("a restarted node votes after one second if its live peers speak protocol version 1", () => {
-  const cluster = withoutHeartbeats();
-  for (const name of "ABC") cluster.start(name, name === "B" ? {} : RELEASE_0_1);
-  write(cluster, "1");
-  assertEquals([cluster.node("B").state.version, cluster.node("B").voter.hasVote], [1, false]);
-  assert(cluster.runUntil(() => cluster.node("B").voter.hasVote, 1100));
 });
 
 Deno.test("a copy from before the bootstrap gets no vote, however long it was alone (M10)", () => {
@@ -171,21 +136,4 @@ Deno.test("a heartbeat that was sent before the restart does not confirm a state
   cluster.heal();
   assert(cluster.runUntil(() => voter.hasVote, 10_000));
   assert(voter.storageId !== JSON.parse(copy).memory);
-});
-
-Deno.test("a peer that sends heartbeats is not taken for a protocol version 1 node that cannot answer (M10)", () => {
-  const cluster = new VirtualCluster({ recalls: true, version: 1 });
-  for (const name of "ABC") cluster.crash(name);
-  cluster.run(10);
-  cluster.isLost = (from, _to, message) => from === "B" && "hello" in message;
-  for (const name of "AB") cluster.start(name);
-  assert(!cluster.runUntil(() => cluster.node("B").voter.hasVote, 4000));
-});
-
-Deno.test("a heartbeat from before a peer's downgrade to 0.1 does not prolong the rollback check", () => {
-  const cluster = withoutHeartbeats();
-  cluster.start("B");
-  cluster.node("B").heartbeats.receive("A", { version: 4, memory: "a0", asks: false });
-  cluster.start("A", RELEASE_0_1);
-  assert(cluster.runUntil(() => cluster.node("B").voter.hasVote, 1100));
 });

@@ -17,7 +17,7 @@ const SETTLE_MS = 20_000;
 const alone = (name: string): Partial<NodeOptions> => ({ founders: new Map([[name, name]]) });
 
 function hosts(wallMs: (name: string) => number = () => NOW_MS): VirtualCluster {
-  const cluster = new VirtualCluster({ founded: false, logsChanges: false, wallMs });
+  const cluster = new VirtualCluster({ founded: false, wallMs });
   // Two chains have different entries in one instance.
   cluster.chain.get = () => undefined;
   return cluster;
@@ -130,12 +130,6 @@ Deno.test("a cluster whose ID has no time counts as the earlier one", async () =
   assertEquals(await ready(cluster), "A");
 });
 
-Deno.test("a cluster that gets its ID in an upgrade records no time", () => {
-  const cluster = new VirtualCluster({ version: 2, wallMs: () => NOW_MS });
-  assert(cluster.runUntil(() => cluster.node("A").state.clusterId !== undefined));
-  assertMatch(cluster.node("A").state.clusterId!, /^[a-z\d]+$/);
-});
-
 Deno.test("an old node without a majority leaves a new cluster ready", async () => {
   const cluster = hosts();
   start(cluster, "ABC");
@@ -161,9 +155,10 @@ Deno.test("a cluster that was restored stays ready when the old one returns", as
 Deno.test("a recovered node stays ready beside an old majority that goes on", async () => {
   const cluster = hosts();
   start(cluster, "ABC");
-  cluster.crash("A");
+  const file = cluster.exportState("A");
+  cluster.wipe("A");
   const owner = { name: "A", cluster: "test" };
-  const { predecessors: _, ...state } = recoveredState(decodeState(cluster.disks.get("A")!, owner), {
+  const { predecessors: _, ...state } = recoveredState(decodeState(file, owner), {
     name: "A",
     address: "A",
     nowMs: NOW_MS + cluster.nowMs,

@@ -16,17 +16,21 @@ function write(cluster: VirtualCluster, name: string, value: string): void {
   assert(isChosen(), `${value} was not chosen`);
 }
 
+/** Stops a node, and leaves it a state file with all keys. */
+function stop(cluster: VirtualCluster, name: string): void {
+  const file = cluster.exportState(name);
+  cluster.wipe(name);
+  cluster.disks.set(name, file);
+}
+
 /** Returns a stopped cluster, in which the named nodes have missed the last write. */
 function stopped(nodeClass: NodeClass = FollowingNode, ...stale: string[]): VirtualCluster {
-  const cluster = new VirtualCluster({ nodeClass, logsChanges: false, recalls: true });
+  const cluster = new VirtualCluster({ nodeClass, recalls: true });
   write(cluster, "B", "first");
-  for (const name of stale) cluster.crash(name);
+  for (const name of stale) stop(cluster, name);
   write(cluster, "B", "last");
   cluster.run(3000);
-  for (const name of NAMES) {
-    if (cluster.isUp(name)) cluster.disks.set(name, encode(cluster.node(name).save(), name));
-    cluster.crash(name);
-  }
+  for (const name of NAMES) if (cluster.isUp(name)) stop(cluster, name);
   return cluster;
 }
 
@@ -120,7 +124,7 @@ Deno.test("a second recovery from an old copy ends the first one's cluster, inst
   cluster.start("A");
   for (const name of "BC") join(cluster, name);
   write(cluster, "A", "next");
-  for (const name of NAMES) cluster.crash(name);
+  for (const name of NAMES) stop(cluster, name);
   recover(cluster, "A", { from });
   for (const name of NAMES) cluster.start(name, { join: true });
   cluster.run(10_000);
@@ -150,10 +154,11 @@ Deno.test("a recovery at an address that only the configuration has stops no nod
 });
 
 Deno.test("a recovery stops no node while its name is still heard in the old cluster", () => {
-  const cluster = new VirtualCluster({ logsChanges: false });
+  const cluster = new VirtualCluster();
   write(cluster, "A", "first");
   cluster.run(3000);
-  const state = recoveredState(saved(cluster, "A"), { name: "A", address: "A", nowMs: 1.8e12 });
+  const from = decodeState(cluster.exportState("A"), { name: "A", cluster: "test" });
+  const state = recoveredState(from, { name: "A", address: "A", nowMs: 1.8e12 });
   cluster.startBeside("A", encode(state, "A"));
   cluster.run(30_000);
   assertEquals(cluster.retired.size, 0);

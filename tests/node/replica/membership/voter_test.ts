@@ -3,7 +3,7 @@ import type { JoinMessage } from "../../../../src/node/protocol/messages.ts";
 import { PlainNode } from "../../../../src/mod.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../assert.ts";
 import { prepare } from "../../../paxos/instance/ids.ts";
-import { answers, begin, optionsFor } from "../../../support/alone.ts";
+import { answers, begin, CLUSTER_ID, optionsFor } from "../../../support/alone.ts";
 import { VirtualCluster } from "../../../support/virtual_cluster.ts";
 
 /** Proposes at the node, and waits until the value is chosen. */
@@ -30,7 +30,7 @@ Deno.test("two of three initial members bootstrap in any start order, and the th
       if (dead !== null) cluster.crash(dead);
       cluster.start(third);
       choose(cluster, third, "y");
-      assertEquals(cluster.node(third).state.machine.read(""), "y", `${order} without ${dead}`);
+      assertEquals(cluster.node(third).state.read(""), "y", `${order} without ${dead}`);
     }
   }
 });
@@ -63,8 +63,7 @@ Deno.test("a reply addressed to an earlier storage ID does not count towards boo
   const node = new PlainNode(optionsFor("A"));
   node.step({ kind: "start" });
   const snapshot = { type: "snapshot", instanceNumber: 0, snapshot: node.state.save(), lease: "none" } as const;
-  const founders = ["A", "B", "C"];
-  for (const peer of ["B", "C"]) node.heartbeats.receive(peer, { version: 4, memory: peer, asks: false, founders });
+  for (const peer of ["B", "C"]) node.heartbeats.receive(peer, new PlainNode(optionsFor(peer)).heartbeats.helloTo("A"));
   for (const memory of ["earlier", node.voter.storageId]) {
     for (const peer of ["B", "C"]) answers(node, peer, { ...snapshot, answers: memory });
     assertEquals(node.voter.hasVote, memory !== "earlier");
@@ -122,7 +121,7 @@ Deno.test("a node with an unlisted storage ID makes no promises and reports that
   const node = begin(PlainNode);
   node.voter.restore({ ...node.save(), memory: "another" });
   assertEquals(answers(node, "B", prepare("1.B")), ["ignores prepare: this node may not vote for its sender now"]);
-  node.step({ kind: "message", from: "B", message: { type: "position_request", poll: 7 } });
+  node.step({ kind: "message", from: "B", message: { type: "position_request", poll: 7, clusterId: CLUSTER_ID } });
   const [effect] = node.takeEffects();
   assert(effect?.kind === "send" && effect.message.type === "position");
   assertEquals(effect.message.voter, null);
@@ -162,7 +161,7 @@ Deno.test("a delayed join from a lost storage ID does not evict its successor (M
   cluster.heal();
   cluster.start("A");
   assert(cluster.runUntil(() => isVoter(cluster, "A"), 1000));
-  const { memory } = cluster.node("A").voter;
+  const memory = cluster.node("A").voter.storageId;
   for (const join of joins) cluster.send("A", "B", join);
   choose(cluster, "B", "x");
   assertEquals(cluster.node("B").state.members.seatOf("A"), memory);
@@ -174,7 +173,7 @@ Deno.test("a replaced storage ID does not vote, never requests readmission, and 
   cluster.wipe("A");
   cluster.start("A");
   assert(cluster.runUntil(() => isVoter(cluster, "A"), 1000));
-  const { memory } = cluster.node("A").voter;
+  const memory = cluster.node("A").voter.storageId;
   cluster.crash("A");
   cluster.crash("B");
   cluster.disks.set("A", old);

@@ -3,14 +3,13 @@ import { assert, assertEquals } from "../../../assert.ts";
 
 const isHello = (message: { readonly type: string }) => "hello" in message;
 
-Deno.test("nodes learn their peers' versions and configuration at startup", () => {
-  const cluster = new VirtualCluster({ settings: { leaseWindowMs: 500 } });
+Deno.test("nodes learn their peers' configuration at startup", () => {
+  const cluster = new VirtualCluster();
   cluster.run(10);
-  const { founders, mode, leaseWindowMs, memory, asks } = cluster.node("A").heartbeats.of("B")!;
-  assertEquals({ founders, mode, leaseWindowMs, memory }, {
+  const { founders, mode, memory, asks } = cluster.node("A").heartbeats.of("B")!;
+  assertEquals({ founders, mode, memory }, {
     founders: ["A", "B", "C"],
     mode: "plain",
-    leaseWindowMs: 500,
     memory: cluster.node("B").voter.storageId,
   });
   assertEquals([asks, cluster.node("B").heartbeats.of("nobody")], [false, null]);
@@ -18,7 +17,7 @@ Deno.test("nodes learn their peers' versions and configuration at startup", () =
   assertEquals(cluster.node("C").heartbeats.of("A")?.memory, cluster.node("A").voter.storageId);
 });
 
-Deno.test("a downgraded peer's heartbeat expires, and heartbeats to it back off", () => {
+Deno.test("a silent peer's heartbeat expires, and heartbeats to it back off", () => {
   const cluster = new VirtualCluster();
   cluster.run(10);
   const asked: number[] = [];
@@ -37,7 +36,7 @@ Deno.test("a downgraded peer's heartbeat expires, and heartbeats to it back off"
   cluster.crash("C");
   cluster.start("C");
   cluster.run(10);
-  assertEquals(cluster.node("A").heartbeats.of("C") === null, false, "a new program says so at its start");
+  assertEquals(cluster.node("A").heartbeats.of("C") === null, false, "a node sends a heartbeat at its start");
 });
 
 Deno.test("members that have restarted ask a long-waiting applicant for its heartbeat", () => {

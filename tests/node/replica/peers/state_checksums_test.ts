@@ -1,9 +1,9 @@
 // Replicas whose states differ.
 import { FollowingNode, MasterNode } from "../../../../src/mod.ts";
 import { checksumText } from "../../../../src/node/replica/peers/checksum.ts";
+import type { Entry } from "../../../../src/node/state/entry.ts";
 import { fnv1a } from "../../../../src/node/state/hash.ts";
 import type { Snapshot } from "../../../../src/node/apply/chain_state.ts";
-import { NEWEST_VERSION, rulesOf } from "../../../../src/node/state/rules.ts";
 import { findingsOf, recoverySteps } from "../../../../src/client/diagnosis/findings.ts";
 import { ClusterLog } from "../../../../src/server/host/cluster_log.ts";
 import { Health } from "../../../../src/server/http/health.ts";
@@ -11,6 +11,7 @@ import type { PaxosClient } from "../../../../src/client/client.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../assert.ts";
 import { longTest } from "../../../permissions.ts";
 import { type ClusterOptions, VirtualCluster } from "../../../support/virtual_cluster.ts";
+import { emptyState, RULES } from "../../../support/states.ts";
 
 function choose(cluster: VirtualCluster, value: string): void {
   const answers = cluster.propose(cluster.masters[0] ?? "A", value);
@@ -244,31 +245,26 @@ Deno.test("the findings name only the outvoted replica, and do not recover from 
   assertStringIncludes(recoverySteps(ahead, {}), "paxos recover B");
 });
 
-Deno.test("the checksum keeps its value: that of older releases up to protocol version 3, and any key order after", () => {
+Deno.test("the checksum does not depend on the order of fields", () => {
   const members = { members: [{ name: "A", address: "A", memory: "a0", since: 0 }], removed: [] };
-  const snapshot = { members, sessions: [], watermark: -1, machine: [["k", "v", 1]] };
-  for (const version of [2, 3]) assertEquals(checksumText(snapshot, rulesOf(version)), '[["k","v",1]]');
+  const snapshot = { ...emptyState().save(), members };
   const reordered = { ...snapshot, members: { removed: [], members: members.members } };
-  const rules = rulesOf(NEWEST_VERSION);
-  assertEquals(checksumText(reordered, rules), checksumText(snapshot, rules));
+  assertEquals(checksumText(reordered, RULES), checksumText(snapshot, RULES));
   assertEquals(fnv1a("foobar"), 0xbf9cf968);
 });
 
 longTest("nodes that are outvoted at different instances leave a quorum (M17)", () => {
   let returns = 0;
   for (let seed = 1; seed <= 40; seed++) {
-    // The machine stores its host's clock, so differences come and go.
-    const createMachine = () => {
-      let time: unknown = 0;
-      const apply = () => (time = Math.floor((cluster.nowMs + 8 * cluster.random()) / 10), { applied: true });
-      return { apply, read: () => `${time}`, save: () => time, restore: (saved: unknown) => void (time = saved) };
-    };
-    const cluster: VirtualCluster = new VirtualCluster({
-      nodeClass: FollowingNode,
-      createMachine,
-      seed,
-      latencyMs: 20,
-    });
+    /** Stores its host's clock in place of each value, so differences come and go. */
+    class ClockWritingNode extends FollowingNode {
+      protected override applyChosenEntry(entry: Entry) {
+        const value = `${Math.floor((cluster.nowMs + 8 * cluster.random()) / 10)}`;
+        const updates = entry.updates?.map((update) => ({ ...update, value }));
+        return super.applyChosenEntry({ ...entry, ...(updates && { updates }) });
+      }
+    }
+    const cluster: VirtualCluster = new VirtualCluster({ nodeClass: ClockWritingNode, seed, latencyMs: 20 });
     for (const name of "ABC") {
       cluster.run(700 * cluster.random());
       cluster.crash(name);
@@ -289,7 +285,7 @@ Deno.test("the checksum ignores the wording of results, and configured addresses
   const snapshot = running().node("A").state.save();
   const text = (address: string, memory: string | null, applied: boolean, result: string) => {
     const members = { ...snapshot.members, removed: [{ name: "D", address, memory, since: 1 }] };
-    return checksumText({ ...snapshot, members, sessions: [[0, "s", 1, 1, applied, result]] }, rulesOf(NEWEST_VERSION));
+    return checksumText({ ...snapshot, members, sessions: [[0, "s", 1, 1, applied, result]] }, RULES);
   };
   assertEquals(text("localhost:1", null, false, "full"), text("127.0.0.1:1", null, false, "it is full"));
   assert(text("a:1", "d", false, "") !== text("b:1", "d", false, ""));

@@ -2,9 +2,9 @@ import { FollowingNode, MasterNode } from "../../../../src/mod.ts";
 import type { PeerMessage } from "../../../../src/node/protocol/messages.ts";
 import { assert, assertEquals } from "../../../assert.ts";
 import { sampledTest } from "../../../permissions.ts";
-import Counter from "../../../support/counter.ts";
 import { elect, runWatched, WINDOW_MS, withMaster } from "../../../support/masters.ts";
 import type { ClusterOptions, VirtualCluster } from "../../../support/virtual_cluster.ts";
+import { ADD_ONE, Tally } from "../../tally.ts";
 
 function idleCluster(options: ClusterOptions = {}): ReturnType<typeof withMaster> {
   const started = withMaster(options);
@@ -33,7 +33,7 @@ const PASTS: Record<string, { options?: ClusterOptions; writes?: number; value?:
   "after its election": {},
   "after many sessions": { writes: 600 },
   "after large values": { writes: 12, value: "x".repeat(50_000) },
-  "with a custom machine": { options: { createMachine: () => new Counter() }, writes: 3 },
+  "with a state machine": { options: { createMachine: () => new Tally() }, writes: 3, value: ADD_ONE },
   "with one node": { options: { nodes: ["A"] } },
   "with five distant nodes": { options: { nodes: [..."ABCDE"], latencyMs: 30 } },
 };
@@ -41,7 +41,7 @@ const PASTS: Record<string, { options?: ClusterOptions; writes?: number; value?:
 for (const [past, { options, writes = 0, value = "1" }] of Object.entries(PASTS)) {
   Deno.test(`an idle cluster keeps its master without saves or snapshots ${past} (L13)`, () => {
     const { cluster, master } = idleCluster(options);
-    for (let i = 0; i < writes; i++) cluster.propose(master, value, { key: `k${i}` });
+    for (let i = 0; i < writes; i++) cluster.propose(master, value, value === ADD_ONE ? {} : { key: `k${i}` });
     assertComesToRest(cluster, master);
   });
 }
@@ -58,18 +58,6 @@ Deno.test("a master renews through the chain while a member is down, and rests w
   assertStaysMaster(cluster, master);
   cluster.start(others[0]!);
   assertComesToRest(cluster, master);
-});
-
-Deno.test("a release that ignores extensions always knows the master", () => {
-  class IgnoresExtensions extends MasterNode {
-    override receive(from: string, message: PeerMessage): void {
-      super.receive(from, message.type === "position_request" ? { type: message.type, poll: message.poll } : message);
-    }
-  }
-  const { cluster, master, others: [old] } = idleCluster();
-  restartAs(cluster, old!, IgnoresExtensions);
-  cluster.run(100);
-  assert(!cluster.runUntil(() => cluster.node(old!).otherMaster !== master, 10 * WINDOW_MS));
 });
 
 Deno.test("a member that has missed extensions cannot free a restarted one from the lease (L13)", () => {
