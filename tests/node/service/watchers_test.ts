@@ -1,13 +1,16 @@
 // Watch requests.
 import type { UpdatesResult } from "../../../src/node/protocol/requests.ts";
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
-import { MAX_RECENT, MAX_WATCHERS } from "../../../src/node/service/watchers.ts";
+import { MAX_WATCHERS } from "../../../src/node/service/watchers.ts";
 import { assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { type Answers, VirtualCluster } from "../../support/virtual_cluster.ts";
 
 /** Nodes that keep no history send a lagging peer their keys instead of its missed changes. */
 const WITHOUT_HISTORY = { sizes: { ...DEFAULT_SIZES, history: 0 } };
+
+/** A watcher at instance 1 gets a new position when its node reaches this instance. */
+const LATER = 513;
 
 let requests = 0;
 
@@ -62,11 +65,10 @@ Deno.test("a watcher sees a gap when its node catches up from a snapshot", () =>
 Deno.test("the watcher of an idle key gets no traffic until other keys fill half of the history", () => {
   const cluster = new VirtualCluster({ nodes: ["A"] });
   const idle = watch(cluster, "A", 1, "idle");
-  const next = MAX_RECENT / 2 + 1;
-  choose(cluster, Array(next - 1).fill("x"));
+  choose(cluster, Array(LATER - 1).fill("x"));
   assertEquals(idle, []);
   choose(cluster, ["y"], "idle");
-  assertEquals(batches(idle), [[1, [[next, "y"]], next + 1]]);
+  assertEquals(batches(idle), [[1, [[LATER, "y"]], LATER + 1]]);
 });
 
 Deno.test("the watcher of an idle key gets a new position and no gap while other keys fill the history", () => {
@@ -74,13 +76,12 @@ Deno.test("the watcher of an idle key gets a new position and no gap while other
   cluster.crash("A");
   cluster.start("A", WITHOUT_HISTORY);
   const idle = watch(cluster, "A", 1, "idle");
-  const next = MAX_RECENT / 2 + 1;
-  choose(cluster, Array(next - 1).fill("x"));
+  choose(cluster, Array(LATER - 1).fill("x"));
   assertEquals(batches(idle), [[1, [], 2]]);
-  assertEquals(batches(watch(cluster, "A", 1, "idle")), [[1, [], next]], "a renewed watch is advanced");
-  assertEquals(batches(watch(cluster, "A", 1))[0]?.[0], next - 1, "forgotten updates are reported as a gap");
+  assertEquals(batches(watch(cluster, "A", 1, "idle")), [[1, [], LATER]], "a renewed watch is advanced");
+  assertEquals(batches(watch(cluster, "A", 1))[0]?.[0], LATER - 1, "forgotten updates are reported as a gap");
   choose(cluster, ["y"], "idle");
-  assertEquals(batches(watch(cluster, "A", 2, "idle")), [[2, [[next, "y"]], next + 1]]);
+  assertEquals(batches(watch(cluster, "A", 2, "idle")), [[2, [[LATER, "y"]], LATER + 1]]);
 });
 
 Deno.test("a prefix subscription is woken once, by a key under it", () => {
