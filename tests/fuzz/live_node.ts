@@ -1,5 +1,6 @@
 import type { StatusResult } from "../../src/client/client.ts";
 import { heartbeatSync, helloOf } from "../../src/node/protocol/sync.ts";
+import { decodeState, ownerOf } from "../../src/node/replica/node_state.ts";
 import { decodeDatagram, encodePeerMessage } from "../../src/node/wire/datagram.ts";
 import { compareProposalIds } from "../../src/paxos/instance/proposal_id.ts";
 import { writeAddress } from "../../src/system/net/addresses.ts";
@@ -39,7 +40,7 @@ export async function fuzzNode(seed: number, count: number, secret: boolean): Pr
     page!,
   );
   const store = StateStore.open(cluster.stateFile("A"));
-  store.save(JSON.stringify({ ...JSON.parse(state), cluster: cluster.cluster }));
+  store.saveState(decodeState(state, ownerOf(state)), { name: "A", cluster: cluster.cluster });
   store.close();
   await cluster.start("A");
   const node = cluster.running.get("A")!;

@@ -5,7 +5,7 @@ import { EffectLoop } from "../../src/node/replica/effect_loop.ts";
 import type { Entry, Update } from "../../src/node/state/entry.ts";
 import { ChangeLog } from "../../src/node/replica/log/change_log.ts";
 import type { PeerMessage } from "../../src/node/protocol/messages.ts";
-import { decodeState, encodeState } from "../../src/node/replica/node_state.ts";
+import { decodeState, encodeState, type NodeState } from "../../src/node/replica/node_state.ts";
 import {
   type Announcement,
   DEFAULT_SETTINGS,
@@ -146,7 +146,7 @@ export class VirtualCluster {
     const disk = this.disks.get(name);
     const saved = disk === undefined ? null : decodeState(disk, { name, cluster: "test" });
     if (saved !== null) node.restore(changeLog?.load(saved) ?? saved);
-    else this.disks.set(name, fileOf(name, node.save()));
+    else this.disks.set(name, fileOf(name, wholeStateOf(node)));
     const outside: Outside = {
       send: (to, message) => {
         this.#whenIdle(name, () => this.#transmit(name, to, message));
@@ -249,8 +249,7 @@ export class VirtualCluster {
 
   /** Returns a state file of a running node that has all keys, so that it can be used without its segments. */
   exportState(name: string): string {
-    const node = this.node(name);
-    return encodeState({ ...node.save(), snapshot: node.state.save() }, { name, cluster: "test" });
+    return encodeState(wholeStateOf(this.node(name)), { name, cluster: "test" });
   }
 
   /** All nodes that are up. */
@@ -425,4 +424,8 @@ export class VirtualCluster {
     }
     this.trace.push(this.#stamp.text + line);
   }
+}
+
+function wholeStateOf(node: ReplicatedValue): NodeState {
+  return { ...node.save(), snapshot: node.state.save() };
 }

@@ -40,7 +40,7 @@ Deno.test("accompanying fields do not change the kind of a sync", () => {
   assertEquals(kindOf({ hello, has: [] }), "heartbeat");
   assertEquals(kindOf({ fetch, has: ["u"] }), "fetch");
   assertEquals(kindOf({ hello, decidedId }), "heartbeat");
-  assertEquals(kindOf({ decidedId: null, probe: { asks: true } }), "position");
+  assertEquals(kindOf({ decidedId: null }), "position");
 });
 
 Deno.test("isSync accepts only one kind for a message, and no message of another type", () => {

@@ -30,7 +30,7 @@ Deno.test("an empty store on any small host is a notice, and a warning comes bef
 });
 
 Deno.test("a small quota needs memory for load, whose lack is only a notice until it is measured", () => {
-  const small = (bytes: number, quota: number) => ({ ...usageOf(bytes * MB), quota: quota * MB });
+  const small = (bytes: number, quota: number) => ({ ...usageOf(bytes * MB), maxBytes: quota * MB, quota: quota * MB });
   const shortageOf = (usage: StoreUsage, limit: number) =>
     shortagesOf("A", capacityOf(usage, undefined, { ...UNKNOWN, memoryBytes: limit * MB }))[0]!;
   assertMatch(shortageOf(small(0, 16), 211).text, /211 MB of memory, and would need about 240 MB/);
@@ -139,7 +139,7 @@ Deno.test("a tiny disk, or one with large values, keeps the working space for ov
 });
 
 Deno.test("the disk estimate of a small quota includes the state file and the history", () => {
-  assertEquals(levelOf({ ...usageOf(0), quota: MB }, { diskBytes: 20 * MB }), "notice");
+  assertEquals(levelOf({ ...usageOf(0), maxBytes: MB, quota: MB }, { diskBytes: 20 * MB }), "notice");
 });
 
 Deno.test("the warning for a small disk states the free space, and advises no quota if none would fit", () => {
