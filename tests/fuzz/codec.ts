@@ -7,7 +7,6 @@ import {
   encodeRequests,
   encodeResponses,
 } from "../../src/node/wire/datagram.ts";
-import { withoutLaterKeys } from "../../src/node/wire/protocol_v1.ts";
 import { exampleDatagrams, Mutator } from "./mutation.ts";
 
 export interface CodecReport {
@@ -54,8 +53,7 @@ function encode(decoded: Exclude<Decoded, { kind: "bad" }>): string[] {
 function contentOf(all: readonly Decoded[]): string {
   return JSON.stringify(all.flatMap((one): readonly unknown[] => {
     if (one.kind === "requests") return one.requests;
-    // Encoding leaves out the fields that the client of such a request ID would refuse.
-    if (one.kind === "responses") return one.responses.map(withoutLaterKeys);
+    if (one.kind === "responses") return one.responses;
     return Object.entries(one).sort(([a], [b]) => a < b ? -1 : 1);
   }));
 }

@@ -95,7 +95,6 @@ async function confirmState(cluster: Cluster, to: Deno.NetAddr): Promise<void> {
       const asked = datagram.kind === "peer" ? helloOf(datagram.message) : undefined;
       if (asked?.check === undefined) return;
       const heartbeat = heartbeatSync(7, {
-        version: asked.version,
         memory: `${from.toLowerCase()}1`,
         asks: false,
         recalls: { memory: asked.memory, progress: null },

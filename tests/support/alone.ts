@@ -4,7 +4,7 @@ import type { Entry, Update } from "../../src/node/state/entry.ts";
 import type { PeerMessage } from "../../src/node/protocol/messages.ts";
 import { DEFAULT_SETTINGS, type Effect, type NodeOptions } from "../../src/node/replica/ports.ts";
 import type { ReplicatedValue } from "../../src/node/service/replicated_value.ts";
-import { foundedStates } from "./states.ts";
+import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { formatAnnouncement, formatMessage, formatResult } from "./story.ts";
 
 const NAMES = ["A", "B", "C"];
@@ -21,7 +21,7 @@ export function optionsFor(name: string): NodeOptions {
 /** Starts node A of a bootstrapped three-node cluster at instance 1. */
 export function begin<T extends ReplicatedValue>(nodeClass: new (options: NodeOptions) => T): T {
   const node = new nodeClass(optionsFor("A"));
-  node.restore(foundedStates(NAMES).get("A")!);
+  node.restore(bootstrappedStates(NAMES).get("A")!);
   node.step({ kind: "start" });
   node.takeEffects();
   return node;

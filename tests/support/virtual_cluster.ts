@@ -23,7 +23,7 @@ import { SimSegments } from "../../src/sim/world/segments.ts";
 import { jsonBytes } from "../../src/node/state/limits.ts";
 import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/node/wire/datagram.ts";
 import type { Scheduler } from "./scheduler.ts";
-import { foundedStates } from "./states.ts";
+import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
 import { fileOf, VirtualDisks } from "./virtual_disks.ts";
 
@@ -96,7 +96,7 @@ export class VirtualCluster {
     this.settings = { ...DEFAULT_SETTINGS, followersCountVotes: true, ...settings };
     this.founders = new Map(nodes.map((name) => [name, name]));
     if (!founded) return;
-    for (const [name, state] of foundedStates(nodes, createMachine)) this.disks.set(name, fileOf(name, state));
+    for (const [name, state] of bootstrappedStates(nodes, createMachine)) this.disks.set(name, fileOf(name, state));
     for (const name of nodes) this.start(name);
   }
 

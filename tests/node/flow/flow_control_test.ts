@@ -15,7 +15,7 @@ const MODES = [FollowingNode, MasterNode];
 
 const write = (cluster: SlowCluster, at = "A", value = LARGE, key = "large") =>
   cluster.propose(cluster.at(at), value, { key }, 60_000);
-const valuesOf = ({ nodes }: SlowCluster) => nodes.map(({ state }) => state.store!.rows.get("large")?.[1]);
+const valuesOf = ({ nodes }: SlowCluster) => nodes.map(({ state }) => state.store.rows.get("large")?.[1]);
 const isAbridged = (message: PeerMessage) => flowOf(message)?.abridged !== undefined;
 const isUpdate = (message: PeerMessage) => flowOf(message)?.chunk?.kind === "update";
 

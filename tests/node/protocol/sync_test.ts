@@ -3,7 +3,7 @@ import { classifyPoll } from "../../../src/node/protocol/positions.ts";
 import * as sync from "../../../src/node/protocol/sync.ts";
 import { assert, assertEquals } from "../../assert.ts";
 
-const hello = { version: 5, memory: "m", asks: false };
+const hello = { memory: "m", asks: false };
 const fetch = { of: "x7", since: null, cursor: null, answers: null };
 const run = { instanceNumber: 7, now: 0, updates: [], outputs: [] };
 const overlong = { id: "1", name: "the command add", text: "too slow" };

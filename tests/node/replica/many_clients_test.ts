@@ -47,11 +47,11 @@ function evictIdleSessions(clients: number): void {
     for (const { state } of cluster.nodes) assertEquals(state.save(), cluster.node("A").state.save());
     // Only the first client has written since. The others repeat their last write.
     const { state } = cluster.node("A");
-    const rows = structuredClone(state.store!.rows.list);
+    const rows = structuredClone(state.store.rows.list);
     const retries = write(cluster, clients, 2);
     assertEquals(retries.chosen, MAX_SESSIONS - 1);
     assertEquals(retries.unknown, clients - MAX_SESSIONS + 1);
-    assertEquals(state.store!.rows.list, rows, "a retry was applied again");
+    assertEquals(state.store.rows.list, rows, "a retry was applied again");
   }
 }
 

@@ -22,7 +22,7 @@ function waitingFor(update: Update, requestId: string): Proposal {
 }
 
 function waiting(...updates: Update[]): PendingUpdates {
-  const proposals = new PendingUpdates(true);
+  const proposals = new PendingUpdates();
   for (const update of updates) {
     assert(proposals.add(waitingFor(update, "r")));
   }

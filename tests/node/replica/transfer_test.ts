@@ -113,7 +113,7 @@ Deno.test("a transfer continues at another peer when its donor crashes, and mean
   const [written] = cluster.propose("C", "x");
   assertEquals([read?.result, Object(written).master], ["refused", transfer!.from]);
   cluster.crash(transfer!.from);
-  assert(cluster.runUntil(() => cluster.node("C").state.store?.rows.size === KEYS));
+  assert(cluster.runUntil(() => cluster.node("C").state.store.rows.size === KEYS));
   assert(count.paged < 1.1 * KEYS, `${count.paged}`);
 });
 
@@ -147,7 +147,7 @@ Deno.test("two wiped members do not bootstrap a new cluster while they wait for 
   ]]);
   assert(cluster.node("B").health.status(null).troubles.some(({ text }) => text.includes("no member sends the rest")));
   cluster.heal();
-  assert(cluster.runUntil(() => cluster.node("B").state.store?.rows.size === KEYS));
+  assert(cluster.runUntil(() => cluster.node("B").state.store.rows.size === KEYS));
 });
 
 Deno.test("a receiver that is slower than the writes says so, and finishes once they slow down (A2)", () => {
@@ -172,7 +172,7 @@ Deno.test("a receiver that is slower than the writes says so, and finishes once 
 
 Deno.test("a node whose keys are wrong after the missed changes fetches all keys again (S12)", () => {
   const cluster = filled();
-  cluster.node("C").state.contents!.replay([["k7", "wrong", 1]]);
+  cluster.node("C").state.contents.replay([["k7", "wrong", 1]]);
   cluster.isolate("C");
   write(cluster, "missed");
   cluster.heal();
@@ -258,7 +258,7 @@ Deno.test("an old copy of a state file leaves the segments of the newest one alo
   for (let index = 0; index < 5; index++) write(cluster, "y".repeat(3000));
   assertThrows(() => startFrom(copies[1]!), Error, "it is an old copy");
   startFrom(copies[2]!);
-  assertEquals(cluster.node("A").state.store!.rows.size, 10);
+  assertEquals(cluster.node("A").state.store.rows.size, 10);
 });
 
 Deno.test("late answers to repeated requests do not multiply a transfer", () => {

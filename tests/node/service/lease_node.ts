@@ -30,7 +30,7 @@ export class LeaseNode {
   }
 
   get store(): Store {
-    return this.state.store!;
+    return this.state.store;
   }
 
   offerSoon(): void {}

@@ -43,7 +43,7 @@ Deno.test("a list is sorted by UTF-8 bytes, and its watcher wakes on a deletion 
   assertEquals([list(cluster, "p/").revision, list(cluster, "p/").rows.length], [deleted.revision, 3]);
 });
 
-Deno.test("get and watch see transactions and expiry, but no binary values, and a request ID without + gets no revision", () => {
+Deno.test("get and watch see transactions and expiry, but no binary values", () => {
   const cluster = new VirtualCluster();
   transact(cluster, { op: "set", key: "bytes", value: "/w==", binary: true }, { op: "set", key: "text", value: "t" });
   register(cluster, 100);
@@ -54,7 +54,6 @@ Deno.test("get and watch see transactions and expiry, but no binary values, and 
   assertStringIncludes(expect(cluster, "refused", cluster.get("A", { key: "bytes" })).reason, "paxos kv get");
   const compared = expect(cluster, "proposed", cluster.propose("A", "x", { key: "bytes", expect: "/w==" }));
   assertEquals(compared.text, 'the value is binary, not "/w=="');
-  assert(!("revision" in expect(cluster, "proposed", cluster.propose("A", "x", { key: "bytes" }))));
 });
 
 Deno.test("status shows how full the store is", () => {

@@ -2,7 +2,7 @@
 import { collection, machine } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { PlainNode } from "../../../src/mod.ts";
-import { FORECAST, PendingUpdates } from "../../../src/node/replica/pending_updates.ts";
+import { PendingUpdates } from "../../../src/node/replica/pending_updates.ts";
 import type { Entry, Update } from "../../../src/node/state/entry.ts";
 import { footprintOf } from "../../../src/node/state/footprint.ts";
 import { Forecast } from "../../../src/node/state/forecast.ts";
@@ -17,8 +17,8 @@ const transaction = (...steps: Step[]): Command => ({ value: null, steps });
 const acquire = (lease: string, key = "lock") => set(key, "", { lease, acquire: true });
 
 function entryOf({ state }: Replica, commands: readonly Command[]): readonly Update[] {
-  const proposals = new PendingUpdates(true);
-  proposals[FORECAST] = () => Forecast.of(state);
+  const proposals = new PendingUpdates();
+  proposals.forecast = () => Forecast.of(state);
   commands.forEach((command, index) => proposals.addForwarded({ ...command, session: [0, `${index}`, 1] }, 9));
   return proposals.nextEntry(state.members)!.updates!;
 }

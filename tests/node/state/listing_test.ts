@@ -16,7 +16,7 @@ function randomKey(random: Random, maxLength = 4): string {
 
 /** A store in which each write has its own instance. */
 class Writes {
-  readonly store = emptyState().store!;
+  readonly store = emptyState().store;
   instanceNumber = 0;
 
   constructor(readonly random: Random) {

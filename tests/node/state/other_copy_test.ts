@@ -8,7 +8,7 @@ Deno.test("a node restores the keys that a host with another copy of the library
   const { state } = new Replica();
   state.apply({ updates: [{ key: "k", value: "v", session: [0, "s", 1] }] }, 2);
   const loaded = new Contents();
-  loaded.rows.load(state.contents!.rows.list);
+  loaded.rows.load(state.contents.rows.list);
   const head = { ...state.head(), [MISSING]: loaded };
   const restarted = new Replica().state;
   restarted.restore(head);

@@ -13,14 +13,13 @@ import {
   DEFAULT_QUOTA_BYTES,
   MAX_CHANGE_BYTES,
   MAX_KEYS,
+  MAX_LEASE_BYTES,
 } from "../../../src/node/state/limits.ts";
-import { refusalOf } from "../../../src/node/state/machine_errors.ts";
 import { revisionAt, type Step } from "../../../src/node/state/store/steps.ts";
 import { Store } from "../../../src/node/state/store/store.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
-import { LEASE_LIMIT_BYTES, set } from "./replica.ts";
-import { RULES } from "../../support/states.ts";
+import { set } from "./replica.ts";
 
 type Call = readonly [Update, Output?];
 
@@ -86,11 +85,10 @@ class Pair {
   #instanceNumber = 0;
 
   constructor() {
-    this.limits = { rules: RULES, quota: DEFAULT_QUOTA_BYTES };
+    this.limits = { quota: DEFAULT_QUOTA_BYTES };
     this.#writers = [this.store, this.reference].map((store) => {
-      store.sort();
       const header = headerOf({ name: "notes", version: 1 });
-      return new CommandWriter(store, this.limits, programOf(new Notes())!, header, (error) => refusalOf(error));
+      return new CommandWriter(store, this.limits, programOf(new Notes())!, header);
     });
     // A shortage rules the direct commit out. It would also refuse new keys, so it is hidden from that check.
     const writer = this.#writers[1]!;
@@ -210,7 +208,7 @@ Deno.test("a command is refused at the same size of its changes as in a transact
 
 Deno.test("a long result is refused when the leases are full, although its writes would fit", () => {
   const pair = new Pair();
-  pair.inflate("leases", 1, 0.75 * LEASE_LIMIT_BYTES - 3000);
+  pair.inflate("leases", 1, 0.75 * MAX_LEASE_BYTES - 3000);
   const write = (length: number) => pair.write(COMMAND, [[ITEMS[0]!, "1"]], { result: "1".repeat(length) });
   assertReachesLimit([1, 2000, 4000].map(write));
 });

@@ -16,7 +16,7 @@ class Replica {
   at = 1;
 
   get contents() {
-    return this.state.store!.contents;
+    return this.state.store.contents;
   }
 
   apply(commands: readonly Omit<Update, "session">[], more: Entry = {}) {

@@ -64,7 +64,7 @@ const EXAMPLES: { [K in Kind]: [Parameters<typeof REFUSALS[K]>, cause: string, t
   outdatedRestore: [
     [],
     "refused",
-    "migrations have changed the state machine's version: restore it with paxos 0.7 or later",
+    "migrations have changed the state machine's version: restore it with the paxos of the nodes",
   ],
   restoring: [[], "refused", "a restore of the state machine is unfinished: wait for it, or run paxos restore again"],
   reservedKey: [["x"], "refused", 'no value can be called "x"'],

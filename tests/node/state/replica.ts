@@ -9,9 +9,6 @@ import { emptyState } from "../../support/states.ts";
 
 export type Command = Omit<Update, "session">;
 
-/** The limit on the size of all leases. */
-export const LEASE_LIMIT_BYTES = 40_000_000;
-
 export class Replica {
   readonly state: ChainState;
   instanceNumber = 1;
@@ -21,7 +18,7 @@ export class Replica {
   }
 
   get store() {
-    return this.state.store!;
+    return this.state.store;
   }
 
   apply(commands: readonly Command[], more: Entry = {}) {

@@ -1,13 +1,13 @@
 // The built-in store without a cluster.
 import { Random } from "../../../src/machine/random.ts";
 import { footprintOf } from "../../../src/node/state/footprint.ts";
-import { LEASED_RESERVE_BYTES } from "../../../src/node/state/limits.ts";
+import { LEASED_RESERVE_BYTES, MAX_LEASE_BYTES } from "../../../src/node/state/limits.ts";
 import { POSITIONS, revisionAt, type Step } from "../../../src/node/state/store/steps.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "../../../src/sim/checkers/store_model.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest, sampledTest } from "../../permissions.ts";
 import { storedBytes } from "../../../src/node/state/store/row.ts";
-import { LEASE_LIMIT_BYTES, randomCommand, Replica, set } from "./replica.ts";
+import { randomCommand, Replica, set } from "./replica.ts";
 
 const SMALL_QUOTA = 300_000;
 
@@ -98,13 +98,13 @@ Deno.test("a full store still acquires, renews, releases, deletes and expires", 
   ]);
   // The table counts leases that it does not hold, because filling it would take seconds.
   replica.run({ op: "grant", lease: "first" });
-  replica.store.leases.finishWrites(LEASE_LIMIT_BYTES - 150_000);
+  replica.store.leases.finishWrites(MAX_LEASE_BYTES - 150_000);
   let leases = 0;
   while (
     replica.run({ op: "grant", lease: `l${leases}`, behavior: "release", lockDelayMs: 1, note: "n".repeat(200) }) ===
       "ok"
   ) leases++;
-  assert(replica.store.leases.bytes > LEASE_LIMIT_BYTES - 400 && replica.store.leases.bytes <= LEASE_LIMIT_BYTES);
+  assert(replica.store.leases.bytes > MAX_LEASE_BYTES - 400 && replica.store.leases.bytes <= MAX_LEASE_BYTES);
   let locks = 0;
   while (replica.run(set(`k${locks}`, "v", { lease: `l${locks}`, acquire: true })) === "ok") locks++;
   assert(locks > 100 && locks < leases, `${locks} locks fit`);

@@ -241,7 +241,7 @@ Deno.test("a key lease that is almost over when an outage begins gets time for a
   cluster.run(20_000);
   cluster.heal();
   cluster.run(5000);
-  assert(cluster.nodes.every(({ state }) => state.store!.leases.get("L") !== undefined));
+  assert(cluster.nodes.every(({ state }) => state.store.leases.get("L") !== undefined));
 });
 
 Deno.test("a node proposes an occasional command itself, so that one that loops stops no other node", () => {

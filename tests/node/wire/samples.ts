@@ -42,7 +42,6 @@ export const MESSAGES: { readonly [Type in PeerMessage["type"]]: PeerMessage & {
       size: { sum: 1, keys: 2, bytes: 100 },
     },
     hello: {
-      version: 1,
       memory: "a0",
       asks: true,
       program: "1.2.3",
@@ -58,6 +57,7 @@ export const MESSAGES: { readonly [Type in PeerMessage["type"]]: PeerMessage & {
       sessions: [[3, "s", 1, 5, true], [3, "t", 1, 6, false, "the value is none"]],
       watermark: -1,
       machine: [["k", "v", 1]],
+      version: 9,
       quota: 5000,
     },
     lease: { node: "A", memory: "a0" },

@@ -312,7 +312,7 @@ export class StateChecksums {
   /** Records the checksum of the current state, which follows this instance. Returns the size that was hashed. */
   #recordChecksum(instanceNumber: number): number {
     const { peers } = this.node;
-    if (this.newest?.instanceNumber === instanceNumber) return 0;
+    if (instanceNumber < 0 || this.newest?.instanceNumber === instanceNumber) return 0;
     const text = this.stateText();
     this.#kept = [...this.#kept, { instanceNumber, sum: fnv1a(text) }].slice(-MAX_KEPT);
     for (const name of peers) this.compare(name);

@@ -138,10 +138,10 @@ Deno.test("a member that missed the choice of the ID catches up (M13)", () => {
   choose(cluster, "C", "y");
 });
 
-Deno.test("a request for another cluster is refused, and only tolerant clients are told the ID", () => {
+Deno.test("a request for another cluster is refused, and a client is told the ID", () => {
   const cluster = new VirtualCluster();
   const ask = (requestId: string, more = {}) => cluster.request("A", { operation: "open", requestId, ...more })[0]!;
-  assertEquals([ask("1").clusterId, ask("+2").clusterId], [undefined, "first"]);
+  assertEquals(ask("+2").clusterId, "first");
   assertEquals(ask("+3", { clusterId: "first" }).result, "opened");
   assertEquals(Object(ask("+4", { clusterId: "other" })).cause, "other_cluster");
 });

@@ -8,7 +8,7 @@ import { VirtualCluster } from "../../../support/virtual_cluster.ts";
 const NAMES = ["A", "B", "C"];
 
 function write(cluster: VirtualCluster, name: string, value: string): void {
-  const isChosen = () => cluster.node(name).state.store?.rows.get("")?.[1] === value;
+  const isChosen = () => cluster.node(name).state.store.rows.get("")?.[1] === value;
   for (let tries = 0; tries < 10 && !isChosen(); tries++) {
     cluster.propose(cluster.masters[0] ?? name, value);
     cluster.runUntil(isChosen, 2000);

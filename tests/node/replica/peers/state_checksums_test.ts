@@ -11,7 +11,7 @@ import type { PaxosClient } from "../../../../src/client/client.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../assert.ts";
 import { longTest } from "../../../permissions.ts";
 import { type ClusterOptions, VirtualCluster } from "../../../support/virtual_cluster.ts";
-import { emptyState, RULES } from "../../../support/states.ts";
+import { emptyState } from "../../../support/states.ts";
 
 function choose(cluster: VirtualCluster, value: string): void {
   const answers = cluster.propose(cluster.masters[0] ?? "A", value);
@@ -249,7 +249,7 @@ Deno.test("the checksum does not depend on the order of fields", () => {
   const members = { members: [{ name: "A", address: "A", memory: "a0", since: 0 }], removed: [] };
   const snapshot = { ...emptyState().save(), members };
   const reordered = { ...snapshot, members: { removed: [], members: members.members } };
-  assertEquals(checksumText(reordered, RULES), checksumText(snapshot, RULES));
+  assertEquals(checksumText(reordered), checksumText(snapshot));
   assertEquals(fnv1a("foobar"), 0xbf9cf968);
 });
 
@@ -285,7 +285,7 @@ Deno.test("the checksum ignores the wording of results, and configured addresses
   const snapshot = running().node("A").state.save();
   const text = (address: string, memory: string | null, applied: boolean, result: string) => {
     const members = { ...snapshot.members, removed: [{ name: "D", address, memory, since: 1 }] };
-    return checksumText({ ...snapshot, members, sessions: [[0, "s", 1, 1, applied, result]] }, RULES);
+    return checksumText({ ...snapshot, members, sessions: [[0, "s", 1, 1, applied, result]] });
   };
   assertEquals(text("localhost:1", null, false, "full"), text("127.0.0.1:1", null, false, "it is full"));
   assert(text("a:1", "d", false, "") !== text("b:1", "d", false, ""));
