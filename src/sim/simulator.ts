@@ -24,24 +24,22 @@
  * console.log(learned > 100); // true
  * ```
  *
- * This example runs storms with your own state machine. All nodes must end with the correct state:
+ * This example runs storms with your own state machine. All nodes must end with the same state:
  *
  * ```ts
- * import type { Command, StateMachine } from "@paxos/paxos";
+ * import { collection, machine } from "@paxos/paxos/machine";
  * import { Search } from "@paxos/paxos/simulator";
  *
- * class Journal implements StateMachine {
- *   #lines: string[] = [];
- *   apply({ value }: Command) {
- *     this.#lines = [...this.#lines, value ?? "(deleted)"].slice(-10);
- *     return { applied: true };
- *   }
- *   read = () => this.#lines.join("\n");
- *   save = () => this.#lines;
- *   restore = (lines: unknown) => void (this.#lines = lines as string[]);
- * }
+ * const Journal = machine({
+ *   name: "journal",
+ *   collections: { lines: collection<string, number>() },
+ *   commands: { add: ({ lines }, amount: number, { id }) => lines.set(id, amount) },
+ * });
  *
- * const search = new Search({ createMachine: () => new Journal() });
+ * const search = new Search({
+ *   createMachine: () => new Journal(),
+ *   sample: (random) => JSON.stringify(["add", Math.floor(100 * random())]),
+ * });
  * console.log(search.run(1).violation); // null
  * ```
  *
@@ -105,30 +103,17 @@
  */
 export { Search } from "./storms/search.ts";
 export { type SentMessage, TestCluster } from "./world/test_cluster.ts";
-export type { Genes, /** @deprecated */ runStorm, Storm, StormResult, Subject } from "./storms/storm.ts";
+export type { Genes, Storm, StormResult, Subject } from "./storms/storm.ts";
 export type { ExtraFault } from "./faults/extra_faults.ts";
-export type { Program } from "./world/protocol_v1.ts";
 export type { Clocks } from "../node/replica/clock.ts";
 export type { Twin } from "./world/twin.ts";
 export type { World } from "./world/world.ts";
-export type {
-  Shortcut,
-  /** @deprecated */ shortcutFor,
-  /** @deprecated */ typeOf,
-  WorldOptions,
-} from "./world/world_options.ts";
-export type { Decision, /** @deprecated */ textOf, TrueChain } from "./checkers/true_chain.ts";
+export type { Shortcut, WorldOptions } from "./world/world_options.ts";
+export type { Decision, TrueChain } from "./checkers/true_chain.ts";
 export type { Scheduler, Timer, Violation, WorldEvent } from "./world/events.ts";
-export type { Cluster, /** @deprecated */ listOf, Machine, /** @deprecated */ worldOf } from "./world/cluster.ts";
-export type {
-  Clock,
-  /** @deprecated */ CLUSTER,
-  /** @deprecated */ DEFAULT_NODE,
-  Host,
-  HostOptions,
-  NodeClass,
-} from "./world/host.ts";
-export type { /** @deprecated */ NODE_TIMEOUT_MS, SimClient } from "./world/client.ts";
+export type { Cluster, Machine } from "./world/cluster.ts";
+export type { Clock, Host, HostOptions, NodeClass } from "./world/host.ts";
+export type { SimClient } from "./world/client.ts";
 export type { Content, Datagram } from "./world/datagram.ts";
 export type { SimDisk, Writing } from "./world/disk.ts";
 export type { Random } from "../machine/random.ts";
@@ -138,7 +123,6 @@ export type {
   ChosenOutcome,
   ClientOperation,
   CompareAndSetOperation,
-  /** @deprecated */ describeOperation,
   History,
   KeyedOperation,
   NotChosenOutcome,
@@ -151,15 +135,8 @@ export type {
   WriteOperation,
 } from "./checkers/history.ts";
 export { record } from "./shrink/schedule.ts";
-export type {
-  Act,
-  Letter,
-  LetterBook,
-  /** @deprecated */ letterOf,
-  Schedule,
-  ScheduledEvent,
-} from "./shrink/schedule.ts";
-export type { Replay, /** @deprecated */ replay, ReplayResult } from "./shrink/replay.ts";
+export type { Act, Letter, LetterBook, Schedule, ScheduledEvent } from "./shrink/schedule.ts";
+export type { Replay, ReplayResult } from "./shrink/replay.ts";
 export { shrink, type Shrunk } from "./shrink/shrink.ts";
 export { type Plot, tellStory } from "./report/story.ts";
 export type { Style } from "./report/diagram.ts";

@@ -76,15 +76,6 @@ systemTest("exercise hides no project that uses paxos, and keeps an edited confi
   assertEquals(Deno.readTextFileSync(`${inner}/tsconfig.json`), "{} // mine");
 });
 
-systemTest("answers take precedence over the nested folder that release 0.4 wrote among them", async () => {
-  using folder = new Folder();
-  const outer = `${folder.path}/paxos-exercises`;
-  await paxos(["exercise", "1", "--dir", `${outer}/paxos-exercises`]);
-  assertMatch((await paxosIn(outer)).text, /paxos-exercises.1_acceptor/);
-  await paxos(["exercise", "1", "--dir", outer]);
-  assertMatch((await paxosIn(outer)).text, / 1_acceptor/);
-});
-
 systemTest("exercise says how to keep its folder out of the surrounding project's type check", async () => {
   using folder = new Folder();
   Deno.writeTextFileSync(`${folder.path}/tsconfig.json`, "{}");

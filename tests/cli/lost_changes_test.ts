@@ -3,7 +3,7 @@ import { fromFileUrl } from "@std/path";
 import type { Terminal } from "../../src/cli/shared/terminal.ts";
 import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
 import { findingLostChanges, type LostChange } from "../../src/cli/sim/lost_changes.ts";
-import { type Collection, collection, defineMachine } from "../../src/machine/machine.ts";
+import { type Collection, collection, machine } from "../../src/machine/machine.ts";
 import { assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import { addBallast } from "./ballast.ts";
 
@@ -12,7 +12,7 @@ type Carts = Collection<string, Cart>;
 type Change = (cart: Cart, carts: Carts, other: Collection<string, unknown>) => unknown;
 
 function shop(change: Change) {
-  return defineMachine({
+  return machine({
     name: "shop",
     collections: { carts: collection<string, Cart>(), other: collection<string, unknown>() },
     commands: {

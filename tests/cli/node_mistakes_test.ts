@@ -10,6 +10,7 @@ import { paxos } from "./fake_terminal.ts";
 import { withFiles } from "./user_files.ts";
 
 const LIBRARY = import.meta.resolve("../../src/mod.ts");
+const IMPORT_MACHINE = `import { machine } from "${import.meta.resolve("../../src/machine/machine.ts")}";`;
 
 /** A node class whose line 3 is `member`. */
 function node(member: string): string {
@@ -21,13 +22,13 @@ const onStart = (code: string) => node(`override start() { super.start(); ${code
 
 /** A state machine whose line 2 is `members`. */
 function machine(members: string): string {
-  return `export default { name: "m", initial: { n: 0 }, sample: () => ["add"], commands: { add: (s) => s.n++ },\n${members} };`;
+  const defaults = 'name: "m", collections: {}, sample: () => ["add"], commands: { add() {} }';
+  return `${IMPORT_MACHINE} export default machine({ ${defaults},\n${members} });`;
 }
 
 const SIMULATED: readonly (readonly [name: string, source: string, code: number, expected: RegExp])[] = [
   ["a typo", node("start(: void {}"), 2, /^error: m\.ts:3: syntax error.*\n {2}3 \| start\(: void \{\}$/],
   ["no default export", "export class A {}", 2, /m\.ts: no default export/],
-  ["a clashing field", node("sizes = [];"), 2, /^error: m\.ts: .* a member named "sizes"/],
   ["an error in a hook", onTimer("this.absent();"), 1, /a node has thrown: m\.ts:3: this\.absent is not a function/],
   ["an error at the start", onStart('throw "no";'), 1, /as soon as the nodes start[^]*m\.ts:3: no\n/],
   ["a NaN delay", onStart('this.out.setTimer("t", NaN);'), 1, /0\.0 virtual minutes[^]*m\.ts:3: the timer "t" .* NaN/],
@@ -37,12 +38,6 @@ const SIMULATED: readonly (readonly [name: string, source: string, code: number,
   ["an async hook", node("async start() { super.start(); }"), 0, /warning: m\.ts:3: start is async/],
   ["a missing super call", node("override receive() {}"), 1, /hint: m\.ts:3: receive does not call super\.receive/],
   ["a command's error", machine('commands: { add: () => JSON.parse("") }'), 1, /add +m\.ts:2: SyntaxError/],
-  [
-    "the clock in a command that every node runs",
-    machine("everyNode: true, commands: { add: () => Date.now() }"),
-    1,
-    /m\.ts:2: The command called Date\.now/,
-  ],
   ["a failed check", machine('check() { throw new Error("no"); }'), 1, /m\.ts:2: The state machine's check/],
   ["an error in sample", machine("sample: (_, s) => s.a.b"), 2, /^error: m\.ts:2: Cannot read/],
 ];
@@ -133,10 +128,10 @@ longTest("serve names the line that threw, and exits with the code of a crash", 
   }
 });
 
-/** A state machine class that runs `code`, on line 2, when the node creates it. It prints "alive" a little later. */
+/** A state machine that runs `code`, on line 2, when the node creates it. It prints "alive" a little later. */
 function straying(code: string): string {
-  return `let made = 0; export default class { apply() {} read() {} save() { return 0; } restore() {}
-    constructor() { if (++made !== 2) return; ${code};
+  return `${IMPORT_MACHINE} let made = 0; export default class extends machine({ name: "m", collections: {}, commands: {} }) {
+    constructor() { super(); if (++made !== 2) return; ${code};
     setTimeout(() => console.log("alive"), 500); } }`;
 }
 
@@ -174,15 +169,14 @@ systemTest("serve logs only the first of a state machine's many uncaught errors"
 });
 
 systemTest("serve ends on an uncaught error of a node class, or of its own code beside a state machine", async () => {
-  const ours = `import { defineMachine } from "${import.meta.resolve("../../src/machine/machine.ts")}";`;
   for (
     const source of [
       onStart('Promise.reject(new Error("mine"));'),
       onStart('setTimeout(() => { throw new Error("mine"); });'),
       `${node("")} Promise.reject(new Error("mine")); await new Promise((r) => setTimeout(r, 9));`,
       // The stack of these errors has no frame in the user's file.
-      ours + straying("setTimeout(defineMachine)"),
-      ours + straying("Promise.resolve().then(defineMachine)"),
+      straying("setTimeout(machine)"),
+      straying("Promise.resolve().then(machine)"),
     ]
   ) {
     await withServer(source, async (server) => {
@@ -190,13 +184,6 @@ systemTest("serve ends on an uncaught error of a node class, or of its own code 
       assertEquals(await server.exited, 1, server.tail);
     });
   }
-});
-
-systemTest("serve refuses a class with a clashing field as a mistake of configuration", async () => {
-  await withServer(node("voters = new Set();"), async (server) => {
-    assertEquals(await server.exited, 2, server.tail);
-    assertMatch(server.tail, /^error: .* a member named "voters"/m);
-  });
 });
 
 systemTest("serve warns of a NaN delay with its line, and carries on", async () => {

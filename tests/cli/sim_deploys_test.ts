@@ -1,7 +1,6 @@
-// `paxos sim --from` with deploys that break production, and `paxos sim` with a machine from `machine()`.
+// `paxos sim --from` with deploys that break production.
 import { fromFileUrl } from "@std/path";
 import type { Terminal } from "../../src/cli/shared/terminal.ts";
-import { sampleInDeploy } from "../../src/cli/sim/bound_samples.ts";
 import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
 import { droppedFromCall } from "../../src/cli/sim/dropped_fields.ts";
 import { loadSubject } from "../../src/cli/sim/job.ts";
@@ -9,20 +8,19 @@ import { loadDeployed } from "../../src/cli/sim/migrations.ts";
 import {
   collection,
   type CommandContext,
-  defineMachine,
   each,
   machine,
   type StandardSchema,
-  type StateMachine,
   walk,
   withSchema,
 } from "../../src/machine/machine.ts";
+import type { Replicable } from "../../src/sim/world/replicable.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 
 type Item = Record<string, number>;
 type Db = Record<string, Map<string, Item>>;
-type Create = () => StateMachine;
+type Create = () => Replicable;
 
 function numbers(...fields: string[]): StandardSchema<Item> {
   const validate = (value: unknown) => {
@@ -40,16 +38,15 @@ interface Release {
   /** What the timer makes of an item. */
   readonly bill?: (item: Item) => number;
   readonly options?: object;
-  readonly isStrict?: boolean;
 }
 
 /** Records units in one of two items, and bills each an hour later. */
 function meter(release: Release = {}): Create {
-  const { name = "usage", items = collection(), argument = "units", isStrict = true, options } = release;
+  const { name = "usage", items = collection(), argument = "units", options } = release;
   const { write = (units) => ({ units }), bill = () => 0 } = release;
-  const record = (db: Db, given: Item, { now, timers }: CommandContext, fourth = timers) => {
+  const record = (db: Db, given: Item, { now, timers }: CommandContext) => {
     db[name]!.set(`u${given.id}`, write(given[argument]!));
-    fourth.schedule(now + 3_600_000, "bill", `u${given.id}`);
+    timers.schedule(now + 3_600_000, "bill", `u${given.id}`);
   };
   const definition = {
     name: "meter",
@@ -62,15 +59,15 @@ function meter(release: Release = {}): Create {
     sample: (random: () => number) => ["record", { id: Math.round(random()), [argument]: random() < 0.8 ? 5 : "five" }],
     ...options,
   };
-  const Meter = isStrict ? machine(definition as never) : defineMachine({ migrations: {}, ...definition } as never);
+  const Meter = machine(definition as never);
   return () => new Meter();
 }
 
-function run(create: Create, deployed?: Create, json = false): { hasFailed: boolean; output: string } {
+function run(create: Create, deployed?: Create): { hasFailed: boolean; output: string } {
   const lines: string[] = [];
   const print = (text: string): void => void lines.push(text);
   const terminal = { print, note: print } as Terminal;
-  const failure = reportDryRun(create, fromFileUrl(import.meta.url), terminal, { json }, deployed);
+  const failure = reportDryRun(create, fromFileUrl(import.meta.url), terminal, { json: false }, deployed);
   return { hasFailed: failure !== null, output: lines.join(" ").replace(/\s+/g, " ") };
 }
 
@@ -105,15 +102,8 @@ const BREAKING: Readonly<Record<string, readonly [Release, RegExp]>> = {
 };
 
 for (const [name, [release, expected]] of Object.entries(BREAKING)) {
-  systemTest(`the dry run fails for ${name} with machine()`, () => {
+  systemTest(`the dry run fails for ${name}`, () => {
     assertMatch(failureOf(meter(release), meter()), expected);
-  });
-
-  longTest(`the dry run only warns of ${name} with defineMachine, and prints no JSON of its own`, () => {
-    const { hasFailed, output } = run(meter({ ...release, isStrict: false }), meter({ isStrict: false }), true);
-    assertEquals(hasFailed, false);
-    assertMatch(output, /^warning: /);
-    assertMatch(output, expected);
   });
 }
 
@@ -122,7 +112,7 @@ const toQuantity = ({ id, units }: Item) => ({ id, quantity: units });
 const dropFirst = walk("usage", ({ usage }, [key]: [string, Item]) => void (key === "u0" && usage!.delete(key)));
 
 const HARMLESS: Readonly<Record<string, Release>> = {
-  "the move to machine()": {},
+  "the same file": {},
   "an optional field": { items: collection({ value: numbers("units") }), write: withTax, bill: ({ tax = 0 }) => tax },
   "a new collection": { options: { collections: { usage: collection(), bills: collection(), notes: TAXED } } },
   "storedAs": { name: "readings", items: collection({ storedAs: "usage" }) },
@@ -138,7 +128,7 @@ const HARMLESS: Readonly<Record<string, Release>> = {
 
 for (const [name, release] of Object.entries(HARMLESS)) {
   longTest(`the dry run passes a harmless deploy without a warning: ${name}`, () => {
-    assertMatch(run(meter(release), meter({ isStrict: false })).output, /^A dry run without a cluster found no bugs/);
+    assertMatch(run(meter(release), meter()).output, /^A dry run without a cluster found no bugs/);
   });
 }
 
@@ -223,8 +213,8 @@ longTest("a timer that fails on an old item is explained by the missing field", 
 systemTest("a check that fails on a renamed field is not advised to use a default", () => {
   const check = ({ usage }: { usage: { scan(): [string, Item][] } }) => usage.scan().every(([, { count }]) => count);
   assertMatch(
-    failureOf(meter({ write: (count) => ({ count }), options: { check }, isStrict: false }), meter()),
-    /check returned false\. .*lack count, .*have units instead\. Keep the old name, .*migrations: { 2: each/,
+    failureOf(meter({ write: (count) => ({ count }), options: { check } }), meter()),
+    /check returned false\. .*lack count, .*have units instead\. Keep the old name, .*versions: { 2: { data: each/,
   );
 });
 
@@ -234,9 +224,8 @@ systemTest("a bug that the new file has by itself is not blamed on old items", (
   assert(!output.includes("Old items"), output);
 });
 
-longTest("an item that set rejects fails the dry run with machine(), and is a warning with defineMachine", () => {
+systemTest("an item that set rejects fails the dry run", () => {
   assertMatch(failureOf(meter({ items: TAXED })), /: record \S+ the item does not fit .*tax is missing.*_test.ts:\d+/);
-  assertMatch(run(meter({ items: TAXED, isStrict: false })).output, /^warning: record was refused.*tax is.*no bugs/);
 });
 
 systemTest("the dry run blames an index that throws inside set, in a collection with storedAs", () => {
@@ -244,12 +233,7 @@ systemTest("the dry run blames an index that throws inside set, in a collection 
   assertMatch(failureOf(meter({ items })), /the index events.broken has failed .*, for events\/u/);
 });
 
-Deno.test("the samples of machine() are bound even if the other file has no calls", () => {
-  const strict = meter(HARMLESS["a converted argument"])();
-  assertMatch(sampleInDeploy(strict, meter({ isStrict: false })())(() => 0, null), /]@2$/);
-});
-
-systemTest("storms bind the samples of machine() without --from", async () => {
+systemTest("storms bind the samples without --from", async () => {
   const nodeFile = await Deno.makeTempFile({ suffix: ".ts" });
   try {
     await Deno.writeTextFile(

@@ -1,27 +1,33 @@
-// `paxos sim --node` with a keyed machine.
+// `paxos sim --node` with a state machine.
 import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
 import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
 import type { Terminal } from "../../src/cli/shared/terminal.ts";
-import { definitionOf } from "../../src/cli/sim/machine_definition.ts";
+import { definitionOf, optionsOf } from "../../src/cli/sim/machine_definition.ts";
 import { tallyLines } from "../../src/cli/sim/tallies.ts";
-import { type Collection, collection, defineMachine, type StateMachine } from "../../src/machine/machine.ts";
+import {
+  collection,
+  type CommandsOf,
+  machine,
+  type MachineDefinition,
+  type Schema,
+} from "../../src/machine/machine.ts";
 import { BRIEF_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
 import { replay } from "../../src/sim/shrink/replay.ts";
 import { record } from "../../src/sim/shrink/schedule.ts";
 import { shrink } from "../../src/sim/shrink/shrink.ts";
 import { runStorm, Storm, type Subject } from "../../src/sim/storms/storm.ts";
+import type { Replicable } from "../../src/sim/world/replicable.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
-import { withoutStackTraces } from "../support/stack_traces.ts";
 import { longTest } from "../permissions.ts";
 import { addBallast } from "./ballast.ts";
 import { isFetch } from "../../src/node/protocol/sync.ts";
 
-type MachineClass = new () => StateMachine;
+type MachineClass = new () => Replicable;
+type Counts = typeof Correct.definition.collections;
 
-function counter(next: (count: number) => number, everyNode = false) {
-  return defineMachine({
+function counter(next: (count: number) => number) {
+  return machine({
     name: "counter",
-    everyNode,
     collections: { counts: collection<"n", number>() },
     commands: { step: ({ counts }) => counts.set("n", next(counts.get("n") ?? 0)) },
     sample: () => ["step"],
@@ -33,32 +39,20 @@ function counter(next: (count: number) => number, everyNode = false) {
 
 const Correct = counter((count) => count + 1);
 const Negative = counter((count) => count === 1 ? -1 : count + 1);
-const Single = defineMachine({
-  name: "counter",
-  initial: { n: 0 },
-  commands: { add: (state) => ++state.n },
-  sample: () => ["add"],
-});
 
-function upgrading(previous: MachineClass, convert: (count: number) => number, everyNode = false): MachineClass {
-  const upgrade = ({ counts }: { counts: Collection<"n", number> }, old?: { n: number }) =>
-    counts.set("n", convert(old?.n ?? counts.get("n") ?? 0));
-  return defineMachine({ ...Correct.definition, version: 2, previous, upgrade, everyNode });
-}
-
-function fail(): never {
-  throw new Error("too many");
+/** Returns `Correct` with some other options. */
+function variant(changes: Partial<MachineDefinition<Schema, CommandsOf<Counts>, object>>): MachineClass {
+  return machine({ ...optionsOf(Correct.definition), ...changes } as never);
 }
 
 function subjectOf(Machine: MachineClass): Subject {
-  const { sample, check } = definitionOf(new Machine())!;
+  const { sample, check } = definitionOf(new Machine());
   return { createMachine: () => new Machine(), sample, check, nodes: 3, founded: true, stormMs: BRIEF_STORM_MS };
 }
 
 /** Fails if the time between two commands is in the range. */
 function failingAfter(minMs: number, maxMs: number): MachineClass {
-  return defineMachine({
-    ...Correct.definition,
+  return variant({
     commands: {
       step({ counts }, _: void, { now }) {
         const elapsed = now - counts.get("n")!;
@@ -69,26 +63,17 @@ function failingAfter(minMs: number, maxMs: number): MachineClass {
 }
 
 const GENES = { seed: 1, forks: [] };
-let outside = 0;
 
-Deno.test("the dry run finds each kind of bug in a keyed machine, with the fewest commands", () => {
+Deno.test("the dry run finds each kind of bug, with the fewest commands", () => {
   const bugs: readonly (readonly [MachineClass, RegExp])[] = [
     [Negative, /^step step leaves counts\/n = -1 .*the count is negative/],
-    [counter(() => Date.now(), true), /^step leaves .*called Date.now\(\)/],
-    [counter(() => Math.random(), true), /^step leaves .*called Math.random\(\)/],
-    [counter(() => ++outside, true), /^step leaves .*All state must be in the collections/],
     [counter(() => Object().a.b), /^step .*TypeError/],
-    [defineMachine({ ...Correct.definition, check: () => false }), /^step .*check returned false/],
-    [defineMachine({ ...Correct.definition, check: () => Promise.reject() }), /^step .*check must not be async/],
-    [defineMachine({ ...Correct.definition, commands: { async step() {} } }), /^step .*step must not be async/],
+    [variant({ check: () => false }), /^step .*check returned false/],
+    [variant({ check: () => Promise.reject() }), /^step .*check must not be async/],
+    [variant({ commands: { async step() {} } }), /^step .*step must not be async/],
     [failingAfter(0, 0), /^step step leaves/],
     [failingAfter(1, 49), /^step \(\d ms later\) step leaves/],
     [failingAfter(3 * 86_400_000, Infinity), /^step \(\d+ d later\) step leaves/],
-    [upgrading(Correct, fail), /^upgrade cannot be upgraded to version 2: too many/],
-    [upgrading(Correct, (count) => count > 1 ? fail() : count), /^step step upgrade cannot be upgraded/],
-    [upgrading(Single, (count) => count > 1 ? fail() : count), /^add add upgrade cannot be upgraded/],
-    [upgrading(Single, (count) => -count), /^add upgrade leaves .*the count is negative/],
-    [upgrading(Correct, () => Date.now(), true), /^upgrade leaves .*called Date.now\(\)/],
   ];
   for (const [Machine, expected] of bugs) {
     assertMatch(failureLines(dryRun(() => new Machine()).mistake!).join(" ").replace(/ +/g, " ").trim(), expected);
@@ -97,13 +82,13 @@ Deno.test("the dry run finds each kind of bug in a keyed machine, with the fewes
 
 Deno.test("the dry run recognizes an async command by its promise, not by the words of a refusal", () => {
   const mistakeOf = (step: () => unknown) => {
-    const Machine = defineMachine({
+    const Machine = machine({
       name: "counter",
       collections: { items: collection<string, unknown>() },
       commands: { step, grow: ({ items }) => addBallast(items) },
     });
     const { mistake, isGuessed, tallies } = dryRun(() => new Machine());
-    assert(tallies.get("step")!.refused > 0);
+    assertMatch(tallyLines(tallies)[0]!, /0 chosen.*first refusal: .*must not be async/);
     return mistake && { isGuessed };
   };
   assertEquals(mistakeOf(() => Promise.resolve()), { isGuessed: false });
@@ -111,14 +96,6 @@ Deno.test("the dry run recognizes an async command by its promise, not by the wo
     throw new Error("a payment must not be async");
   };
   assertEquals(mistakeOf(refuse), null);
-});
-
-Deno.test("a single-object machine passes despite async and false, and its tally explains the refusals", () => {
-  using _ = withoutStackTraces();
-  const Machine = defineMachine({ ...Single.definition, commands: { async add() {} }, check: () => false });
-  const { mistake, tallies } = dryRun(() => new Machine());
-  assertEquals(mistake, null);
-  assertMatch(tallyLines(tallies)[0]!, /0 chosen.*first refusal: add must not be async/);
 });
 
 Deno.test("a storm gives the reason for a failed check before the items", () => {
@@ -136,45 +113,36 @@ Deno.test("with --seed, a bug that the dry run finds is only a note", () => {
   assertMatch(notes.join(), /even without a cluster.*the count is negative/s);
 });
 
-longTest("correct machines pass: without sample, after a buggy version, and with a state of another shape", () => {
-  const { sample: _, ...unsampled } = Correct.definition;
-  const Reshaped = defineMachine({
-    name: "counter",
-    version: 2,
-    previous: Single,
-    initial: { counts: { n: 0 } },
-    upgrade: (counts: { n: number }) => ({ counts }),
-    commands: { step: ({ counts }) => ++counts.n },
-    sample: (_, { counts }) => ["step", counts.n],
-    check: ({ counts }) => assert(counts.n >= 0),
-  });
-  for (const Machine of [defineMachine(unsampled), upgrading(Negative, Math.abs), Reshaped]) {
-    const { mistake, tallies } = dryRun(() => new Machine());
-    assertEquals(mistake, null);
-    assert(tallies.get("step")!.changed > 1500);
-    assertEquals(runStorm(GENES, subjectOf(Machine)).violation, null);
-  }
-});
-
-Deno.test("storms find a module variable of a keyed machine that runs on every node, and a failing upgrade", () => {
-  assertEquals(runStorm(GENES, subjectOf(counter(() => ++outside, true))).violation?.kind, "chain");
-  assertStringIncludes(runStorm(GENES, subjectOf(upgrading(Correct, fail))).violation!.message, "version 2: too many");
+longTest("a correct machine without sample passes", () => {
+  const { sample: _, ...options } = optionsOf(Correct.definition);
+  const Machine = machine(options as never);
+  const { mistake, tallies } = dryRun(() => new Machine());
+  assertEquals(mistake, null);
+  assert(tallies.get("step")!.changed > 1500);
+  assertEquals(runStorm(GENES, subjectOf(Machine)).violation, null);
 });
 
 longTest("a storm passes a machine whose state has names that V8's parser would confuse", () => {
   // The objects must not be neighbours in one list for that.
   const twins = (n: number) => [[{ twin: n, "a\\": 1 }], [{ twin: n, 'a"': 1 }]];
-  const Machine = defineMachine({
+  const Machine = machine({
     name: "twins",
-    initial: { n: 0, twins: twins(0) },
-    commands: { step: (state) => void (state.twins = twins(++state.n)) },
+    collections: { items: collection<"last", { n: number; twins: unknown }>() },
+    commands: {
+      step({ items }) {
+        const n = (items.get("last")?.n ?? 0) + 1;
+        items.set("last", { n, twins: twins(n) });
+      },
+    },
     sample: () => ["step"],
-    check: (state) => assertEquals(state.twins, twins(state.n)),
+    check({ items }) {
+      for (const [, item] of items.scan()) assertEquals(item.twins, twins(item.n));
+    },
   });
   assertEquals(runStorm(GENES, subjectOf(Machine)).violation, null);
 });
 
-longTest("a storm that breaks a keyed machine's invariant shrinks to two commands, and replays", () => {
+longTest("a storm that breaks a machine's invariant shrinks to two commands, and replays", () => {
   const subject = subjectOf(Negative);
   const { schedule } = shrink(record(GENES, subject).schedule, subject)!;
   assertEquals(schedule.events.filter(({ act }) => act.kind === "call").length, 2);
@@ -182,15 +150,16 @@ longTest("a storm that breaks a keyed machine's invariant shrinks to two command
 });
 
 longTest("a storm refills a node in few slices, however many items the machine has written", () => {
-  const Large = defineMachine({
+  const Large = machine({
     name: "counter",
-    version: 2,
-    previous: Correct,
     collections: { items: collection<number, number>() },
-    commands: { step() {} },
-    upgrade({ items }) {
-      for (let key = 0; key < 500; key++) items.set(key, 0);
+    commands: {
+      fill({ items }) {
+        if (items.get(0) !== undefined) return;
+        for (let key = 0; key < 500; key++) items.set(key, 0);
+      },
     },
+    sample: () => ["fill"],
   });
   const cursors = new Set<string>();
   for (let seed = 0; cursors.size === 0 && seed < 50; seed++) {

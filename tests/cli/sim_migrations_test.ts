@@ -4,19 +4,18 @@ import type { Terminal } from "../../src/cli/shared/terminal.ts";
 import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
 import { replayCommand } from "../../src/cli/sim/finding.ts";
 import { definitionOf } from "../../src/cli/sim/machine_definition.ts";
-import { ReplicaPair, UPGRADE } from "../../src/cli/sim/replica_pair.ts";
-import { collection, defineMachine, each, type StateMachine } from "../../src/machine/machine.ts";
+import { collection, each, machine } from "../../src/machine/machine.ts";
 import { PLAIN } from "../../src/sim/bugs/bug.ts";
 import { runStorm } from "../../src/sim/storms/storm.ts";
+import type { Replicable } from "../../src/sim/world/replicable.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 
 const prices = collection<string, { amount: number }>().index("byAmount", ({ amount }) => [amount]);
 
-function shop(amount: number, changes: object = {}): () => StateMachine {
-  const Shop = defineMachine({
+function shop(amount: number, changes: object = {}): () => Replicable {
+  const Shop = machine({
     name: "shop",
-    migrations: {},
     collections: { prices },
     commands: {
       stock({ prices }) {
@@ -31,29 +30,29 @@ function shop(amount: number, changes: object = {}): () => StateMachine {
   return () => new Shop();
 }
 
-function inCents(convert: (euros: number) => number, changes: object = {}): () => StateMachine {
+function inCents(convert: (euros: number) => number, changes: object = {}): () => Replicable {
   const step = each("prices", ({ amount }: { amount: number }) => ({ amount: convert(amount) }));
-  return shop(100, { version: 2, migrations: { 2: step }, ...changes });
+  return shop(100, { versions: { 2: { data: step, calls: {} } }, ...changes });
 }
 
 /** A shop without `check`, and with a further index that no call reads. */
-function indexedBy(keyOf: (price: { amount: number }) => [number], changes: object = {}): () => StateMachine {
+function indexedBy(keyOf: (price: { amount: number }) => [number], changes: object = {}): () => Replicable {
   return shop(2, { collections: { prices: prices.index("other", keyOf) }, check: undefined, ...changes });
 }
 
 function firstViolation(
-  createMachine: () => StateMachine,
-  deployed?: () => StateMachine,
+  createMachine: () => Replicable,
+  deployed?: () => Replicable,
   mayHaveBugs = false,
   seeds = 20,
 ) {
-  const buildOf = (createMachine: () => StateMachine) => ({ createMachine, ...definitionOf(createMachine())! });
+  const buildOf = (createMachine: () => Replicable) => ({ createMachine, ...definitionOf(createMachine()) });
   const earlier = deployed && { earlierBuilds: [{ ...buildOf(deployed), mayHaveBugs }] };
   const subject = { ...PLAIN, ...buildOf(createMachine), ...earlier };
   return Array(seeds).keys().map((seed) => runStorm({ seed, forks: [] }, subject).violation).find(Boolean);
 }
 
-function outputOf(createMachine: () => StateMachine, createDeployed?: () => StateMachine): string {
+function outputOf(createMachine: () => Replicable, createDeployed?: () => Replicable): string {
   const lines: string[] = [];
   const print = (text: string): void => void lines.push(text);
   const terminal = { print, note: print } as Terminal;
@@ -62,19 +61,19 @@ function outputOf(createMachine: () => StateMachine, createDeployed?: () => Stat
 }
 
 systemTest("the dry run checks a later version, watches what an index returns, and shows only items", () => {
-  const output = outputOf(shop(-1, { version: 3 }));
+  const output = outputOf(shop(-1, { versions: { 3: { calls: {} } } }));
   assertMatch(output, /changes the value of "debt0" in prices/);
   assertMatch(output, /stock stock leaves prices\/debt0 = \S+, prices\/debt1 = \S+ .*check returned false/);
 });
 
 systemTest("the dry run finds each kind of mistake in a deploy", () => {
-  const mistakes: readonly (readonly [() => StateMachine, RegExp])[] = [
+  const mistakes: readonly (readonly [() => Replicable, RegExp])[] = [
     [inCents(() => Object().a.b), /: stock upgrade .*the migration of \S+tea has failed.*_test.ts:\d+: The new file/],
     [inCents((euros) => 10 * euros), /: stock upgrade leaves prices\/tea = {"amount":10} .*check returned false/],
     [inCents(() => Math.min(100, Date.now())), /: stock upgrade .*calls Date.now\(\)/],
     [inCents(() => 100 + Math.floor(Math.random())), /: stock upgrade .*calls Math.random\(\)/],
     [shop(100), /: stock upgrade leaves .*check returned false/],
-    [shop(100, { version: 2 }), /: upgrade .*a migration is missing/],
+    [shop(100, { versions: { 3: { calls: {} } } }), /: upgrade .*a migration is missing/],
   ];
   for (const [createMachine, expected] of mistakes) assertMatch(outputOf(createMachine, shop(1)), expected);
 });
@@ -90,21 +89,6 @@ longTest("the dry run accepts an index that is added, changed or removed without
   const changed = shop(1, { collections: { prices: inverse.index("other", () => [0]) } });
   assertMatch(outputOf(changed, shop(1)), /^A dry run without a cluster found no bugs/);
   assertMatch(outputOf(shop(1), changed), /^A dry run without a cluster found no bugs/);
-});
-
-systemTest("the dry run takes over the index rows of 0.7, with and without a new version", () => {
-  const createDeployed = (): StateMachine => {
-    const machine = shop(1)();
-    machine.restore([
-      ["_machine/", '{"name":"shop","version":1}', 0],
-      ["_machine/.index/prices/byAmount/#a1!tea!", "", 0],
-      ["_machine/.layout", '{"indexes":{"prices.byAmount":1},"unfilled":[],"steps":[]}', 0],
-      ["_machine/prices/tea", '{"amount":1}', 0],
-    ]);
-    return machine;
-  };
-  assertEquals(new ReplicaPair(indexedBy(() => [0]), createDeployed).run(UPGRADE), null);
-  assertEquals(new ReplicaPair(inCents((euros) => 100 * euros), createDeployed).run(UPGRADE), null);
 });
 
 systemTest("the dry run names an index that uses a clock or a random source, with its line", () => {
@@ -127,10 +111,17 @@ systemTest("the dry run names an index that reads a variable", () => {
   assertMatch(outputOf(indexedBy(() => [count], { commands: { stock } })), expected);
 });
 
-longTest("the dry run only warns of an index whose invalid key makes set refuse an item", () => {
+systemTest("the dry run blames an index whose key is invalid", () => {
+  assertMatch(outputOf(indexedBy(() => [NaN])), /: stock the index prices.other .*NaN.*, for prices\/tea /);
+});
+
+longTest("the dry run only warns of an index that makes set refuse an item on purpose", () => {
+  const refuse = (): never => {
+    throw new Error("too cheap");
+  };
   assertMatch(
-    outputOf(indexedBy(() => [NaN])),
-    /^warning: stock was refused, because the index prices.other .*NaN.*, for prices\/tea .*found no bugs/,
+    outputOf(indexedBy(refuse)),
+    /^warning: stock was refused, because the index prices.other .*too cheap.*, for prices\/tea .*found no bugs/,
   );
 });
 

@@ -8,7 +8,8 @@ const TIMEOUT_MS = 120_000;
 const LEFT_BEHIND = /^error: your code has left promises behind/m;
 
 function machine(command: string): string {
-  return `export default { name: "m", initial: {}, sample: () => ["go"], commands: { go() { ${command}; } } };`;
+  return `import { machine } from "@paxos/paxos/machine";
+    export default machine({ name: "m", collections: {}, sample: () => ["go"], commands: { go() { ${command}; } } });`;
 }
 
 async function assertEnds(source: string, expectedCode: number, expected: RegExp): Promise<void> {

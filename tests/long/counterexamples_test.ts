@@ -16,7 +16,6 @@ const SAMPLES = {
   "an operator": "skips-without-decision",
   "differing configurations": "mixes-foundings",
   "transactions": "shared-revision",
-  "upgrades": "upgrade-leaves-behind",
 };
 
 for (const [what, name] of Object.entries(SAMPLES)) {

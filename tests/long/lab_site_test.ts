@@ -47,7 +47,7 @@ longTest(
       assertMatch(await course.lab(["--build", "--out", folder]), /^2 .*would overwrite icon\.svg/);
       assertEquals(Deno.readTextFileSync(`${folder}/icon.svg`), "mine");
     }
-    // Release 0.4 wrote no manifest.
+    // Without the manifest, a file that differs counts as the user's.
     Deno.removeSync(`${site}/.paxos-lab.json`);
     assertMatch(await course.lab(["--build"]), /^2 .*would overwrite index\.html, icon\.svg, .*Move them away/);
     assertMatch(await course.lab(["--build", "--out", "icon.svg"]), /^2 .*another folder with --out/);

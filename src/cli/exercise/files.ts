@@ -31,9 +31,7 @@ export const LIBRARY: string = import.meta.url.startsWith("file:") ? "@paxos/pax
 export function answerDirectory(given: string | undefined): string {
   if (given !== undefined) return given;
   const hasAnswers = EXERCISES.some((exercise) => exists(answerPath(".", exercise)));
-  // Release 0.4 could create a second default folder inside the first. Answers in the current folder take precedence
-  // over it.
-  if (exists(DEFAULT_DIRECTORY)) return hasAnswers && hasDefaultName(".") ? "." : DEFAULT_DIRECTORY;
+  if (exists(DEFAULT_DIRECTORY)) return DEFAULT_DIRECTORY;
   return hasDefaultName(".") || exists(TYPES_DIRECTORY) || hasAnswers ? "." : DEFAULT_DIRECTORY;
 }
 

@@ -2,7 +2,7 @@
 import { Random } from "../../machine/random.ts";
 import type { ClaimAnswer } from "../../node/machine/actions/replicated/worker_protocol.ts";
 import { fromJson } from "../../node/state/json.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { Replicable } from "../../sim/world/replicable.ts";
 import { actionSamples } from "../../sim/storms/action_samples.ts";
 import type { Diagnosis } from "./diagnosis.ts";
 
@@ -14,7 +14,7 @@ const ARGUMENT_RULE = "The new file must accept the actions that the deployed on
 export type Outcome = Readonly<{ response: string; refusal: string | null }>;
 type Run = (command: string) => Diagnosis | Outcome;
 
-export function runWorker(worker: string, createMachine: () => StateMachine, run: Run): Diagnosis | null {
+export function runWorker(worker: string, createMachine: () => Replicable, run: Run): Diagnosis | null {
   const random = new Random(WORKERS.indexOf(worker), 141);
   for (const { name, resultOf } of actionSamples({ createMachine })) {
     const call = (builtIn: string, fields: object): string => JSON.stringify([builtIn, { name, ...fields }]);

@@ -6,18 +6,19 @@ import { Call } from "../../node/state/calls.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import { kindOfCode } from "../../node/state/refusals.ts";
-import type { CommandPlace, StateMachine } from "../../node/state/state_machine.ts";
+import type { CommandPlace } from "../../node/state/state_machine.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
-import { describeItems, machineView } from "../../sim/storms/machine_view.ts";
-import { sampleInDeploy } from "./bound_samples.ts";
+import { bulkLimitMs, describeItems, machineView } from "../../sim/storms/machine_view.ts";
+import type { Replicable } from "../../sim/world/replicable.ts";
+import { boundSampleOf } from "./bound_samples.ts";
 import type { Diagnosis } from "./diagnosis.ts";
 import { type DroppedField, droppedFromCall, droppedFromItems } from "./dropped_fields.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import { lostCollections, ONLY_IF_NEW, versionExample } from "./old_data.ts";
 import { unknownTimerAdvice } from "./refusals.ts";
-import { NO_RESTORE, Replica } from "./replica.ts";
-import { bulkLimitMs, endsInTime } from "./time_limit.ts";
+import { Replica } from "./replica.ts";
+import { endsInTime } from "./time_limit.ts";
 
 /** How many commands of the deployed file are tried on each state. */
 const OLD_CALLS = 50;
@@ -26,39 +27,29 @@ const DUPLICATE_RULE = "A node would stop the deploy if the deployed file has wr
   "First deploy commands that refuse them, or add a version that resolves them";
 const BUG_RULE = "Fix this mistake in the new file. If the call or its items have changed, convert them in a version";
 
-/** A diagnosis, with a key that its repetitions share. */
-type Breakage = readonly [key: string, diagnosis: Diagnosis];
-
 export class DeployCheck {
-  /** Dropped fields, and with `defineMachine` all breakages, because such deploys have passed in 0.8. */
+  /** One warning for each dropped field. */
   readonly warnings = new Map<string, Diagnosis>();
   readonly #newest: TestedDefinition;
   readonly #deployed: TestedDefinition;
 
-  constructor(private readonly createMachine: () => StateMachine, private readonly createDeployed: () => StateMachine) {
-    this.#newest = definitionOf(createMachine())!;
-    this.#deployed = definitionOf(createDeployed())!;
+  constructor(private readonly createMachine: () => Replicable, private readonly createDeployed: () => Replicable) {
+    this.#newest = definitionOf(createMachine());
+    this.#deployed = definitionOf(createDeployed());
   }
 
   /** Takes the saved state before and after the migrations, as JSON. Returns what fails the run, if anything does. */
   run(before: string, after: string, place: CommandPlace): Diagnosis | null {
-    for (const [key, diagnosis] of this.#breakages(before, after, place)) {
-      if (this.#newest.isStrict) return diagnosis;
-      this.warnings.getOrInsert(key, diagnosis);
-    }
-    return null;
-  }
-
-  /** The data comes first, because a mistake in it may also be why a call is rejected. */
-  *#breakages(before: string, after: string, place: CommandPlace): Generator<Breakage> {
-    for (const lost of lostCollections(after, this.#newest)) yield [lost.what, lost];
+    // The data comes first, because a mistake in it may also be why a call is rejected.
+    const [lost] = lostCollections(after, this.#newest);
+    if (lost !== undefined) return lost;
     const { checks = [], indexes = [] } = programOf(this.createMachine())!;
     for (const rule of [...checks, ...indexes.filter(({ splitUnique }) => splitUnique)]) {
       const misfit = this.#firstMisfit(rule, fromJson(after));
-      if (misfit !== null) yield [rule.name, misfit];
+      if (misfit !== null) return misfit;
     }
     this.#warnOfDropped("data", droppedFromItems(this.createDeployed(), this.createMachine(), before, after));
-    yield* this.#rejectedCalls(before, after, place);
+    return this.#firstRejectedCall(before, after, place);
   }
 
   /** Never fails the run, because a field may be removed on purpose. */
@@ -100,18 +91,18 @@ export class DeployCheck {
   }
 
   /** Runs each call on copies of both states. A call that the deployed file refuses too has never worked. */
-  *#rejectedCalls(before: string, after: string, place: CommandPlace): Generator<Breakage> {
+  #firstRejectedCall(before: string, after: string, place: CommandPlace): Diagnosis | null {
     const { createMachine, createDeployed } = this;
     const deployed = createDeployed();
     const newest = createMachine();
-    const sample = sampleInDeploy(deployed, newest);
+    const sample = boundSampleOf(deployed);
     const view = machineView({ createMachine: createDeployed })(fromJson(before));
     const tryNew = trial(createMachine, after, place);
     const tryOld = trial(createDeployed, before, place);
     // The seed depends on the state, so that the rounds try different calls, and a replay tries the same ones.
     const random = new Random(before.length, 157);
     for (let count = 0; view !== null && count < OLD_CALLS; count++) {
-      const call = new Call("command", sample(() => random.unit(), ...view));
+      const call = new Call("command", sample(() => random.unit(), view));
       const { applied, code, error } = tryNew(call.text);
       const kind = kindOfCode(code);
       if (applied || kind === "refusal") this.#warnOfDropped("calls", droppedFromCall(deployed, newest, call.unbound));
@@ -122,20 +113,22 @@ export class DeployCheck {
       const example = versionExample(this.#newest, this.#deployed, "calls", `{ ${call.name}: ${change} }`);
       const why = `Old processes send such calls during the deploy. If the call has changed, convert it: ${example}`;
       const bug = { what, why: unknownTimerAdvice(error) ?? BUG_RULE, cause: error, migrated: after };
-      yield [call.name, kind === "bug" ? bug : { what, why }];
+      return kind === "bug" ? bug : { what, why };
     }
+    return null;
   }
 }
 
 /** Returns a function that runs a command on a copy of the state. */
-function trial(create: () => StateMachine, state: string, place: CommandPlace) {
-  const replica = new Replica(create());
-  const limitMs = bulkLimitMs(replica.runner.machine);
+function trial(create: () => Replicable, state: string, place: CommandPlace) {
+  const machine = create();
+  const replica = new Replica(machine);
+  const limitMs = bulkLimitMs(machine);
   return (value: string) => {
-    replica.restore(fromJson(state));
+    replica.restore(state);
     let outcome: ReturnType<Replica["apply"]> = { applied: false };
-    const apply = () => outcome = replica.apply({ value }, place, NO_RESTORE);
+    const apply = () => outcome = replica.apply({ value }, place);
     withStubbedGlobals(0, () => {}, () => endsInTime(limitMs, apply));
-    return { ...outcome, error: replica.runner.thrown };
+    return { ...outcome, error: replica.thrown };
   };
 }

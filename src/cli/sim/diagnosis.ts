@@ -19,16 +19,3 @@ export interface Failure {
 export type Diagnosis = Omit<Failure, "commands">;
 
 export const CHECK_FAILED = "The state machine's check() failed";
-
-/** `globals` are the clocks and random sources that the command has called. */
-export function divergenceAdvice(globals: readonly string[], isKeyed: boolean, isClass: boolean): string {
-  if (globals.length === 0) {
-    if (isKeyed) return "All state must be in the collections: a variable outside is not replicated";
-    return "The state must be plain data, and save() must return all of it";
-  }
-  const instead = isClass
-    ? "a state machine must be deterministic"
-    : "use now, id and random() from the third argument";
-  const calls = globals.join(" and ");
-  return `The command called ${calls}, which differs between nodes: ${instead}`;
-}

@@ -5,16 +5,16 @@ import { declaredCollections } from "../../machine/keyed/declaration.ts";
 import { callAfter, CallConversions } from "../../machine/migrations/call_conversions.ts";
 import { schemaOf, type StandardSchema, validate } from "../../machine/schema.ts";
 import { fromJson } from "../../node/state/json.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { Replicable } from "../../sim/world/replicable.ts";
 import { itemsByCollection } from "./old_data.ts";
 
 /** The stored name of a collection or the old name of a command, and a path in its values such as `lines[].price`. */
 export type DroppedField = readonly [name: string, path: string];
 
 /** Takes the saved state before and after the migrations, as JSON. */
-export function droppedFromItems(old: StateMachine, next: StateMachine, before: string, after: string): DroppedField[] {
+export function droppedFromItems(old: Replicable, next: Replicable, before: string, after: string): DroppedField[] {
   const oldItems = itemsByCollection(before);
-  const schemaIn = (machine: StateMachine, name: string) =>
+  const schemaIn = (machine: Replicable, name: string) =>
     declaredCollections(Object(machine).definition.collections, false).get(name)?.schemas?.value;
   return [...itemsByCollection(after)].flatMap(([name, items]) => {
     const kept = fieldsOf(schemaIn(old, name), oldItems.get(name) ?? []).kept;
@@ -23,8 +23,8 @@ export function droppedFromItems(old: StateMachine, next: StateMachine, before: 
 }
 
 /** Takes an unbound command, or list of commands, that the new file has run. */
-export function droppedFromCall(old: StateMachine, next: StateMachine, value: string): DroppedField[] {
-  const { commands, version = 1 } = Object(old).definition;
+export function droppedFromCall(old: Replicable, next: Replicable, value: string): DroppedField[] {
+  const { commands, version } = Object(old).definition;
   const newest = Object(next).definition;
   return attempt(() =>
     parseCommands({ value }, Object.keys(commands), false).calls.flatMap(([name, argument]) => {

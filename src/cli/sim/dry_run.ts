@@ -2,20 +2,18 @@
 import { formatCommand } from "../../node/state/entry_text.ts";
 import { Random } from "../../machine/random.ts";
 import { excerpt } from "../../node/protocol/describe_messages.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { Replicable } from "../../sim/world/replicable.ts";
 import { actionSamples } from "../../sim/storms/action_samples.ts";
-import type { View } from "../../sim/storms/machine_view.ts";
 import { WORKERS } from "./action_steps.ts";
 import type { AlteredResults } from "./altered_results.ts";
-import { sampleInDeploy } from "./bound_samples.ts";
+import { boundSampleOf } from "./bound_samples.ts";
 import { DeployCheck } from "./deploy_check.ts";
 import type { Diagnosis, Failure } from "./diagnosis.ts";
 import type { FailedWrites } from "./failed_writes.ts";
 import { definitionOf } from "./machine_definition.ts";
 import { oldDataAdvice } from "./old_data.ts";
 import { LONGEST_PAUSE, PAUSES } from "./pauses.ts";
-import { MIN_ROUND, ReplicaPair, UPGRADE, UPGRADE_RULE } from "./replica_pair.ts";
-import { upgraded } from "./replica.ts";
+import { MIN_ROUND, ReplicaPair, UPGRADE } from "./replica_pair.ts";
 import { newTally, type Tally } from "./tallies.ts";
 import { resetTimeLimit } from "./time_limit.ts";
 import { Call } from "../../node/state/calls.ts";
@@ -26,8 +24,6 @@ export type { Failure };
 const ROUNDS = [...Array<number>(10).fill(MIN_ROUND), 1_800];
 /** Maximum number of replays while shrinking a failing command sequence. */
 const MAX_SHRINK_ATTEMPTS = 400;
-/** Edge-case commands that any state machine should handle. */
-const EDGE_CASES = ["", "abc", "{", "-1", "1e999", "null", "\u{1f600}", "x".repeat(2_000)];
 const OLD_CALL_HINT = "A command with @ comes from the deployed file: if it has changed, convert it in calls.";
 
 export interface DryRunResult {
@@ -39,10 +35,10 @@ export interface DryRunResult {
   readonly states?: readonly string[];
 }
 
-/** Tests a state machine with commands from its definition or, without one, with numbers and edge-case strings. */
+/** Tests a state machine with commands from its `sample` or, without one, with guessed arguments. */
 export function dryRun(
-  createMachine: () => StateMachine,
-  createDeployed?: () => StateMachine,
+  createMachine: () => Replicable,
+  createDeployed?: () => Replicable,
   altered?: AlteredResults,
   writes?: FailedWrites,
   deployCheck: DeployCheck | undefined = createDeployed && new DeployCheck(createMachine, createDeployed),
@@ -51,49 +47,40 @@ export function dryRun(
   resetTimeLimit();
   const definition = definitionOf(createMachine());
   const random = new Random(1, 6);
-  const tallies = new Map<string, Tally>(Object.keys(definition?.commands ?? {}).map((name) => [name, newTally()]));
-  const replica = upgraded(createMachine());
-  if (replica.runner.upgradeFailure !== null) {
-    const why = `upgrade(old) ${UPGRADE_RULE}`;
-    return { mistake: { commands: [UPGRADE], what: replica.runner.upgradeFailure, why }, isGuessed: false, tallies };
-  }
-  const createPair = (check?: DeployCheck) => new ReplicaPair(createMachine, createDeployed, altered, writes, check);
+  const tallies = new Map<string, Tally>(Object.keys(definition.commands).map((name) => [name, newTally()]));
+  const isGuessed = !definition.hasSample;
+  const createPair = () => new ReplicaPair(createMachine, createDeployed, altered, writes, deployCheck);
   const deployed = createDeployed && definitionOf(createDeployed());
-  const hasOldCallers = deployed &&
-    (definition?.isStrict || (definition?.hasCalls && deployed.version < definition.version));
-  const oldCall = hasOldCallers ? sampleInDeploy(createDeployed(), createMachine()) : null;
+  const oldCall = createDeployed && boundSampleOf(createDeployed());
   const hasActions = actionSamples({ createMachine }).length > 0;
   const interludes = [...PAUSES.keys(), ...hasActions ? WORKERS : []];
   const states: string[] = [];
   const failureOf = (commands: readonly string[], found: Diagnosis, length: number): Failure => {
-    // A check that can only warn would make shrinking slow for nothing.
-    const failure = shrink(() => createPair(definition?.isStrict ? deployCheck : undefined), commands, found);
+    const failure = shrink(createPair, commands, found);
     if (failure.migrated === undefined) return failure;
     // The deploy is to blame only if the new file alone passes rounds that are as long.
     const alone = dryRun(createMachine, undefined, undefined, undefined, undefined, rounds.filter((n) => n <= length));
-    return alone.states ? { ...failure, why: oldDataAdvice(failure, alone.states, definition!, deployed!) } : failure;
+    return alone.states ? { ...failure, why: oldDataAdvice(failure, alone.states, definition, deployed!) } : failure;
   };
   for (const [round, length] of rounds.entries()) {
-    const pair = createPair(deployCheck);
+    const pair = createPair();
     const commands: string[] = [];
     /** The old file cannot read migrated data, so its callers go on with the last state that they saw. */
-    let oldView: View | undefined;
-    while ((pair.count < length && !pair.isLarge) || (deployed && pair.isOld)) {
-      const isGuessed = definition === null ? round === rounds.length - 1 : !definition.hasSample;
+    let oldView: object | undefined;
+    while ((pair.count < length && !pair.isLarge) || pair.isOld) {
       // In every other round, the old timers meet the old items before new commands have replaced them.
-      const waits = definition?.isStrict && commands.at(-1) === UPGRADE && round % 2 === 1;
-      if (waits || (replica.runner.isKeyed() && random.chance(0.3))) {
+      const waits = commands.at(-1) === UPGRADE && round % 2 === 1;
+      if (waits || random.chance(0.3)) {
         commands.push(waits ? LONGEST_PAUSE : random.pick(interludes));
         const mistake = pair.run(commands.at(-1)!, tallies);
         if (mistake !== null) return { mistake: failureOf(commands, mistake, length), isGuessed, tallies };
       }
-      // The first round upgrades the initial state.
-      const upgrades = pair.isOld && (round === 0 || (deployed ? pair.hasDataFor(length) : random.chance(0.1)));
-      const source = pair.isOld ? deployed ?? definition : definition;
-      if (upgrades && oldCall) oldView = pair.view;
-      const late = oldView && !upgrades && random.chance(0.3) ? oldCall!(() => random.unit(), ...oldView) : null;
-      const command = upgrades ? UPGRADE : late ?? source?.sample(() => random.unit(), ...pair.view) ??
-        (isGuessed && random.chance(0.2) ? random.pick(EDGE_CASES) : String(random.below(1_000)));
+      // The first round upgrades the empty state.
+      const upgrades = pair.isOld && (round === 0 || pair.hasDataFor(length));
+      const source = pair.isOld ? deployed! : definition;
+      if (upgrades) oldView = pair.view;
+      const late = oldView && !upgrades && random.chance(0.3) ? oldCall!(() => random.unit(), oldView) : null;
+      const command = upgrades ? UPGRADE : late ?? source.sample(() => random.unit(), pair.view);
       commands.push(command);
       const mistake = pair.run(command, tallies);
       if (mistake === null) continue;

@@ -1,4 +1,4 @@
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { Replicable } from "../../sim/world/replicable.ts";
 import { excerpt } from "../../node/protocol/describe_messages.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
@@ -21,11 +21,11 @@ const NO_SAMPLE =
 
 /** Dry-runs the state machine and prints the result. Returns a failure that makes running storms pointless, if any. */
 export function reportDryRun(
-  createMachine: () => StateMachine,
+  createMachine: () => Replicable,
   path: string,
   terminal: Terminal,
   { json, seed }: { readonly json: boolean; readonly seed?: string | undefined },
-  createDeployed?: () => StateMachine,
+  createDeployed?: () => Replicable,
   finishPromises?: () => void,
 ): Failure | null {
   const lostChanges = new Map<string, LostChange>();
@@ -57,8 +57,7 @@ export function reportDryRun(
   }
   for (const warning of altered.warnings.values()) terminal.note(escapeForTerminal(warning));
   for (const [name, { varies }] of tallies) if (varies) terminal.note(escapeForTerminal(`note: ${name} ${VARIES}`));
-  const definition = definitionOf(createMachine());
-  if (definition?.hasSample === false) terminal.note(NO_SAMPLE);
+  if (!definitionOf(createMachine()).hasSample) terminal.note(NO_SAMPLE);
   const lines = mistake === null
     ? []
     : failureLines(withPlace({ cause: migrations.thrown, ...mistake }, path)).map(escapeForTerminal);
@@ -80,7 +79,6 @@ export function reportDryRun(
     for (const line of lines) terminal.print(line);
     return mistake;
   }
-  if (definition === null) return null;
   terminal.print("A dry run without a cluster found no bugs:");
   for (const line of tallyLines(tallies)) terminal.print(escapeForTerminal(line));
   const untried = [...tallies].filter(([, { chosen, refused }]) => chosen + refused === 0).map(([name]) => name);

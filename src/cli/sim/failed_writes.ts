@@ -6,7 +6,7 @@ import { standaloneOf } from "../../machine/keyed/standalone.ts";
 import type { Key } from "../../machine/machine.ts";
 import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import { programOf } from "../../node/machine/replicated/program.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { Replicable } from "../../sim/world/replicable.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { checkOf, type IndexMistake } from "./index_functions.ts";
@@ -18,7 +18,7 @@ export class FailedWrites {
   readonly refusals = new Map<string, IndexMistake>();
 
   /** Tries the index functions on the item of that call. */
-  diagnose(machine: StateMachine, limitMs: number): IndexMistake | null {
+  diagnose(machine: Replicable, limitMs: number): IndexMistake | null {
     const { collection, key, value } = this.unfinished!;
     const storedName = storedNameOf(standaloneOf(machine).catalog.collections, collection);
     const rows: Row[] = [];

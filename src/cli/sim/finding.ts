@@ -99,9 +99,9 @@ export function findingLines(
 /** Returns the command that opens the counterexample in the lab; `null` if the lab cannot run these nodes. */
 export async function labCommand(
   { seed, shrunk }: Finding,
-  { bug, master, nodeFile, faults }: SimJob,
+  { bug, master, nodeFile }: SimJob,
 ): Promise<string | null> {
-  if (shrunk === null || nodeFile !== null || faults.includes("versions")) return null;
+  if (shrunk === null || nodeFile !== null) return null;
   if (shrunk.schedule.events.some(({ act }) => act.kind === "deploy")) return null;
   const run = runOf(shrunk.schedule, { rule: bug, master, seed });
   return asTyped(`paxos lab --run ${await encodeRun(run, run.last.index)}`);

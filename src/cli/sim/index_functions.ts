@@ -1,11 +1,11 @@
 import { type IndexFunction, programOf } from "../../node/machine/replicated/program.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import { fromJson } from "../../node/state/json.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { Replicable } from "../../sim/world/replicable.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
-import { describeItems, isMigrated } from "../../sim/storms/machine_view.ts";
-import { bulkLimitMs, endsInTime } from "./time_limit.ts";
+import { bulkLimitMs, describeItems, isMigrated } from "../../sim/storms/machine_view.ts";
+import { endsInTime } from "./time_limit.ts";
 
 const PURITY_RULE =
   "Each node computes its own indexes, so their functions must depend only on the item and its key: " +
@@ -19,8 +19,8 @@ export const OLD_ITEM_RULE =
 export type IndexMistake = Readonly<{ what: string; why: string; cause?: unknown }>;
 
 /** Returns a function that looks for an index that is impure, throws or loops, in successive states, given as JSON. */
-export function indexFunctionCheck(machine: StateMachine): (state: string, rule?: string) => IndexMistake | null {
-  const { build, indexes = [] } = programOf(machine) ?? {};
+export function indexFunctionCheck(machine: Replicable): (state: string, rule?: string) => IndexMistake | null {
+  const { build, indexes = [] } = programOf(machine)!;
   if (indexes.length === 0) return () => null;
   const checks = indexes.map((index) => checkOf(index, bulkLimitMs(machine)));
   return (state, rule) => {

@@ -1,7 +1,4 @@
 // The job description and messages shared by `paxos sim` and its workers.
-import { NameClashError } from "../../node/replica/compat/name_clashes.ts";
-import { DEFAULT_SETTINGS } from "../../node/replica/ports.ts";
-import type { Composition } from "../../server/host/server.ts";
 import { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
@@ -14,7 +11,7 @@ import type { Search } from "../../sim/storms/search.ts";
 import type { StormResult, Subject } from "../../sim/storms/subject.ts";
 import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
 
-import { sampleInDeploy } from "./bound_samples.ts";
+import { boundSampleOf } from "./bound_samples.ts";
 import { definitionOf } from "./machine_definition.ts";
 import { loadDeployed } from "./migrations.ts";
 import { awaitPromisesOf, endsInTime, withPromiseLimit } from "./time_limit.ts";
@@ -62,22 +59,19 @@ export async function loadSubject({ bug, nodeFile, fromFile, master, nodes, faul
         "compose it from the classes of src/mod.ts, as in: export default class MyNode extends Resolution(...) {}",
     );
   }
-  const clash = nodeFile === null ? null : await withPromiseLimit(() => clashInSample(composition));
-  if (clash !== null) throw new ConfigurationError(`${nodeFile}: ${clash}`);
   const machine = bug === null ? composition.createMachine?.() : undefined;
-  const definition = machine === undefined ? null : definitionOf(machine);
+  const definition = machine && definitionOf(machine);
   const describeError = (error: unknown) => describeUserError(error, nodeFile!);
-  const check = (state: unknown, version?: number) => {
+  const check = (collections: unknown) => {
     try {
-      definition?.check(state, version);
+      definition?.check(collections);
     } catch (error) {
       throw new Error(describeError(error));
     }
   };
   return {
-    ...(definition !== null && { sample: definition.sample, check, endsInTime }),
+    ...(machine && { sample: boundSampleOf(machine), check, endsInTime }),
     ...(fromFile !== undefined && { earlierBuilds: [await loadDeployed(fromFile, machine)] }),
-    ...((fromFile !== undefined || definition?.isStrict) && { sample: sampleInDeploy(machine!, machine!) }),
     // No claim of an action would lapse in a short storm.
     ...(master && actionSamples(composition).length === 0 && { stormMs: MASTER_STORM_MS }),
     ...bug === null ? composition : findBug(bug)?.subject,
@@ -86,24 +80,6 @@ export async function loadSubject({ bug, nodeFile, fromFile, master, nodes, faul
     ...(nodeFile !== null && { losesForGood: false, describeError }),
     ...(faults.length > 0 && { faults }),
   };
-}
-
-/**
- * Starts one node to detect a clash of names, and returns its message. A storm would report the clash as a violation
- * instead.
- */
-function clashInSample({ nodeClass, createMachine }: Composition): string | null {
-  const founders = new Map(["A", "B", "C"].map((name) => [name, name]));
-  const options = { name: "A", founders, env: { now: () => 0, random: Math.random }, settings: DEFAULT_SETTINGS };
-  try {
-    withStubbedTimers(() =>
-      new nodeClass({ ...options, ...(createMachine && { createMachine }) }).step({ kind: "start" })
-    );
-    return null;
-  } catch (error) {
-    // The first storm reports any other error, with its line.
-    return error instanceof NameClashError ? error.message : null;
-  }
 }
 
 /** Runs the storms of consecutive seeds in one block. */

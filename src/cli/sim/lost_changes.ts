@@ -1,10 +1,9 @@
 // Finds commands that change a value of a collection and do not store it afterwards.
-import { type Collection, defineMachine, type Key, type Moment, type Timers } from "../../machine/machine.ts";
-import type { KeyedFunctions } from "../../machine/keyed/keyed_machine.ts";
-import { timersArgument } from "../../machine/timers/timers_argument.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import { type Collection, type CommandContext, type Key, machine } from "../../machine/machine.ts";
+import type { Replicable } from "../../sim/world/replicable.ts";
 import { formatPlace, userFrame } from "../../server/user_code/user_sources.ts";
 import { FailedWrites } from "./failed_writes.ts";
+import { optionsOf } from "./machine_definition.ts";
 
 type Items = Collection<Key, unknown>;
 
@@ -19,21 +18,20 @@ export interface LostChange {
 
 /** Returns an equivalent factory whose machines add to `found` the first lost change of each command and collection. */
 export function findingLostChanges(
-  createMachine: () => StateMachine,
+  createMachine: () => Replicable,
   found: Map<string, LostChange>,
   onLateWrite: (command: string, origin: Error) => void = () => {},
   writes: FailedWrites = new FailedWrites(),
-): () => StateMachine {
-  const { definition } = createMachine() as { readonly definition?: KeyedFunctions };
-  if (!definition?.collections || !definition.commands || "initial" in definition) return createMachine;
-  const commands = Object.entries(definition.commands).map(([command, run]) => [
+): () => Replicable {
+  const options = optionsOf(Object(createMachine()).definition);
+  const commands = Object.entries(options.commands).map(([command, run]) => [
     command,
-    (collections: Readonly<Record<string, Items>>, argument: unknown, moment: Moment, timers: Timers): unknown => {
+    (collections: Readonly<Record<string, Items>>, argument: unknown, context: CommandContext): unknown => {
       const snapshots = new Map<object, unknown[]>();
       const watched = Object.entries(collections).map(([name, items]) =>
         [name, watch(name, items, snapshots, writes)] as const
       );
-      const result = run.call(definition.commands, collections, argument, moment, ...timersArgument(run, timers));
+      const result = run.call(options.commands, collections, argument, context);
       for (const items of Object.values(collections)) {
         items.set = items.delete = () => (onLateWrite(command, new Error()), false);
       }
@@ -45,11 +43,7 @@ export function findingLostChanges(
       return result;
     },
   ]);
-  const Machine = defineMachine({
-    ...definition,
-    commands: Object.fromEntries(commands),
-    queries: { ...definition.queries },
-  });
+  const Machine = machine({ ...options, commands: Object.fromEntries(commands) } as never);
   return () => new Machine();
 }
 

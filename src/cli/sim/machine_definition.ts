@@ -1,68 +1,60 @@
 // Extracts the command generator and invariant from a state machine's definition.
-import type { Edition } from "../../machine/definition.ts";
 import { synchronous } from "../../machine/handlers.ts";
+import type { MachineDefinition, Schema } from "../../machine/machine.ts";
 import { programOf } from "../../node/machine/replicated/program.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { Replicable } from "../../sim/world/replicable.ts";
 
 /** The parts of a definition that the simulator uses. */
 export interface TestedDefinition {
   readonly commands: object;
   readonly queries: object;
   readonly version: number;
-  readonly hasCalls: boolean;
-  /** Whether it comes from `machine()`. */
-  readonly isStrict: boolean;
   /** The names under which the collections are stored. */
   readonly storedNames: readonly string[];
   /** Whether the definition has a `sample` function. Without one, command arguments are guessed. */
   readonly hasSample: boolean;
   /** Generates a random command, as JSON. */
-  sample(random: () => number, state: unknown, version?: number): string;
-  /** Throws if the state violates the user's invariant. Earlier versions are exempt: the newest may fix their bugs. */
-  check(state: unknown, version?: number): void;
+  sample(random: () => number, collections: unknown): string;
+  /** Throws if the collections violate the user's invariant. */
+  check(collections: unknown): void;
 }
 
-interface UserDefinition extends Edition {
+interface UserDefinition {
+  readonly version: number;
   readonly commands: object;
   readonly queries?: object;
-  readonly calls?: object;
-  sample?(random: () => number, state: unknown): unknown;
-  check?(state: unknown): unknown;
+  sample?(random: () => number, collections: unknown): unknown;
+  check?(collections: unknown): unknown;
 }
 
 /** Command arguments to try when the definition has no `sample`. */
 const GUESSES = [undefined, "a", "b", 1, 2, -1];
 
-/** Returns the machine's definition, if any. Avoids `instanceof`, since the user may import another library copy. */
-export function definitionOf(machine: StateMachine): TestedDefinition | null {
-  const { definition } = machine as { readonly definition?: UserDefinition };
-  if (typeof definition?.commands !== "object") return null;
-  const { commands, queries = {}, version: newest = 1, previous } = definition;
-  const older = previous && definitionOf(new previous());
+export function definitionOf(machine: Replicable): TestedDefinition {
+  const definition: UserDefinition = Object(machine).definition;
+  const { commands, queries = {}, version } = definition;
   const names = Object.keys(commands);
   const pick = <T>(random: () => number, list: readonly T[]) => list[Math.floor(random() * list.length)];
   return {
     commands,
     queries,
-    version: newest,
-    hasCalls: definition.calls !== undefined,
-    isStrict: programOf(machine)?.isStrict ?? false,
-    // The library of 0.8 has no `storedAs`, and does not list the names.
-    storedNames: programOf(machine)?.collections ?? Object.keys(Object(definition).collections ?? {}),
+    version,
+    storedNames: programOf(machine)!.collections!,
     hasSample: definition.sample !== undefined,
-    sample: (random, state, version = newest) => {
-      // Do not guess commands for an older version, because the upgrade need not accept the resulting state. Send "0"
-      // instead, which only a machine written as a class takes as a command.
-      if (version < newest) return older?.hasSample ? older.sample(random, state, version) : "0";
+    sample: (random, collections) => {
       const guess = [pick(random, names), pick(random, GUESSES)];
-      return JSON.stringify(definition.sample?.(random, state) ?? guess.filter((part) => part !== undefined));
+      return JSON.stringify(definition.sample?.(random, collections) ?? guess.filter((part) => part !== undefined));
     },
-    check: (state, version = newest) => {
-      const result = version < newest ? undefined : definition.check?.(state);
-      // Only a keyed machine's result is checked. Existing machines with `initial` may return anything, as in
-      // `isBroken && fail()`.
-      if (!("collections" in definition)) return;
-      if (synchronous("check", result, "check") === false) throw new Error("check returned false");
+    check: (collections) => {
+      const result = synchronous("check", definition.check?.(collections), "check");
+      if (result === false) throw new Error("check returned false");
     },
   };
+}
+
+/** Returns the options of `machine()` that give this definition, so that a variant of it can be defined. */
+export function optionsOf(definition: object): MachineDefinition<Schema, object, object> {
+  const { version: _, migrations, calls, ...options } = Object(definition);
+  const versions = Object.entries(migrations).map(([version, data]) => [version, { data, calls: calls[version] }]);
+  return { ...options, versions: Object.fromEntries(versions) };
 }

@@ -1,44 +1,31 @@
 // The build that `--from` names, and what the dry run learns about migrations.
-import type { KeyedFunctions } from "../../machine/keyed/keyed_machine.ts";
-import { defineMachine } from "../../machine/machine.ts";
 import type { DeclaredStep } from "../../machine/migrations/build.ts";
 import { programOf } from "../../node/machine/replicated/program.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { Replicable } from "../../sim/world/replicable.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
 import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import type { Build } from "../../sim/storms/subject.ts";
 import { UsageError } from "../../system/platform/errors.ts";
-import { sampleInDeploy } from "./bound_samples.ts";
+import { boundSampleOf } from "./bound_samples.ts";
 import { awaitPromisesOf } from "./time_limit.ts";
 
 /** Loads the build that `machine` is to replace. */
-export async function loadDeployed(path: string, machine: StateMachine | undefined): Promise<Build> {
-  if (programOf(machine ?? null)?.build === undefined) {
-    throw new UsageError(
-      "--from needs a state machine with migrations, or one from machine(): name its file with --node",
-    );
-  }
-  const { name }: KeyedFunctions = Object(machine).definition;
-  const { createMachine: createOriginal } = await loadComposition(path, false);
-  const deployed = createOriginal?.();
+export async function loadDeployed(path: string, machine: Replicable | undefined): Promise<Build> {
+  if (machine === undefined) throw new UsageError("--from needs a state machine: name its file with --node");
+  const { name } = Object(machine).definition;
+  const { createMachine } = await loadComposition(path, false);
+  if (createMachine === undefined) throw new UsageError(`${path} does not fit --from: name a build of ${name}`);
+  const deployed = createMachine();
   await awaitPromisesOf(path);
-  // A deployed machine has its upgrades behind it.
-  const { previous: _, upgrade: __, ...definition }: KeyedFunctions = Object(deployed).definition ?? {};
-  if (definition.name !== undefined && definition.name !== name) {
+  const { definition } = Object(deployed);
+  if (definition.name !== name) {
     throw new UsageError(
       `the machine is called ${JSON.stringify(name)} in the new file, but ${JSON.stringify(definition.name)} in ` +
         `${path}: a deploy cannot rename it, so correct the name, or give --from another file`,
     );
   }
-  if (!definition.collections || definition.everyNode) {
-    throw new UsageError(`${path} does not fit --from: name a build of ${name} with collections and without everyNode`);
-  }
   if (!definition.sample) throw new UsageError(`${path} has no sample(random, state) to make old data with: add one`);
-  const Machine = defineMachine(definition as never);
-  // A new file with the library of 0.7 needs the index rows that only the old file's own library writes.
-  const keepsLibrary = definition.migrations && programOf(machine!)!.indexes === undefined;
-  const createMachine = keepsLibrary ? createOriginal! : () => new Machine();
-  return { createMachine, sample: sampleInDeploy(new Machine(), machine!), mayHaveBugs: true };
+  return { createMachine, sample: boundSampleOf(deployed), mayHaveBugs: true };
 }
 
 /** Watches the steps of the migrations in a dry run. */
@@ -47,10 +34,10 @@ export class MigrationWatch {
   thrown: unknown;
   readonly #called = new Set<string>();
 
-  constructor(private readonly create: () => StateMachine) {}
+  constructor(private readonly create: () => Replicable) {}
 
   /** Creates a machine whose conversions fail if they use a global clock or random source. */
-  readonly createMachine = (): StateMachine => {
+  readonly createMachine = (): Replicable => {
     const machine = this.create();
     for (const step of stepsOf(machine)) Object.assign(step, { run: this.#watched(step) });
     return machine;
@@ -75,8 +62,8 @@ export class MigrationWatch {
   }
 }
 
-function stepsOf(machine: StateMachine): readonly DeclaredStep[] {
-  return programOf(machine)?.build?.steps as DeclaredStep[] ?? [];
+function stepsOf(machine: Replicable): readonly DeclaredStep[] {
+  return programOf(machine)!.build!.steps as DeclaredStep[];
 }
 
 function refuseImpure(what: string): never {

@@ -7,7 +7,6 @@ import { withStubbedTimers, withWatchedGlobals } from "../../server/user_code/st
 import { blameUserFile, realTimeHint } from "../../server/user_code/user_file.ts";
 import { formatPlace, userFrame, withPlaceFirst } from "../../server/user_code/user_sources.ts";
 import { nextTurn } from "./job.ts";
-import { definitionOf } from "./machine_definition.ts";
 
 /** Maximum number of stacks to take for each global function. A node may read the clock in every step. */
 const MAX_STACKS = 200;
@@ -44,11 +43,10 @@ export function runWarnings(genes: Genes, subject: Subject, path: string): strin
     counts.set(what, count + 1);
     const place = count < MAX_STACKS ? userFrame(new Error(), path) : null;
     if (place === null) return;
-    warnings.add(`${formatPlace(place, path)}: ${isMachine ? machineHint(what, subject) : realTimeHint(what)}`);
+    warnings.add(`${formatPlace(place, path)}: ${isMachine ? machineHint(what) : realTimeHint(what)}`);
   };
   if (isMachine) {
-    // For a machine, watch only the timers. The dry run already finds out whether a clock or a random number changes a
-    // result.
+    // For a machine, watch only the timers. A command runs only on the proposer, so it may use any clock or random source.
     withStubbedTimers(() => runStorm(genes, subject), onUse);
     return [...warnings];
   }
@@ -60,13 +58,9 @@ export function runWarnings(genes: Genes, subject: Subject, path: string): strin
   return [...warnings];
 }
 
-function machineHint(timer: string, { createMachine }: Subject): string {
-  const isStrict = definitionOf(createMachine!())?.isStrict;
-  const timers = isStrict
-    ? "timers from the third parameter of a command"
-    : "the fourth parameter of a command, timers";
-  return `${timer} runs outside any command, so what it changes is not replicated. Use ${timers}, ` +
-    "or store a deadline in the state and compare it with the time in a later command.";
+function machineHint(timer: string): string {
+  return `${timer} runs outside any command, so what it changes is not replicated. Use timers from the third ` +
+    "parameter of a command, or store a deadline in the state and compare it with the time in a later command.";
 }
 
 function reportingTrouble(Base: NodeClass, report: (text: string) => void): NodeClass {

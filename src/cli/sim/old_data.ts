@@ -22,7 +22,7 @@ export function itemsByCollection(...states: readonly string[]): Map<string, unk
   return items;
 }
 
-/** Shows a part of the version that this deploy adds or needs, in the form that the new file uses. */
+/** Shows a part of the version that this deploy adds or needs. */
 export function versionExample(
   newest: TestedDefinition,
   deployed: TestedDefinition,
@@ -30,8 +30,7 @@ export function versionExample(
   text: string,
 ): string {
   const version = Math.max(newest.version, deployed.version + 1);
-  if (newest.isStrict) return `versions: { ${version}: { ${part}: ${text}${part === "data" ? ", calls: {}" : ""} } }`;
-  return `version: ${version}, ${part === "data" ? "migrations" : "calls"}: { ${version}: ${text} }`;
+  return `versions: { ${version}: { ${part}: ${text}${part === "data" ? ", calls: {}" : ""} } }`;
 }
 
 /** Returns the collections that have items in a saved state, and that the new file cannot reach. */

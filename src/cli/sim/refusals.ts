@@ -1,6 +1,6 @@
 // Tells the refusals that are bugs from the deliberate ones.
 import { RETURNED_PROMISE } from "../../machine/handlers.ts";
-import { describeThrown } from "../../node/state/machine_errors.ts";
+import { describeBuiltInError, describeThrown } from "../../node/state/machine_errors.ts";
 import { markOf } from "../../node/state/refusals.ts";
 import type { Diagnosis } from "./diagnosis.ts";
 import type { Replica } from "./replica.ts";
@@ -27,25 +27,26 @@ export function unknownTimerAdvice(error: unknown): string | null {
   return `A timer is scheduled for ${name}, which is neither a command nor an action: correct the name, or declare it`;
 }
 
-/** `mistakes` are the built-in errors, such as TypeError, which are no bugs if the command was guessed. */
+/** A built-in error, such as a TypeError, is no bug if the command was guessed. */
 export function accidentalRefusal(
   command: string,
   replica: Replica,
-  { response, mistakes: [fault] }: Readonly<{ response: string; mistakes: readonly string[] }>,
+  response: string,
   hasSample: boolean,
 ): Diagnosis | null {
-  if (Object(replica.runner.thrown).code === RETURNED_PROMISE && replica.runner.isKeyed()) {
+  if (Object(replica.thrown).code === RETURNED_PROMISE) {
     return { what: response, why: ASYNC_RULE, failsForAnyArgument: true };
   }
-  const ofTimer = unknownTimerAdvice(replica.runner.thrown);
-  if (new Call("command", command).binding !== null && (fault !== undefined || libraryRefusal(replica) !== null)) {
+  const fault = describeBuiltInError(replica.thrown);
+  const ofTimer = unknownTimerAdvice(replica.thrown);
+  if (new Call("command", command).binding !== null && (fault !== null || libraryRefusal(replica) !== null)) {
     return { what: fault ?? response, why: ofTimer ?? OLD_CALL_RULE };
   }
-  return fault !== undefined && hasSample ? { what: fault, why: ofTimer ?? BUILT_IN_RULE } : null;
+  return fault !== null && hasSample ? { what: fault, why: ofTimer ?? BUILT_IN_RULE } : null;
 }
 
 /** Returns the bug for which the library has refused the last command, such as an item that does not fit its schema. */
-export function libraryRefusal({ runner: { thrown } }: Replica): Diagnosis | null {
+export function libraryRefusal({ thrown }: Replica): Diagnosis | null {
   if (markOf(thrown).code !== "machine_failed") return null;
   return { what: describeThrown(thrown), why: unknownTimerAdvice(thrown) ?? BUG_RULE, cause: thrown };
 }

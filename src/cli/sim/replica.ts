@@ -1,48 +1,57 @@
-import { Checkpoints } from "../../node/machine/older/replicated/checkpoints.ts";
-import { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
-import { PROGRAM, programOf } from "../../node/machine/replicated/program.ts";
-import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/state/rules.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { KeyedMachine } from "../../machine/keyed/keyed_machine.ts";
+import { standaloneOf } from "../../machine/keyed/standalone.ts";
+import type { Update } from "../../node/state/entry.ts";
+import { fromJson } from "../../node/state/json.ts";
+import { refusalOf } from "../../node/state/machine_errors.ts";
+import { type Outcome, refused } from "../../node/state/refusals.ts";
+import { type CommandPlace, PLACE } from "../../node/state/state_machine.ts";
+import type { Row } from "../../node/state/store/steps.ts";
+import { timeLimitOf } from "../../sim/storms/machine_view.ts";
+import type { Replicable } from "../../sim/world/replicable.ts";
 
-/** Keeps the error behind a refusal, of which a node keeps only the text. */
-class ReplicaRunner extends MachineRunner {
-  thrown: unknown;
-  readonly #hasMigrations: boolean;
-
-  /** Hides a keyed machine's program, so that it runs on its own store and is saved like any other. */
-  constructor(machine: StateMachine) {
-    const hasMigrations = programOf(machine)?.build !== undefined;
-    super(PROGRAM in machine ? Object.defineProperty(machine, PROGRAM, { value: null }) : machine);
-    this.#hasMigrations = hasMigrations;
-  }
-
-  override isKeyed(version?: number): boolean {
-    return this.#hasMigrations || super.isKeyed(version);
-  }
-
-  override refusalFor(error: unknown, rules: Rules): ReturnType<MachineRunner["refusalFor"]> {
-    this.thrown = error;
-    return super.refusalFor(error, rules);
-  }
-}
+/** A command, or a timer that is due. */
+export type Step = Pick<Update, "value" | "timer">;
 
 /** A machine outside a cluster, whose state is saved and restored as a whole. */
-export class Replica extends Checkpoints {
-  declare readonly runner: ReplicaRunner;
+export class Replica {
+  /** What the last command has thrown. A node keeps only its text. */
+  thrown: unknown;
+  readonly timeLimitMs: number;
+  readonly #machine: KeyedMachine;
 
-  constructor(machine: StateMachine) {
-    super(new ReplicaRunner(machine));
+  constructor(machine: Replicable) {
+    this.#machine = standaloneOf(machine);
+    this.timeLimitMs = timeLimitOf(machine);
   }
-}
 
-/** Disables the replica's own restore, so that only the second replica's state round-trips through JSON. */
-export const NO_RESTORE: Rules = { ...rulesOf(NEWEST_VERSION), restoresState: false };
+  get rows(): readonly Row[] {
+    return this.#machine.save();
+  }
 
-/** Applies every upgrade in order, as a new cluster does. Those of a keyed machine are steps of each round instead. */
-export function upgraded(machine: StateMachine): Replica {
-  const replica = new Replica(machine);
-  const { runner } = replica;
-  if (runner.isKeyed()) return replica;
-  while (runner.version < runner.identity.newest && runner.upgradeFailure === null) replica.upgrade(NO_RESTORE);
-  return replica;
+  /** Takes the rows as JSON. */
+  restore(state: string): void {
+    this.#machine.restore(fromJson(state));
+  }
+
+  /** Turns an error into a refusal, as a node does. */
+  apply(step: Step, place: CommandPlace): Outcome {
+    this.thrown = undefined;
+    this.#machine[PLACE] = place;
+    try {
+      return this.#machine.apply(step, place.instanceNumber);
+    } catch (error) {
+      this.thrown = error;
+      return refused(refusalOf(error));
+    }
+  }
+
+  read(query: string, place: CommandPlace): string | null {
+    this.#machine[PLACE] = place;
+    return this.#machine.read(query);
+  }
+
+  /** Returns the next update that a node would propose by itself at this time. */
+  nextTimer(now: number): Update | undefined {
+    return this.#machine.dueTimers(now)[0];
+  }
 }

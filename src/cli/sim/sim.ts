@@ -3,7 +3,6 @@ import { forNode } from "../../system/config/environment.ts";
 import { ConfigurationError, isNamed, UsageError } from "../../system/platform/errors.ts";
 import { BUGS, findBug } from "../../sim/bugs/index.ts";
 import { EXTRA_FAULTS, type ExtraFault } from "../../sim/faults/extra_faults.ts";
-import { isKeyed } from "../../sim/storms/machine_view.ts";
 import { blockOf } from "../../sim/storms/search.ts";
 import type { Subject } from "../../sim/storms/subject.ts";
 import { traceStorm } from "../../sim/report/trace.ts";
@@ -51,7 +50,7 @@ const DESCRIPTION = {
       "links (slow links, blocked TCP and large values), load (faults during a stream of requests), " +
       "log (tiny segments and transfers in every storm), " +
       "operator (wrong removals, missing volumes, differing lease windows, skipped instances), " +
-      "files (configurations disagree on the initial members), versions (some nodes start on protocol version 1 and are upgraded)",
+      "files (configurations disagree on the initial members)",
     "list-bugs": "list the bugs that --bug can plant",
     "bug BUG": "plant this bug, and show what goes wrong",
     "node FILE.ts": "test the state machine or node class that this file exports",
@@ -99,9 +98,9 @@ async function runJob(job: SimJob, range: Range, given: Options, terminal: Termi
     lines.forEach((line) => terminal.note(escapeForTerminal(`${label}: ${line}`)));
   const ownClass = subject.createMachine === undefined ? subject.nodeClass : undefined;
   if (nodeFile !== null && ownClass) note("warning", asyncWarnings(ownClass, nodeFile));
-  // Dry-run a keyed machine even with --seed: shrinking the storm can take minutes, and the dry run may show the bug at
+  // Dry-run a machine even with --seed: shrinking the storm can take minutes, and the dry run may show the bug at
   // once.
-  if (nodeFile !== null && createMachine !== undefined && (given.seed === undefined || isKeyed(subject))) {
+  if (nodeFile !== null && createMachine !== undefined) {
     const failure = await withPromiseLimit((finishPromises) =>
       reportDryRun(createMachine, nodeFile, terminal, given, deployed?.createMachine, finishPromises)
     );

@@ -1,8 +1,5 @@
 import { cpuUsage } from "node:process";
 import { isMainThread } from "node:worker_threads";
-import type { Versions } from "../../machine/versions.ts";
-import { DEFAULT_TIME_LIMIT_MS } from "../../node/state/limits.ts";
-import { type StateMachine, VERSIONS } from "../../node/state/state_machine.ts";
 import { Watchdog } from "../../server/host/watchdog.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
@@ -25,11 +22,6 @@ let hasTimedOut = false;
 /** Call this before testing a machine, so that another machine's endless call does not shorten its limit. */
 export function resetTimeLimit(): void {
   hasTimedOut = false;
-}
-
-/** A node spreads a migration or an index over many calls, so a short limit for one call does not apply. */
-export function bulkLimitMs(machine: StateMachine): number {
-  return Math.max((machine as Versions)[VERSIONS].policyOf!(1)!.timeLimitMs, DEFAULT_TIME_LIMIT_MS);
 }
 
 /** Returns whether a call of the user's state machine has ended within its limit. */

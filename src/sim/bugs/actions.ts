@@ -1,5 +1,5 @@
 // Planted bugs in actions.
-import { action, defineMachine } from "../../machine/machine.ts";
+import { action, machine } from "../../machine/machine.ts";
 import { FollowingNode } from "../../mod.ts";
 import { finishActions } from "../../node/machine/actions/replicated/finish.ts";
 import { readAction } from "../../node/machine/actions/replicated/rows.ts";
@@ -11,12 +11,11 @@ import type { Subject } from "../storms/subject.ts";
 import type { NodeClass } from "../world/host.ts";
 import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 
-const Mailer = defineMachine({
+const Mailer = machine({
   name: "mailer",
-  migrations: {},
   collections: {},
   actions: { mail: action() },
-  commands: { order: (_, __: void, { now }, timers) => timers.schedule(now, "mail") },
+  commands: { order: (_, __: void, { now, timers }) => timers.schedule(now, "mail") },
 });
 
 const MAILING: Subject = {

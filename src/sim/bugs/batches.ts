@@ -1,5 +1,5 @@
 // Planted bugs in batches, and in queries with a token.
-import { collection, defineMachine } from "../../machine/machine.ts";
+import { collection, machine } from "../../machine/machine.ts";
 import { FollowingNode } from "../../mod.ts";
 import type { CommandSource } from "../../node/machine/calls/command_source.ts";
 import { Execution } from "../../node/machine/calls/execution.ts";
@@ -17,7 +17,7 @@ import type { NodeClass } from "../world/host.ts";
 import { type BugDefinition, causing, PLAIN, withBuggyParts, withChange } from "./bug.ts";
 
 /** Each note has the ID of its command, and the next number. Two long results do not fit in one batch. */
-const Diary = defineMachine({
+const Diary = machine({
   name: "diary",
   idempotencyTtlMs: 60_000,
   collections: { notes: collection<string, number>() },

@@ -13,7 +13,6 @@ import type { PartClasses } from "../../node/replica/part_classes.ts";
 import { withParts } from "../world/with_parts.ts";
 import type { ChainState } from "../../node/apply/chain_state.ts";
 import { Members } from "../../node/state/members.ts";
-import { Values } from "../../node/state/values.ts";
 import type { NodeClass } from "../world/host.ts";
 
 /** A mixin that plants a bug in any node class. */
@@ -107,7 +106,7 @@ export function nodeWithState(State: typeof ChainState, Base: typeof ReplicatedV
   return class extends Base {
     override readonly state: ChainState = new State(
       new Members(this.options.founders),
-      new Values(),
+      this.options.createMachine?.(),
       this.options.maxSessions,
     );
   };

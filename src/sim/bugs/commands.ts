@@ -1,5 +1,5 @@
 // Planted bugs in how a proposer runs commands.
-import { collection, defineMachine } from "../../machine/machine.ts";
+import { collection, machine } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
 import { Execution } from "../../node/machine/calls/execution.ts";
 import type { Call } from "../../node/state/calls.ts";
@@ -9,7 +9,7 @@ import { TURNS_RULE } from "../drills/turns.ts";
 import type { Subject } from "../storms/subject.ts";
 import { type BugDefinition, PLAIN, withBuggyParts } from "./bug.ts";
 
-const Tickets = defineMachine({
+const Tickets = machine({
   name: "tickets",
   collections: { tickets: collection<number, number>() },
   commands: { draw: ({ tickets }, guest: number) => tickets.set(guest, tickets.get(guest) ?? tickets.scan().length) },
@@ -40,13 +40,13 @@ class ReusesStaleWrites extends Execution {
   }
 }
 
-const Ticker = defineMachine({
+const Ticker = machine({
   name: "ticker",
   collections: { first: collection<"timer", string>() },
   commands: {
-    start: ({ first }, _: void, { now }, timers) =>
+    start: ({ first }, _: void, { now, timers }) =>
       first.set("timer", first.get("timer") ?? timers.schedule(now, "tick")),
-    tick: (_, __: void, { now }, timers) => timers.schedule(now + 100, "tick"),
+    tick: (_, __: void, { now, timers }) => timers.schedule(now + 100, "tick"),
   },
 });
 

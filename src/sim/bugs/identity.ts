@@ -27,9 +27,17 @@ class VotesAtAnyAddress extends CopyDetector {
   }
 }
 
+/** Lets the node vote a while after its start, whether or not a majority has answered. */
 class RollbackCheckTimesOut extends RollbackDetector {
-  protected override get timesOut(): boolean {
-    return true;
+  #untilMs = Infinity;
+
+  override start(): void {
+    this.#untilMs = this.node.env.now() + 5 * this.node.settings.foundingMs;
+    super.start();
+  }
+
+  override get isAsking(): boolean {
+    return super.isAsking && this.node.env.now() < this.#untilMs;
   }
 }
 

@@ -21,7 +21,6 @@ import { REPLICA_BUGS } from "./replicas.ts";
 import { SESSION_BUGS } from "./sessions.ts";
 import { STORE_BUGS } from "./store.ts";
 import { TRANSFER_BUGS } from "./transfers.ts";
-import { VERSION_BUGS } from "./versions.ts";
 import { WATCH_BUGS } from "./watches.ts";
 
 /** All planted bugs, sorted by name. */
@@ -48,7 +47,6 @@ export const BUGS: readonly Bug[] = [
   ...OPERATION_BUGS,
   ...ORDINARY_EVENT_BUGS,
   ...STORE_BUGS,
-  ...VERSION_BUGS,
   ...WATCH_BUGS,
 ].map((bug) => ({ source: SOURCES.safety, ...bug })).sort((a, b) => a.name < b.name ? -1 : 1);
 

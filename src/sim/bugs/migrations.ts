@@ -1,5 +1,5 @@
 // Planted bugs in deploys and migrations.
-import { collection, defineMachine, each } from "../../machine/machine.ts";
+import { collection, each, machine } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
 import { Rollout } from "../../node/machine/deploys/rollout.ts";
 import { DerivedIndex } from "../../node/machine/indexes/derived/derived_index.ts";
@@ -11,12 +11,15 @@ import type { NodeClass } from "../world/host.ts";
 import { type BugDefinition, PLAIN, withBuggyParts, withChange } from "./bug.ts";
 
 function shop(version: number, price: number, factor = 100): Build & Pick<Subject, "check"> {
-  const Shop = defineMachine({
+  const Shop = machine({
     name: "shop",
-    version,
-    migrations: version === 1 ? {} : { 2: each("prices", (euros: number) => factor * euros) },
+    versions: version === 1 ? {} : {
+      2: {
+        data: each("prices", (euros: number) => factor * euros),
+        calls: { reprice: { argument: (euros: number) => 100 * euros } },
+      },
+    },
     buildId: `factor ${factor}`,
-    calls: version === 1 ? {} : { 2: { reprice: { argument: (euros: number) => 100 * euros } } },
     collections: { prices: collection<string, number>().index("byPrice", (stored) => [stored]) },
     commands: {
       stock({ prices }) {

@@ -6,9 +6,8 @@ import type { ChainMessage, PeerMessage } from "../../node/protocol/messages.ts"
 import { isSync } from "../../node/protocol/sync.ts";
 import { LeaseExpiry } from "../../node/service/lease_expiry.ts";
 import { ChainState } from "../../node/apply/chain_state.ts";
-import type { Update } from "../../node/state/entry.ts";
+import type { Entry, Update } from "../../node/state/entry.ts";
 import { Sessions, type UpdateResult } from "../../node/state/sessions.ts";
-import { storeOf } from "../../node/state/values.ts";
 import { type BugDefinition, causing, nodeWithState, WITH_OPERATOR, WITH_STORE, withChange } from "./bug.ts";
 import type { Subject } from "../storms/subject.ts";
 
@@ -25,7 +24,7 @@ function withRecordedAge(ageOf: (state: ChainState) => number): typeof Following
   };
 }
 
-/** Counts time without a decision, as under protocol version 3. */
+/** Counts the time without a decision against a lease. */
 class CountsPauseNode extends FollowingNode {
   override readonly leaseExpiry: LeaseExpiry = new class extends LeaseExpiry {
     protected override get maxGapMs(): number {
@@ -35,10 +34,10 @@ class CountsPauseNode extends FollowingNode {
 }
 
 /** Checks only the growth of rows. */
-class FreeLockDelayNode extends FollowingNode {
-  override start(): void {
-    storeOf(this.state.machine)!.mayDelayMoreKeys = () => false;
-    super.start();
+class FreeLockDelayState extends ChainState {
+  override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
+    this.store!.mayDelayMoreKeys = () => false;
+    return super.apply(entry, instanceNumber);
   }
 }
 
@@ -100,7 +99,7 @@ export const ORDINARY_EVENT_BUGS: readonly BugDefinition[] = causing(["liveness"
     name: "lock-delay-is-free",
     rule: "a key that may enter a lock delay counts as growth of the store",
     ruleRef: "C8",
-    ...withChange({ nodeClass: FreeLockDelayNode, tolerates: ["chain"] }, WITH_STORE),
+    ...withChange({ nodeClass: nodeWithState(FreeLockDelayState, FollowingNode), tolerates: ["chain"] }, WITH_STORE),
   },
   {
     name: "refusal-ignores-renewal",

@@ -1,19 +1,17 @@
 // Planted bugs in deduplicating updates and reporting their outcomes.
 import { ChainState } from "../../node/apply/chain_state.ts";
-import type { Update } from "../../node/state/entry.ts";
+import type { Entry, Update } from "../../node/state/entry.ts";
 import { Members } from "../../node/state/members.ts";
 import type { SnapshotMessage } from "../../node/protocol/messages.ts";
 import type { Asker } from "../../node/replica/pending_updates.ts";
 import type { ProposedResult, ProposeRequest } from "../../node/protocol/requests.ts";
 import { Sessions, type SessionState, type UpdateResult } from "../../node/state/sessions.ts";
-import type { Command } from "../../node/state/state_machine.ts";
-import { Values } from "../../node/state/values.ts";
 import { PlainNode } from "../../mod.ts";
 import { Clients } from "../../node/service/clients.ts";
 import { respond } from "../../node/service/replies.ts";
 import { Writes } from "../../node/service/writes.ts";
 import type { NodeClass } from "../world/host.ts";
-import { type BugDefinition, causing, withChange } from "./bug.ts";
+import { type BugDefinition, causing, nodeWithState, withChange } from "./bug.ts";
 import type { NodeOptions } from "../../node/replica/ports.ts";
 
 class NoDeduplicationSessions extends Sessions {
@@ -30,14 +28,22 @@ class NoWatermarkSessions extends Sessions {
 }
 
 /** Checks every condition against the default key. */
-class WrongKeyConditionValues extends Values {
-  protected override refusal({ key: _, ...command }: Command): string | null {
-    return super.refusal(command);
+class WrongKeyConditionState extends ChainState {
+  override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
+    const updates = entry.updates?.map((update) => this.#judgedByDefaultKey(update));
+    return super.apply({ ...entry, ...(updates && { updates }) }, instanceNumber);
+  }
+
+  /** Replaces the condition with one that holds exactly if the default key has the expected value. */
+  #judgedByDefaultKey(update: Update): Update {
+    if (update.expect === undefined || !update.key) return update;
+    const value = this.read(update.key);
+    return { ...update, expect: update.expect === this.read("") ? value : `not ${value}` };
   }
 }
 
-/** Returns a node class with a different session table or state machine. */
-function nodeWithSessions(sessionsClass: typeof Sessions, valuesClass: typeof Values = Values): NodeClass {
+/** Returns a node class with a different session table. */
+function nodeWithSessions(sessionsClass: typeof Sessions): NodeClass {
   return class extends PlainNode {
     override readonly state: ChainState = stateWith(this.options);
   };
@@ -45,7 +51,7 @@ function nodeWithSessions(sessionsClass: typeof Sessions, valuesClass: typeof Va
   function stateWith({ founders, createMachine, maxSessions }: NodeOptions): ChainState {
     return new class extends ChainState {
       override readonly sessions: Sessions = new sessionsClass(this, maxSessions);
-    }(new Members(founders), createMachine?.() ?? new valuesClass());
+    }(new Members(founders), createMachine?.());
   }
 }
 
@@ -65,7 +71,7 @@ class ExpiredAsNotChosenWrites extends Writes {
 class EarlyConditionWrites extends Writes {
   override propose(asker: Asker, request: ProposeRequest): void {
     const { expect, key = "" } = request.update;
-    if (expect === undefined || expect === this.node.state.machine.read(key)) {
+    if (expect === undefined || expect === this.node.state.read(key)) {
       return super.propose(asker, request);
     }
     respond(this.node, asker, {
@@ -138,7 +144,7 @@ export const SESSION_BUGS: readonly BugDefinition[] = causing(["linearizability"
     name: "condition-on-another-key",
     rule: "a condition is checked against the update's own key",
     ruleRef: "C2",
-    ...withChange({ nodeClass: nodeWithSessions(Sessions, WrongKeyConditionValues), tolerates: ["chain"] }),
+    ...withChange({ nodeClass: nodeWithState(WrongKeyConditionState), tolerates: ["chain"] }),
   },
   {
     // x is accepted at A alone, and A's client is told that it has failed. B reads and finds nothing. Then A and B

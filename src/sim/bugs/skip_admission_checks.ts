@@ -2,7 +2,6 @@ import type { Chain } from "../../node/replica/chain.ts";
 import { Bootstrap } from "../../node/replica/membership/bootstrap.ts";
 import { MemberChanges } from "../../node/replica/membership/member_changes.ts";
 import type { MemberChange } from "../../node/state/members.ts";
-import { Upgrade } from "../../node/replica/versions/upgrade.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import { withParts } from "../world/with_parts.ts";
 
@@ -13,19 +12,12 @@ export class SingleClusterBootstrap extends Bootstrap {
   }
 }
 
-/** Assumes that every peer supports the chain's protocol version. */
-class SingleVersionUpgrade extends Upgrade {
-  override knows(name: string, storageId: string | null, version: number): boolean {
-    return version <= this.node.state.version || super.knows(name, storageId, version);
-  }
-}
-
 /**
- * Admits nodes without checking their cluster or protocol version, which is safe when there is only one of each. Bugs
+ * Admits nodes without checking their cluster, which is safe when there is only one. Bugs
  * that depend on the timing of an admission are then found sooner, with shorter counterexamples.
  */
 export function SkipAdmissionChecks<B extends Constructor<Chain>>(Base: B): B {
-  return withParts(UnpolledChanges(Base), { Bootstrap: SingleClusterBootstrap, Upgrade: SingleVersionUpgrade });
+  return withParts(UnpolledChanges(Base), { Bootstrap: SingleClusterBootstrap });
 }
 
 /**

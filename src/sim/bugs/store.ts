@@ -8,24 +8,23 @@ import { ChainState } from "../../node/apply/chain_state.ts";
 import type { UpdateResult } from "../../node/state/sessions.ts";
 import { revisionAt } from "../../node/state/store/steps.ts";
 import type { StoredLease } from "../../node/state/store/store.ts";
-import { storeOf } from "../../node/state/values.ts";
 import { LeaseExpiry } from "../../node/service/lease_expiry.ts";
 import { type BugDefinition, causing, nodeWithState, SOURCES, WITH_MASTER, WITH_STORE, withChange } from "./bug.ts";
 
 /** Lacks the assertion on revisions, which would stop the node before the checkers are put to the test. */
 class UncheckedState extends ChainState {
-  constructor(...options: ConstructorParameters<typeof ChainState>) {
-    super(...options);
-    storeOf(this.machine)!.assertRising = () => {};
+  override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
+    this.store!.assertRising = () => {};
+    return super.apply(entry, instanceNumber);
   }
 }
 
 /** Keeps the steps before the one that failed. */
 class NoRollbackState extends UncheckedState {
-  constructor(...options: ConstructorParameters<typeof ChainState>) {
-    super(...options);
-    const store = storeOf(this.machine)!;
+  override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
+    const store = this.store!;
     store.rollBack = () => store.commit(1);
+    return super.apply(entry, instanceNumber);
   }
 }
 

@@ -1,8 +1,6 @@
 // Planted bugs in catching up by slices.
-import { V1Peers } from "../../node/replica/compat/protocol_v1.ts";
 import { FollowingNode } from "../../mod.ts";
 import type { Slice } from "../../node/protocol/messages.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
 import type { PartClasses } from "../../node/replica/part_classes.ts";
 import type { Input } from "../../node/replica/ports.ts";
 import { Donor } from "../../node/replica/transfer/donor.ts";
@@ -10,29 +8,14 @@ import { Stage } from "../../node/replica/transfer/stage.ts";
 import { Transfer } from "../../node/replica/transfer/transfer.ts";
 import type { Cursor } from "../../node/state/store/changes.ts";
 import type { Contents } from "../../node/state/store/contents.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../node/state/limits.ts";
 import type { Subject } from "../storms/subject.ts";
 import { withParts } from "../world/with_parts.ts";
-import { EARLIER_CLUSTER } from "../world/twin.ts";
 import { type BugDefinition, withChange } from "./bug.ts";
 import { WITH_LOG } from "./change_log.ts";
 
 const REFILLING: Subject = { ...WITH_LOG, restless: true };
 const UNDER_LOAD: Subject = { ...WITH_LOG, steadyWrites: true };
-
-/**
- * Gives the earlier cluster of the fault `hosts` a quota, so that a node which follows it has a store that takes
- * slices.
- */
-class EarlierQuotaNode extends FollowingNode {
-  override restore(state: NodeState): void {
-    const { snapshot } = state;
-    const isEarlier = snapshot.clusterId === EARLIER_CLUSTER;
-    super.restore(isEarlier ? { ...state, snapshot: { ...snapshot, quota: DEFAULT_QUOTA_BYTES } } : state);
-  }
-}
-
-const WITH_STRAYS: Subject = { ...REFILLING, nodeClass: EarlierQuotaNode, faults: ["log", "hosts"] };
+const WITH_STRAYS: Subject = { ...REFILLING, nodeClass: FollowingNode, faults: ["log", "hosts"] };
 
 function planted(
   classes: PartClasses,
@@ -116,12 +99,6 @@ class SendsHalfPages extends Donor {
 
 /** Counts a head as the answer to its `join`, although it has installed nothing. */
 class CountsHeadAsAnswerNode extends withParts(FollowingNode, {
-  // The wait for heartbeats would hide the bug, because an empty node drops those with a cluster ID.
-  V1Peers: class extends V1Peers {
-    override delaysBootstrap(): boolean {
-      return false;
-    }
-  },
   Transfer: class extends Transfer {
     override get knowsCluster(): boolean {
       return false;

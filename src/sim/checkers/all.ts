@@ -12,15 +12,13 @@ import { ResumptionChecker } from "./resumption.ts";
 import { StoreChecker } from "./store.ts";
 import type { TrueChain } from "./true_chain.ts";
 import { ValidityChecker } from "./validity.ts";
-import { VersionChecker } from "./versions.ts";
 import { WatchChecker } from "./watches.ts";
 
 /**
- * Returns the checkers that run on every step. `repeats` is for custom state machines, whose clients may send equal
+ * Returns the checkers that run on every step. `repeats` is for state machines, whose clients may send equal
  * values.
  */
 export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
-  const hasStore = !repeats || chain.state.runner.isKeyed();
   return [
     new AgreementChecker(chain),
     new ValidityChecker(),
@@ -31,8 +29,9 @@ export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
     new ExactlyOnceChecker(repeats),
     new OutcomeChecker(),
     new MastershipChecker(),
-    new VersionChecker(chain),
     new ExplanationChecker(),
-    ...(hasStore ? [new StoreChecker(chain), new WatchChecker(chain), new ResumptionChecker()] : []),
+    new StoreChecker(chain),
+    new WatchChecker(chain),
+    new ResumptionChecker(),
   ];
 }

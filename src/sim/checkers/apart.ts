@@ -3,7 +3,6 @@ import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { Effect } from "../../node/replica/ports.ts";
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
-import { isSync } from "../../node/protocol/sync.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running, Witness } from "./checker.ts";
 import type { History } from "./history.ts";
@@ -95,11 +94,7 @@ export class ApartChecker implements Checker {
     if (message.type === "snapshot" && message.instanceNumber > 0) {
       this.#origins.set(textOf(message.snapshot.members), cluster);
     }
-    if (!isSync(message, "heartbeat")) return this.#check(name, (checker) => checker.sent?.(name, message), cluster);
-    // Every cluster hears the versions in a heartbeat, but its instance number belongs to one chain.
-    const unnumbered = { ...message, instanceNumber: 0 };
-    this.#notifyAll((checker, other) => checker.sent?.(name, other === cluster ? message : unnumbered));
-    return null;
+    return this.#check(name, (checker) => checker.sent?.(name, message), cluster);
   }
 
   /** A node that catches up before it has decided anything enters the cluster of the peer. */

@@ -1,9 +1,9 @@
 import { type DerivedIndex, describeIndexFailure } from "../../node/machine/indexes/derived/derived_index.ts";
 import { type ChainState, INDEXES } from "../../node/apply/chain_state.ts";
-import { DEFAULT_TIME_LIMIT_MS } from "../../node/state/limits.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import { compareKeys, endOfPrefix } from "../../node/state/store/key_order.ts";
 import { ENTRY_START } from "../../machine/indexes/index_entry.ts";
+import { bulkLimitMs } from "../storms/machine_view.ts";
 import type { Subject } from "../storms/subject.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running } from "./checker.ts";
@@ -19,14 +19,17 @@ type Fault = Readonly<{ text: string; rule?: string }>;
 /** Compares the indexes that the nodes hold with their items, after each change of either (C14). */
 export class IndexChecker implements Checker {
   readonly #checked = new WeakMap<DerivedIndex, string>();
+  readonly #limitMs: number;
 
-  constructor(private readonly subject: Subject) {}
+  constructor(private readonly subject: Subject) {
+    this.#limitMs = bulkLimitMs(subject.createMachine!());
+  }
 
   moment(hosts: Iterable<Running>): Violation | null {
     const { earlierBuilds = [], endsInTime = (_, call) => (call(), true) } = this.subject;
     for (const { name, node } of hosts) {
       const build = earlierBuilds.find(({ createMachine }) => createMachine === node?.options.createMachine);
-      if (!node?.state.store || build?.mayHaveBugs) continue;
+      if (node === null || build?.mayHaveBugs) continue;
       const changed = (node.state[INDEXES]?.all ?? []).filter((index) => {
         const { failure, backlog, isBuilding, awaitsMigration } = index;
         const stage = `${node.instanceNumber} ${backlog} ${isBuilding} ${!failure}`;
@@ -37,12 +40,11 @@ export class IndexChecker implements Checker {
         return true;
       });
       if (changed.length === 0) continue;
-      const limitMs = Math.max(node.state.runner.policyOf()!.timeLimitMs, DEFAULT_TIME_LIMIT_MS);
       let fault = null as Fault | null;
       // The indexes share one timeout, which costs more than checking one of them.
-      endsInTime(limitMs, () => {
+      endsInTime(this.#limitMs, () => {
         for (const index of changed) {
-          fault = { text: `the index ${index.definition.name} was stopped after ${limitMs} ms` };
+          fault = { text: `the index ${index.definition.name} was stopped after ${this.#limitMs} ms` };
           fault = faultOf(index, node.state);
           if (fault !== null) return;
         }

@@ -4,23 +4,17 @@ import { causeOfCode } from "../../node/state/refusals.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { describeItems, type MachineView } from "../storms/machine_view.ts";
 import type { Violation } from "../world/events.ts";
-import type { Checker, Running, Witness } from "./checker.ts";
+import type { Checker, Witness } from "./checker.ts";
 
-/** Checks the invariant of a user-defined state machine, and that its upgrades and migrations succeed. */
+/** Checks the invariant of a user-defined state machine, and that its migrations succeed. */
 export class InvariantChecker implements Checker {
   /** `check` throws if the state breaks the rule. */
   constructor(
-    readonly check: (state: unknown, version: number) => void,
+    readonly check: (collections: unknown) => void,
     readonly view: MachineView,
-    readonly isKeyed: boolean,
   ) {}
 
-  moment(hosts: Iterable<Running>): Violation | null {
-    const failure = [...hosts].map(({ node }) => node?.state.runner.upgradeFailure).find(Boolean);
-    return failure ? { kind: "error", message: `the state machine ${failure}`, rule: "every upgrade succeeds" } : null;
-  }
-
-  announced({ name, instanceNumber, snapshot: { machine, runs } }: Witness, effect: Effect): Violation | null {
+  announced({ name, instanceNumber, snapshot: { machine } }: Witness, effect: Effect): Violation | null {
     if (effect.kind === "trouble" && effect.code === "overlong_call") {
       return { kind: "error", message: effect.reason ?? effect.text, rule: "every command ends within its time limit" };
     }
@@ -30,15 +24,12 @@ export class InvariantChecker implements Checker {
       return { kind: "error", message: result, rule: "every migration succeeds" };
     }
     try {
-      const view = this.view(machine, runs?.version);
-      if (view !== null) this.check(...view);
+      const collections = this.view(machine as Row[]);
+      if (collections !== null) this.check(collections);
       return null;
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      const where = `before instance ${instanceNumber} node ${name} has`;
-      const message = this.isKeyed
-        ? `${why}; ${where} ${describeItems(machine as Row[])}`
-        : `${where} ${JSON.stringify(machine)}: ${why}`;
+      const message = `${why}; before instance ${instanceNumber} node ${name} has ${describeItems(machine as Row[])}`;
       return { kind: "error", message, rule: "the check of the state machine holds after every instance" };
     }
   }

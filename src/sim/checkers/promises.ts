@@ -38,8 +38,6 @@ export class PromiseChecker implements Checker {
 export class RollbackChecker implements Checker {
   #records = new Map<string, NodeState["peers"]>();
 
-  constructor(private readonly isExempt: (version: number) => boolean) {}
-
   saved(name: string, { peers }: NodeState): null {
     this.#records.set(name, peers);
     return null;
@@ -52,7 +50,7 @@ export class RollbackChecker implements Checker {
   moment(hosts: Iterable<Running>): Violation | null {
     const all = [...hosts];
     for (const { name, node } of all) {
-      if (!node?.voter.hasVote || this.isExempt(node.state.version)) continue;
+      if (!node?.voter.hasVote) continue;
       // Skip a cloned node: the original may not know yet that its clone has taken over.
       if (all.filter((host) => host.name === name).length > 1) continue;
       const { instanceNumber, peers, voter, paxos: { acceptor: { promisedId, acceptedId } } } = node;

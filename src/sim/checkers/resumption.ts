@@ -61,7 +61,7 @@ export class ResumptionChecker implements Checker {
     if (observed === undefined || log === undefined || observed.node.sizes.kept !== AMPLE_WEIGHT) return null;
     const { node, history, log: before } = observed;
     observed.log = log;
-    // A new log begins without the changes from before the quota.
+    // A new log begins without the earlier changes.
     if (before?.generation !== log.generation || before.historyFrom === log.historyFrom) return null;
     const first = history.from(node.instanceNumber);
     return log.historyFrom <= first ? null : {

@@ -4,7 +4,6 @@ import type { Effect } from "../../node/replica/ports.ts";
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
 import { POSITIONS, revisionAt } from "../../node/state/store/steps.ts";
 import { causeOfCode } from "../../node/state/refusals.ts";
-import { rulesOf } from "../../node/state/rules.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "./store_model.ts";
@@ -47,19 +46,12 @@ export class StoreChecker implements Checker {
     const { instanceNumber, entry, results } = effect;
     const before = this.chain.before(instanceNumber);
     if (before === undefined) return null;
-    if (!rulesOf(before.version ?? 1).hasTransactions) {
-      return entry.updates?.some(({ steps }) => steps)
-        ? violation("a transaction was chosen before protocol version 3")
-        : null;
-    }
-    // Skip what the model cannot predict: a machine with `initial` has no store, and an upgrade postpones the rest of
-    // its entry.
-    if (before.runs && (!this.chain.state.runner.isKeyed(before.runs.version) || entry.machineVersion)) return null;
+    const hasMachine = this.chain.state.runner.program !== null;
     let model = modelOf(before);
     let position = -1;
     for (const [at, { update, applied, isNew, expired, code }] of results.entries()) {
       position += 1 + (update.batch?.length ?? entry.outputs?.[at]?.folded?.length ?? 0);
-      if (!isNew || expired || causeOfCode(code) === "no_room" || (before.runs && isCommand(update))) continue;
+      if (!isNew || expired || causeOfCode(code) === "no_room" || (hasMachine && isCommand(update))) continue;
       const id = this.#requestIds.get(String(update.session)) ?? "";
       const revision = revisionAt(instanceNumber, position);
       const after = afterUpdate(model, update, revision);

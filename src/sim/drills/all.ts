@@ -1,4 +1,3 @@
-import { NEWEST_VERSION } from "../../node/state/rules.ts";
 import type { ExtraFault } from "../faults/extra_faults.ts";
 import type { Subject } from "../storms/subject.ts";
 import type { Violation } from "../world/events.ts";
@@ -51,7 +50,7 @@ export function runDrills(drill: Drill, { faults = [], createMachine, steadyWrit
   }
   if (world.options.apart) return;
   if (createMachine !== undefined) scripts = crowded || nextTimer(drill) === undefined ? [] : [takeTurns];
-  if (scripts.length === 0 || world.options.chain!.latest.snapshot.version !== NEWEST_VERSION) return;
+  if (scripts.length === 0) return;
   try {
     for (const script of scripts) {
       drill.begin();

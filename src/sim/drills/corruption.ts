@@ -20,7 +20,7 @@ export function corruptOneReplica(drill: Drill): void {
   const { world, driver, driver: { hosts } } = drill;
   const host = hosts[world.events % hosts.length]!;
   const { name: node, node: victim } = host;
-  if (hosts.length < 3 || !victim!.state.rules.checksumsWholeState) return;
+  if (hosts.length < 3) return;
   const intervalMs = host.options.settings.syncIntervalMs;
   victim!.state.restore(corrupted(victim!.state.save()));
   // Move on to a new instance: each gets only one checksum, and the current one may have been computed before the

@@ -1,6 +1,5 @@
 // Opt-in faults. Each kind has its own random generator, so enabling it does not perturb the rest of a storm.
 import { linksExcept } from "./connections.ts";
-import type { Program } from "../world/protocol_v1.ts";
 import { drawOperations } from "./operator.ts";
 import { Random } from "../../machine/random.ts";
 import type { Plan, Span } from "./fault_profile.ts";
@@ -21,7 +20,6 @@ import type { Plan, Span } from "./fault_profile.ts";
  *   stream of writes.
  * - `operator`: instances are skipped, lease windows differ, volumes are left out, and the wrong member is removed.
  * - `store`: further clients use transactions, prefix reads and key leases.
- * - `versions`: nodes start at protocol version 1, are upgraded, and are sometimes downgraded.
  */
 export type ExtraFault =
   | "clocks"
@@ -34,8 +32,7 @@ export type ExtraFault =
   | "load"
   | "log"
   | "operator"
-  | "store"
-  | "versions";
+  | "store";
 
 export const EXTRA_FAULTS: readonly ExtraFault[] = [
   "clocks",
@@ -49,7 +46,6 @@ export const EXTRA_FAULTS: readonly ExtraFault[] = [
   "log",
   "operator",
   "store",
-  "versions",
 ];
 
 /** Typical sizes of a wall-clock jump. */
@@ -77,13 +73,6 @@ function drawRollbacks(random: Random, nodes: readonly string[], fromMs: number,
   });
 }
 
-/** Draws each node's initial release. */
-export function drawReleases(seed: number, nodes: readonly string[]): readonly Program[] {
-  const random = new Random(seed, 81);
-  const rate = random.pick([0.5, 1]);
-  return nodes.map(() => random.chance(rate) ? "first" : "newest");
-}
-
 /** Draws each node's configured initial members: `null` for the correct list, or else one shared subset of it. */
 export function drawConfigurations(seed: number, founders: readonly string[]): readonly (readonly string[] | null)[] {
   const random = new Random(seed, 83);
@@ -109,17 +98,6 @@ function drawCorrections(seed: number, nodes: readonly string[], fromMs: number,
   ];
 }
 
-/** Draws upgrades and downgrades of single nodes. Most storms upgrade every node. */
-function drawInstallations(random: Random, nodes: readonly string[], fromMs: number, stormMs: number): Plan["faults"] {
-  const install = (name: string, program: Program) => ({
-    atMs: random.between(fromMs, stormMs),
-    fault: { kind: "install", names: [name], program, forMs: random.pick([5, 50, 500]) * random.between(0.5, 1.5) },
-  } as const);
-  const upgraded = random.chance(0.8) ? nodes : nodes.slice(random.below(nodes.length));
-  const back = Array.from({ length: random.pick([0, 0, 1, 4]) }, () => random.pick(nodes));
-  return [...upgraded.map((name) => install(name, "newest")), ...back.map((name) => install(name, "first"))];
-}
-
 export function drawExtraFaults(
   kinds: readonly ExtraFault[],
   seed: number,
@@ -131,6 +109,5 @@ export function drawExtraFaults(
     ...(kinds.includes("copies") ? drawRollbacks(new Random(seed, 80), nodes, fromMs, stormMs) : []),
     ...(kinds.includes("files") ? drawCorrections(seed, nodes, fromMs, stormMs) : []),
     ...(kinds.includes("operator") ? drawOperations(new Random(seed, 91), nodes, { fromMs, stormMs }) : []),
-    ...(kinds.includes("versions") ? drawInstallations(new Random(seed, 82), nodes, fromMs, stormMs) : []),
   ];
 }

@@ -1,7 +1,6 @@
 // Draws the properties of a storm from its seed: the network, the disks, the clients and the faults.
 import { DEFAULT_SETTINGS, type Settings } from "../../node/replica/ports.ts";
 import type { ClientOperation } from "../checkers/history.ts";
-import type { Program } from "../world/protocol_v1.ts";
 import type { Clock } from "../world/host.ts";
 import type { Random } from "../../machine/random.ts";
 
@@ -65,8 +64,6 @@ export type Fault =
    * before.
    */
   | NodeFault<"skip" | "unmount" | "remove_wrong">
-  /** Installs another release, with `forMs` of downtime. */
-  | NodeFault<"install"> & { readonly program: Program }
   /** Restarts nodes with another build of the state machine. */
   | NodeFault<"deploy"> & { readonly build: number }
   /** Restarts nodes with the correct initial members. */

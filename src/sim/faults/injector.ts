@@ -69,9 +69,6 @@ export class FaultInjector {
       if (fault.kind === "pause") failThenHeal({ kind: "pause", node }, { kind: "resume", node });
       if (fault.kind === "suspend") failThenHeal({ kind: "suspend", node }, { kind: "resume", node });
       if (fault.kind === "disk") failThenHeal({ kind: "hang_disk", node }, { kind: "mend_disk", node });
-      if (fault.kind === "install") {
-        failThenHeal({ kind: "crash", node }, { kind: "install", node, program: fault.program });
-      }
       if (fault.kind === "deploy") failThenHeal({ kind: "crash", node }, { kind: "deploy", node, build: fault.build });
       if (fault.kind === "configure") {
         const founders = this.world.options.hosts.filter(({ join }) => !join).map(({ name }) => name);

@@ -4,7 +4,6 @@ import { decodeState, type NodeState } from "../../node/replica/node_state.ts";
 import { isBehind } from "../../node/replica/membership/rollback_detector.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Host } from "../world/host.ts";
-import { maySkipRollbackCheck } from "../world/protocol_v1.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { World } from "../world/world.ts";
 
@@ -165,7 +164,7 @@ export function mayRollBack(name: string, world: World, leaving: ReadonlySet<str
     if (member.name === name) return true;
     const state = durableState(world.hosts.get(member.name)!);
     const known = state?.peers?.find((peer) => peer.name === name);
-    return !maySkipRollbackCheck(world.options.hosts, state?.snapshot.version ?? 1) && known?.memory === old.memory &&
+    return known?.memory === old.memory &&
       isBehind({ instanceNumber, promisedId, acceptedId }, known.progress);
   });
 }

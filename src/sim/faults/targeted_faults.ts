@@ -36,7 +36,7 @@ export function findMaster(hosts: Iterable<Host>): string | null {
 export function preferMaster(random: Random, fault: Fault, hosts: ReadonlyMap<string, Host>): Fault {
   if (
     fault.kind === "cut" ||
-    ["configure", "deploy", "install", "rot", "spoil", "put_back", "lose_majority"].includes(fault.kind)
+    ["configure", "deploy", "rot", "spoil", "put_back", "lose_majority"].includes(fault.kind)
   ) return fault;
   const master = findMaster(hosts.values());
   if (master === null || fault.names.includes(master) || random.chance(0.5)) return fault;

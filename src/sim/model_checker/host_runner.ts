@@ -155,7 +155,7 @@ export class HostRunner {
   #outside(): Outside {
     return {
       send: (to, message) => {
-        // Heartbeats only matter for protocol upgrades, which the models do not cover.
+        // The models leave out heartbeats, which carry no votes or decisions.
         if (!this.#isResuming && !isSync(message, "heartbeat")) this.#sent.push({ to, message });
       },
       respond: () => {},

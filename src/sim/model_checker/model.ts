@@ -68,7 +68,7 @@ export function modelOf(plan: Plan, nodeCount = 3, bug: Bug | null = null): Mode
     // The other conditions depend on the quorum size.
     sometimes: nodeCount === 3 ? plan.sometimes : plan.sometimes.slice(0, 1),
     nodes,
-    cluster: { hosts, maxSessions: MAX_SESSIONS, founded: !bootstraps, version: 1 },
+    cluster: { hosts, maxSessions: MAX_SESSIONS, founded: !bootstraps },
     bug,
     subject: { ...overrides, nodeClass, nodes: nodeCount, tolerates },
   };

@@ -18,6 +18,7 @@ import {
   describeWrite,
   isCustomCommand,
 } from "../../node/protocol/describe_messages.ts";
+import type { Row } from "../../node/state/store/steps.ts";
 
 /** Example: `promise 2.C @0, accepted 1.A "x"`, where `@0` is instance 0. */
 export function describeDatagram(text: string): string {
@@ -63,8 +64,6 @@ const ACTS: { readonly [Kind in Act["kind"]]: (act: Extract<Act, { kind: Kind }>
   skew: ({ node, rate }) => `${node}'s clock runs at ${rate} times the true rate`,
   set_clock: ({ node, byMs }) =>
     `${node}'s wall clock is set ${byMs < 0 ? "back" : "forward"} by ${Math.abs(byMs) / 1000} s`,
-  install: ({ node, program }) =>
-    `${node} starts with the ${program === "first" ? "program of protocol version 1" : "newest program"}`,
   deploy: ({ node, build }) => `${node} starts with ${build === 0 ? "the old" : "a new"} build of the state machine`,
   configure: ({ node, founders }) => `${node} starts with a file that names ${founders.join(", ")}`,
   remove: ({ node, member }) => `${node} is asked to remove ${member}`,
@@ -115,7 +114,9 @@ export function describeChange(name: string, before: NodeState, after: NodeState
   const { instanceNumber, snapshot, acceptor: { promisedId, acceptedId, acceptedValue } } = after;
   if (instanceNumber !== before.instanceNumber) {
     const verb = instanceNumber > before.instanceNumber ? "moves" : "goes back";
-    changes.push(`${name} ${verb} to @${instanceNumber}, ${describeMachine(withoutBookkeeping(snapshot.machine))}`);
+    changes.push(
+      `${name} ${verb} to @${instanceNumber}, ${describeMachine(withoutBookkeeping(snapshot.machine as Row[]))}`,
+    );
   }
   const [then, now] = [before, after].map((state) => state.snapshot.members.members.map(({ name }) => name).join(", "));
   if (then !== now) changes.push(`members ${now}`);

@@ -205,14 +205,12 @@ const SHORTCUT_LABELS: Readonly<Record<Shortcut, string>> = {
 
 function legend({ shortcuts, founded, hosts }: Schedule): string {
   const silent = Object.entries(SHORTCUT_LABELS).filter(([name]) => shortcuts.includes(name as Shortcut));
-  const old = hosts.filter(({ program }) => program === "first").map(({ name }) => name);
   return [
     "@1 is instance 1; what is not delivered is lost",
     ...(founded ? ["instance 0 bootstrapped the cluster"] : []),
     ...hosts.flatMap(({ name, file }) =>
       file ? [`the file of ${name} names ${file.join(", ")} as initial members`] : []
     ),
-    ...(old.length > 0 ? [`protocol version 1 initially runs on ${old.join(", ")}`] : []),
     ...(silent.length > 0 ? [`not shown: ${silent.map(([, what]) => what).join(", ")}`] : []),
   ].join("; ") + ".";
 }

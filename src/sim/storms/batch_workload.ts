@@ -10,19 +10,18 @@ import { NODE_TIMEOUT_MS } from "../world/client.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Planned } from "../world/events.ts";
 import type { World } from "../world/world.ts";
-import { isKeyed } from "./machine_view.ts";
 import type { Subject } from "./subject.ts";
 
 /** The share of commands that are sent in a batch, and of outcomes that a query follows. */
 const SHARE = 0.4;
 const RESEND_DELAYS_MS = [400, 1200];
-/** Every keyed machine answers these. Its own queries may need arguments, which it has no sampler for. */
+/** Every state machine answers these. Its own queries may need arguments, which it has no sampler for. */
 const BUILT_IN_QUERIES = ['[".timers",{}]', '[".timers",{"state":"failed"}]'];
 /** `OPEN_ID` makes the response name its cluster. */
 const ID_PREFIX = `${OPEN_ID}batch`;
 
 export function sendsBatches(subject: Subject): boolean {
-  return (!subject.bare || subject.batchedQueries !== undefined) && isKeyed(subject);
+  return (!subject.bare || subject.batchedQueries !== undefined) && subject.createMachine !== undefined;
 }
 
 export function isOfBatchWorkload({ requestId }: { readonly requestId: string }): boolean {

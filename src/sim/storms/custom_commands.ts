@@ -1,7 +1,8 @@
 // Workload for a user-defined state machine.
 import { Random } from "../../machine/random.ts";
+import type { Row } from "../../node/state/store/steps.ts";
 import type { ClientOperation } from "../checkers/history.ts";
-import { type MachineView, machineView, type View } from "./machine_view.ts";
+import { type MachineView, machineView } from "./machine_view.ts";
 import type { Subject } from "./subject.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
 import { BUILD } from "../world/host.ts";
@@ -27,14 +28,14 @@ export class CustomCommands {
     const { subject, subject: { earlierBuilds } } = this;
     // Clients are deployed along with the hosts, so they too have different builds.
     const build = earlierBuilds?.[this.#random.pick([...this.world.hosts.values()])[BUILD]] ?? subject;
-    return build.sample!(() => this.#random.unit(), ...this.#newestState(build));
+    return build.sample!(() => this.#random.unit(), this.#newestState(build));
   }
 
   /** Falls back to the empty state while the build cannot read the data. */
-  #newestState(build: Subject): View {
+  #newestState(build: Subject): object {
     const nodes = [...this.world.hosts.values()].flatMap(({ node }) => node ?? []);
     const newest = nodes.toSorted((a, b) => b.instanceNumber - a.instanceNumber)[0];
     const view = getOrInsert(this.#views, build, () => machineView(build));
-    return view(newest?.state.save().machine, newest?.state.runner.version) ?? view()!;
+    return view(newest?.state.save().machine as Row[] | undefined) ?? view()!;
   }
 }

@@ -81,7 +81,7 @@ export class LivenessPhase implements Scheduler {
   run(): void {
     this.#healFaults();
     const { world } = this;
-    this.#upgradeAll();
+    this.#deployNewestBuild();
     if (world.options.apart) this.#fixConfigurations();
     // A majority of the disks is lost for good. Only safety can be checked.
     if ([...world.hosts.values()].some(({ volume }) => volume !== null)) return;
@@ -106,14 +106,11 @@ export class LivenessPhase implements Scheduler {
     }
     if (isExcused()) return;
     if (this.#connected === null) return this.#runDrills();
-    const hasSmallSessionTable = () => this.#healthyHosts().some(({ node }) => isCrowded(node!.state));
-    if (hasSmallSessionTable()) return;
+    if (this.#healthyHosts().some(({ node }) => isCrowded(node!.state))) return;
     // Dueling proposers can still get an occasional value chosen, so require sustained progress.
     const limitMs = PARTITION_LIMIT_MS + quorumLossAllowanceMs(this.#healthyHosts());
     const slow = this.#runUntil(this.#beginWrites(PARTITION_WRITES), limitMs);
     if (slow === null) return this.#checkStatus();
-    // The table shrinks with a protocol upgrade, which one of these writes may have carried.
-    if (hasSmallSessionTable()) return;
     const message =
       `${slow} were not enough for ${PARTITION_WRITES} writes of each client, although a majority is connected`;
     world.blame({ kind: "liveness", message });
@@ -173,7 +170,7 @@ export class LivenessPhase implements Scheduler {
         this.#healDisks();
       }
       if (this.#connected !== null) this.#healUnlessQuorumConnected();
-      this.#upgradeAll();
+      this.#deployNewestBuild();
     }
     return null;
   }
@@ -251,27 +248,11 @@ export class LivenessPhase implements Scheduler {
       this.#step({ kind: "crash", node });
       this.#step({ kind: "configure", node, founders });
     }
-    // A node that has voted keeps its wrong list. Only a heartbeat shows that its file was corrected, and release 0.1
-    // has none.
-    const keepsWrongList = ({ node }: Host): boolean =>
-      node !== null && node.state.members.names.join() !== founders.join();
-    if (this.world.options.apart?.founded.size === 0) this.#upgradeAll(keepsWrongList);
   }
 
-  /**
-   * Installs the newest release everywhere if some host needs that: by default, once the protocol upgrade has begun.
-   * Also deploys the newest build of the state machine.
-   */
-  #upgradeAll(isNeededBy: (host: Host) => boolean = needsNewest): void {
+  #deployNewestBuild(): void {
     const isHealed = this.#connected === null && this.#hung.size === 0;
     for (const event of this.subject.earlierBuilds ? finalDeploys(this.world, isHealed) : []) this.#step(event);
-    const hosts = [...this.world.hosts.values()];
-    const old = hosts.filter(({ program }) => program === "first");
-    if (old.length === 0 || !hosts.some(isNeededBy)) return;
-    for (const { name: node } of old) {
-      this.#step({ kind: "crash", node });
-      this.#step({ kind: "install", node, program: "newest" });
-    }
   }
 
   /** A partition may persist only while some voter reaches a majority. */
@@ -280,9 +261,7 @@ export class LivenessPhase implements Scheduler {
     const names = [...world.hosts.keys()];
     const lost: { from: string; to: string }[] = [];
     for (const from of names) for (const to of names) if (world.isCut(from, to)) lost.push({ from, to });
-    // Protocol version 1 requires full connectivity.
-    const mayStay = lost.length > 0 && this.subject.losesForGood !== false &&
-      [...world.hosts.values()].every(({ program }) => program === "newest");
+    const mayStay = lost.length > 0 && this.subject.losesForGood !== false;
     this.#connected = mayStay ? connectedMajority(world) : null;
     // A node that has restarted or moved needs a majority to confirm it, so a link to the proposer is not enough. The
     // same holds for a node that follows an earlier cluster while the live cluster has no ID yet.
@@ -407,10 +386,4 @@ function acknowledgesWorkload({ to, content }: Datagram): boolean {
 function proposesTimer({ content }: Datagram): boolean {
   return content.kind === "peer" && content.message.type === "accept" &&
     (content.message.value.updates ?? []).some(({ timer }) => timer !== undefined);
-}
-
-/** Whether the host has learned or accepted a protocol upgrade, after which the old release rejects its state file. */
-function needsNewest({ node, refusal, disk }: Host): boolean {
-  if (node === null) return refusal !== null && !disk.rotten;
-  return node.state.version > 1 || node.paxos.acceptor.acceptedValue?.version !== undefined;
 }

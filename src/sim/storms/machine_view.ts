@@ -1,26 +1,15 @@
-import { fromJson } from "../../node/state/json.ts";
-import {
-  blockerOf,
-  isExclusive,
-  type Layout,
-  parseLayout,
-  versionIn,
-} from "../../node/machine/deploys/replicated/layout.ts";
+import { standaloneOf } from "../../machine/keyed/standalone.ts";
+import { isExclusive, type Layout, parseLayout, versionIn } from "../../node/machine/deploys/replicated/layout.ts";
+import { DEFAULT_TIME_LIMIT_MS } from "../../node/state/limits.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
-import { type Build, programOf } from "../../node/machine/replicated/program.ts";
-import { MachineRunner } from "../../node/machine/replicated/machine_runner.ts";
+import { type Build, type PlannedStep, programOf } from "../../node/machine/replicated/program.ts";
 import type { Row } from "../../node/state/store/steps.ts";
-import { Values } from "../../node/state/values.ts";
+import type { Replicable } from "../world/replicable.ts";
 import { actionsOfAllBuilds } from "./action_samples.ts";
 import type { Subject } from "./subject.ts";
 
-/** The header, and the rows of indexes and migrations. */
-const BOOKKEEPING = new RegExp(`^${MACHINE_PREFIX}($|\\.(layout$|index/|indexed/|converted/))`);
-
-/** Returns whether the newest version of the subject's state machine keeps its state in the store. */
-export function isKeyed({ createMachine }: Subject): boolean {
-  return programOf(createMachine?.() ?? null) !== null;
-}
+/** The header, and the rows of migrations. */
+const BOOKKEEPING = new RegExp(`^${MACHINE_PREFIX}($|\\.(layout$|converted/))`);
 
 /** Returns whether the subject's nodes may have pages of a migration, or slices of an index, to run. */
 export function hasBulkWork({ createMachine, earlierBuilds }: Subject): boolean {
@@ -31,24 +20,28 @@ export function hasActions(subject: Subject): boolean {
   return actionsOfAllBuilds(subject).length > 0;
 }
 
-/** The arguments of `sample` and `check`. */
-export type View = readonly [state: unknown, version: number];
+/** Returns how long a node lets one call of the machine run. */
+export function timeLimitOf(machine: Replicable): number {
+  return Object(machine).definition.timeLimitMs;
+}
 
-/** Shows a saved state, by default that of a new cluster. Returns `null` if this build cannot read all of it now. */
-export type MachineView = (saved?: unknown, version?: number) => View | null;
+/** A node spreads a migration or an index over many calls, so a short limit for one call does not apply. */
+export function bulkLimitMs(machine: Replicable): number {
+  return Math.max(timeLimitOf(machine), DEFAULT_TIME_LIMIT_MS);
+}
+
+/**
+ * Returns the collections in the rows of a store, by default that of a new cluster; `null` if this build cannot read
+ * all of them now. Without a state machine, it returns the rows.
+ */
+export type MachineView = (rows?: readonly Row[]) => object | null;
 
 export function machineView({ createMachine }: Subject): MachineView {
-  const runner = new MachineRunner(createMachine?.() ?? new Values());
-  const initial = runner.machine.save();
-  return (saved = initial, version = runner.identity.oldest) => {
-    runner.select(version);
-    const { program } = runner;
-    if (program === null) return [fromJson(JSON.stringify(saved)), version];
-    const build = program.build ?? { version, oldest: version, indexes: {}, steps: [] };
-    return isReadable(saved as Row[], build, program.indexes !== undefined)
-      ? [program.inspect(saved as Row[]), build.version]
-      : null;
-  };
+  if (createMachine === undefined) return (rows = []) => structuredClone(rows);
+  const machine = createMachine();
+  const program = programOf(machine)!;
+  const emptyRows = standaloneOf(machine).save();
+  return (rows = emptyRows) => isReadable(rows, program.build!) ? program.inspect(rows) as object : null;
 }
 
 function shapeOf(rows: readonly Row[]): Readonly<{ version: number | null; layout: Layout }> {
@@ -61,18 +54,14 @@ export function isMigrated(rows: readonly Row[], build: Build): boolean {
   return version === build.version && layout.steps.length === 0;
 }
 
-function isReadable(rows: readonly Row[], build: Build, derives: boolean): boolean {
+function isReadable(rows: readonly Row[], build: Build): boolean {
   const { version, layout } = shapeOf(rows);
-  return version === null ||
-    (layout.unfilled.length === 0 && !layout.steps.some(isExclusive) &&
-      blockerOf(build, version, layout, derives) === null);
+  const convertsOnRead = (step: PlannedStep) => !isExclusive(step) && build.steps.some(({ id }) => id === step.id);
+  return version === null || (version === build.version && layout.steps.every(convertsOnRead));
 }
 
-/** Leaves the saved state of a machine that is not keyed as it is. */
-export function withoutBookkeeping<State>(saved: State): State {
-  const isHidden = (row: unknown): boolean =>
-    Array.isArray(row) && typeof row[0] === "string" && BOOKKEEPING.test(row[0]);
-  return Array.isArray(saved) ? saved.filter((row) => !isHidden(row)) as State : saved;
+export function withoutBookkeeping(rows: readonly Row[]): Row[] {
+  return rows.filter(([key]) => !BOOKKEEPING.test(key));
 }
 
 export function describeItems(rows: readonly Row[]): string {

@@ -6,11 +6,10 @@ import type { Datagram } from "../world/datagram.ts";
 import type { Planned, Scheduler, WorldEvent } from "../world/events.ts";
 import { type Cluster, worldOf } from "../world/cluster.ts";
 import { drawStormLogging } from "./storm_logging.ts";
-import { drawConfigurations, drawReleases } from "../faults/extra_faults.ts";
+import { drawConfigurations } from "../faults/extra_faults.ts";
 import { ActionWorkers } from "./action_workers.ts";
 import { BatchWorkload, sendsBatches } from "./batch_workload.ts";
 import { CustomCommands } from "./custom_commands.ts";
-import { isKeyed } from "./machine_view.ts";
 import { drawIndependentFaults } from "./independent_faults.ts";
 import { drawDeploys } from "../faults/deploys.ts";
 import { drawRefills } from "../faults/refills.ts";
@@ -82,10 +81,6 @@ export class Storm implements Scheduler {
     readonly subject: Subject = {},
     readonly observe: (event: WorldEvent, atMs: number) => void = () => {},
   ) {
-    if (subject.faults && isKeyed(subject)) {
-      // The release with protocol version 1 cannot load a keyed machine.
-      this.subject = subject = { ...subject, faults: subject.faults.filter((fault) => fault !== "versions") };
-    }
     this.#random = new Random(genes.seed);
     this.stormMs = subject.stormMs ?? STORM_MS;
     const initialCount = subject.nodes ?? this.#random.pick(NODE_COUNTS);
@@ -98,7 +93,6 @@ export class Storm implements Scheduler {
     if (this.#hasLoad) this.#profile = drawFastProfile(this.#random);
     this.#targeting = subject.aimed ? new LeaseTargeting(this.#random, this.nodes, subject.lateVotes) : null;
     const clocks = (subject.aimed ? drawClocksAtBound : drawClocks)(this.#random, this.nodes.length);
-    const programs = subject.faults?.includes("versions") && drawReleases(genes.seed, this.nodes);
     const files = !subject.earlierBuilds && subject.faults?.includes("files") &&
       drawConfigurations(genes.seed, this.nodes.slice(0, initialCount));
     const isBootstrapped = subject.founded ?? (subject.aimed || this.#random.chance(BOOTSTRAPPED_RATE));
@@ -118,7 +112,6 @@ export class Storm implements Scheduler {
         clock: clocks[index]!,
         seed: genes.seed * 8 + index,
         joins: index >= initialCount,
-        ...(programs && { program: programs[index]! }),
         ...(files && files[index] && { file: files[index] }),
       })),
     };
@@ -151,7 +144,7 @@ export class Storm implements Scheduler {
     this.#runFaultPhase();
     this.#liveness = new LivenessPhase(world, this.subject, this.observe);
     this.#liveness.run();
-    // The linearizability checker models only the default state machine.
+    // The linearizability checker models only the key-value store.
     if (world.violation === null && this.subject.createMachine === undefined) world.checkHistory();
     return { genes, events: world.events, virtualMs: world.nowMs, violation: world.violation };
   }

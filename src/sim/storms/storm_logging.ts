@@ -2,7 +2,7 @@ import { Random } from "../../machine/random.ts";
 import type { Cluster } from "../world/cluster.ts";
 import { drawLogging, SERVER_LOGGING } from "../world/logging.ts";
 import { sendsBatches } from "./batch_workload.ts";
-import { hasActions, hasBulkWork, isKeyed } from "./machine_view.ts";
+import { hasActions, hasBulkWork } from "./machine_view.ts";
 import type { Subject } from "./subject.ts";
 
 /**
@@ -14,9 +14,9 @@ const LOG_RATE = 0.4;
 /** Decides whether the nodes of a storm keep a log, and with which sizes. */
 export function drawStormLogging(seed: number, subject: Subject, nodes: readonly string[]): Cluster["logging"] {
   const random = new Random(seed, 96);
-  const logs = isKeyed(subject) || subject.createMachine === undefined &&
-      (subject.faults?.some((fault) => fault === "log" || fault === "disks") ||
-        (!subject.bare && !subject.hostClass && random.chance(LOG_RATE)));
+  const logs = subject.createMachine !== undefined ||
+    subject.faults?.some((fault) => fault === "log" || fault === "disks") ||
+    (!subject.bare && !subject.hostClass && random.chance(LOG_RATE));
   const hasUsualSizes = subject.faults?.includes("links") && !subject.createMachine && random.chance(0.8);
   if (logs) return drawLogging(random, nodes, hasBulkWork(subject), hasActions(subject) || sendsBatches(subject));
   return hasUsualSizes ? SERVER_LOGGING : undefined;

@@ -1,5 +1,5 @@
 // The options and results of a simulation.
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { NodeOptions } from "../../node/replica/ports.ts";
 import type { Checker } from "../checkers/checker.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Violation } from "../world/events.ts";
@@ -50,27 +50,18 @@ export interface Subject {
   readonly joining?: number;
   /** Whether the cluster is already bootstrapped. By default the seed decides. */
   readonly founded?: boolean;
+  /** Returns an instance of a class from `machine()`. Without it, the nodes have only the key-value store. */
+  readonly createMachine?: NonNullable<NodeOptions["createMachine"]>;
+  /** Generates a command, as JSON, for the state machine with these collections. By default clients write numbers. */
+  readonly sample?: (random: () => number, collections: unknown) => string;
   /**
-   * The protocol version of such a cluster, until its nodes upgrade it. The default is the newest.
-   *
-   * @internal
-   */
-  readonly firstVersion?: number;
-  /** Creates the state machine. The default is `Values`. */
-  readonly createMachine?: () => StateMachine;
-  /**
-   * Generates a command for the state machine in the given state: its collections, if it is keyed. By default clients
-   * write numbers.
-   */
-  readonly sample?: (random: () => number, state: unknown, version?: number) => string;
-  /**
-   * Queries of a keyed machine, whose answers depend only on its state. With them, even a `bare` storm sends batches.
+   * Queries of the state machine, whose answers depend only on its state. With them, even a `bare` storm sends batches.
    *
    * @internal
    */
   readonly batchedQueries?: readonly string[];
-  /** Throws if the state violates an invariant of this version of the state machine. */
-  readonly check?: (state: unknown, version?: number) => void;
+  /** Throws if the collections violate an invariant of the state machine. */
+  readonly check?: (collections: unknown) => void;
   /**
    * The builds before that of `createMachine`, oldest first. Hosts start with the first, and storms deploy the others.
    *

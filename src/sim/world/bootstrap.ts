@@ -1,32 +1,20 @@
 // Lets a run skip bootstrap.
 import { Members } from "../../node/state/members.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
-import { rulesOf } from "../../node/state/rules.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../node/state/limits.ts";
+import { NEWEST_VERSION } from "../../node/state/rules.ts";
 import { ChainState } from "../../node/apply/chain_state.ts";
+import type { Replicable } from "./replicable.ts";
 
-/** Returns each initial member's state after instance 0 has admitted them all and chosen the protocol version. */
-export function bootstrappedStates(
-  names: readonly string[],
-  createMachine?: () => StateMachine,
-  version = 1,
-  quota?: number,
-): Map<string, NodeState> {
+/** Returns each initial member's state after instance 0 has admitted them all and chosen the cluster ID. */
+export function bootstrappedStates(names: readonly string[], createMachine?: () => Replicable): Map<string, NodeState> {
   const members = new Members(names.map((name) => [name, name]));
   for (const name of names) {
     members.apply({ kind: "admit", name, address: name, memory: storageIdOf(name), instead: members.seatOf(name) }, 0);
   }
   const state = new ChainState(members, createMachine?.());
-  state.rules = rulesOf(version);
-  const runs = state.runner.running(state.rules);
-  const snapshot = {
-    members: members.save(),
-    ...state.saveContent(),
-    ...(version > 1 && { version }),
-    ...(runs && { runs }),
-    ...(state.rules.hasClusterId && { clusterId: "first" }),
-    ...(state.rules.defaultQuota > 0 && quota !== undefined && state.store !== null && { quota }),
-  };
+  state.apply({ clusterId: "first", version: NEWEST_VERSION, quota: DEFAULT_QUOTA_BYTES }, 0);
+  const snapshot = state.save();
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   const common = { wasMember: true, instanceNumber: 1, snapshot, acceptor, leaseWindowMs: 0 };
   return new Map(names.map((name): [string, NodeState] => [name, { memory: storageIdOf(name), ...common }]));

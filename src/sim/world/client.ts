@@ -1,4 +1,3 @@
-import { codeOfResponse } from "../../node/protocol/legacy_wording.ts";
 import type { ClientRequest, ClientResponse, ProposedResult } from "../../node/protocol/requests.ts";
 import type { ClientOperation, OperationOutcome, RecordedOperation } from "../checkers/history.ts";
 
@@ -140,8 +139,7 @@ export class SimClient {
   }
 
   #proposed(operation: ClientOperation, response: ProposedResult, now: number): void {
-    const { outcome, instanceNumber } = response;
-    const code = codeOfResponse(response);
+    const { outcome, instanceNumber, code } = response;
     // In a history, "not chosen" means that a condition failed. `OutcomeChecker` judges the refusals of a full table or
     // disk, and of an unavailable state machine.
     if (outcome === "unknown" || code === "sessions_full" || code === "shortage" || code === "unavailable") {

@@ -2,9 +2,7 @@
 import { SLOW_MS } from "../../node/machine/calls/time_limit.ts";
 import type { NodeOptions } from "../../node/replica/ports.ts";
 import { ChainState } from "../../node/apply/chain_state.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../node/state/limits.ts";
 import { Members } from "../../node/state/members.ts";
-import { NEWEST_VERSION } from "../../node/state/rules.ts";
 import { ApartChecker } from "../checkers/apart.ts";
 import { stepCheckers } from "../checkers/all.ts";
 import { ActionChecker } from "../checkers/actions.ts";
@@ -16,10 +14,9 @@ import { InvariantChecker } from "../checkers/invariant.ts";
 import { RebootstrapChecker, RollbackChecker } from "../checkers/promises.ts";
 import { TrueChain } from "../checkers/true_chain.ts";
 import type { Logging } from "./logging.ts";
-import { maySkipRollbackCheck, type Program } from "./protocol_v1.ts";
 import { bootstrappedStates } from "./bootstrap.ts";
 import { type Clock, DEFAULT_NODE } from "./host.ts";
-import { hasBulkWork, isKeyed, machineView } from "../storms/machine_view.ts";
+import { hasBulkWork, machineView } from "../storms/machine_view.ts";
 import type { Subject } from "../storms/subject.ts";
 import { LEASE_STORM_SETTINGS, STORM_MS, STORM_SETTINGS } from "../faults/fault_profile.ts";
 import { withChangingWindow } from "../faults/operator.ts";
@@ -36,8 +33,6 @@ export interface Machine {
   readonly seed: number;
   /** Whether the node joins an existing cluster instead of bootstrapping. */
   readonly joins: boolean;
-  /** The release that the host runs initially. The default is the newest. */
-  readonly program?: Program;
   /** The initial members according to this host's configuration, if it is misconfigured. */
   readonly file?: readonly string[];
 }
@@ -55,7 +50,7 @@ export interface Cluster {
    */
   readonly crowded?: boolean;
   /**
-   * Whether the hosts keep change logs, as servers do.
+   * Whether the hosts keep their change logs on disk, as servers do.
    *
    * @internal
    */
@@ -70,29 +65,21 @@ export interface Cluster {
   readonly recalls?: boolean;
   /** Whether the run begins after bootstrap. */
   readonly founded: boolean;
-  /** Pins the protocol version. By default nodes support all versions, and a bootstrapped cluster uses the newest. */
-  readonly version?: number;
 }
 
 /** Returns the options for a world with this cluster. */
 export function worldOf(
-  { hosts, maxSessions, founded, version, recalls, logging, crowded = false, keepsLeader }: Cluster,
+  { hosts, maxSessions, founded, recalls, logging, crowded = false, keepsLeader }: Cluster,
   subject: Subject,
 ): Pick<WorldOptions, "hosts" | "hostClass" | "checkers" | "chain" | "apart" | "tolerates" | "describeError"> {
   const { createMachine, hostClass, tolerates, describeError, nodeClass: givenClass = DEFAULT_NODE } = subject;
-  const isSmall = subject.faults?.includes("store") && (createMachine === undefined || isKeyed(subject));
+  const isSmall = subject.faults?.includes("store");
   const nodeClass = isSmall ? nodeWithSmallLimits(givenClass, crowded) : givenClass;
   const names = hosts.filter(({ joins }) => !joins).map(({ name }) => name);
   const founders = listOf(names);
-  const isMixed = hosts.some(({ program }) => program === "first");
-  // Before protocol version 3, the server keeps nodes with different windows apart.
-  const windowsDiffer = subject.faults?.includes("operator") && founded && !isMixed && version === undefined;
-  const quota = logging?.hasQuota ? DEFAULT_QUOTA_BYTES : undefined;
+  const windowsDiffer = subject.faults?.includes("operator") && founded;
   const earlierMachines = subject.earlierBuilds?.map((build) => build.createMachine);
-  const firstVersion = version ?? subject.firstVersion ?? (isMixed ? 1 : NEWEST_VERSION);
-  const initial = founded
-    ? bootstrappedStates(names, earlierMachines?.[0] ?? createMachine, firstVersion, quota)
-    : new Map();
+  const initial = founded ? bootstrappedStates(names, earlierMachines?.[0] ?? createMachine) : new Map();
   const before = (founders: ReadonlyMap<string, string>) => {
     const state = new ChainState(new Members(founders), createMachine?.(), maxSessions);
     return isSmall ? withSmallLimits(state, crowded) : state;
@@ -111,7 +98,7 @@ export function worldOf(
   // The short lease of other storms does not outlast three round trips on a busy link.
   const settings = subject.aimed || subject.faults?.includes("links") ? LEASE_STORM_SETTINGS : STORM_SETTINGS;
   return {
-    hosts: hosts.map(({ name, clock, seed, joins, program, file }) => ({
+    hosts: hosts.map(({ name, clock, seed, joins, file }) => ({
       name,
       address: name,
       founders: file ? listOf(file) : founders,
@@ -122,12 +109,10 @@ export function worldOf(
       clock,
       seed,
       ...(maxSessions !== undefined && { maxSessions }),
-      ...(program && { program }),
       ...(subject.faults?.includes("links") && { hasFlowControl: true }),
       // The reports of the last shortage must have expired when the liveness phase begins.
       ...(subject.faults?.includes("disks") && { sharedUntilMs: (subject.stormMs ?? STORM_MS) / 2 }),
       ...(logging && { sizes: logging.sizes, logsChanges: logging.except !== name }),
-      ...(version !== undefined && { newestVersion: version }),
       recalls: recalls ?? subject.faults?.includes("copies") ?? false,
       ...(createMachine && { createMachine, runWithin: simulatedDurations(subject) }),
       ...(earlierMachines && { earlierMachines }),
@@ -135,15 +120,13 @@ export function worldOf(
     })),
     checkers: [
       ...(apart === null ? stepCheckers(chain, createMachine !== undefined) : [apart]),
-      ...(subject.faults?.includes("copies")
-        ? [new RollbackChecker((version) => maySkipRollbackCheck(hosts, version))]
-        : []),
-      ...(founded && logging?.hasQuota && !isMixed ? [new RebootstrapChecker()] : []),
+      ...(subject.faults?.includes("copies") ? [new RollbackChecker()] : []),
+      ...(founded && logging ? [new RebootstrapChecker()] : []),
       ...(hasBulkWork(subject) ? [new IndexChecker(subject)] : []),
       ...(apart === null && actionsOfAllBuilds(subject).length > 0 ? [new ActionChecker(chain)] : []),
       ...(apart === null && sendsBatches(subject) ? [new BatchedReadChecker(chain, before(founders))] : []),
       ...(subject.createChecker ? [subject.createChecker(chain)] : []),
-      ...(subject.check ? [new InvariantChecker(subject.check, machineView(subject), isKeyed(subject))] : []),
+      ...(subject.check ? [new InvariantChecker(subject.check, machineView(subject))] : []),
     ],
     ...(apart && { apart }),
     chain,

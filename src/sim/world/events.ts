@@ -2,7 +2,6 @@
 import type { ClientRequest } from "../../node/protocol/requests.ts";
 import type { ClientOperation } from "../checkers/history.ts";
 import type { Datagram } from "./datagram.ts";
-import type { Program } from "./protocol_v1.ts";
 
 /** An event from outside. Everything else is done by the code under test. */
 export type WorldEvent =
@@ -50,8 +49,6 @@ export type WorldEvent =
   | { readonly kind: "skew"; readonly node: string; readonly rate: number }
   /** A wall clock jumps forward, or back if `byMs` is negative. */
   | { readonly kind: "set_clock"; readonly node: string; readonly byMs: number }
-  /** A stopped node restarts with another release. */
-  | { readonly kind: "install"; readonly node: string; readonly program: Program }
   /** A stopped node restarts with another build of the state machine. The oldest has number 0. */
   | { readonly kind: "deploy"; readonly node: string; readonly build: number }
   /** A stopped node restarts with these initial members in its configuration. */

@@ -10,7 +10,6 @@ import {
   encodeState,
   type NodeState,
   type Owner,
-  STATE_FORMAT,
   StateDamage,
 } from "../../node/replica/node_state.ts";
 import type { Announcement, Env, Input, NodeOptions, Outside, Store } from "../../node/replica/ports.ts";
@@ -22,7 +21,6 @@ import { FlowControl } from "../../node/flow/flow_control.ts";
 import { FlowLoop } from "../../node/flow/flow_loop.ts";
 import { sizeOf } from "./datagram.ts";
 import { SimSegments } from "./segments.ts";
-import { type Program, understands, writtenBy } from "./protocol_v1.ts";
 import { Random } from "../../machine/random.ts";
 import { finiteDisk } from "./finite_disk.ts";
 
@@ -43,8 +41,6 @@ export interface HostOptions extends Omit<NodeOptions, "env" | "pid"> {
   readonly initial?: NodeState;
   /** Returns the true simulated time, in milliseconds. */
   readonly trueNow: () => number;
-  /** The release that the host runs initially. The default is the newest. */
-  readonly program?: Program;
   /**
    * Makes the disk finite, and shares it with another program until this time.
    *
@@ -120,8 +116,6 @@ export class Host {
   address: string;
   /** Whether a copy of its disk is running. */
   isCloned = false;
-  /** The installed release. */
-  program: Program;
   /** Performs the effects of the node. */
   readonly outside: Outside;
   /**
@@ -148,13 +142,11 @@ export class Host {
 
   /** `outside` performs the effects of the node. */
   constructor(readonly options: HostOptions, outside: Outside) {
-    this.program = options.program ?? "newest";
     this.founders = options.founders;
     this.address = options.address ?? options.founders.get(options.name) ?? "";
     const send: Outside["send"] = (to, message) => {
       if (this.#held !== null) return void this.#held.push([to, message]);
-      const written = writtenBy(this.program, message);
-      if (understands(this.program, written)) outside.send(to, written);
+      outside.send(to, message);
       if (isFetch(message)) this.#changeLog?.advance();
     };
     const setTimer: Outside["setTimer"] = (name, delayMs, fire) =>
@@ -217,8 +209,8 @@ export class Host {
     try {
       state = this.load(this.disk.durable);
     } catch (error) {
-      // An undamaged file must be readable, unless a newer program wrote it.
-      if (!(error instanceof StateDamage) || !(this.disk.rotten || error.kind === "newer")) throw error;
+      // An undamaged file must be readable.
+      if (!(error instanceof StateDamage) || !this.disk.rotten) throw error;
       this.refusal = error.message;
       return;
     }
@@ -234,7 +226,6 @@ export class Host {
       ...(createMachine && sizes && { sizes: growingSizes(sizes, () => this.node?.state.contents?.weight ?? 0) }),
       ...(runWithin && { runWithin: (limitMs, run) => this.#runMachine(limitMs, run) }),
       ...(this.options.sharedUntilMs !== undefined && finiteDisk(this)),
-      ...(this.program === "first" && { newestVersion: 1, recalls: false }),
       ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: ++this.#starts },
     });
     const store = this.store();
@@ -286,11 +277,9 @@ export class Host {
 
   /** Passes inputs to the node, or keeps them while it is paused. */
   push(...inputs: Input[]): void {
-    const isKnown = (input: Input) => input.kind !== "message" || understands(this.program, input.message);
-    const known = this.program === "newest" ? inputs : inputs.filter(isKnown);
-    if (this.paused) return void this.#backlog.push(...known);
+    if (this.paused) return void this.#backlog.push(...inputs);
     if (this.#held !== null) this.#sendHeld();
-    this.#loop?.push(...known);
+    this.#loop?.push(...inputs);
   }
 
   /** Pauses the node. */
@@ -393,9 +382,6 @@ export class Host {
   protected load(text: string | null): NodeState | null {
     // The real file has a checksum.
     if (this.disk.rotten) throw new StateDamage("damaged", "its checksum is wrong");
-    if (this.program === "first" && text !== null && JSON.parse(text).format !== STATE_FORMAT) {
-      throw new StateDamage("newer", "its format is unknown");
-    }
     return text === null ? null : decodeState(text, this.owner);
   }
 
@@ -406,7 +392,7 @@ export class Host {
 
   /** The loop that runs the node. */
   protected createLoop(node: ReplicatedValue, store: Store): EffectLoop {
-    if (!this.options.hasFlowControl || this.program === "first") return new EffectLoop(node, store, this.outside);
+    if (!this.options.hasFlowControl) return new EffectLoop(node, store, this.outside);
     return new FlowLoop(node, store, this.outside, {
       sizeOf,
       report: (direction, _peer, message) => direction === "sent" && this.options.sent?.(message),
@@ -424,9 +410,8 @@ export class Host {
     return {
       save: (state, done) => {
         checkInvariants(state);
-        const encode = () => encodeState(state, this.owner);
-        // Saved states are immutable, so encoding can wait. A user's state machine may break that rule.
-        this.disk.save(this.options.createMachine === undefined ? encode : encode(), (error) => {
+        // Saved states are immutable, so encoding can wait.
+        this.disk.save(() => encodeState(state, this.owner), (error) => {
           this.options.saved?.(state);
           done(error);
         });

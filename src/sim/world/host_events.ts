@@ -10,12 +10,6 @@ export function applyToHost(host: Host, event: WorldEvent): boolean {
       if (host.up || host.retired || host.refusal !== null) return false;
       host.start();
       return true;
-    case "install":
-      if (host.up || host.retired || host.disk.rotten) return false;
-      host.program = event.program;
-      host.refusal = null;
-      host.start();
-      return true;
     case "deploy":
       if (host.up) return false;
       host[BUILD] = event.build;

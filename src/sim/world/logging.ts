@@ -16,8 +16,6 @@ import { type Head, MISSING } from "../../node/state/snapshot.ts";
  */
 export interface Logging {
   readonly sizes: Sizes;
-  /** Whether a bootstrapped cluster has its quota from the start. */
-  readonly hasQuota: boolean;
   /** A host that saves whole states instead, as one with its own `Store` does. */
   readonly except?: string;
 }
@@ -26,7 +24,7 @@ export interface Logging {
 export const AMPLE_WEIGHT = 100_000_000;
 
 /** The thresholds of a server. A schedule is saved as JSON, so none may be infinite. */
-export const SERVER_LOGGING: Logging = { sizes: { ...DEFAULT_SIZES, history: AMPLE_WEIGHT }, hasQuota: true };
+export const SERVER_LOGGING: Logging = { sizes: { ...DEFAULT_SIZES, history: AMPLE_WEIGHT } };
 
 /** Draws small thresholds. For scale, one write weighs about 320, and one key in a page 120. */
 export function drawLogging(
@@ -36,7 +34,7 @@ export function drawLogging(
   foldsCalls = false,
 ): Logging {
   const segment = random.pick([50, 50, 400, 1000]);
-  const hasQuota = random.chance(0.8);
+  const hasException = random.chance(0.12);
   return {
     sizes: {
       // With the smallest segments, an entry holds only one update, so that any queue needs several entries.
@@ -52,8 +50,7 @@ export function drawLogging(
       // Only calls that are known to be quick join a batch or an action's report, and a storm has too few to show that.
       ...(foldsCalls && random.chance(0.75) && { quickCalls: 0 }),
     },
-    hasQuota,
-    ...(hasQuota && random.chance(0.15) && { except: random.pick(nodes) }),
+    ...(hasException && { except: random.pick(nodes) }),
   };
 }
 

@@ -1,7 +1,6 @@
 // A second host under a node's name: a copy of its disk, or a node left from an earlier cluster.
 import { decodeState, type NodeState } from "../../node/replica/node_state.ts";
 import type { Announcement, Input, Outside } from "../../node/replica/ports.ts";
-import { NEWEST_VERSION } from "../../node/state/rules.ts";
 import { bootstrappedStates } from "./bootstrap.ts";
 import type { WorldEvent } from "./events.ts";
 import { Host } from "./host.ts";
@@ -37,7 +36,7 @@ export class Twin {
     // Hosts have consecutive seeds. With a neighbour's seed, the twin would draw the same session IDs.
     const seed = options.seed + 2 ** 40;
     const own = { founders, join, initial, saving, saved, address, seed };
-    this.host = new Host({ ...options, ...own, program: "newest", recalls: event.kind === "clone" }, {
+    this.host = new Host({ ...options, ...own, recalls: event.kind === "clone" }, {
       ...outside,
       send: (to, message) => this.#reaches(to) && outside.send(to, message),
       setTimer: (name, delayMs, fire) => outside.setTimer(`twin ${name}`, delayMs, fire),
@@ -71,7 +70,7 @@ function earlierState(
   recoveredAt?: string,
 ): NodeState {
   const names = recoveredAt ? [name] : [...new Set([...founders.keys(), name])];
-  const state = bootstrappedStates(names, options.createMachine, NEWEST_VERSION).get(name)!;
+  const state = bootstrappedStates(names, options.createMachine).get(name)!;
   const members = state.snapshot.members.members.map((member) => ({
     ...member,
     memory: `earlier ${member.name}`,

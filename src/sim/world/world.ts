@@ -1,5 +1,4 @@
 import type { NodeState } from "../../node/replica/node_state.ts";
-import { fromJson } from "../../node/state/json.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { Announcement, Input, Outside } from "../../node/replica/ports.ts";
 import type { ClientRequest } from "../../node/protocol/requests.ts";
@@ -320,9 +319,7 @@ export class World {
         if (last?.message !== message) {
           this.#observer.sent(node, message);
           const content: Content = { kind: "peer", cluster: CLUSTER, from: node, leaseWindowMs: 0, message };
-          // A user-defined state machine may later mutate the state that it returned, so copy it.
-          const isCustom = this.hosts.get(node)!.options.createMachine !== undefined;
-          last = { message, content: isCustom ? fromJson<typeof content>(JSON.stringify(content)) : content };
+          last = { message, content };
         }
         if (isOriginal && this.twins.get(node)?.displaces(to)) return;
         this.#transmit(node, to, typeOf(message), last.content);

@@ -28,7 +28,7 @@ browserTest(
     await page.waitForSelector(".caption");
     await page.goBack();
     assertEquals(await page.textContent(".entries .main b"), "Continue: lesson 1");
-    await go(page, "#lesson-4");
+    await go(page, "#lesson-adoption");
     assertStringIncludes((await page.textContent("h1"))!, "Finish what others began");
     await page.click("header a");
     assertEquals(await page.textContent(".entries .main b"), "Continue: lesson 4");
@@ -69,7 +69,7 @@ browserTest(
 );
 
 browserTest("a lesson is finished at 360 pixels", async ({ open }) => {
-  const page = await open("#lesson-1", [360, 640]);
+  const page = await open("#lesson-copies", [360, 640]);
   await page.emulateMedia({ reducedMotion: "reduce" });
   await finishLesson(page, LESSONS[0]!, tap);
 });
@@ -77,7 +77,7 @@ browserTest("a lesson is finished at 360 pixels", async ({ open }) => {
 browserTest(
   "shortcuts navigate a lesson, and a losing puzzle move is reported and can be undone",
   async (lab) => {
-    const page = await lab.open("#lesson-3", [1400, 900]);
+    const page = await lab.open("#lesson-promises", [1400, 900]);
     await page.keyboard.press("1");
     await settle(page);
     await page.keyboard.press("ArrowRight");
@@ -123,7 +123,7 @@ browserTest("a link plays the run from its first event, and names the missing ru
 browserTest("a lesson step does not change during five idle minutes", async ({ open }) => {
   const page = await open();
   await page.clock.install();
-  await go(page, "#lesson-4");
+  await go(page, "#lesson-adoption");
   await page.clock.runFor(1000);
   await page.locator(".code pre").first().waitFor({ state: "attached" });
   const before = await page.innerHTML("main");
@@ -167,7 +167,7 @@ browserTest(
 );
 
 browserTest("starting a puzzle again during a playback shows the new board", async ({ open }) => {
-  const page = await open("#puzzle-3");
+  const page = await open("#puzzle-forget-disk");
   for (let hints = 0; hints < 3; hints++) await page.getByRole("button", { name: "Hint" }).click();
   const cards = await page.locator(".card").allTextContents();
   await tap(page, "Watch the attack");

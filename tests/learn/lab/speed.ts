@@ -30,7 +30,7 @@ async function frames(page: Page): Promise<number[]> {
 await withLab(async ({ open }) => {
   const paints: number[] = [];
   for (let count = 0; count < LOADS; count++) {
-    paints.push(await firstPaint(await open(count % 2 === 0 ? "" : "#lesson-4")));
+    paints.push(await firstPaint(await open(count % 2 === 0 ? "" : "#lesson-adoption")));
   }
   paints.sort((a, b) => a - b);
   console.log(`first paint: ${paints.map((ms) => ms.toFixed(0)).join(", ")} ms`);

@@ -50,7 +50,7 @@ const A_MIGRATES = drives("A", "BC", ({ hosts }) => {
 
 /** A and B get the new build, and migrate two items in separate pages. */
 const MIGRATION: Scenario = {
-  logging: { sizes: { ...DEFAULT_SIZES, pageWrites: 1 }, hasQuota: true },
+  logging: { sizes: { ...DEFAULT_SIZES, pageWrites: 1 } },
   steps: [...STOCKS, ...deploys("B", 1), ...deploys("A", 1), buildsIndex("B"), A_MIGRATES],
 };
 
@@ -146,50 +146,6 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       drives("C", "D", hasAccepted("D", "C")),
     ],
   },
-  "silent-peer-seems-old": {
-    holdsJoins: true,
-    steps: [
-      // Without the heartbeats of its peers, C starts the cluster at protocol version 1.
-      writes(0, "C", "x"),
-      drives("A", "BC", hasVote("A"), "B>A sync", "C>A sync", "A>C sync"),
-      drives("B", "AC", hasVote("B"), "A>B sync", "C>B sync", "B>C sync"),
-      drives("C", "AB", isAnswered(0), "A>C sync", "B>C sync"),
-      writes(1, "C", "y"),
-      drives("C", "AB", isAnswered(1), "A>C sync", "B>C sync"),
-      { kind: "back_up", node: "C" },
-      writes(2, "C", "z"),
-      drives("C", "AB", isAnswered(2), "A>C sync", "B>C sync"),
-      writes(0, "C", "w"),
-      drives("C", "AB", isAnswered(0), "A>C sync", "B>C sync"),
-      { kind: "crash", node: "C" },
-      { kind: "put_back", node: "C" },
-      { kind: "restart", node: "C" },
-      drives("C", "", hasVote("C")),
-    ],
-  },
-  "rollback-check-stays-off": {
-    holdsJoins: true,
-    steps: [
-      { kind: "back_up", node: "C" },
-      drives("C", "AB", hasVote("C")),
-      drives("A", "BC", hasVote("A")),
-      writes(0, "C", "x"),
-      drives("C", "AB", isAnswered(0)),
-      drives("B", "AC", hasVote("B")),
-      catchesUp("A", "B"),
-      catchesUp("C", "B"),
-      // A and B save what they have seen of C with their next votes.
-      writes(1, "C", "y"),
-      drives("C", "AB", isAnswered(1)),
-      writes(2, "C", "z"),
-      drives("C", "AB", isAnswered(2)),
-      { kind: "crash", node: "C" },
-      { kind: "put_back", node: "C" },
-      { kind: "restart", node: "C" },
-      drives("C", "", () => false),
-      drives("C", "A", hasCaughtUp("C", "A")),
-    ],
-  },
   "read-counts-any-memory": {
     steps: [...C_MISSES_X, cuts("A", "B"), ...losesDisk("B"), reads(1, "C"), drives("C", "B", isAnswered(1))],
   },
@@ -236,7 +192,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   "takes-stale-slice": {
     // A slice has room for one key, or for the changes of one write.
-    logging: { sizes: { ...DEFAULT_SIZES, slice: 200, unasked: 0 }, hasQuota: true },
+    logging: { sizes: { ...DEFAULT_SIZES, slice: 200, unasked: 0 } },
     steps: [
       ...["a", "b", "c"].flatMap((key) => [sets(0, "A", key, `old ${key}`), drives("A", "B", isAnswered(0))]),
       ...losesDisk("C"),

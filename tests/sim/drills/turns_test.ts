@@ -1,12 +1,14 @@
 // The planted bug `starved-timers` covers the other direction of starvation.
 import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
-import { defineMachine, type StateMachine } from "../../../src/machine/machine.ts";
+import { machine } from "../../../src/machine/machine.ts";
 import { MasterNode } from "../../../src/mod.ts";
 import type { Call } from "../../../src/node/state/calls.ts";
 import { Scheduler } from "../../../src/node/machine/calls/scheduler.ts";
 import { SLOW_MS } from "../../../src/node/machine/calls/time_limit.ts";
-import { Storm } from "../../../src/sim/storms/storm.ts";
+import { STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
+import { Storm, type Subject } from "../../../src/sim/storms/storm.ts";
 import { CALL_MS, type NodeClass } from "../../../src/sim/world/host.ts";
+import type { Replicable } from "../../../src/sim/world/replicable.ts";
 import { withParts } from "../../../src/sim/world/with_parts.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { MODES } from "../../machine/machine_cluster.ts";
@@ -14,10 +16,11 @@ import { longTest } from "../../permissions.ts";
 import { keyedRuntimeOf } from "../../../src/node/machine/keyed/keyed_runtime.ts";
 import Conveyor from "../../machine/examples/conveyor.ts";
 
-function runDrill(Machine: new () => StateMachine, nodeClass: NodeClass) {
-  const { sample, check } = definitionOf(new Machine())!;
+function runDrill(Machine: new () => Replicable, nodeClass: NodeClass, changes: Subject = {}) {
+  const { sample, check } = definitionOf(new Machine());
   const cluster = { nodeClass, nodes: 3, stormMs: 1, founded: true, bare: true, losesForGood: false };
-  const storm = new Storm({ seed: 0, forks: [] }, { ...cluster, createMachine: () => new Machine(), sample, check });
+  const subject = { ...cluster, createMachine: () => new Machine(), sample, check, ...changes };
+  const storm = new Storm({ seed: 0, forks: [] }, subject);
   const { violation } = storm.run();
   const host = storm.world.hosts.get("A")!;
   assert(host[CALL_MS] !== null, `the storm has not reached the drill: ${violation?.message}`);
@@ -49,22 +52,13 @@ longTest("the drill catches a scheduler that always runs timers first (A8)", () 
 });
 
 Deno.test("a storm does not blame the nodes for a timer whose command was removed", () => {
-  const Old = defineMachine({
+  const Old = machine({
     name: "renamed",
-    version: 2,
-    previous: defineMachine({ name: "renamed", collections: {}, commands: { ring() {} } }),
     collections: {},
-    commands: { ring() {} },
-    upgrade: (_, __, { now }, timers) => void timers.schedule(now, "ring"),
+    commands: { plan: (_, __: void, { now, timers }) => void timers.schedule(now + 500, "ring"), ring() {} },
   });
-  const New = defineMachine({
-    name: "renamed",
-    version: 3,
-    previous: Old,
-    collections: {},
-    commands: { chime() {} },
-    sample: () => ["chime"],
-  });
-  const { violation, node } = runDrill(New, MasterNode);
+  const New = machine({ name: "renamed", collections: {}, commands: { chime() {} }, sample: () => ["chime"] });
+  const earlierBuilds = [{ createMachine: () => new Old(), sample: () => "plan" }];
+  const { violation, node } = runDrill(New, MasterNode, { earlierBuilds, stormMs: STORM_MS });
   assertEquals([violation, [...keyedRuntimeOf(node)!.background.waiting]], [null, [["ring", "missing"]]]);
 });

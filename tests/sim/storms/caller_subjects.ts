@@ -1,6 +1,7 @@
 // Storms that deploy builds of a ledger whose calls change, with bound callers of every build.
-import { sampleInDeploy } from "../../../src/cli/sim/bound_samples.ts";
-import { collection, defineMachine, each, eachTimer, walk } from "../../../src/machine/machine.ts";
+import { boundSampleOf } from "../../../src/cli/sim/bound_samples.ts";
+import { optionsOf } from "../../../src/cli/sim/machine_definition.ts";
+import { collection, each, eachTimer, machine, walk } from "../../../src/machine/machine.ts";
 import { MasterNode } from "../../../src/mod.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import { CALL_UNITS, LedgerChecker } from "./ledger_checker.ts";
@@ -54,14 +55,11 @@ function ledger(version: number, buildId: keyof typeof CONVERSIONS = "correct"):
   const visitUnit = version < 4 ? 1 : 17;
   const payName = (version < 3 ? "pay" : "credit") as "pay";
   const shown = (pairs: Pairs): Pairs => pairs.map(([name, balance]) => [name, balance * amount / stored]);
-  const byVersion = (list: readonly unknown[]) =>
-    Object.fromEntries(list.slice(0, version - 1).map((entry, at) => [at + 2, entry as never]));
   const numbers = collection<string, number>();
   // A canary computes its index with its wrong conversion. With one that throws, an index would hold up the switch.
   const accounts: typeof numbers = buildId === "halting" ? numbers : numbers.index("byBalance", (balance) => [balance]);
-  const { definition } = defineMachine({
+  const { definition } = machine({
     name: "ledger",
-    migrations: {},
     collections: { accounts, copies: numbers, visits: numbers },
     commands: {
       pay({ accounts, copies }, payment: Payment) {
@@ -71,7 +69,7 @@ function ledger(version: number, buildId: keyof typeof CONVERSIONS = "correct"):
         }
         return shown(accounts.scan());
       },
-      payLater(_, { names, delayMs }: { names: string[]; delayMs: number }, { now }, timers) {
+      payLater(_, { names, delayMs }: { names: string[]; delayMs: number }, { now, timers }) {
         timers.schedule(now + delayMs, payName, { names, amount });
       },
       visit({ visits }, { names }: { names: string[] }) {
@@ -89,18 +87,14 @@ function ledger(version: number, buildId: keyof typeof CONVERSIONS = "correct"):
     },
   });
   const { pay, ...others } = definition.commands;
-  const Ledger = defineMachine(
-    {
-      ...definition,
-      version,
-      buildId: `${buildId} ${version}`,
-      migrations: byVersion([each("accounts", CONVERSIONS[buildId]), ...LATER_MIGRATIONS]),
-      calls: byVersion(CALLS),
-      commands: { ...others, [payName]: pay },
-    } as typeof definition,
-  );
-  const machine = new Ledger();
-  return { createMachine: () => new Ledger(), sample: sampleInDeploy(machine, machine) };
+  const steps = [each("accounts", CONVERSIONS[buildId]), ...LATER_MIGRATIONS];
+  const Ledger = machine({
+    ...optionsOf(definition),
+    buildId: `${buildId} ${version}`,
+    versions: Object.fromEntries(steps.slice(0, version - 1).map((data, at) => [at + 2, { data, calls: CALLS[at] }])),
+    commands: { ...others, [payName]: pay },
+  } as never);
+  return { createMachine: () => new Ledger(), sample: boundSampleOf(new Ledger()) };
 }
 
 function deploying(...builds: Build[]): Subject {

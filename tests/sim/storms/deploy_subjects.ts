@@ -1,21 +1,19 @@
 // Storms that deploy successive builds of a bank, and compare it with a model that has no versions, pages or indexes.
-import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
-import { collection, defineMachine, each, walk } from "../../../src/machine/machine.ts";
-import { FollowingNode, MasterNode } from "../../../src/mod.ts";
-import type { Effect, NodeOptions } from "../../../src/node/replica/ports.ts";
+import { definitionOf, optionsOf } from "../../../src/cli/sim/machine_definition.ts";
+import { collection, each, machine, walk } from "../../../src/machine/machine.ts";
+import { MasterNode } from "../../../src/mod.ts";
+import type { Effect } from "../../../src/node/replica/ports.ts";
 import { isCommand } from "../../../src/node/state/calls.ts";
 import type { Row } from "../../../src/node/state/store/steps.ts";
 import { unbatched } from "../../../src/sim/checkers/batches.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
-import { MASTER_STORM_MS, STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
+import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
-import type { HostOptions } from "../../../src/sim/world/host.ts";
 import { type ChainState, DATA_VERSION, INDEXES } from "../../../src/node/apply/chain_state.ts";
-import { hasIndexRows } from "../../../src/node/machine/indexes/replicated/index_rows.ts";
 
 type Balances = ReadonlyMap<string, number>;
-type Options = Partial<Record<"isFixed" | "canClose" | "hasMigrations" | "reindexed", boolean>>;
+type Options = Partial<Record<"isFixed" | "canClose" | "reindexed", boolean>>;
 
 const NAMES = [..."abcdefgh"];
 /** What each version stores for one euro. The factors are primes, so a missed or repeated step shows in the amount. */
@@ -33,18 +31,16 @@ const MIGRATIONS = [
  * has that index only if its version otherwise lacks it, and has other keys in the first index.
  */
 function bank(version: number, options: Options = {}): Build & Subject {
-  const { isFixed = true, canClose = true, hasMigrations = true, reindexed = false } = options;
+  const { isFixed = true, canClose = true, reindexed = false } = options;
   const hasOdd = (version >= 3 && version < 6) !== reindexed;
   const unit = UNITS[version]!;
   const inEuros = (pairs: [string, number][]) => pairs.map(([name, amount]) => [name, amount / unit]);
   const plain = collection<string, number>();
   const sorted = plain.index("byAmount", (amount) => reindexed ? [true, amount / 4 - 1] : [amount]);
   const both = sorted.index("odd", (amount) => amount / unit % 2 === 1 ? [1] : undefined);
-  const { definition } = defineMachine({
+  const { definition } = machine({
     name: "bank",
-    version,
-    ...(hasMigrations &&
-      { migrations: Object.fromEntries(MIGRATIONS.slice(0, version - 1).map((steps, at) => [at + 2, steps])) }),
+    versions: Object.fromEntries(MIGRATIONS.slice(0, version - 1).map((data, at) => [at + 2, { data, calls: {} }])),
     collections: { accounts: (hasOdd ? both : version === 1 ? plain : sorted) as typeof both },
     commands: {
       pay({ accounts }, names: string[]) {
@@ -68,8 +64,8 @@ function bank(version: number, options: Options = {}): Build & Subject {
         : ["pay", NAMES.filter(() => random() < 0.3)],
   });
   const { pay, close } = definition.commands;
-  const Bank = defineMachine({ ...definition, commands: { pay, ...(canClose && { close }) } } as typeof definition);
-  const { sample, check } = definitionOf(new Bank())!;
+  const Bank = machine({ ...optionsOf(definition), commands: { pay, ...(canClose && { close }) } } as never);
+  const { sample, check } = definitionOf(new Bank());
   return { createMachine: () => new Bank(), sample, check };
 }
 
@@ -126,8 +122,7 @@ export class BankChecker implements Checker {
     return null;
   }
 
-  #noteIndexes({ store, [DATA_VERSION]: data, [INDEXES]: indexes }: ChainState): void {
-    if (hasIndexRows(store!.rows)) this.seen.add(data!.storesIndexes ? "stored indexes" : "unused index rows");
+  #noteIndexes({ [DATA_VERSION]: data, [INDEXES]: indexes }: ChainState): void {
     for (const { isBuilding, backlog } of indexes!.all) {
       if (backlog === 0) continue;
       if (isBuilding) this.seen.add("a write behind a build");
@@ -149,39 +144,25 @@ export class BankChecker implements Checker {
     }
   }
 
-  /** Between migrations, the items have the header's version, and no marker or entry of a removed index is left. */
+  /** Between migrations, the items have the header's version, and no marker is left. */
   #checkRows(rows: readonly Row[], balances: Balances): Violation | null {
     const under = (prefix: string) =>
       rows.filter(([key]) => key.startsWith(`_machine/${prefix}`)).sort().map(([, text]) => text);
     const { version } = JSON.parse(under("")[0] ?? "{}");
-    const { steps = [], indexes = {}, derived } = JSON.parse(under(".layout")[0] ?? "{}");
+    const { steps = [] } = JSON.parse(under(".layout")[0] ?? "{}");
     if (under(".converted/").length > 0) this.seen.add("a write ahead of the cursor");
     if (steps[0]?.version < version) this.seen.add("several versions at once");
     if (steps.length > 0) return null;
-    const left = [...under(".converted/"), ...version === 6 && !derived ? under(".index/accounts/odd/") : []];
     const amounts = answersOf(balances).all.map(([, euros]) => euros * UNITS[version]!);
-    return compare("what is stored", `[${under("accounts/")}]`, amounts) ?? compare("what is left", `[${left}]`, []) ??
-      (derived ? null : this.#checkStoredIndexes(rows, indexes, balances));
-  }
-
-  /** The queries read the derived indexes, but a node of 0.7 would read these rows. */
-  #checkStoredIndexes(rows: readonly Row[], indexes: object, balances: Balances): Violation | null {
-    const { richest, odd } = answersOf(balances);
-    for (const [name, pairs] of Object.entries({ byAmount: richest.toReversed(), odd })) {
-      if (!(`accounts.${name}` in indexes)) continue;
-      const keys = rows.map(([key]) => key).filter((key) => key.startsWith(`_machine/.index/accounts/${name}/`)).sort();
-      const found = JSON.stringify(keys.map((key) => key.split("!").at(-2)));
-      const violation = compare(`the stored index ${name}`, found, pairs.map(([account]) => account));
-      if (violation !== null) return violation;
-    }
-    return null;
+    return compare("what is stored", `[${under("accounts/")}]`, amounts) ??
+      compare("what is left", `[${under(".converted/")}]`, []);
   }
 }
 
 export const DEPLOYS: Subject = {
   ...bank(6),
   earlierBuilds: [
-    bank(1, { isFixed: false, canClose: false, hasMigrations: false }),
+    bank(1, { isFixed: false, canClose: false }),
     bank(1, { canClose: false }),
     ...[1, 2, 3, 4, 5].map((version) => bank(version)),
   ],
@@ -195,18 +176,6 @@ const REINDEXING: Subject = {
   earlierBuilds: [bank(1), bank(1, { reindexed: true }), bank(1), bank(2, { reindexed: true }), bank(2)],
 };
 
-/** A node that starts in the first half of the storm has only protocol version 6, under which indexes are stored. */
-export function upgrading(subject: Subject): Subject {
-  const { nodeClass: Base = FollowingNode, stormMs = STORM_MS } = subject;
-  class Upgraded extends Base {
-    constructor(options: NodeOptions & Partial<Pick<HostOptions, "trueNow">>) {
-      super({ ...options, ...(options.trueNow!() < stormMs / 2 && { newestVersion: 6 }) });
-    }
-  }
-  // Version 2 is the first with an index.
-  return { ...subject, nodeClass: Upgraded, firstVersion: 6, earlierBuilds: subject.earlierBuilds!.slice(3) };
-}
-
 const MASTER: Subject = { nodeClass: MasterNode, stormMs: MASTER_STORM_MS };
 
 export const DEPLOY_SUBJECTS: Readonly<Record<string, Subject>> = {
@@ -215,6 +184,4 @@ export const DEPLOY_SUBJECTS: Readonly<Record<string, Subject>> = {
   "index changes": REINDEXING,
   // In a shorter storm, a master rarely has its lease while a peer builds an index.
   "index changes with a master": { ...REINDEXING, nodeClass: MasterNode },
-  "deploys from protocol 6": upgrading(DEPLOYS),
-  "deploys from protocol 6 with a master": upgrading({ ...DEPLOYS, ...MASTER }),
 };

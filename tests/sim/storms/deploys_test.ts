@@ -1,7 +1,4 @@
 import { FollowingNode } from "../../../src/mod.ts";
-import { LAYOUT_KEY } from "../../../src/node/state/machine_keys.ts";
-import { parseLayout } from "../../../src/node/machine/deploys/replicated/layout.ts";
-import type { Keys } from "../../../src/node/machine/replicated/program.ts";
 import { findBug } from "../../../src/sim/bugs/index.ts";
 import { nodeWithProgram } from "../../../src/sim/bugs/migrations.ts";
 import { runStorm, type Subject } from "../../../src/sim/storms/storm.ts";
@@ -10,7 +7,7 @@ import { withParts } from "../../../src/sim/world/with_parts.ts";
 import { Rollout } from "../../../src/node/machine/deploys/rollout.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 import { longTest, repeatedTest } from "../../permissions.ts";
-import { BankChecker, DEPLOY_SUBJECTS, DEPLOYS, upgrading } from "./deploy_subjects.ts";
+import { BankChecker, DEPLOY_SUBJECTS, DEPLOYS } from "./deploy_subjects.ts";
 
 const MAX_SEEDS = 100;
 
@@ -27,7 +24,6 @@ for (const [name, subject] of Object.entries(DEPLOY_SUBJECTS)) {
       // Few of the short storms reach this.
       ...subject.stormMs ? [] : ["a write behind a build"],
       ...name.startsWith("deploys") ? ["is migrating", "several versions at once"] : [],
-      ...subject.firstVersion ? ["stored indexes", "unused index rows"] : [],
     ]);
     for (let seed = 0; seed < 2 || (missing.size > 0 && seed < MAX_SEEDS); seed++) {
       const checker = new BankChecker();
@@ -38,12 +34,12 @@ for (const [name, subject] of Object.entries(DEPLOY_SUBJECTS)) {
   });
 }
 
-function losingWrites(isLost: (key: string, keys: Keys) => boolean): NodeClass {
+function losingWrites(isLost: (key: string) => boolean): NodeClass {
   return nodeWithProgram((program) => {
     const { command } = program;
     program.command = (keys, ...rest) => {
       const set = keys.set.bind(keys);
-      keys.set = (key, value) => isLost(key, keys) || set(key, value);
+      keys.set = (key, value) => isLost(key) || set(key, value);
       return command(keys, ...rest);
     };
   });
@@ -55,26 +51,21 @@ class OnlySwitches extends Rollout {
   }
 }
 
-const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp, adapt?: typeof upgrading]>> = {
+const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
   "double-conversion": [findBug("double-conversion")!.subject.nodeClass!, /, not \[/],
   "old-build-writes": [findBug("old-build-writes")!.subject.nodeClass!, /only on data of its own version/],
   "stale-index": [findBug("stale-index")!.subject.nodeClass!, /the index .* but a full scan/],
   "a command leaves no marker": [losingWrites((key) => key.includes(".converted/")), /, not \[/],
-  "a command ignores a stored index that is being filled": [
-    losingWrites((key, keys) => key.includes(".index") && parseLayout(keys.get(LAYOUT_KEY)).unfilled.length > 0),
-    /the stored index/,
-    upgrading,
-  ],
   "no node continues a migration": [withParts(FollowingNode, { Rollout: OnlySwitches }), /after the last fault/],
 };
 
-for (const [name, [nodeClass, expected, adapt = (same: Subject) => same]] of Object.entries(PLANTED)) {
+for (const [name, [nodeClass, expected]] of Object.entries(PLANTED)) {
   repeatedTest(`storms with deploys find a planted bug: ${name}`, () => {
     for (let seed = 0; seed < MAX_SEEDS; seed++) {
-      const violation = violationIn(seed, adapt({ ...DEPLOYS, nodeClass }));
+      const violation = violationIn(seed, { ...DEPLOYS, nodeClass });
       if (violation === null) continue;
       assertMatch(violation.message, expected);
-      return assertEquals(violationIn(seed, adapt(DEPLOYS)), null);
+      return assertEquals(violationIn(seed, DEPLOYS), null);
     }
     throw new Error(`${MAX_SEEDS} storms have missed it`);
   });

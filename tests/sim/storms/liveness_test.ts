@@ -5,11 +5,9 @@ import { linksExcept } from "../../../src/sim/faults/connections.ts";
 import { isConnected } from "../../../src/sim/faults/losses.ts";
 import { Replay, replay } from "../../../src/sim/shrink/replay.ts";
 import { runStorm, Storm } from "../../../src/sim/storms/storm.ts";
-import { isCrowded } from "../../../src/sim/world/small_limits.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { scheduleOf, type Step, write } from "../shrink/schedule_builder.ts";
-import { assertStormsPass } from "./storms.ts";
 
 /** Proposes one update at a time, like a node with the tiny entries of `--faults log`. */
 class UnbatchedNode extends FollowingNode {
@@ -103,21 +101,6 @@ longTest(
     assertEquals(violationIfFirstSyncIn(Infinity), "30 s after the last fault the nodes still differ");
   },
 );
-
-longTest("large values from before a protocol upgrade do not fill a storm's small store", () => {
-  assertStormsPass({ faults: ["store", "links", "versions"] }, 6, 2);
-});
-
-longTest("clients are not expected to get sessions after a late upgrade has shrunk a storm's session table", () => {
-  const genes = { seed: 5008507, forks: [{ atEvent: 1806, seed: 5008514 }] };
-  const storm = new Storm(genes, { faults: ["store", "links", "versions"] });
-  assertEquals(storm.run().violation, null);
-  assert(isCrowded(storm.world.hosts.get("A")!.node!.state) && storm.world.clients.at(-1)!.busy);
-});
-
-longTest("release 0.1 is not expected to finish a bootstrap after a vote with the wrong initial members", () => {
-  assertEquals(runStorm({ seed: 83, forks: [] }, { faults: ["files", "versions"] }).violation, null);
-});
 
 longTest("a node is not expected to join if it reaches only a member that is in neither of its lists", () => {
   const storm = new Storm({ seed: 142948, forks: [] }, REPLACING);

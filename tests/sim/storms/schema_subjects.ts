@@ -1,5 +1,5 @@
 // Storms that deploy schemas and a unique index over a club's members, and roll them back.
-import { sampleInDeploy } from "../../../src/cli/sim/bound_samples.ts";
+import { boundSampleOf } from "../../../src/cli/sim/bound_samples.ts";
 import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { collection, each, machine, Refusal, type StandardSchema, walk } from "../../../src/machine/machine.ts";
 import { DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
@@ -74,7 +74,7 @@ function club(release: Release, onCall: () => void = () => {}): Build & Subject 
     check: ({ members }) => version === 1 || members.scan().every(([, { fee }]) => fee === 1),
   });
   const { check } = definitionOf(new Club())!;
-  return { createMachine: () => new Club(), sample: sampleInDeploy(new Club(), new Club()), check };
+  return { createMachine: () => new Club(), sample: boundSampleOf(new Club()), check };
 }
 
 /** Checks the verdicts of `join`, and that node A runs no call with the file that does not fit (C19). */

@@ -1,7 +1,7 @@
 // Small samples of storms. long/storms_test.ts runs many more, with fresh seeds.
 import { FollowingNode, MasterNode, PlainNode } from "../../../src/mod.ts";
 import type { Entry } from "../../../src/node/state/entry.ts";
-import { PLAIN, type Slip, WITH_CHURN, WITH_MASTER } from "../../../src/sim/bugs/bug.ts";
+import { PLAIN, WITH_CHURN, WITH_MASTER } from "../../../src/sim/bugs/bug.ts";
 import { findBug } from "../../../src/sim/bugs/index.ts";
 import { mixed } from "../../../src/sim/bugs/modes.ts";
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
@@ -9,9 +9,8 @@ import { Storm } from "../../../src/sim/storms/storm.ts";
 import { jsonBytes } from "../../../src/node/state/limits.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest, scaledTest } from "../../permissions.ts";
-import Counter from "../../support/counter.ts";
 import { assertStormsPass } from "./storms.ts";
-import { SUBJECTS } from "./subjects.ts";
+import { COUNTING, SUBJECTS } from "./subjects.ts";
 
 for (const [name, subject] of Object.entries(SUBJECTS)) {
   longTest(`30 fixed storms find no violation: ${name}`, () => void assertStormsPass(subject, 30));
@@ -76,32 +75,16 @@ longTest("clusters survive an operator's skips, lease settings, missing volumes 
   assertStormsPass({ ...WITH_MASTER, faults: ["operator"] }, 60);
 });
 
-longTest("mixed-version clusters survive upgrades and downgrades, and raise their protocol version", () => {
-  let changes = 0;
-  const counting: Slip = (Base) =>
-    class extends Base {
-      override learn(entry: Entry): void {
-        if (entry.version !== undefined) changes++;
-        super.learn(entry);
-      }
-    };
-  assertStormsPass({ nodeClass: counting(PlainNode), faults: ["versions"] }, 60);
-  assertStormsPass({ nodeClass: counting(MasterNode), stormMs: MASTER_STORM_MS, faults: ["versions"] }, 60);
-  assert(changes > 60, `${changes} nodes have learned a protocol upgrade`);
-});
-
 scaledTest("clusters of one and two nodes are safe and live in storms", (scale) => {
   for (const nodes of [1, 2]) assertStormsPass({ ...PLAIN, founded: false, nodes }, scale(5, 40));
 });
 
 longTest("a user-defined state machine is replicated correctly in storms", () => {
-  const machines: Counter[] = [];
-  const createMachine = () => {
-    machines.push(new Counter());
-    return machines.at(-1)!;
-  };
-  assertStormsPass({ createMachine }, 40);
-  assert(machines.some((machine) => machine.save() > 10_000), "nothing was counted");
+  let highest = 0;
+  const check = (collections: unknown) =>
+    void (highest = Math.max(highest, Object(collections).totals.get("sum") ?? 0));
+  assertStormsPass({ ...COUNTING, check }, 40);
+  assert(highest > 10_000, "nothing was counted");
 });
 
 longTest("agreement and liveness hold under excessive clock drift", () => {
@@ -141,5 +124,5 @@ longTest("storms exercise entries that grow on a slow network", () => {
 longTest("transactions, prefix reads and expiry follow the sequential model in storms", () => {
   assertStormsPass({ ...WITH_CHURN, faults: ["store"] }, 30);
   assertStormsPass({ ...WITH_MASTER, faults: ["store", "clocks"] }, 30);
-  assertStormsPass({ stormMs: MASTER_STORM_MS, faults: ["store", "versions"] }, 20);
+  assertStormsPass({ stormMs: MASTER_STORM_MS, faults: ["store"] }, 20);
 });

@@ -1,9 +1,20 @@
+import { collection, machine } from "../../../src/machine/machine.ts";
 import { MasterNode } from "../../../src/mod.ts";
 import { REPLACING, WITH_CHURN, WITH_MASTER } from "../../../src/sim/bugs/bug.ts";
 import { WITH_ZOMBIE } from "../../../src/sim/bugs/reads.ts";
 import type { Subject } from "../../../src/sim/storms/subject.ts";
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
-import Counter from "../../support/counter.ts";
+
+const Counter = machine({
+  name: "counter",
+  collections: { totals: collection<"sum", number>() },
+  commands: { add: ({ totals }, amount: number) => totals.set("sum", (totals.get("sum") ?? 0) + amount) },
+});
+
+export const COUNTING: Subject = {
+  createMachine: () => new Counter(),
+  sample: (random) => JSON.stringify(["add", Math.floor(1000 * random())]),
+};
 
 /** Configurations of the real node that the options of `paxos sim` cannot select. */
 export const SUBJECTS: Readonly<Record<string, Subject>> = {
@@ -21,10 +32,6 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
   },
   "replaced hosts that keep running": WITH_ZOMBIE,
   "clones, moves, old nodes and lost majorities": { faults: ["hosts"], nodes: 3, stormMs: MASTER_STORM_MS },
-  "a custom state machine": { createMachine: () => new Counter() },
-  "a custom state machine with a master": {
-    createMachine: () => new Counter(),
-    nodeClass: MasterNode,
-    stormMs: MASTER_STORM_MS,
-  },
+  "a custom state machine": COUNTING,
+  "a custom state machine with a master": { ...COUNTING, nodeClass: MasterNode, stormMs: MASTER_STORM_MS },
 };

@@ -299,6 +299,6 @@ Deno.test("a snapshot in flight is unaffected when a user-defined state machine 
   world.hosts.get("A")!.push({ kind: "message", from: "C", message: { type: "sync", instanceNumber: 0 } });
   choose("y");
   deliver(world, "A", "C", "snapshot");
-  const read = (node: string) => world.hosts.get(node)!.node!.state.machine.read("");
+  const read = (node: string) => world.hosts.get(node)!.node!.state.read("");
   assertEquals([read("A"), read("C")], ["x,y", "x"]);
 });

@@ -12,7 +12,7 @@ export function explainFlight({ from, to, message, drink }: Flight, { nodes, cut
   if (receiver.state === null) return `${to} is down, so it will be lost.`;
   if (receiver.trouble === "paused") return `${to} is paused: the message waits there.`;
   if (message.type === "sync") {
-    if (isSync(message, "heartbeat")) return `With a hello, ${from} tells which protocol versions it knows.`;
+    if (isSync(message, "heartbeat")) return `With a hello, ${from} tells that it is running, and how far it has come.`;
     if (isSync(message, "decision")) {
       return `With this sync, ${from} tells ${to} what @${message.instanceNumber - 1} has chosen.`;
     }

@@ -97,8 +97,6 @@ export function scheduleOf({ nodes, seed, slowDisks }: Start): Schedule {
     )),
     maxSessions: MAX_SESSIONS,
     founded: true,
-    // Pinning the protocol version avoids upgrade traffic.
-    version: 1,
     clients: CLIENTS,
     shortcuts,
     judge: "agreement",

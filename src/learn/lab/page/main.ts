@@ -10,10 +10,9 @@ import { HomeView } from "./views/home_view.ts";
 import { keepFocus } from "./keys.ts";
 import { LessonView } from "./views/lesson_view.ts";
 import { LiveView } from "./views/live_view.ts";
-import { MOVED } from "./places.ts";
 import { PlayView } from "./views/play_view.ts";
 import { PUZZLE_NAMES } from "../puzzles/names.ts";
-import { decodeMoves, decodeRun, decodeRunOrStory, playMoves } from "../link.ts";
+import { decodeRun, decodeRunOrStory, playMoves } from "../link.ts";
 import { PUZZLES } from "../puzzles/puzzles.ts";
 import { QuizView } from "./views/quiz_view.ts";
 import { PuzzleView } from "./views/puzzle_view.ts";
@@ -25,11 +24,11 @@ async function viewFor(hash: string): Promise<View> {
   if (hash === "#live") return new LiveView();
   if (hash === "#play") return new PlayView();
   if (hash === "#hold") return new QuizView();
-  const [, kind, text = ""] = /^#(play|run|moves|puzzle)=(.*)$/.exec(hash) ?? [];
+  const [, kind, text = ""] = /^#(play|run|moves)=(.*)$/.exec(hash) ?? [];
   if (kind !== undefined) return await viewForSharedLink(kind, text);
   const [, place, name] = /^#(lesson|puzzle)-([\w-]+)$/.exec(hash) ?? [];
   const number = PUZZLE_NAMES.indexOf(name!) + 1;
-  const lesson = LESSONS.find(({ id }) => id === name) ?? LESSONS[Number(name) - 1];
+  const lesson = LESSONS.find(({ id }) => id === name);
   const challenge = CHALLENGES[number - PUZZLES.length - 1];
   if (place === "lesson" && lesson) return new LessonView(lesson, "lesson", LESSONS.indexOf(lesson) + 1);
   if (place === "puzzle" && challenge) return new LessonView(challenge, "puzzle", number);
@@ -44,7 +43,7 @@ async function viewForSharedLink(kind: string, text: string): Promise<View> {
       const shared = await decodeRunOrStory(text);
       return "verdict" in shared ? new StoryView(shared) : new WatchView(shared);
     }
-    return kind === "moves" ? new WatchView(playMoves(text)) : new PuzzleView(decodeMoves(text));
+    return new WatchView(playMoves(text));
   } catch {
     return new PlayView(undefined, "This link cannot be shown: it is damaged, or from another version of the lab.");
   }
@@ -54,7 +53,7 @@ let view: View | null = null;
 
 async function show(): Promise<void> {
   const { hash } = location;
-  const next = await viewFor(MOVED.get(hash) ?? hash);
+  const next = await viewFor(hash);
   if (hash !== location.hash) return next.leave();
   const isFirst = view === null;
   view?.leave();

@@ -2,23 +2,12 @@
 import { LESSONS } from "../lessons/index.ts";
 import type { Lesson } from "../lessons/lesson.ts";
 import { PATH } from "../lessons/path.ts";
-import { NUMBERED_PUZZLES, PUZZLE_NAMES } from "../puzzles/names.ts";
+import { PUZZLE_NAMES } from "../puzzles/names.ts";
 import { type Choice, goTo } from "./drawing/caption.ts";
 import { h } from "../../../server/ui/dom.ts";
 import { finished, recall } from "./progress.ts";
 
 export const PUZZLE_COUNT: number = PUZZLE_NAMES.length;
-
-/** Addresses of releases before 0.4, each with the place that has the same subject now. */
-export const MOVED: ReadonlyMap<string, string> = new Map([
-  ["#lesson-7", "#lesson-chain"],
-  ["#lesson-8", "#lesson-leases"],
-  ["#make", "#play"],
-  ...NUMBERED_PUZZLES.map((name, index) => [`#puzzle-${index + 1}`, `#puzzle-${name}`] as const),
-  ...[13, 10, 4, 14, 15, 1, 2, 12].map((puzzle, index) =>
-    [`#challenge-${index + 1}`, `#puzzle-${NUMBERED_PUZZLES[puzzle - 1]}`] as const
-  ),
-]);
 
 /** Returns the address of a lesson, counted from 1. It has a name, so that links survive a new order. */
 export function lessonHash(number: number): string {
@@ -60,7 +49,7 @@ export function onward(kind: "lesson" | "puzzle", number: number): Choice {
   return goTo(`Next: lesson ${number + 1}`, lessonHash(number + 1));
 }
 
-export function puzzleIndex(current: number | null): HTMLElement {
+export function puzzleIndex(current: number): HTMLElement {
   const done = finished("puzzle");
   const links = Array.from({ length: PUZZLE_COUNT }, (_, index) => index + 1).map((number) => {
     const label = `Puzzle ${number}${done.has(number) ? ", solved" : ""}`;
@@ -68,7 +57,7 @@ export function puzzleIndex(current: number | null): HTMLElement {
     return h("a", { ...props, "data-done": done.has(number) }, String(number));
   });
   // A student who is stuck in the puzzle of a lesson needs the next lesson more than the quiz.
-  const lesson = current === null ? null : lessonBefore(current);
+  const lesson = lessonBefore(current);
   const [href, text] = lesson === null
     ? ["#hold", "Final quiz"]
     : [lessonHash(lesson + 1), `On to lesson ${lesson + 1}`];

@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 // Stores progress in localStorage. Frames and private windows may deny access, so failures are ignored.
-import { NUMBERED_PUZZLES, PUZZLE_NAMES } from "../puzzles/names.ts";
+import { PUZZLE_NAMES } from "../puzzles/names.ts";
 
 export function recall(key: string): string | null {
   try {
@@ -32,8 +32,7 @@ function stored(what: string): string[] {
   return recall(`${what}s-done`)?.split(" ") ?? [];
 }
 
-/** A puzzle is stored by name, or by its number in a release before 0.4. Returns 0 for a puzzle that is gone. */
-function puzzleNumberOf(word: string): number {
-  const name = NUMBERED_PUZZLES.find((name) => NUMBERED_PUZZLES.indexOf(name) + 1 === Number(word)) ?? word;
+/** A puzzle is stored by name. Returns 0 for a puzzle that is gone. */
+function puzzleNumberOf(name: string): number {
   return PUZZLE_NAMES.indexOf(name) + 1;
 }

@@ -1,6 +1,6 @@
-// The keyed machine of CI's storms: payments that a timer settles, in two builds with every paged migration step
+// The state machine of CI's storms: payments that a timer settles, in two builds with every paged migration step
 // between them. Money is conserved, so a lost, repeated or unconverted write still breaks `check` long afterwards.
-import { collection, defineMachine, each, eachTimer, walk } from "../../../../src/machine/machine.ts";
+import { collection, each, eachTimer, machine, walk } from "../../../../src/machine/machine.ts";
 
 interface Payment {
   readonly amount: number;
@@ -27,10 +27,9 @@ const TO_CENTS = [
 export function payments(version: 1 | 2) {
   const euro = version === 1 ? 1 : 100;
   const indexed = collection<string, number>().index("byAmount", (amount) => [amount]);
-  return defineMachine({
+  return machine({
     name: "payments",
-    version,
-    migrations: version === 1 ? {} : { 2: TO_CENTS },
+    versions: version === 1 ? {} : { 2: { data: TO_CENTS, calls: {} } },
     collections: {
       accounts: version === 1 ? indexed : indexed.index("odd", (amount) => amount / euro % 2 === 1 ? [1] : undefined),
       pending: collection<string, Payment>(),
@@ -40,7 +39,7 @@ export function payments(version: 1 | 2) {
     },
     recurring: { audit: { everyMs: version === 1 ? 5000 : 3000 } },
     commands: {
-      pay({ pending, totals }, [names, delayMs]: [string[], number], { id, now }, timers) {
+      pay({ pending, totals }, [names, delayMs]: [string[], number], { id, now, timers }) {
         const dueAt = now + delayMs;
         const timer = timers.schedule(dueAt, "settle", [id, names, euro]);
         pending.set(id, { amount: names.length * euro, dueAt, timer });
@@ -53,7 +52,7 @@ export function payments(version: 1 | 2) {
         pending.delete(id);
         for (const name of names) accounts.set(name, (accounts.get(name) ?? 0) + amount);
       },
-      cancel({ pending, totals, faults }, _: void, __, timers) {
+      cancel({ pending, totals, faults }, _: void, { timers }) {
         const [first] = pending.scan({ limit: 1 });
         if (first === undefined) throw new Error("no payment is pending");
         const [id, { amount, timer }] = first;

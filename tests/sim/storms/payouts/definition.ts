@@ -1,5 +1,5 @@
 // Payouts that workers make. `check` fails if a result is recorded twice, after a cancellation, or in the wrong unit.
-import { action, collection, defineMachine, each, eachTimer } from "../../../../src/machine/machine.ts";
+import { action, collection, each, eachTimer, machine } from "../../../../src/machine/machine.ts";
 
 type Payout = [id: string, amount: number];
 type Open = Readonly<{ amount: number; action: string }>;
@@ -10,18 +10,16 @@ const TO_CENTS = [eachTimer("record", toCents), each("open", (open: Open) => ({ 
 /** Version 1 has euros, and version 2 has cents. The argument of `notify` stays, so its old workers go on. */
 export function payouts(version: 1 | 2) {
   const euro = version === 1 ? 1 : 100;
-  return defineMachine({
+  return machine({
     name: "payouts",
-    version,
-    migrations: version === 1 ? {} : { 2: TO_CENTS },
-    calls: version === 1 ? {} : { 2: { transfer: { argument: toCents } } },
+    versions: version === 1 ? {} : { 2: { data: TO_CENTS, calls: { transfer: { argument: toCents } } } },
     collections: { open: collection<string, Open>(), faults: collection<string, true>() },
     actions: {
       transfer: action<Payout>({ attempts: 3, retryMs: 100, sample: (_, payout) => ["record", payout] }),
       notify: action<string>({ sample: (random, id) => random() < 0.8 ? ["record", [id, euro]] : undefined }),
     },
     commands: {
-      pay({ open }, [name, delayMs]: [string, number], { id, now }, timers) {
+      pay({ open }, [name, delayMs]: [string, number], { id, now, timers }) {
         const action = timers.schedule(now + delayMs, name, name === "notify" ? id : [id, euro]);
         open.set(id, { amount: euro, action });
       },
@@ -30,7 +28,7 @@ export function payouts(version: 1 | 2) {
         if (amount !== expected) faults.set(`a result has the amount ${amount}, not ${expected}`, true);
         open.delete(id);
       },
-      cancel({ open }, _: void, __, timers) {
+      cancel({ open }, _: void, { timers }) {
         for (const [id, { action }] of open.scan({ limit: 1 })) if (timers.cancel(action)) open.delete(id);
       },
     },

@@ -1,7 +1,8 @@
 import { fromFileUrl } from "@std/path";
 import { dryRun } from "../../../../src/cli/sim/dry_run.ts";
 import { loadSubject } from "../../../../src/cli/sim/job.ts";
-import { action, defineMachine } from "../../../../src/machine/machine.ts";
+import { optionsOf } from "../../../../src/cli/sim/machine_definition.ts";
+import { action, machine } from "../../../../src/machine/machine.ts";
 import { renewClaims, takeActions } from "../../../../src/node/machine/actions/replicated/claims.ts";
 import type { Keys } from "../../../../src/node/machine/replicated/program.ts";
 import { finishActions } from "../../../../src/node/machine/actions/replicated/finish.ts";
@@ -186,7 +187,7 @@ const WRONG_RESULTS = {
 for (const [name, [result, expected]] of Object.entries(WRONG_RESULTS)) {
   Deno.test(`the dry run reports a worker's result that ${name}`, () => {
     const actions = { ...Payouts.definition.actions!, notify: action<string>({ sample: () => result as never }) };
-    const Wrong = defineMachine({ ...Payouts.definition, actions, sample: () => ["pay", ["notify", 0]] });
+    const Wrong = machine({ ...optionsOf(Payouts.definition), actions, sample: () => ["pay", ["notify", 0]] } as never);
     const { commands, what, why } = dryRun(() => new Wrong()).mistake!;
     assertMatch(commands.join(" "), /^\["pay",\["notify",0\]\] \(worker \d+ runs\)$/);
     assertMatch(`${what} ${why}`, expected);
@@ -195,7 +196,7 @@ for (const [name, [result, expected]] of Object.entries(WRONG_RESULTS)) {
 
 Deno.test("the dry run reports an action whose conversion throws", () => {
   const calls = { 2: { transfer: { argument: () => JSON.parse("") } } };
-  const Wrong = defineMachine({ ...NewPayouts.definition, calls });
+  const Wrong = machine(optionsOf({ ...NewPayouts.definition, calls }) as never);
   assertMatch(
     dryRun(() => new Wrong(), () => new Payouts()).mistake!.what,
     /the action transfer: it cannot be converted/,

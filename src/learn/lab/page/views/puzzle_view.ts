@@ -1,12 +1,12 @@
 import { encodeMoves } from "../../link.ts";
 import { verdictOf } from "../../model/verdict.ts";
 import { disagreement } from "../../model/actions.ts";
-import { Board, BOARD_VISIBILITY, codeOfFlight, codesIn, type Setting, shownFrom } from "../../puzzles/board.ts";
+import { Board, BOARD_VISIBILITY, codeOfFlight, codesIn, shownFrom } from "../../puzzles/board.ts";
 import { DRINKS, type Side } from "../../puzzles/moves.ts";
-import { BOARD_TASK, MISSING_RULES, type MissingRule, PUZZLES } from "../../puzzles/puzzles.ts";
-import { type Choice, goTo } from "../drawing/caption.ts";
+import { BOARD_TASK, type MissingRule, PUZZLES } from "../../puzzles/puzzles.ts";
+import type { Choice } from "../drawing/caption.ts";
 import { button, type Child, h } from "../../../../server/ui/dom.ts";
-import { onward, PUZZLE_COUNT, puzzleHash, puzzleIndex } from "../places.ts";
+import { onward, PUZZLE_COUNT, puzzleIndex } from "../places.ts";
 import { finish } from "../progress.ts";
 import { addressOf, copy } from "../clipboard.ts";
 import { StageView } from "./view.ts";
@@ -14,28 +14,21 @@ import { StageView } from "./view.ts";
 /** How long the search runs before it yields to the browser. */
 const SEARCH_MS = 12;
 
-/** A puzzle from a link. Releases before 0.4 let users make these. */
-export interface OwnPuzzle {
-  readonly bug: string;
-  /** What has already happened. */
-  readonly moves: readonly string[];
-}
-
 /** Break Paxos: one rule is missing, and the player delivers the messages. */
 export class PuzzleView extends StageView {
-  readonly #number: number | null;
+  readonly #number: number;
   /** How many hints are shown, and whether the player has seen the whole attack. */
   #hints = 0;
   #hasGivenUp = false;
   #board: Board;
 
-  /** `puzzle` is the number of a built-in puzzle, counted from 1, or a puzzle from a link. */
-  constructor(puzzle: number | OwnPuzzle) {
-    const place = typeof puzzle === "number" ? `Puzzle ${puzzle} of ${PUZZLE_COUNT}` : "A puzzle";
+  /** `number` is counted from 1. */
+  constructor(number: number) {
+    const place = `Puzzle ${number} of ${PUZZLE_COUNT}`;
     super(place, "Break Paxos", "Puzzle", { flight: (flight) => void this.#play(codeOfFlight(flight)) });
-    this.#board = new Board(typeof puzzle === "number" ? PUZZLES[puzzle - 1]! : settingOf(puzzle));
-    this.#number = typeof puzzle === "number" ? puzzle : null;
-    this.title = this.#number === null ? "Break Paxos" : `Break Paxos ${this.#number}`;
+    this.#board = new Board(PUZZLES[number - 1]!);
+    this.#number = number;
+    this.title = `Break Paxos ${number}`;
     this.addTimeline();
     this.element.classList.add("puzzle");
     void this.#search();
@@ -144,7 +137,7 @@ export class PuzzleView extends StageView {
     // The score needs the complete search, which has normally finished by now.
     this.#board.distances.search();
     const fewest = this.#board.fewest ?? moves.length;
-    if (this.#number !== null && !this.#hasGivenUp) finish("puzzle", this.#number);
+    if (!this.#hasGivenUp) finish("puzzle", this.#number);
     this.stage.show(run.last, BOARD_VISIBILITY, { isOver: true });
     const score = moves.length <= fewest ? ", the fewest possible" : ` (${fewest} are possible)`;
     const copied = h("p", { class: "reply" });
@@ -160,17 +153,15 @@ export class PuzzleView extends StageView {
         copied,
       ],
       [
-        this.#hasGivenUp ? { label: "Try it", act: () => this.#restart(), isMain: true } : this.#onward(),
+        this.#hasGivenUp
+          ? { label: "Try it", act: () => this.#restart(), isMain: true }
+          : onward("puzzle", this.#number),
         { label: "Send this run", act: send },
         { label: "Again, with the rule", act: () => void this.#replay() },
       ],
       button("Start again", () => this.#restart(), { class: "quiet" }),
       puzzleIndex(this.#number),
     );
-  }
-
-  #onward(): Choice {
-    return this.#number === null ? goTo("More puzzles", puzzleHash(1)) : onward("puzzle", this.#number);
   }
 
   /** Shows the same moves with all rules on. */
@@ -184,7 +175,7 @@ export class PuzzleView extends StageView {
         h("p", {}, this.#missing.rule),
         h("p", { class: "question" }, verdictOf(run.last)),
       ],
-      [this.#onward()],
+      [onward("puzzle", this.#number)],
       button("Start again", () => this.#restart(), { class: "quiet" }),
       puzzleIndex(this.#number),
     );
@@ -209,10 +200,4 @@ export class PuzzleView extends StageView {
     this.#board.restart();
     this.#update();
   }
-}
-
-function settingOf({ bug, moves }: OwnPuzzle): Setting {
-  const missing = Object.values(MISSING_RULES).find((rule) => rule.bug === bug);
-  if (missing === undefined) throw new RangeError(`no puzzle uses the bug ${bug}`);
-  return { missing, before: moves.join(" ") };
 }
