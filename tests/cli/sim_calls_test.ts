@@ -43,8 +43,11 @@ Deno.test("the dry run finds a changed call that calls does not list", () => {
 
 Deno.test("the dry run finds a conversion that is wrong, throws or returns nothing", () => {
   assertMatch(failureOf(converting({ argument: () => 10 })), /@1 leaves prices\/tea = 10 /);
-  assertMatch(failureOf(converting({ argument: () => Object().a.b })), /@1 .*TypeError.*in calls/);
-  assertMatch(failureOf(converting({ argument: () => {} })), /@1 .*has returned nothing/);
+  assertMatch(
+    failureOf(converting({ argument: () => Object().a.b })),
+    /rejects a call of price .*TypeError.*convert them/,
+  );
+  assertMatch(failureOf(converting({ argument: () => {} })), /rejects a call of price .*has returned nothing/);
 });
 
 longTest("the dry run finds a waiting timer without a conversion", () => {

@@ -1,7 +1,7 @@
 // Finds the fields that the deployed file's schemas keep and the new file's drop. That is the only trace of a renamed
 // field that is optional or has a default: old values still fit, and seem to lack it.
 import { parseCommands } from "../../machine/calls.ts";
-import { declaredCollections } from "../../machine/keyed/declaration.ts";
+import { standaloneOf } from "../../machine/keyed/standalone.ts";
 import { callAfter, CallConversions } from "../../machine/migrations/call_conversions.ts";
 import { schemaOf, type StandardSchema, validate } from "../../machine/schema.ts";
 import { fromJson } from "../../node/state/json.ts";
@@ -15,7 +15,7 @@ export type DroppedField = readonly [name: string, path: string];
 export function droppedFromItems(old: Replicable, next: Replicable, before: string, after: string): DroppedField[] {
   const oldItems = itemsByCollection(before);
   const schemaIn = (machine: Replicable, name: string) =>
-    declaredCollections(Object(machine).definition.collections, false).get(name)?.schemas?.value;
+    standaloneOf(machine).catalog.collections.get(name)?.schemas?.value;
   return [...itemsByCollection(after)].flatMap(([name, items]) => {
     const kept = fieldsOf(schemaIn(old, name), oldItems.get(name) ?? []).kept;
     return [...fieldsOf(schemaIn(next, name), items).dropped.intersection(kept)].map((path) => [name, path] as const);

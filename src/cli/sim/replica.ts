@@ -50,6 +50,16 @@ export class Replica {
     return this.#machine.read(query);
   }
 
+  /** Runs the pending migrations from this place on, and returns the next instance. Throws if one fails. */
+  runMaintenance({ instanceNumber, now }: CommandPlace): number {
+    for (let update = this.nextTimer(-Infinity); update !== undefined; update = this.nextTimer(-Infinity)) {
+      this.#machine[PLACE] = { instanceNumber: instanceNumber + 1, position: 0, now };
+      const { applied, result } = this.#machine.apply(update, instanceNumber++);
+      if (!applied) throw new Error(result);
+    }
+    return instanceNumber;
+  }
+
   /** Returns the next update that a node would propose by itself at this time. */
   nextTimer(now: number): Update | undefined {
     return this.#machine.dueTimers(now)[0];

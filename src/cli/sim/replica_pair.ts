@@ -1,12 +1,10 @@
 import { formatCommand } from "../../node/state/entry_text.ts";
-import { runMaintenance } from "../../machine/migrations/migrate.ts";
 import { bulkLimitMs, describeItems, type MachineView, machineView } from "../../sim/storms/machine_view.ts";
 import type { Replicable } from "../../sim/world/replicable.ts";
 import { type Outcome, runWorker, WORKERS } from "./action_steps.ts";
 import { markOf, OVERLONG_ADVICE } from "../../node/state/refusals.ts";
 import { utf8Bytes } from "../../node/state/limits.ts";
-import { fromJson } from "../../node/state/json.ts";
-import { type Applied, PLACE } from "../../node/state/state_machine.ts";
+import type { Applied } from "../../node/state/state_machine.ts";
 import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { nameOf } from "../../node/machine/calls/call_names.ts";
 import type { AlteredResults } from "./altered_results.ts";
@@ -136,22 +134,23 @@ export class ReplicaPair {
 
   /** Migrates the data once, as a proposer does, and restarts both replicas with the new build. */
   #deploy(): Diagnosis | null {
-    const machine = this.createMachine() as Parameters<typeof runMaintenance>[0];
-    machine.restore(fromJson(this.#state));
-    machine[PLACE] = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
+    const machine = this.createMachine();
+    const migrating = new Replica(machine);
+    migrating.restore(this.#state);
+    const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
     try {
       const limitMs = bulkLimitMs(machine);
-      if (!endsInTime(limitMs, () => runMaintenance(machine))) throw new Error(`it was stopped after ${limitMs} ms`);
+      const migrate = () => place.instanceNumber = migrating.runMaintenance(place);
+      if (!endsInTime(limitMs, migrate)) throw new Error(`it was stopped after ${limitMs} ms`);
     } catch (error) {
-      const ofIndex = this.#checkIndexes(JSON.stringify(machine.save()), OLD_ITEM_RULE);
+      const ofIndex = this.#checkIndexes(JSON.stringify(migrating.rows), OLD_ITEM_RULE);
       return { what: (error as Error).message, why: DEPLOY_RULE, ...ofIndex, failsForAnyArgument: true };
     }
-    const state = JSON.stringify(machine.save());
-    const breakage = this.#checkIndexes(state, OLD_ITEM_RULE) ??
-      this.deployCheck?.run(this.state, state, machine[PLACE]);
+    const state = JSON.stringify(migrating.rows);
+    const breakage = this.#checkIndexes(state, OLD_ITEM_RULE) ?? this.deployCheck?.run(this.#state, state, place);
     if (breakage) return breakage;
     this.#migrated = this.#state = state;
-    this.#count = machine[PLACE].instanceNumber;
+    this.#count = place.instanceNumber;
     this.#create = this.createMachine;
     this.#view = machineView({ createMachine: this.createMachine });
     this.#first = this.#restarted(state);

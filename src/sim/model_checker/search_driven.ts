@@ -2,6 +2,9 @@ import { DisabledQuorumCheck } from "../bugs/connections.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import { Heartbeats } from "../../node/replica/peers/heartbeats.ts";
 import type { MemberChange, Members } from "../../node/state/members.ts";
+import type { Slice } from "../../node/protocol/messages.ts";
+import { Donor } from "../../node/replica/transfer/donor.ts";
+import type { Contents } from "../../node/state/store/contents.ts";
 import { PendingUpdates } from "../../node/replica/pending_updates.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { SingleClusterBootstrap, UnpolledChanges } from "../bugs/skip_admission_checks.ts";
@@ -40,8 +43,20 @@ class NoHeartbeats extends Heartbeats {
   override receive(): void {}
 }
 
+/** Sends the keys, and never their changes, because a `HostState` has no history. Storms cover the changes. */
+class DonorWithoutHistory extends Donor {
+  protected override cut(contents: Contents): readonly [Slice, number] {
+    return super.cut(contents, -1, null);
+  }
+}
+
 /** The time-based quorum check is disabled, because the search decides who proposes. */
-const PARTS = { Heartbeats: NoHeartbeats, QuorumCheck: DisabledQuorumCheck, Bootstrap: SingleClusterBootstrap };
+const PARTS = {
+  Heartbeats: NoHeartbeats,
+  QuorumCheck: DisabledQuorumCheck,
+  Bootstrap: SingleClusterBootstrap,
+  Donor: DonorWithoutHistory,
+};
 
 /**
  * Lets the search decide when a node proposes. This covers every order in which clients and timers could trigger it.

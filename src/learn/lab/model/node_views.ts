@@ -2,7 +2,7 @@
 import { wholeStateOf } from "../../../sim/world/logging.ts";
 import type { Entry } from "../../../node/state/entry.ts";
 import type { NodeState } from "../../../node/replica/node_state.ts";
-import type { NamedValue } from "../../../node/state/values.ts";
+import type { Row } from "../../../node/state/store/steps.ts";
 import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { Host } from "../../../sim/world/host.ts";
 import { leaseOf } from "../../../sim/faults/targeted_faults.ts";
@@ -27,9 +27,9 @@ export function valueOf(state: Pick<NodeState, "snapshot">): string | null {
   return latestWrite(state)?.[1] ?? null;
 }
 
-function latestWrite({ snapshot: { machine } }: Pick<NodeState, "snapshot">): NamedValue | undefined {
+function latestWrite({ snapshot: { machine } }: Pick<NodeState, "snapshot">): Row | undefined {
   // Pick the key that was written last, because storms write several keys and a card has room for only one value.
-  return Array.isArray(machine) ? (machine as readonly NamedValue[]).toSorted((a, b) => b[2] - a[2])[0] : undefined;
+  return Array.isArray(machine) ? (machine as readonly Row[]).toSorted((a, b) => b[2] - a[2])[0] : undefined;
 }
 
 /** Returns the value accepted in the current instance, or else the last learned value. */

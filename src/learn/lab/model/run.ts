@@ -10,7 +10,7 @@ import { Flights } from "./flights.ts";
 import { chainAfter, drinkOf, leaseIn, valueOf, viewOf } from "./node_views.ts";
 import type { Decided, Flight, Moment, NodeView, RunAct, RunEvent, Tally } from "./moment.ts";
 import { Network } from "./network.ts";
-import { scheduleOf, type Start, strategiesOf, subjectOf } from "./start.ts";
+import { renewingInChain, scheduleOf, type Start, strategiesOf, subjectOf } from "./start.ts";
 import { Votes } from "./votes.ts";
 
 /** Limits the length of a run, because every moment stays in memory. */
@@ -52,7 +52,8 @@ export class Run {
       timer: () => {},
       saving: (name) => this.network?.saving(name),
     };
-    const options = worldOf(schedule, subjectOf(start));
+    const subject = subjectOf(start);
+    const options = worldOf(schedule, this.isRecorded ? subject : renewingInChain(subject));
     this.#chain = options.chain!;
     const { clients, shortcuts } = schedule;
     // A student may write the same value twice. Only a recorded failure needs the checkers of its storm.

@@ -124,6 +124,20 @@ export function subjectOf(start: Classes): Subject {
   return { ...subject, nodeClass: firstNumber === undefined ? Node : countingFrom(firstNumber, Node as Base) };
 }
 
+/**
+ * Makes a master renew its lease in an instance, as the lessons and the diagram show it. An idle server extends its
+ * lease by a poll instead, but only if the entry would have no other field.
+ */
+export function renewingInChain(subject: Subject): Subject {
+  class RenewsInChain extends (subject.nodeClass as Base) {
+    override nextEntry(): Entry | null {
+      const entry = super.nextEntry();
+      return entry?.lease === undefined ? entry : { updates: [], ...entry };
+    }
+  }
+  return { ...subject, nodeClass: RenewsInChain };
+}
+
 function countingFrom(firstNumber: number, Base: Base): NodeClass {
   return class extends Base {
     override createInstance(acceptor?: AcceptorState<Entry>): PaxosInstance<Entry> {
