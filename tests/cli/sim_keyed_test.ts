@@ -143,7 +143,8 @@ longTest("a storm passes a machine whose state has names that V8's parser would 
 });
 
 longTest("a storm that breaks a machine's invariant shrinks to two commands, and replays", () => {
-  const subject = subjectOf(Negative);
+  // Other storms may send both commands in one batch.
+  const subject = { ...subjectOf(Negative), bare: true };
   const { schedule } = shrink(record(GENES, subject).schedule, subject)!;
   assertEquals(schedule.events.filter(({ act }) => act.kind === "call").length, 2);
   assertStringIncludes(replay(schedule, subject).violation!.message, "the count is negative");

@@ -4,7 +4,6 @@ import { Heartbeats } from "../../node/replica/peers/heartbeats.ts";
 import type { MemberChange, Members } from "../../node/state/members.ts";
 import type { Slice } from "../../node/protocol/messages.ts";
 import { Donor } from "../../node/replica/transfer/donor.ts";
-import type { Contents } from "../../node/state/store/contents.ts";
 import { PendingUpdates } from "../../node/replica/pending_updates.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { SingleClusterBootstrap, UnpolledChanges } from "../bugs/skip_admission_checks.ts";
@@ -43,10 +42,14 @@ class NoHeartbeats extends Heartbeats {
   override receive(): void {}
 }
 
-/** Sends the keys, and never their changes, because a `HostState` has no history. Storms cover the changes. */
-class DonorWithoutHistory extends Donor {
-  protected override cut(contents: Contents): readonly [Slice, number] {
-    return super.cut(contents, -1, null);
+/**
+ * Sends all keys with every snapshot, because a `HostState` has no history of changes, no positions of peers and no
+ * transfer in progress. Storms cover those.
+ */
+class StatelessDonor extends Donor {
+  override sliceFor(): Slice | undefined {
+    const { clusterId, contents } = this.node.state;
+    return clusterId === undefined ? undefined : this.cut(contents!, -1, null)[0];
   }
 }
 
@@ -55,7 +58,7 @@ const PARTS = {
   Heartbeats: NoHeartbeats,
   QuorumCheck: DisabledQuorumCheck,
   Bootstrap: SingleClusterBootstrap,
-  Donor: DonorWithoutHistory,
+  Donor: StatelessDonor,
 };
 
 /**
@@ -72,6 +75,12 @@ export function SearchDriven<B extends Constructor<ReplicatedValue & Resolving>>
     override start(): void {
       super.start();
       for (const name of TIMERS) this.#arm(name);
+    }
+
+    /** A real cluster ID depends on the time, which would make every path lead to another state. */
+    override nextEntry(): Entry | null {
+      const entry = super.nextEntry();
+      return entry?.clusterId === undefined ? entry : { ...entry, clusterId: this.voter.storageId };
     }
 
     // The search decides when the node proposes, so these methods do nothing.
