@@ -27,7 +27,7 @@ export function droppedFromCall(old: Replicable, next: Replicable, value: string
   const { commands, version } = Object(old).definition;
   const newest = Object(next).definition;
   return attempt(() =>
-    parseCommands({ value }, Object.keys(commands), false).calls.flatMap(([name, argument]) => {
+    parseCommands({ value }, Object.keys(commands)).calls.flatMap(([name, argument]) => {
       const [newName, converted] = callAfter(new CallConversions(newest).pathOf("commands", name, version), argument);
       const { kept } = fieldsOf(schemaOf(commands[name]), [argument]);
       const { dropped } = fieldsOf(schemaOf(newest.commands[newName]), [converted]);

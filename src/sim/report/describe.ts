@@ -30,8 +30,8 @@ export function describeDatagram(text: string): string {
       return decoded.requests.map((request) => describeRequest(request)).join("; ");
     case "responses":
       return decoded.responses.map(describeResult).join("; ");
-    case "bad":
-      return `a bad datagram: ${decoded.reason}`;
+    default:
+      return `an unreadable datagram: ${JSON.stringify(decoded)}`;
   }
 }
 

@@ -52,7 +52,7 @@ export class BatchWorkload {
     const node = this.world.hosts.get(name)!.node!;
     const batch = Array.from({ length: 2 + random.below(3) }, sample).map((call): BatchCommand =>
       // Equal commands share a key, so that some get a kept answer.
-      node.state.runner.idempotencyTtlMs > 0 && random.chance(0.5) ? [call, `k${fnv1a(call)}`] : [call]
+      random.chance(0.5) ? [call, `k${fnv1a(call)}`] : [call]
     );
     if (valueBytes(batch) > MAX_BATCH_BYTES) return false;
     const requestId = ID_PREFIX + ++this.#requests;

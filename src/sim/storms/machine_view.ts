@@ -1,12 +1,13 @@
 import { standaloneOf } from "../../machine/keyed/standalone.ts";
 import { isExclusive, type Layout, parseLayout, versionIn } from "../../node/machine/deploys/replicated/layout.ts";
-import { DEFAULT_TIME_LIMIT_MS } from "../../node/state/limits.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import { type Build, type PlannedStep, programOf } from "../../node/machine/replicated/program.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import type { Replicable } from "../world/replicable.ts";
 import { actionsOfAllBuilds } from "./action_samples.ts";
 import type { Subject } from "./subject.ts";
+
+const MIN_BULK_LIMIT_MS = 5000;
 
 /** The header, and the rows of migrations. */
 const BOOKKEEPING = new RegExp(`^${MACHINE_PREFIX}($|\\.(layout$|converted/))`);
@@ -27,7 +28,7 @@ export function timeLimitOf(machine: Replicable): number {
 
 /** A node spreads a migration or an index over many calls, so a short limit for one call does not apply. */
 export function bulkLimitMs(machine: Replicable): number {
-  return Math.max(timeLimitOf(machine), DEFAULT_TIME_LIMIT_MS);
+  return Math.max(timeLimitOf(machine), MIN_BULK_LIMIT_MS);
 }
 
 /**

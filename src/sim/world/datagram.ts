@@ -9,7 +9,7 @@ import {
 } from "../../node/wire/datagram.ts";
 
 /** A decoded payload. */
-export type Content = Exclude<Decoded, { readonly kind: "bad" }>;
+export type Content = Extract<Decoded, { readonly kind: "peer" | "requests" | "responses" }>;
 
 /**
  * Encoding and decoding cost more than handling a datagram. A sample is enough to exercise the codec and to catch a

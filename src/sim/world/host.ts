@@ -16,7 +16,7 @@ import type { Announcement, Env, Input, NodeOptions, Outside, Store } from "../.
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { SimDisk } from "./disk.ts";
 import { type Clock, HostClocks } from "./host_clocks.ts";
-import { growingSizes, wholeSavedState } from "./logging.ts";
+import { growingSizes, wholeSavedState, wholeStateOf } from "./logging.ts";
 import { FlowControl } from "../../node/flow/flow_control.ts";
 import { FlowLoop } from "../../node/flow/flow_loop.ts";
 import { sizeOf } from "./datagram.ts";
@@ -233,12 +233,14 @@ export class Host {
     this.#changeLog = this.options.logsChanges
       ? new this.changeLogClass(this.node, store, this.segments, stopped)
       : null;
-    if (state === null) this.disk.durable = encodeState(this.node.save(), this.owner);
+    if (state === null) this.disk.durable = encodeState(wholeStateOf(this.node), this.owner);
     else {
       this.node.restore(this.#changeLog?.load(state) ?? state);
       this.disk.renew();
       // Like the real server, save a new storage ID before sending anything.
-      if (this.node.voter.storageId !== state.memory) this.disk.durable = encodeState(this.node.save(), this.owner);
+      if (this.node.voter.storageId !== state.memory) {
+        this.disk.durable = encodeState(wholeStateOf(this.node), this.owner);
+      }
     }
     this.#loop = this.createLoop(this.node, this.#changeLog ?? store);
     this.#loop.push({ kind: "start" });

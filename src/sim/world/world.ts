@@ -251,7 +251,10 @@ export class World {
         const next = client?.receive(response, this.events) ?? null;
         if (next !== null) this.#request(to, next.to, next.request);
       }
-    } else this.blame({ kind: "error", message: `${to} cannot read a datagram from ${from}: ${decoded.reason}` });
+    } else {this.blame({
+        kind: "error",
+        message: `${to} cannot read a datagram from ${from}: ${JSON.stringify(decoded)}`,
+      });}
   }
 
   #push(from: string, to: string, inputs: Input[]): void {

@@ -5,12 +5,12 @@ import { MasterNode } from "../../../src/mod.ts";
 import type { Effect } from "../../../src/node/replica/ports.ts";
 import { isCommand } from "../../../src/node/state/calls.ts";
 import type { Row } from "../../../src/node/state/store/steps.ts";
-import { unbatched } from "../../../src/sim/checkers/batches.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import { type ChainState, DATA_VERSION, INDEXES } from "../../../src/node/apply/chain_state.ts";
+import { RepeatedKeys } from "./repeated_keys.ts";
 
 type Balances = ReadonlyMap<string, number>;
 type Options = Partial<Record<"isFixed" | "canClose" | "reindexed", boolean>>;
@@ -87,12 +87,13 @@ export class BankChecker implements Checker {
   readonly seen = new Set<string>();
   /** The model before each instance. */
   readonly #models = new Map<number, Balances>([[1, new Map()]]);
+  readonly #keys = new RepeatedKeys();
   readonly #checkedAt = new WeakMap<object, number>();
 
   announced(_: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen" || !this.#models.has(effect.instanceNumber)) return null;
     const balances = new Map(this.#models.get(effect.instanceNumber));
-    for (const { update, applied, isNew, result } of unbatched(effect.results)) {
+    for (const { update, applied, isNew, result } of this.#keys.withoutRepeats(effect.instanceNumber, effect.results)) {
       if (!applied || !isNew || !isCommand(update) || update.timer !== undefined) continue;
       const [command, argument] = JSON.parse(update.value!);
       if (command === "close") balances.delete(argument);

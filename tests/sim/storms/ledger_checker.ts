@@ -5,10 +5,10 @@ import type { Effect } from "../../../src/node/replica/ports.ts";
 import { callOf, isCommand } from "../../../src/node/state/calls.ts";
 import { type ChainState, DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
 import type { UpdateResult } from "../../../src/node/state/sessions.ts";
-import { unbatched } from "../../../src/sim/checkers/batches.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import { compare } from "./deploy_subjects.ts";
+import { RepeatedKeys } from "./repeated_keys.ts";
 
 /** One euro in the calls of each version. The factors are primes, so a missed or repeated conversion shows. */
 export const CALL_UNITS = [NaN, 1, 2, 6, 6, 30];
@@ -30,12 +30,14 @@ export class LedgerChecker implements Checker {
   /** These two are by instance, before it is applied. */
   readonly #models = new Map<number, Model>([[1, { euros: {}, visits: {}, timers: 0 }]]);
   readonly #data = new Map<number, Data>();
+  readonly #keys = new RepeatedKeys();
   readonly #checkedAt = new WeakMap<object, number>();
 
   announced(_: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen" || !this.#models.has(effect.instanceNumber)) return null;
     const model = structuredClone(this.#models.get(effect.instanceNumber)!);
-    for (const result of unbatched(effect.results).filter(({ isNew, update }) => isNew && isCommand(update))) {
+    const results = this.#keys.withoutRepeats(effect.instanceNumber, effect.results);
+    for (const result of results.filter(({ isNew, update }) => isNew && isCommand(update))) {
       const violation = this.#apply(model, result, this.#data.get(effect.instanceNumber));
       if (violation !== null) return violation;
     }

@@ -1,7 +1,6 @@
 // Shows real nodes like simulated ones, from their events (`paxos serve --http`, `/events`).
 import type { Entry } from "../../../node/state/entry.ts";
 import type { PeerMessage } from "../../../node/protocol/messages.ts";
-import type { NodeState } from "../../../node/replica/node_state.ts";
 import { formatProposalId, type ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import { drinkIn, drinkOf, leaseIn } from "./node_views.ts";
 import type { Decided, Flight, Moment, NodeView } from "./moment.ts";
@@ -92,8 +91,7 @@ export class LiveCluster {
     // The card shows the size in place of the latest value.
     const size = rest.keys !== undefined && `${rest.keys.toLocaleString("en-US")} ${rest.keys === 1 ? "key" : "keys"}`;
     const machine = size ? [["", size, instanceNumber - 1]] : rest.state;
-    const snapshot = { machine, members: { members: [], removed: [] }, sessions: [], watermark: -1 };
-    const state: NodeState = { memory: "", wasMember: true, instanceNumber, snapshot, acceptor, leaseWindowMs: 0 };
+    const state = { snapshot: { machine }, acceptor };
     if (this.#nodes.get(node)?.trouble === "no answer") {
       // Check whether the node is still behind, because its event stream may reconnect only after it has caught up.
       const isCurrent = instanceNumber > (this.#decided.at(-1)?.instanceNumber ?? -1);

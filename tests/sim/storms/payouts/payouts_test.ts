@@ -15,6 +15,7 @@ import { PARTS } from "../../../../src/node/replica/context.ts";
 import type { Input } from "../../../../src/node/replica/ports.ts";
 import { nodeFinishingWith, nodeReplacing } from "../../../../src/sim/bugs/actions.ts";
 import { findBug } from "../../../../src/sim/bugs/index.ts";
+import type { Row } from "../../../../src/node/state/store/steps.ts";
 import type { Checker } from "../../../../src/sim/checkers/checker.ts";
 import { runStorm, type Subject } from "../../../../src/sim/storms/storm.ts";
 import type { NodeClass } from "../../../../src/sim/world/host.ts";
@@ -54,7 +55,9 @@ for (const master of [false, true]) {
     const checker: Checker = {
       announced({ snapshot }, effect) {
         for (const { update, result } of effect.kind === "chosen" ? effect.results : []) {
-          const { version } = JSON.parse(new Map(snapshot.machine as [string, string][]).get("_machine/") ?? "{}");
+          const { version } = JSON.parse(
+            new Map((snapshot.machine as Row[]).map(([key, value]) => [key, value])).get("_machine/") ?? "{}",
+          );
           missing = missing.filter((pattern) => !pattern.test(`${version} ${update.value} ${result}`));
         }
         return null;
