@@ -103,40 +103,26 @@
  */
 export { Search } from "./storms/search.ts";
 export { type SentMessage, TestCluster } from "./world/test_cluster.ts";
-export type { Genes, Storm, StormResult, Subject } from "./storms/storm.ts";
+export type { Genes, StormResult, Subject } from "./storms/storm.ts";
 export type { ExtraFault } from "./faults/extra_faults.ts";
 export type { Clocks } from "../node/replica/clock.ts";
-export type { Twin } from "./world/twin.ts";
-export type { World } from "./world/world.ts";
-export type { Shortcut, WorldOptions } from "./world/world_options.ts";
-export type { Decision, TrueChain } from "./checkers/true_chain.ts";
-export type { Scheduler, Timer, Violation, WorldEvent } from "./world/events.ts";
+export type { Shortcut } from "./world/world_options.ts";
+export type { Violation, WorldEvent } from "./world/events.ts";
 export type { Cluster, Machine } from "./world/cluster.ts";
 export type { Clock, Host, HostOptions, NodeClass } from "./world/host.ts";
-export type { SimClient } from "./world/client.ts";
 export type { Content, Datagram } from "./world/datagram.ts";
 export type { SimDisk, Writing } from "./world/disk.ts";
 export type { Random } from "../machine/random.ts";
-export type { ApartChecker } from "./checkers/apart.ts";
-export type { Checker, Running, Witness } from "./checkers/checker.ts";
 export type {
-  ChosenOutcome,
   ClientOperation,
   CompareAndSetOperation,
-  History,
   KeyedOperation,
-  NotChosenOutcome,
-  OperationOutcome,
   ReadOperation,
-  ReadOutcome,
-  RecordedOperation,
   RegisterValue,
-  UnknownOutcome,
   WriteOperation,
 } from "./checkers/history.ts";
 export { record } from "./shrink/schedule.ts";
-export type { Act, Letter, LetterBook, Schedule, ScheduledEvent } from "./shrink/schedule.ts";
-export type { Replay, ReplayResult } from "./shrink/replay.ts";
+export type { Act, Letter, Schedule, ScheduledEvent } from "./shrink/schedule.ts";
 export { shrink, type Shrunk } from "./shrink/shrink.ts";
 export { type Plot, tellStory } from "./report/story.ts";
 export type { Style } from "./report/diagram.ts";

@@ -16,7 +16,7 @@ export function encodeRun(run: Run, index: number): Promise<string> {
   return pack(scriptOf(run, index));
 }
 
-/** Replays an encoded run. Rejects if the text is damaged or comes from an incompatible version. */
+/** Replays an encoded run. Rejects if the text is damaged or comes from another version of the lab. */
 export async function decodeRun(text: string): Promise<Run> {
   return playScript(await unpack(text) as Script);
 }

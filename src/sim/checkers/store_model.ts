@@ -14,7 +14,7 @@ export interface Model {
   readonly leases: readonly StoredLease[];
 }
 
-/** Leaves out a keyed machine's items and long results, which only its own code can predict. */
+/** Leaves out a state machine's items and long results, which only its own code can predict. */
 export function modelOf({ machine, store }: Pick<SessionsState, "machine" | "store">): Model {
   const keys = (machine as Row[]).filter(([key]) => !key.startsWith(MACHINE_PREFIX)).map(keyValueOf);
   return { keys, leases: store?.leases.filter(({ result }) => result === undefined) ?? [] };

@@ -31,10 +31,11 @@ Deno.test("the live view rebuilds node states from events and reports unreachabl
 Deno.test("the live view keeps a value, however many renewals of the lease follow it", () => {
   const cluster = new LiveCluster();
   for (let instance_number = 1; instance_number <= 100; instance_number++) {
-    const [text, entry] = instance_number === 1
+    const [description, entry] = instance_number === 1
       ? ["tea", { updates: [{ value: "tea" }] }]
       : ["lease for A", { lease: {} }];
-    cluster.take(JSON.stringify({ event: "chosen", node: "A", instance_number, text, entry }));
+    const no_effect = instance_number === 1 ? [null] : [];
+    cluster.take(JSON.stringify({ event: "chosen", node: "A", instance_number, description, entry, no_effect }));
   }
   assertEquals(cluster.moment().decided.map(({ instanceNumber }) => instanceNumber), [1, 2, 100]);
 });

@@ -1,6 +1,7 @@
 // Shows real nodes like simulated ones, from their events (`paxos serve --http`, `/events`).
 import type { Entry } from "../../../node/state/entry.ts";
 import type { PeerMessage } from "../../../node/protocol/messages.ts";
+import type { NodeState } from "../../../node/replica/node_state.ts";
 import { formatProposalId, type ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import { drinkIn, drinkOf, leaseIn } from "./node_views.ts";
 import type { Decided, Flight, Moment, NodeView } from "./moment.ts";
@@ -22,10 +23,10 @@ interface NodeEvent {
   readonly message?: PeerMessage;
   readonly instance_number?: number;
   readonly text?: string;
-  /** The entry with its conditions and failures. Older nodes have only `text`. */
+  /** The entry with its conditions and failures. */
   readonly description?: string;
   readonly entry?: Entry;
-  /** Why each update of the entry changed nothing, or `null`. Older nodes do not tell. */
+  /** Why each update of the entry changed nothing, or `null`. */
   readonly no_effect?: readonly (string | null)[];
 }
 
@@ -91,7 +92,8 @@ export class LiveCluster {
     // The card shows the size in place of the latest value.
     const size = rest.keys !== undefined && `${rest.keys.toLocaleString("en-US")} ${rest.keys === 1 ? "key" : "keys"}`;
     const machine = size ? [["", size, instanceNumber - 1]] : rest.state;
-    const state = { snapshot: { machine }, acceptor };
+    // The views read no other part of the state.
+    const state = { instanceNumber, snapshot: { machine }, acceptor } as NodeState;
     if (this.#nodes.get(node)?.trouble === "no answer") {
       // Check whether the node is still behind, because its event stream may reconnect only after it has caught up.
       const isCurrent = instanceNumber > (this.#decided.at(-1)?.instanceNumber ?? -1);
@@ -112,11 +114,11 @@ export class LiveCluster {
   }
 
   #onChosen({ node, instance_number: instanceNumber = 0, entry = {}, no_effect: reasons, ...rest }: NodeEvent): void {
-    const text = rest.description ?? rest.text ?? "";
+    const text = rest.description ?? "";
     this.#say(`${node} learns that @${instanceNumber} chose ${text}`);
     if (this.#decided.some((decision) => decision.instanceNumber === instanceNumber)) return;
     const applied = entry.updates?.findLast((_, position) => reasons?.[position] === null);
-    const drink = reasons === undefined ? drinkOf(entry, null) : applied?.value ?? null;
+    const drink = applied?.value ?? null;
     const decision = { instanceNumber, text, drink, lease: leaseIn(entry), majority: [] };
     const all = [...this.#decided, decision].sort((a, b) => a.instanceNumber - b.instanceNumber);
     // Of a series of renewals, only the ends are kept, or they would soon push out every value.

@@ -83,8 +83,8 @@ export interface NodeView {
   readonly reached: number | null;
   /** The values that the node has learned, with `null` for those that it has skipped with a snapshot. */
   readonly known: readonly { readonly instanceNumber: number; readonly value: string | null }[];
-  /** The durable state of its acceptor; `null` if it is down. */
-  readonly state: Pick<NodeState, "acceptor"> | null;
+  /** Its durable state; `null` if it is down. */
+  readonly state: NodeState | null;
   readonly hasVote: boolean;
 }
 

@@ -8,9 +8,6 @@ import type { Host } from "../../../sim/world/host.ts";
 import { leaseOf } from "../../../sim/faults/targeted_faults.ts";
 import type { Decided, DiskView, Drink, NodeView, Tally } from "./moment.ts";
 
-/** The part of a saved state that has the keys. */
-type SavedKeys = { readonly snapshot: Pick<NodeState["snapshot"], "machine"> };
-
 /** Returns the new value of an entry, given the state `before`; `null` if it writes nothing. */
 export function drinkOf(entry: Entry | null, before: string | null): string | null {
   let written: string | null = null;
@@ -26,17 +23,17 @@ export function leaseIn({ lease, updates = [], members = [] }: Entry): string | 
 }
 
 /** Returns the most recently written value in a snapshot of the key-value store. */
-export function valueOf(state: SavedKeys): string | null {
+export function valueOf(state: Pick<NodeState, "snapshot">): string | null {
   return latestWrite(state)?.[1] ?? null;
 }
 
-function latestWrite({ snapshot: { machine } }: SavedKeys): Row | undefined {
+function latestWrite({ snapshot: { machine } }: Pick<NodeState, "snapshot">): Row | undefined {
   // Pick the key that was written last, because storms write several keys and a card has room for only one value.
   return Array.isArray(machine) ? (machine as readonly Row[]).toSorted((a, b) => b[2] - a[2])[0] : undefined;
 }
 
 /** Returns the value accepted in the current instance, or else the last learned value. */
-export function drinkIn(state: SavedKeys & Pick<NodeState, "acceptor">): Drink | null {
+export function drinkIn(state: Pick<NodeState, "snapshot" | "acceptor">): Drink | null {
   const chosen = latestWrite(state);
   const { acceptedId, acceptedValue } = state.acceptor;
   const accepted = drinkOf(acceptedValue, chosen?.[1] ?? null);

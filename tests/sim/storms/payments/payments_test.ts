@@ -1,4 +1,4 @@
-// Checks that CI's storms with a keyed machine reach its timers and migrations, and notice bugs in them.
+// Checks that CI's storms with a state machine reach its timers and migrations, and notice bugs in them.
 import { fromFileUrl } from "@std/path";
 import { loadSubject } from "../../../../src/cli/sim/job.ts";
 import { COMMAND_BUGS } from "../../../../src/sim/bugs/commands.ts";
@@ -65,7 +65,7 @@ const OUT_OF_REACH = new Set(["unconverted-call", "canary-migrates"]);
 
 for (const { name, kinds, subject: faulty, control } of [...COMMAND_BUGS, ...MIGRATION_BUGS]) {
   if (OUT_OF_REACH.has(name)) continue;
-  repeatedTest(`CI's storms with a keyed machine find a planted bug: ${name}`, async () => {
+  repeatedTest(`CI's storms with a state machine find a planted bug: ${name}`, async () => {
     const subject = await subjectOfCi(false);
     const search = new Search({ ...subject, nodeClass: faulty.nodeClass! });
     for (let seed = 0; seed < MAX_SEEDS; seed++) {
