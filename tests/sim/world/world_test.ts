@@ -1,4 +1,3 @@
-import type { Command } from "../../../src/node/state/state_machine.ts";
 import { formatProposalId } from "../../../src/paxos/instance/proposal_id.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { LivenessPhase } from "../../../src/sim/storms/liveness.ts";
@@ -274,31 +273,4 @@ Deno.test("one datagram in 64 goes through the codec, which detects mutation aft
   assertEquals(read.filter((one) => one !== content).length, 1);
   update.value = "y";
   assertThrows(() => datagrams.forEach((datagram) => datagram.read()), Error, "has modified a message");
-});
-
-Deno.test("a snapshot in flight is unaffected when a user-defined state machine mutates its state", () => {
-  const createMachine = () => {
-    let values: (string | null)[] = [];
-    return {
-      apply: ({ value }: Command) => ({ applied: values.push(value) > 0 }),
-      read: () => values.join(),
-      save: () => values,
-      restore: (state: unknown) => void (values = state as string[]),
-    };
-  };
-  const world = manualWorld({ subject: { createMachine }, shortcuts: [...IMMEDIATE, "saves"] });
-  const choose = (value: string) => {
-    ask(world, "A", value);
-    deliver(world, "A", "B", "prepare");
-    deliver(world, "B", "A", "promise");
-    deliver(world, "A", "B", "accept");
-    deliver(world, "A", "B", "accepted");
-    deliver(world, "B", "A", "accepted");
-  };
-  choose("x");
-  world.hosts.get("A")!.push({ kind: "message", from: "C", message: { type: "sync", instanceNumber: 0 } });
-  choose("y");
-  deliver(world, "A", "C", "snapshot");
-  const read = (node: string) => world.hosts.get(node)!.node!.state.read("");
-  assertEquals([read("A"), read("C")], ["x,y", "x"]);
 });

@@ -4,6 +4,7 @@ import { loadSubject } from "../../../../src/cli/sim/job.ts";
 import { COMMAND_BUGS } from "../../../../src/sim/bugs/commands.ts";
 import { MIGRATION_BUGS } from "../../../../src/sim/bugs/migrations.ts";
 import { unbatched } from "../../../../src/sim/checkers/batches.ts";
+import { callOf } from "../../../../src/node/state/calls.ts";
 import type { Row } from "../../../../src/node/state/store/steps.ts";
 import type { Checker } from "../../../../src/sim/checkers/checker.ts";
 import { Search } from "../../../../src/sim/storms/search.ts";
@@ -29,7 +30,7 @@ function reportingCalls(report: (situation: string) => void): Checker {
       const { version } = JSON.parse(rows.get("_machine/") ?? "{}");
       const { steps: [step] = [] } = JSON.parse(rows.get("_machine/.layout") ?? "{}");
       for (const { update, applied } of unbatched(effect.results)) {
-        if (applied) report(`${JSON.parse(update.value!)[0]} in ${step?.kind ?? `version ${version}`}`);
+        if (applied) report(`${callOf(update).name} in ${step?.kind ?? `version ${version}`}`);
       }
       return null;
     },
@@ -60,7 +61,7 @@ for (const master of [false, true]) {
   );
 }
 
-/** These need a machine with `calls`, or a third build. The storms of callers_test.ts have both, and must find them. */
+/** These need a version that changes a call, or a third build. The storms of callers_test.ts have both, and must find them. */
 const OUT_OF_REACH = new Set(["unconverted-call", "canary-migrates"]);
 
 for (const { name, kinds, subject: faulty, control } of [...COMMAND_BUGS, ...MIGRATION_BUGS]) {
