@@ -46,7 +46,8 @@ export function runWarnings(genes: Genes, subject: Subject, path: string): strin
     warnings.add(`${formatPlace(place, path)}: ${isMachine ? machineHint(what) : realTimeHint(what)}`);
   };
   if (isMachine) {
-    // For a machine, watch only the timers. A command runs only on the proposer, so it may use any clock or random source.
+    // For a machine, watch only the timers. A command runs only on the proposer, so it may use any clock or random
+    // source.
     withStubbedTimers(() => runStorm(genes, subject), onUse);
     return [...warnings];
   }

@@ -4,7 +4,7 @@ import { REPLACING } from "../../../src/sim/bugs/bug.ts";
 import { linksExcept } from "../../../src/sim/faults/connections.ts";
 import { isConnected } from "../../../src/sim/faults/losses.ts";
 import { Replay, replay } from "../../../src/sim/shrink/replay.ts";
-import { runStorm, Storm } from "../../../src/sim/storms/storm.ts";
+import { Storm } from "../../../src/sim/storms/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { scheduleOf, type Step, write } from "../shrink/schedule_builder.ts";

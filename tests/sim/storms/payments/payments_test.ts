@@ -61,7 +61,10 @@ for (const master of [false, true]) {
   );
 }
 
-/** These need a version that changes a call, or a third build. The storms of callers_test.ts have both, and must find them. */
+/**
+ * These need a version that changes a call, or a third build. The storms of callers_test.ts have both, and must find
+ * them.
+ */
 const OUT_OF_REACH = new Set(["unconverted-call", "canary-migrates"]);
 
 for (const { name, kinds, subject: faulty, control } of [...COMMAND_BUGS, ...MIGRATION_BUGS]) {
