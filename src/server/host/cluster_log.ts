@@ -125,8 +125,8 @@ export class ClusterLog {
    * takes no part.
    */
   #checkTroubles(mistakes: readonly Diagnostic[]): void {
-    const { copies, machines } = this.node;
-    const troubles = [...copies.troubles, ...machines.code.troubles, ...mistakes];
+    const { copies } = this.node;
+    const troubles = [...copies.troubles, ...mistakes];
     const texts = troubles.filter(({ kind }) => kind !== "waiting").map(({ text }) => text);
     for (const text of texts) if (!this.#troubles.includes(text)) this.log("trouble", text);
     this.#troubles = texts;

@@ -3,7 +3,7 @@ import type { Entry } from "../../node/state/entry.ts";
 import type { Decision } from "../../node/protocol/decision.ts";
 import { Decisions } from "../../node/replica/decisions.ts";
 import type { PeerMessage, SnapshotMessage } from "../../node/protocol/messages.ts";
-import { PendingUpdates, RECHECK } from "../../node/replica/pending_updates.ts";
+import { PendingUpdates } from "../../node/replica/pending_updates.ts";
 import { FollowingNode, MasterNode, PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip } from "../../paxos/strategies/single_round_trip.ts";
 import { type BugDefinition, causing, PLAIN, type Slip, SOURCES, WITH_MASTER, withChange, withMixin } from "./bug.ts";
@@ -101,7 +101,7 @@ class SharesFencingTokenNode extends FollowingNode {
 
   override start(): void {
     super.start();
-    this.proposals[RECHECK] = (entry) => entry;
+    this.proposals.recheck = (entry) => entry;
   }
 }
 

@@ -4,7 +4,6 @@ import { FollowingNode, type NodeOptions } from "../../mod.ts";
 import { Rollout } from "../../node/machine/deploys/rollout.ts";
 import { DerivedIndex } from "../../node/machine/indexes/derived/derived_index.ts";
 import type { Input } from "../../node/replica/ports.ts";
-import { INDEXES } from "../../node/apply/chain_state.ts";
 import type { Program } from "../../node/machine/replicated/program.ts";
 import type { Build, Subject } from "../storms/subject.ts";
 import type { NodeClass } from "../world/host.ts";
@@ -71,7 +70,7 @@ class IgnoresBuildIds extends Rollout {
 
 class MissesWritesInBuild extends FollowingNode {
   override step(input: Input): void {
-    for (const index of this.state[INDEXES]?.all ?? []) {
+    for (const index of this.state.indexes?.all ?? []) {
       index.mark = (key) => index.isBuilding || DerivedIndex.prototype.mark.call(index, key);
     }
     super.step(input);

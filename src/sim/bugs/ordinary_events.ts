@@ -36,7 +36,7 @@ class CountsPauseNode extends FollowingNode {
 /** Checks only the growth of rows. */
 class FreeLockDelayState extends ChainState {
   override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
-    this.store!.mayDelayMoreKeys = () => false;
+    this.store.mayDelayMoreKeys = () => false;
     return super.apply(entry, instanceNumber);
   }
 }

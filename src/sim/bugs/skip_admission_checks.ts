@@ -1,3 +1,4 @@
+import { MachineCheck } from "../../node/machine/deploys/machine_check.ts";
 import type { Chain } from "../../node/replica/chain.ts";
 import { Bootstrap } from "../../node/replica/membership/bootstrap.ts";
 import { MemberChanges } from "../../node/replica/membership/member_changes.ts";
@@ -12,12 +13,23 @@ export class SingleClusterBootstrap extends Bootstrap {
   }
 }
 
+/** Assumes that every peer has this node's state machine, without waiting for its heartbeat. */
+export class SingleMachineCheck extends MachineCheck {
+  override hasHeard(): boolean {
+    return true;
+  }
+
+  override knows(): boolean {
+    return true;
+  }
+}
+
 /**
- * Admits nodes without checking their cluster, which is safe when there is only one. Bugs
+ * Admits nodes without checking their cluster or state machine, which is safe when there is only one of each. Bugs
  * that depend on the timing of an admission are then found sooner, with shorter counterexamples.
  */
 export function SkipAdmissionChecks<B extends Constructor<Chain>>(Base: B): B {
-  return withParts(UnpolledChanges(Base), { Bootstrap: SingleClusterBootstrap });
+  return withParts(UnpolledChanges(Base), { Bootstrap: SingleClusterBootstrap, MachineCheck: SingleMachineCheck });
 }
 
 /**

@@ -1,7 +1,6 @@
 // Planted bugs in transactions and key leases. "chain" violations are ignored, because a real bug would be in the
 // reference chain too.
 import { FollowingNode, MasterNode } from "../../mod.ts";
-import { FORECAST } from "../../node/replica/pending_updates.ts";
 import { Forecast } from "../../node/state/forecast.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import { ChainState } from "../../node/apply/chain_state.ts";
@@ -14,7 +13,7 @@ import { type BugDefinition, causing, nodeWithState, SOURCES, WITH_MASTER, WITH_
 /** Lacks the assertion on revisions, which would stop the node before the checkers are put to the test. */
 class UncheckedState extends ChainState {
   override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
-    this.store!.assertRising = () => {};
+    this.store.assertRising = () => {};
     return super.apply(entry, instanceNumber);
   }
 }
@@ -22,7 +21,7 @@ class UncheckedState extends ChainState {
 /** Keeps the steps before the one that failed. */
 class NoRollbackState extends UncheckedState {
   override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
-    const store = this.store!;
+    const store = this.store;
     store.rollBack = () => store.commit(1);
     return super.apply(entry, instanceNumber);
   }
@@ -65,7 +64,7 @@ class StaleForecast extends Forecast {
 class StaleForecastNode extends FollowingNode {
   override start(): void {
     super.start();
-    this.proposals[FORECAST] = () => StaleForecast.of(this.state);
+    this.proposals.forecast = () => StaleForecast.of(this.state);
   }
 }
 

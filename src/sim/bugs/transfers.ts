@@ -12,6 +12,7 @@ import type { Subject } from "../storms/subject.ts";
 import { withParts } from "../world/with_parts.ts";
 import { type BugDefinition, withChange } from "./bug.ts";
 import { WITH_LOG } from "./change_log.ts";
+import { SingleMachineCheck } from "./skip_admission_checks.ts";
 
 const REFILLING: Subject = { ...WITH_LOG, restless: true };
 const UNDER_LOAD: Subject = { ...WITH_LOG, steadyWrites: true };
@@ -99,6 +100,8 @@ class SendsHalfPages extends Donor {
 
 /** Counts a head as the answer to its `join`, although it has installed nothing. */
 class CountsHeadAsAnswerNode extends withParts(FollowingNode, {
+  // The wait for heartbeats would hide the bug, because an empty node drops those with a cluster ID.
+  MachineCheck: SingleMachineCheck,
   Transfer: class extends Transfer {
     override get knowsCluster(): boolean {
       return false;

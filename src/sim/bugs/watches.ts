@@ -8,7 +8,7 @@ import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 /** Treats the deletions of the oldest instance as compacted already. */
 class SkipsOldestDeletion extends ChangeReader {
   protected override *recordsSince(start: number): Iterable<readonly [InstanceChanges]> {
-    const oldest = this.node.state.store!.history.since(0).next().value?.[0];
+    const oldest = this.node.state.store.history.since(0).next().value?.[0];
     for (const [record] of super.recordsSince(start)) {
       const kept = record[1].map((change) => isKeyChange(change) && change[1] === null ? "forgotten" : change);
       yield [record === oldest ? [record[0], kept] : record];

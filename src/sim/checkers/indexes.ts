@@ -1,5 +1,5 @@
 import { type DerivedIndex, describeIndexFailure } from "../../node/machine/indexes/derived/derived_index.ts";
-import { type ChainState, INDEXES } from "../../node/apply/chain_state.ts";
+import type { ChainState } from "../../node/apply/chain_state.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import { compareKeys, endOfPrefix } from "../../node/state/store/key_order.ts";
 import { ENTRY_START } from "../../machine/indexes/index_entry.ts";
@@ -30,7 +30,7 @@ export class IndexChecker implements Checker {
     for (const { name, node } of hosts) {
       const build = earlierBuilds.find(({ createMachine }) => createMachine === node?.options.createMachine);
       if (!node?.state.store || build?.mayHaveBugs) continue;
-      const changed = (node.state[INDEXES]?.all ?? []).filter((index) => {
+      const changed = (node.state.indexes?.all ?? []).filter((index) => {
         const { failure, backlog, isBuilding, awaitsMigration } = index;
         const stage = `${node.instanceNumber} ${backlog} ${isBuilding} ${!failure}`;
         if (awaitsMigration || (name === UNDISTURBED && backlog > 0) || this.#checked.get(index) === stage) {
@@ -57,10 +57,10 @@ export class IndexChecker implements Checker {
 
 function faultOf({ definition, failure }: DerivedIndex, state: ChainState): Fault | null {
   const { name, prefix } = definition;
-  const live = state[INDEXES]!.open(definition);
+  const live = state.indexes!.open(definition);
   const reported = failure && { text: describeIndexFailure(name, failure) };
   if (typeof live === "string") return live === "failed" ? reported : null;
-  const { rows } = state.store!;
+  const { rows } = state.store;
   const entryOf = definition.open({ peek: (key) => rows.get(key)?.[1] ?? null });
   const entries: string[] = [];
   for (const [key, text] of rows.list) {

@@ -36,7 +36,7 @@ export class ResumptionChecker implements Checker {
         this.#observed.delete(name);
         continue;
       }
-      const { history } = node.state.store!;
+      const { history } = node.state.store;
       if (this.#observed.get(name)?.history !== history) this.#observed.set(name, { node, history, after: null });
       const observed = this.#observed.get(name)!;
       const first = history.from(node.instanceNumber);

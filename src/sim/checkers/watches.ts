@@ -50,7 +50,7 @@ export class WatchChecker implements Checker {
       if (!this.#changes.has(at)) {
         state.restore(before);
         state.apply(decision.entry, at);
-        this.#changes.set(at, state.store?.history.since(at).next().value?.[0][1].filter(isKeyChange) ?? []);
+        this.#changes.set(at, state.store.history.since(at).next().value?.[0][1].filter(isKeyChange) ?? []);
       }
       changes.push(...this.#changes.get(at)!);
       at = instanceAfter(decision.entry, at);

@@ -12,7 +12,7 @@ export function fillDisks(drill: Drill): void {
   const { names, world } = drill;
   const first = names[0]!;
   const { state, settings } = drill.node(first)!;
-  if (state.quota! < FREE_BYTES) return;
+  if (state.quota < FREE_BYTES) return;
   // First delete the large value of the fault `links`. It and its segments would not fit on the small disks of this
   // drill.
   drill.transact(first, { op: "delete", key: "large" });

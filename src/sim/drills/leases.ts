@@ -53,7 +53,7 @@ export function restartInTurn(drill: Drill): void {
 /** Acquires keys and revokes their lease in one transaction, again and again. Only their lock delay remains. */
 export function fillWithLockDelays(drill: Drill): void {
   const [first] = drill.names as [string];
-  const maxBytes = drill.node(first)!.state.quota! + LEASED_RESERVE_BYTES;
+  const maxBytes = drill.node(first)!.state.quota + LEASED_RESERVE_BYTES;
   const keyBytes = 200;
   for (const lease of ["delay1", "delay2"]) {
     const keys = Array.from({ length: 0.6 * maxBytes / keyBytes }, (_, index): Step => (
@@ -61,9 +61,9 @@ export function fillWithLockDelays(drill: Drill): void {
     ));
     drill.transact(first, { op: "grant", lease, lockDelayMs: 200 }, ...keys, { op: "revoke", lease });
   }
-  const bytes = Math.max(...drill.names.map((name) => drill.node(name)?.state.store?.bytes ?? 0));
+  const bytes = Math.max(...drill.names.map((name) => drill.node(name)?.state.store.bytes ?? 0));
   if (bytes > maxBytes) {
     drill.fail("everything in the store counts against its limit", `lock delays take ${bytes} of ${maxBytes} bytes`);
   }
-  drill.until(() => drill.node(first)?.state.store?.leases.get("delay1") === undefined, 1000);
+  drill.until(() => drill.node(first)?.state.store.leases.get("delay1") === undefined, 1000);
 }

@@ -28,7 +28,7 @@ export function useSlowLinks(drill: Drill): void {
   const { names, world } = drill;
   const { options, settings, sizes, state } = drill.node(names[0]!)!;
   // Run only with a server's limits, because a tiny history or session table does not outlast a large write.
-  const isLikeServer = state.quota! > VALUE_BYTES && sizes.slice > VALUE_BYTES && options.maxSessions === undefined;
+  const isLikeServer = state.quota > VALUE_BYTES && sizes.slice > VALUE_BYTES && options.maxSessions === undefined;
   if (names.length < 3 || !isLikeServer) return;
   // Let the storm's writes end, and heartbeats measure the healed links.
   drill.wait(4 * settings.syncIntervalMs);

@@ -1,5 +1,4 @@
 import { SLICE_MS } from "../../node/machine/calls/scheduler.ts";
-import { HOLDS } from "../../node/replica/pending_updates.ts";
 import { timersIn } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { CALL_MS } from "../world/host.ts";
 import type { Drill } from "./drill.ts";
@@ -22,7 +21,7 @@ export function takeTurns(drill: Drill): void {
   for (const host of hosts) {
     host[CALL_MS] = BUSY_MS;
     // The liveness phase has stopped the timers, so that the nodes could converge.
-    if (host.node !== null) host.node.proposals[HOLDS] = null;
+    if (host.node !== null) host.node.proposals.holds = null;
   }
   drill.background = () => {
     for (const { name: node } of hosts.filter(({ isBusy }) => isBusy)) {

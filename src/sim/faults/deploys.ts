@@ -1,6 +1,5 @@
 // Restarts hosts with other builds of the state machine.
 import type { Random } from "../../machine/random.ts";
-import { DATA_VERSION } from "../../node/apply/chain_state.ts";
 import { causeOfCode } from "../../node/state/refusals.ts";
 import type { WorldEvent } from "../world/events.ts";
 import { BUILD, type Host } from "../world/host.ts";
@@ -59,7 +58,7 @@ export function finalDeploys(world: World, isHealed: boolean): WorldEvent[] {
 /** Returns what keeps the hosts with the newest build from having fully migrated data, if anything does. */
 export function unfinishedMigration(hosts: readonly Host[]): string | null {
   for (const { node } of hosts.filter(hasNewestBuild)) {
-    const { blocker, layout } = node?.state[DATA_VERSION] ?? {};
+    const { blocker, layout } = node?.state.dataVersion ?? {};
     if (blocker) return blocker.text;
     if (layout?.steps[0]) return `migration ${layout.steps[0].version} has not finished`;
   }

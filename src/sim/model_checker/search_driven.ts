@@ -6,7 +6,7 @@ import type { Slice } from "../../node/protocol/messages.ts";
 import { Donor } from "../../node/replica/transfer/donor.ts";
 import { PendingUpdates } from "../../node/replica/pending_updates.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
-import { SingleClusterBootstrap, UnpolledChanges } from "../bugs/skip_admission_checks.ts";
+import { SingleClusterBootstrap, SingleMachineCheck, UnpolledChanges } from "../bugs/skip_admission_checks.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import type { Resolving } from "../../paxos/strategies/resolution.ts";
 import type { Plan } from "./model.ts";
@@ -49,7 +49,7 @@ class NoHeartbeats extends Heartbeats {
 class StatelessDonor extends Donor {
   override sliceFor(): Slice | undefined {
     const { clusterId, contents } = this.node.state;
-    return clusterId === undefined ? undefined : this.cut(contents!, -1, null)[0];
+    return clusterId === undefined ? undefined : this.cut(contents, -1, null)[0];
   }
 }
 
@@ -58,6 +58,7 @@ const PARTS = {
   Heartbeats: NoHeartbeats,
   QuorumCheck: DisabledQuorumCheck,
   Bootstrap: SingleClusterBootstrap,
+  MachineCheck: SingleMachineCheck,
   Donor: StatelessDonor,
 };
 

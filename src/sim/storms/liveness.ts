@@ -1,4 +1,3 @@
-import { HOLDS } from "../../node/replica/pending_updates.ts";
 import { EventQueue } from "../world/event_queue.ts";
 import { findMaster } from "../faults/targeted_faults.ts";
 import type { RecordedOperation } from "../checkers/history.ts";
@@ -342,7 +341,7 @@ export class LivenessPhase implements Scheduler {
    */
   #converged(): boolean {
     for (const { node } of this.subject.createMachine ? this.world.hosts.values() : []) {
-      if (node !== null) node.proposals[HOLDS] ??= () => false;
+      if (node !== null) node.proposals.holds ??= () => false;
     }
     const nodes = this.#healthyHosts().filter((host) => this.#isNearMaster(host)).map(({ node }) => node);
     return nodes.every((node) => node?.instanceNumber === nodes[0]?.instanceNumber && node?.voter.hasVote);

@@ -42,7 +42,7 @@ export function machineView({ createMachine }: Subject): MachineView {
   const machine = createMachine();
   const program = programOf(machine)!;
   const emptyRows = standaloneOf(machine).save();
-  return (rows = emptyRows) => isReadable(rows, program.build!) ? program.inspect(rows) as object : null;
+  return (rows = emptyRows) => isReadable(rows, program.build) ? program.inspect(rows) as object : null;
 }
 
 function shapeOf(rows: readonly Row[]): Readonly<{ version: number | null; layout: Layout }> {

@@ -1,8 +1,6 @@
 // Lets a run skip bootstrap.
 import { Members } from "../../node/state/members.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../node/state/limits.ts";
-import { NEWEST_VERSION } from "../../node/state/rules.ts";
 import { ChainState } from "../../node/apply/chain_state.ts";
 import type { Replicable } from "./replicable.ts";
 
@@ -13,7 +11,7 @@ export function bootstrappedStates(names: readonly string[], createMachine?: () 
     members.apply({ kind: "admit", name, address: name, memory: storageIdOf(name), instead: members.seatOf(name) }, 0);
   }
   const state = new ChainState(members, createMachine?.());
-  state.apply({ clusterId: "first", version: NEWEST_VERSION, quota: DEFAULT_QUOTA_BYTES }, 0);
+  state.apply({ clusterId: "first" }, 0);
   const snapshot = state.save();
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   const common = { wasMember: true, instanceNumber: 1, snapshot, acceptor, leaseWindowMs: 0 };

@@ -1,2 +1,1 @@
-// An instance of a class from `machine()`.
-export type { StateMachine as Replicable } from "../../node/state/state_machine.ts";
+export type { Replicable } from "../../node/machine/replicated/program.ts";

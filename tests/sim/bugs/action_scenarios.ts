@@ -1,6 +1,5 @@
 // A lapsed claim takes more events than a story may have.
 import { CLAIM_MS } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
-import { DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
 import type { World } from "../../../src/sim/world/world.ts";
 import type { Scenario, Step } from "./scenario.ts";
 import { drives, isAnswered, writes } from "./steps.ts";
@@ -18,7 +17,7 @@ function finishesFirstClaim({ options: { chain } }: World): Step {
 export const ACTION_SCENARIOS: Readonly<Record<string, Scenario>> = {
   "late-finish": {
     steps: [
-      drives("A", "BC", ({ hosts }) => !hosts.get("A")!.node!.state[DATA_VERSION]!.isEmpty),
+      drives("A", "BC", ({ hosts }) => !hosts.get("A")!.node!.state.dataVersion!.isEmpty),
       writes(0, "A", "order"),
       IS_CHOSEN,
       ...CLAIMS,

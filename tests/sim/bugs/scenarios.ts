@@ -1,6 +1,5 @@
 // Scenarios for the planted bugs that storms take too long to find. These bugs have no pin.
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
-import { DATA_VERSION, INDEXES } from "../../../src/node/apply/chain_state.ts";
 import type { Bug } from "../../../src/sim/bugs/bug.ts";
 import { ACTION_SCENARIOS } from "./action_scenarios.ts";
 import { LEASE_SCENARIOS } from "./lease_scenarios.ts";
@@ -30,7 +29,7 @@ const C_MISSES_X = [writes(0, "A", "x"), drives("A", "B", isAnswered(0))];
 
 /** The shop starts, and stores two items. */
 const STOCKS = [
-  drives("A", "BC", ({ hosts }) => !hosts.get("A")!.node!.state[DATA_VERSION]!.isEmpty),
+  drives("A", "BC", ({ hosts }) => !hosts.get("A")!.node!.state.dataVersion!.isEmpty),
   writes(0, "A", "stock"),
   drives("A", "BC", isAnswered(0)),
   // A decision is saved only with the next vote, and the items must outlast a restart.
@@ -39,12 +38,12 @@ const STOCKS = [
 ];
 
 const buildsIndex = (name: string): Step =>
-  drives(name, "", ({ hosts }) => hosts.get(name)!.node!.state[INDEXES]!.outage === null);
+  drives(name, "", ({ hosts }) => hosts.get(name)!.node!.state.indexes!.outage === null);
 
 const deploys = (node: string, build: number): Step[] => [{ kind: "crash", node }, { kind: "deploy", node, build }];
 
 const A_MIGRATES = drives("A", "BC", ({ hosts }) => {
-  const { version, layout } = hosts.get("C")!.node!.state[DATA_VERSION]!;
+  const { version, layout } = hosts.get("C")!.node!.state.dataVersion!;
   return version === 2 && layout.steps.length === 0;
 });
 

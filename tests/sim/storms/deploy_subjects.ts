@@ -9,7 +9,7 @@ import type { Checker, Running, Witness } from "../../../src/sim/checkers/checke
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
-import { type ChainState, DATA_VERSION, INDEXES } from "../../../src/node/apply/chain_state.ts";
+import type { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { RepeatedKeys } from "./repeated_keys.ts";
 
 type Balances = ReadonlyMap<string, number>;
@@ -123,7 +123,7 @@ export class BankChecker implements Checker {
     return null;
   }
 
-  #noteIndexes({ [DATA_VERSION]: data, [INDEXES]: indexes }: ChainState): void {
+  #noteIndexes({ dataVersion: data, indexes: indexes }: ChainState): void {
     for (const { isBuilding, backlog } of indexes!.all) {
       if (backlog === 0) continue;
       if (isBuilding) this.seen.add("a write behind a build");

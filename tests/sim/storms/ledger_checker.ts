@@ -3,7 +3,7 @@ import { TIMER_PREFIX } from "../../../src/node/state/machine_keys.ts";
 import { isMaintenance, isMigration } from "../../../src/node/machine/replicated/maintenance_updates.ts";
 import type { Effect } from "../../../src/node/replica/ports.ts";
 import { callOf, isCommand } from "../../../src/node/state/calls.ts";
-import { type ChainState, DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
+import type { ChainState } from "../../../src/node/apply/chain_state.ts";
 import type { UpdateResult } from "../../../src/node/state/sessions.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
@@ -78,7 +78,7 @@ export class LedgerChecker implements Checker {
       const model = this.#models.get(node.instanceNumber);
       if (model === undefined) continue;
       this.#checkedAt.set(node, node.instanceNumber);
-      const { version, layout: { steps } } = node.state[DATA_VERSION]!;
+      const { version, layout: { steps } } = node.state.dataVersion!;
       this.#data.set(node.instanceNumber, { version, isWalking: steps[0]?.kind === "walk" });
       if (steps[0]?.kind === "eachTimer" && model.timers > 0) this.seen.add("timers in eachTimer");
       const timers = node.state.store!.rows.list.filter(([key]) => key.startsWith(TIMER_PREFIX));

@@ -2,7 +2,6 @@
 import { boundSampleOf } from "../../../src/cli/sim/bound_samples.ts";
 import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { collection, each, machine, Refusal, type StandardSchema, walk } from "../../../src/machine/machine.ts";
-import { DATA_VERSION } from "../../../src/node/apply/chain_state.ts";
 import type { Effect } from "../../../src/node/replica/ports.ts";
 import type { ReplicatedValue } from "../../../src/node/service/replicated_value.ts";
 import { unbatched } from "../../../src/sim/checkers/batches.ts";
@@ -114,7 +113,7 @@ export class ClubChecker implements Checker {
 
 function hearsServingPeer({ peers, heartbeats, state }: ReplicatedValue): boolean {
   const builds = peers.flatMap((peer) => heartbeats.of(peer)?.build ?? []);
-  const dataVersion = state[DATA_VERSION]?.version;
+  const dataVersion = state.dataVersion?.version;
   return builds.some(({ version, isOnTrial, hasMistake }) => version === dataVersion && !isOnTrial && !hasMistake);
 }
 

@@ -1,5 +1,4 @@
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
-import { INDEXES } from "../../../src/node/apply/chain_state.ts";
 import { Rollout } from "../../../src/node/machine/deploys/rollout.ts";
 import type { NodeOptions } from "../../../src/node/replica/ports.ts";
 import { runStorm } from "../../../src/sim/storms/storm.ts";
@@ -46,7 +45,7 @@ class IgnoresEarlierCommands extends FollowingNode {
     super(options);
     const program = this.state.runner.program!;
     const { command } = program;
-    program.command = (keys, ...rest) => command(Object.assign(keys, { indexes: this.state[INDEXES] }), ...rest);
+    program.command = (keys, ...rest) => command(Object.assign(keys, { indexes: this.state.indexes }), ...rest);
   }
 }
 

@@ -11,7 +11,6 @@ import { FollowingNode } from "../../../../src/mod.ts";
 import { ACTION_PREFIX } from "../../../../src/node/machine/actions/replicated/rows.ts";
 import { resultKey } from "../../../../src/node/machine/timers/replicated/timer_rows.ts";
 import { keyedRuntimeOf } from "../../../../src/node/machine/keyed/keyed_runtime.ts";
-import { PARTS } from "../../../../src/node/replica/context.ts";
 import type { Input } from "../../../../src/node/replica/ports.ts";
 import { nodeFinishingWith, nodeReplacing } from "../../../../src/sim/bugs/actions.ts";
 import { findBug } from "../../../../src/sim/bugs/index.ts";
@@ -94,7 +93,7 @@ function withoutFolding(Base: NodeClass): NodeClass {
 /** Stores the results of a report although it has run them. */
 class KeepsFoldedResults extends FollowingNode {
   override step(input: Input): void {
-    const { runtime } = this[PARTS];
+    const { runtime } = this;
     if (!Object.hasOwn(runtime, "complete")) {
       const complete = runtime.complete.bind(runtime);
       runtime.complete = (...given) => {
