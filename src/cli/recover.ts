@@ -1,11 +1,15 @@
+import type { OnProgress } from "../client/backup/item.ts";
+import type { Segment } from "../node/replica/log/segment.ts";
 import { nodeAddress } from "../system/config/configuration.ts";
 import { ENVIRONMENT_SOURCE } from "../system/config/environment.ts";
 import { writeAddress } from "../system/net/addresses.ts";
 import { instanceAfterRecovery, MAX_SKIP_TO } from "../node/protocol/instance_numbers.ts";
 import { ConfigurationError, UsageError } from "../system/platform/errors.ts";
-import { installState, recoveredState } from "../system/storage/recovery.ts";
+import { installState, recoveredState, type Survivor } from "../system/storage/recovery.ts";
 import { statePath } from "../system/storage/state_store.ts";
-import { isIntact, localSurvivors, readSurvivor, segmentsOf } from "../client/backup/survivors.ts";
+import { loadNextMachine } from "./recovery/next_machine.ts";
+import { readSource } from "./recovery/source.ts";
+import { localFiles } from "./recovery/survivors.ts";
 import { AT } from "./backup/open_input.ts";
 import { describeActions, HOLD_ACTIONS } from "./backup/restored_actions.ts";
 import { TaskProgress } from "./backup/task_progress.ts";
@@ -24,18 +28,22 @@ const STATUS_MS = 1000;
 export const recover: Command = command(
   {
     name: "recover",
-    summary: "rebuild a cluster that has lost its majority",
+    summary: "rebuild a cluster that has lost its majority, or convert old state files",
     parameters: ["NODE"],
     options: {
-      "from FILE": "a state file of any node, a backup or an archive (default: the newest state file on this host)",
+      "from FILE":
+        "a backup, an archive, or the state file of any node; repeat it for each state file (default: those on this host)",
       ...AT,
       "above INSTANCE":
         "the highest fencing token that was ever seen; it is needed only if a clock was wrong or the load was extreme",
       ...HOLD_ACTIONS,
+      "node FILE.ts": "the state machine that will migrate a state without collections",
+      "keep-vote": "if the effect of the last vote is unknown, store it under a key instead of refusing",
       "dry-run": "say what would happen, and change nothing",
       ...CONFIG,
       "state-dir DIR": "the state directory, if the nodes were started with this option",
     },
+    repeatable: ["from"],
     help: [
       'Stop all nodes, set "join": true on every host (`paxos init --join`, or PAXOS_JOIN=true if you use PAXOS_NODES), ' +
       "and run this on one host only. It makes NODE " +
@@ -43,13 +51,14 @@ export const recover: Command = command(
       "A state file from another host needs its directory NODE.ID.log beside it. A cluster that is recovered from a " +
       "backup gets the quota recorded there, or a larger one if the data needs it. If you run this command as root, " +
       "the state directory keeps its owner.",
-      "Writes that are newer than the surviving copy are lost. Old state files are kept. Fencing tokens and ETags " +
-      "continue above the old ones.",
-      "Exit codes: 0 prepared, 1 a node is still running or a file cannot be written, 2 nothing to recover from.",
+      "With the state files of a majority of the members, no acknowledged write is lost. Otherwise, writes that are " +
+      "newer than the surviving copy are. Old state files are kept. Fencing tokens and ETags continue above the old ones.",
+      "Exit codes: 0 prepared, 1 a node is still running or a file cannot be written, 2 nothing to recover from, or a vote whose effect is unknown.",
     ],
     examples: {
       "paxos recover A --dry-run": "run on each host to find the highest instance",
       "paxos recover A": "continue from the state on this host",
+      "paxos recover A --from A.json --from B.json --from C.json": "convert the files of all nodes",
       "paxos recover A --from values.json": "continue from a backup",
     },
   },
@@ -60,49 +69,53 @@ export const recover: Command = command(
       if (!/^\d+$/.test(above) || Number(above) > MAX_SKIP_TO) {
         throw new UsageError(`--above is ${JSON.stringify(above)}: use an instance number up to ${MAX_SKIP_TO}`);
       }
-      if (from === "-" && !isFile(from)) {
+      if (from.includes("-") && !isFile("-")) {
         throw new UsageError("--from cannot read standard input: save the backup to a file, and name that");
       }
-      const { at, "hold-actions": holdActions } = given;
-      if (at !== undefined && from === undefined) throw new UsageError("--at needs --from with an archive");
+      const { at, "hold-actions": holdActions, "keep-vote": keepsVote } = given;
+      if (at !== undefined && from.length === 0) throw new UsageError("--at needs --from with an archive");
       const { cluster, nodes } = configuration;
       const address = writeAddress(nodeAddress(configuration, name));
       const stateDir = stateDirectory(directory, configuration, terminal);
+      const next = given.node === undefined ? undefined : await loadNextMachine(given.node);
+      // The files are read afterwards, because a node that stops in between could have voted once more.
+      const running = answersOf(await askNodes(client, { timeoutMs: STATUS_MS, reach: false }));
+      if (running.length > 0 && !isDryRun) {
+        const list = running.map((node) => `${node.name} (instance ${node.nodeInstanceNumber})`).join(", ");
+        note(`error: nothing was changed, because nodes are running: ${list}. Stop all of them first`);
+        return EXIT.no;
+      }
       using progress = new TaskProgress();
       const warn = progress.around(note);
       const search = { configuration, stateDir, holdActions, at, warn, onProgress: progress.report };
-      const local = localSurvivors(search);
+      const local = localFiles(search);
+      const [newest] = local;
       const nowMs = Date.now();
-      const highest = Math.max(Number(above), local[0]?.instanceNumber ?? 0);
+      const highest = Math.max(Number(above), newest?.state.instanceNumber ?? 0);
       const writtenAt = (instanceNumber: number) => instanceAfterRecovery(Math.max(instanceNumber, highest), nowMs) - 1;
-      using named = from === undefined ? null : readSurvivor(from, writtenAt, search);
-      const source = named ?? local.find((found) => isIntact(found, search));
+      using source = readSource({ ...search, from, local, writtenAt, next, keepsVote });
+      const { survivor } = source;
       progress.clear();
-      if (source === undefined) {
-        throw new ConfigurationError(
-          `${stateDir} has no data of cluster ${cluster}: run this on a host that has some, or name a state file or a backup with --from.`,
-        );
-      }
       if (holdActions && source.actions === undefined) {
         throw new UsageError(
           "--hold-actions needs --from with a backup. With a state file, stop the workers, recover, " +
             "and then restore a backup of the new cluster with --hold-actions --overwrite --delete",
         );
       }
-      const state = recoveredState(source, { name, address, nowMs, above: highest, replaced: local });
-      print(`${source.path} ends at instance ${source.instanceNumber}: what the old cluster chose later is lost`);
-      if (named !== null && local[0] !== undefined && local[0].instanceNumber > source.instanceNumber) {
-        print(`${local[0].path} is newer, at instance ${local[0].instanceNumber}: to use it, leave out --from`);
+      const replaced = local.map(({ state }) => state);
+      const state = recoveredState(survivor, { name, address, nowMs, above: highest, replaced });
+      for (const line of source.report) print(line);
+      if (from.length > 0 && newest !== undefined && newest.state.instanceNumber > source.instanceNumber) {
+        print(`${newest.path} is newer, at instance ${newest.state.instanceNumber}: to use it, leave out --from`);
       }
       for (const line of describeActions(source.actions ?? [], config, isDryRun)) note(line);
-      if (source.actions === undefined && source.snapshot.runs !== undefined) {
+      if (source.actions === undefined && survivor.snapshot.runs !== undefined) {
         note("if the state machine has actions, workers will run those in this copy, even if they have run since");
       }
-      const earlier = local[0]?.predecessors?.[0]?.[1];
-      if (earlier) note(`${local[0]!.path} stems from a recovery, which had the old cluster up to instance ${earlier}`);
+      const earlier = newest?.state.predecessors?.[0]?.[1];
+      if (earlier) note(`${newest!.path} stems from a recovery, which had the old cluster up to instance ${earlier}`);
       warnIfAheadOfClock(state.instanceNumber, nowMs, "pass the highest token with --above", terminal);
 
-      const running = answersOf(await askNodes(client, { timeoutMs: STATUS_MS, reach: false }));
       const others = [...nodes.keys()].filter((other) => other !== name);
       const lacksJoin = others.length > 0 && !configuration.join;
       const setJoin = configuration.source === ENVIRONMENT_SOURCE
@@ -112,19 +125,11 @@ export const recover: Command = command(
         note(
           `node ${name} would become the only member of a new cluster with this data, and old state files would be kept`,
         );
-        if (source.acceptor?.acceptedValue?.updates !== undefined) {
-          note("the file has a vote in its last instance, so prefer it to one with the same instance and no vote");
-        }
         if (others.length > 0) note(`${others.join(" and ")} would then join with empty disks`);
         if (running.length > 0) note(`first stop the running nodes: ${running.map((node) => node.name).join(", ")}`);
         if (lacksJoin) note(`first ${setJoin}`);
         note("nothing was changed");
         return EXIT.done;
-      }
-      if (running.length > 0) {
-        const list = running.map((node) => `${node.name} (instance ${node.nodeInstanceNumber})`).join(", ");
-        note(`error: nothing was changed, because nodes are running: ${list}. Stop all of them first`);
-        return EXIT.no;
       }
       if (lacksJoin) {
         throw new ConfigurationError(
@@ -132,15 +137,18 @@ export const recover: Command = command(
             `${setJoin}, and repeat this command.`,
         );
       }
-      const segments = segmentsOf(source, "writing", search);
-      const kept = installState(state, { stateDir, cluster, name, others }, segments);
+      const strays = local.filter(({ path, owner }) => path !== statePath(stateDir, cluster, owner.name));
+      const files = { stateDir, cluster, name, others, strays: strays.map(({ path }) => path) };
+      const kept = installState(state, files, segmentsOf(survivor, progress.report));
       progress.clear();
       for (const path of kept) print(`kept the old state as ${path}`);
       const serve = (node: string) => asTyped(commandLine(`serve ${node}`, { config, "state-dir": directory }));
       print(
         `node ${name} is now the only member of a new cluster, which continues at instance ${state.instanceNumber}`,
       );
-      print("a client may still hold a lock that was lost: stop such clients, or wait for their leases to end");
+      if (source.mayLackWrites) {
+        print("a client may still hold a lock that was lost: stop such clients, or wait for their leases to end");
+      }
       print(`next, with your usual options: ${serve(name)}`);
       for (const other of others) print(`then, one node at a time, on the host of ${other}: ${serve(other)}`);
       if (others.length === 0) return EXIT.done;
@@ -150,3 +158,11 @@ export const recover: Command = command(
       return EXIT.done;
     }),
 );
+
+function* segmentsOf({ log, segments }: Survivor, onProgress: OnProgress): Generator<Segment, void> {
+  let count = 0;
+  for (const segment of segments?.() ?? []) {
+    onProgress("writing", ++count, log!.next - log!.first);
+    yield segment;
+  }
+}

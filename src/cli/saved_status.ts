@@ -1,13 +1,14 @@
 // `paxos status --saved`: prints what a node has on its disk, without asking the node or changing its files.
-import { type NodeState, type Owner, StateDamage } from "../node/replica/node_state.ts";
+import { type Owner, StateDamage } from "../node/replica/node_state.ts";
 import { proposalIdToJson } from "../server/http/field_json.ts";
 import { type ClusterConfiguration, loadConfiguration, nodeAddress } from "../system/config/configuration.ts";
 import { ENVIRONMENT_SOURCE, forNode, readVariable } from "../system/config/environment.ts";
 import { osCode, osReason, StateError, UsageError } from "../system/platform/errors.ts";
 import { escapeForTerminal } from "../system/platform/escape.ts";
-import { pathToUpgrade } from "../system/storage/format_1.ts";
-import { readLiveState } from "../system/storage/saved_state.ts";
-import { adviceFor, statePath } from "../system/storage/state_store.ts";
+import { findStateFile } from "../system/storage/legacy/border.ts";
+import { readStoredFile } from "../system/storage/legacy/stored_file.ts";
+import type { StoredState } from "../system/storage/legacy/stored_state.ts";
+import { adviceFor } from "../system/storage/state_store.ts";
 import { EXIT } from "./shared/command.ts";
 import { stateDirectory } from "./shared/state_directory.ts";
 import type { Terminal } from "./shared/terminal.ts";
@@ -25,9 +26,8 @@ export function printSaved(given: SavedOptions, terminal: Terminal): number {
   const configuration = loadConfiguration({ configFile: given.config, env: forNode((name) => terminal.env(name)) });
   const name = nodeName(given.NODE, configuration, terminal);
   const stateDir = stateDirectory(given["state-dir"], configuration, terminal);
-  const usualPath = statePath(stateDir, configuration.cluster, name);
-  const path = pathToUpgrade(stateDir, usualPath, name) ?? usualPath;
-  const { instanceNumber, acceptor, snapshot } = read(path, { name, cluster: configuration.cluster });
+  const owner = { name, cluster: configuration.cluster };
+  const { path, state: { instanceNumber, acceptor, snapshot } } = read(stateDir, owner);
   const fields = {
     uid: name,
     state_path: path,
@@ -57,18 +57,19 @@ function nodeName(typed: readonly string[], configuration: ClusterConfiguration,
   return name;
 }
 
-function read(path: string, owner: Owner): NodeState {
+function read(stateDir: string, owner: Owner): { path: string; state: StoredState } {
+  const path = findStateFile(stateDir, owner);
   const failure = (why: string, advice: string) =>
     new StateError(`Cannot read the state of node ${owner.name} from ${path}: ${why}. ${advice}`.trimEnd());
-  let state: NodeState | null;
+  let state: StoredState | undefined;
   try {
-    state = readLiveState(path, owner);
+    state = readStoredFile(path, owner)?.state;
   } catch (error) {
     if (osCode(error) !== null) throw failure(osReason(error), WHERE);
     if (!(error instanceof StateDamage)) throw error;
     // The message about a newer file has its own advice.
     throw failure(error.message, { damaged: adviceFor(path), foreign: WHERE, newer: "" }[error.kind]);
   }
-  if (state === null) throw failure("the file does not exist", WHERE);
-  return state;
+  if (state === undefined) throw failure("the file does not exist", WHERE);
+  return { path, state };
 }

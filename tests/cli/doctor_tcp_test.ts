@@ -6,7 +6,7 @@ import { assert, assertEquals } from "../assert.ts";
 import { Scheduler } from "../support/scheduler.ts";
 
 const NAMES = ["A", "B", "C"];
-type Condition = "runs" | "is down" | "stops" | "has no listener" | "0.1" | "0.4";
+type Condition = "runs" | "is down" | "stops" | "has no listener";
 
 /** Three nodes with real checks on a scripted network. Only C's condition varies. */
 class Fixture extends Scheduler {
@@ -30,16 +30,11 @@ class Fixture extends Scheduler {
   #status(self: string, { tcp, reach }: StatusOptions = {}): StatusResult | null {
     const condition = self === "C" ? this.condition : "runs";
     if (condition === "is down" || (condition === "stops" && !reach)) return null;
-    const isOld = condition.startsWith("0.");
     const peers = NAMES.filter((name) => name !== self);
-    assert(!(isOld && tcp), "earlier releases refuse unknown keys");
     return {
       members: NAMES.map((name) => ({ name, address: `${name}:1234` })),
       peers: peers.map((name) => ({ name, answers: name !== "C" || this.condition !== "is down" })),
-      rules: condition === "0.1" ? undefined : {},
-      tcp: isOld
-        ? undefined
-        : { listens: condition !== "has no listener", links: tcp ? this.#checks.get(self)!.report(peers) : [] },
+      tcp: { listens: condition !== "has no listener", links: tcp ? this.#checks.get(self)!.report(peers) : [] },
     } as unknown as StatusResult;
   }
 
@@ -63,8 +58,6 @@ Deno.test("doctor blames a firewall only if the node runs and listens for TCP", 
   const cases: readonly [Condition, string[]][] = [
     ["is down", []],
     ["stops", []],
-    ["0.1", []],
-    ["0.4", ["allow TCP from A and B to port 1234 of C"]],
     ["has no listener", ["move --http or the other program off that port"]],
   ];
   for (const [condition, expected] of cases) {

@@ -4,7 +4,7 @@ import { programName } from "../../src/cli/shared/self.ts";
 import { openSocket } from "../../src/system/net/datagram_socket.ts";
 import { join } from "../../src/system/platform/paths.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
-import { encodeSlots } from "../../src/system/storage/state_slots.ts";
+import { newerFile } from "../system/storage/legacy/newer_file.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
@@ -64,7 +64,7 @@ longTest("doctor passes a healthy cluster, and diagnoses a stopped, dead or dama
     "damaged_state",
     `move the file away, and the others readmit it: ${start(cluster, "C")}`,
   ]);
-  Deno.writeFileSync(cluster.stateFile("C"), encodeSlots('{"format":99}'));
+  Deno.writeFileSync(cluster.stateFile("C"), newerFile());
   assertEquals((await findings(cluster))[0]?.next, "keep the file, and install that release");
   Deno.removeSync(cluster.stateFile("C"));
   const [gone] = await findings(cluster);
@@ -116,17 +116,9 @@ longTest("doctor reports whether the node or the client lacks the secret", async
   assert(kinds(await findings(secret)).includes("wrong_secret C"));
 });
 
-longTest("doctor reports a mismatched cluster name or lease configuration", async () => {
-  const settings = (name: string) => ({ leaseWindowMs: name === "C" ? 3000 : 2000 });
-  await using cluster = await Cluster.create({ serveArgs: ["--quiet"], settings });
-  // Lease windows may differ from protocol version 3 on.
-  const file = `${cluster.directory}/version_1.ts`;
-  Deno.writeTextFileSync(
-    file,
-    `import { FollowingNode } from "@paxos/paxos";
-    export default class extends FollowingNode { constructor(options) { super({ ...options, newestVersion: 1 }); } }`,
-  );
-  for (const name of "AB") await cluster.startWith(name, "--node", file);
+longTest("doctor reports a mismatched cluster name or mode", async () => {
+  await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
+  for (const name of "AB") await cluster.startWith(name);
   assertEquals((await cluster.client.propose("x")).outcome, "chosen");
   await cluster.startWith("C", "--master");
   assertEquals(kinds(await findings(cluster)), ["other_configuration C"]);
@@ -152,10 +144,12 @@ systemTest("doctor ignores a state directory that is missing on its own host whi
   assertEquals(kinds(await findings(cluster, config)).filter((kind) => kind.startsWith("unwritable")), []);
 });
 
-systemTest("doctor recognizes a format 1 state file as usable", async () => {
+systemTest("doctor names the command that converts an old state file", async () => {
   await using cluster = await Cluster.create();
   Deno.copyFileSync(new URL("../promises/8854041/state/A.json", import.meta.url), join(cluster.directory, "A.json"));
   const found = await findings(cluster);
-  assertEquals(found.find(({ node }) => node === "A")?.text, "node A is not running");
+  const { text, next } = found.find(({ node }) => node === "A")!;
+  assertStringIncludes(text, "must be converted");
+  assertStringIncludes(next, `paxos recover A --from ${join(cluster.directory, "A.json")}`);
   assertStringIncludes(found.find(({ node }) => node === "B")!.text, "has no state file for it");
 });

@@ -4,7 +4,8 @@ import type { FileSystem } from "../../src/system/storage/atomic_file.ts";
 import { installState, recoveredState } from "../../src/system/storage/recovery.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";
 import { segmentDirectory } from "../../src/system/storage/segment_files.ts";
-import { localSurvivors, readSurvivor } from "../../src/client/backup/survivors.ts";
+import { readSource } from "../../src/cli/recovery/source.ts";
+import { localFiles } from "../../src/cli/recovery/survivors.ts";
 import { parseConfiguration } from "../../src/system/config/configuration.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
@@ -20,8 +21,9 @@ function install(
 ): void {
   const configuration = parseConfiguration(JSON.stringify({ cluster, nodes }), "test.json");
   const search = { configuration, stateDir, warn() {}, onProgress() {} };
-  using named = from === undefined ? null : readSurvivor(from, () => 1, search);
-  const survivor = named ?? localSurvivors(search)[0]!;
+  const local = localFiles(search);
+  using source = readSource({ ...search, from: from === undefined ? [] : [from], local, writtenAt: () => 1 });
+  const { survivor } = source;
   const state = recoveredState(survivor, { name, address: name, nowMs: Date.now() });
   const others = Object.keys(nodes).filter((other) => other !== name);
   installState(state, { stateDir, cluster, name, others, machine: { files, os: Deno.build.os } }, survivor.segments!());

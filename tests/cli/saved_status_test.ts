@@ -2,17 +2,18 @@
 import { cpSync, readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { NodeState } from "../../src/node/replica/node_state.ts";
-import { readLiveState, readState } from "../../src/system/storage/saved_state.ts";
-import { encodeSlots, newestText } from "../../src/system/storage/state_slots.ts";
+import { readStoredFile } from "../../src/system/storage/legacy/stored_file.ts";
+import { readState } from "../../src/system/storage/saved_state.ts";
 import { REAL_HOST, StateStore } from "../../src/system/storage/state_store.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
+import { newerFile } from "../system/storage/legacy/newer_file.ts";
 import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
 
 const OWNER = { name: "A", cluster: "recorded" };
 const recording = (path: string) => fileURLToPath(new URL(`../promises/${path}`, import.meta.url));
-const recordedState = () => readState(recording("0.7.0/state/recorded/A.json"))!.state;
+const recordedState = () => readState(recording("0.9.0/state/recorded/A.json"))!.state;
 
 /** A host that the environment configures, with a copy of a recorded state directory. */
 function hostWith(source: string) {
@@ -46,14 +47,13 @@ systemTest("status --saved reads every stored format, and changes no file", asyn
     assertEquals([code, noted, host.files()], [0, [], before], source);
     const { uid, state_path, node_instance_number, members } = JSON.parse(printed.join("\n"));
     assert(uid === "A" && node_instance_number > 0 && members.includes("A"), printed.join("\n"));
-    const newest = newestText(Deno.readFileSync(state_path));
-    formats.add(source.startsWith("8854041") ? 1 : JSON.parse(Object(newest).text).format);
+    formats.add(Number(/"format":(\d),"cluster"/.exec(Deno.readTextFileSync(state_path))?.[1] ?? 1));
   }
   assertEquals([...formats].sort(), [1, 2, 3, 4, 5]);
 });
 
 systemTest("status --saved prints the last save of a node that holds its lock, and escapes the value", async () => {
-  using host = hostWith("0.7.0/state");
+  using host = hostWith("0.9.0/state");
   const state = recordedState();
   const acceptedValue = { updates: [{ value: "\x1b[2J\x9b\u202e\n", session: [0, "s", 1] }] } as const;
   const acceptor = { promisedId: { number: 9, node: "C" }, acceptedId: { number: 8, node: "B" }, acceptedValue };
@@ -75,7 +75,7 @@ systemTest("status --saved prints the last save of a node that holds its lock, a
 });
 
 systemTest("status --saved says why it cannot use a file or an argument", async () => {
-  using host = hostWith("0.7.0/state");
+  using host = hostWith("0.9.0/state");
   const fails = async (line: string, code: number, pattern: RegExp) => {
     const result = await host.status(line.split(" "));
     assertEquals([result.code, result.printed], [code, []], line);
@@ -93,8 +93,8 @@ systemTest("status --saved says why it cannot use a file or an argument", async 
   );
   Deno.copyFileSync(host.file, host.file.replace(/A\.json$/, "B.json"));
   await fails("B --saved", 1, /it belongs to node "A"/);
-  Deno.writeFileSync(host.file, encodeSlots('{"format":99}'));
-  await fails("A --saved", 1, /format 99.*use the program that wrote it/);
+  Deno.writeFileSync(host.file, newerFile());
+  await fails("A --saved", 1, /format 99.*use the newer release that wrote it/);
   Deno.writeFileSync(host.file, new Uint8Array(16_384));
   await fails("A --saved", 1, /none of its copies has the right checksum\. Move it away/);
   Deno.removeSync(host.file);
@@ -103,14 +103,14 @@ systemTest("status --saved says why it cannot use a file or an argument", async 
 });
 
 systemTest("slots that are several saves apart count as damage only if the file is not changing", () => {
-  using host = hostWith("0.7.0/state");
+  using host = hostWith("0.9.0/state");
   using stack = new DisposableStack();
   const store = stack.adopt(StateStore.open(host.file), (store) => store.close());
   const state = recordedState();
   let promised = 0;
   const save = () => store.saveState(promising(state, ++promised), OWNER);
   const readWith = (readFileSync: () => Uint8Array<ArrayBuffer>) =>
-    readLiveState(host.file, OWNER, { ...REAL_HOST, files: { ...REAL_HOST.files, readFileSync } });
+    readStoredFile(host.file, OWNER, { ...REAL_HOST, files: { ...REAL_HOST.files, readFileSync } })?.state;
   const readDuringSaves = () => {
     const early = Deno.readFileSync(host.file);
     for (let count = 0; count < 4; count++) save();

@@ -1,6 +1,5 @@
-// Reads the recordings. Each folder here holds one, named after its version or, before 0.4, its commit.
+// Reads the recordings. Each folder here holds one, named after its version or its commit.
 import { hasPermissions } from "../permissions.ts";
-import { PREVIOUS_RELEASE } from "../support/releases.ts";
 
 export const here: URL = new URL("./", import.meta.url);
 
@@ -10,9 +9,14 @@ export function releasesWith(file: string): string[] {
   return namesIn("").filter((name) => !/\.(ts|json)$/.test(name) && namesIn(`${name}/`).includes(file));
 }
 
-/** Returns whether this is a recording of the newest release. */
-export function isNewest(release: string): boolean {
-  return release.startsWith(`${PREVIOUS_RELEASE}.`);
+/** Returns the paths of all recorded state directories, such as `VERSION/killed`. */
+export function stateRecordings(): string[] {
+  if (!hasPermissions) return [];
+  const foldersIn = (path: string) =>
+    namesIn(path).filter((name) => Deno.statSync(new URL(path + name, here)).isDirectory);
+  return foldersIn("").flatMap((release) =>
+    foldersIn(`${release}/`).filter((name) => name !== "programs").map((name) => `${release}/${name}`)
+  );
 }
 
 export function read<T>(release: string, file: string): T {

@@ -87,7 +87,7 @@ function diagnoseProcess(probe: NodeProbe, evidence: Evidence): Explanation {
   }
   const end = process === null ? "stop it" : `kill -9 ${process.pid}`;
   const next = `if that lasts, look at its log and its disk (dmesg | tail), then ${end}, and: ${start}`;
-  // A node with another secret says so over TCP, unless it is old or TCP is blocked. Silence usually means overload.
+  // A node with another secret says so over TCP, unless TCP is blocked. Silence usually means overload.
   const orSecret = answersOf(evidence.reports).length === 0 ? ", or has another secret than this configuration" : "";
   return ["hangs", `${which} is running, but does not respond${orSecret}`, next];
 }
@@ -131,6 +131,8 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
     }
     case "newer":
       return ["damaged_state", `${file} is from a later release: ${why}`, "keep the file, and install that release"];
+    case "unconverted":
+      return ["not_running", `${file} must be converted: ${why}`, probe.advice!];
     case "foreign":
       return [
         "other_configuration",

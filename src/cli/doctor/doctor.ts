@@ -150,7 +150,7 @@ export const doctor: Command = command({
 
 /** Returns what is wrong, what to do, and where to look it up. */
 export function findingLines(finding: Notice, isNotice: boolean): [heading: string, ...details: string[]] {
-  // A kind may group unrelated findings, because released JSON has fixed it.
+  // A kind may group unrelated findings, because programs that read the JSON rely on it.
   const label = isNotice ? "notice" : codeOf(finding);
   return [
     `${label.replaceAll("_", " ")}: ${descriptionOf(finding)}`,

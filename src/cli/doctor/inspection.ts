@@ -1,11 +1,17 @@
 // Inspects a local node through the operating system: its port, lock, process and state file.
-import { decodeState, StateDamage } from "../../node/replica/node_state.ts";
+import { StateDamage } from "../../node/replica/node_state.ts";
 import { dirname, join } from "../../system/platform/paths.ts";
 import { osCode, osReason } from "../../system/platform/errors.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
-import { newestText } from "../../system/storage/state_slots.ts";
 import { cleanUp, exists } from "../../system/storage/atomic_file.ts";
-import { leaseWindowOfFormat1 } from "../../system/storage/format_1.ts";
+import {
+  AT_FORMAT_1_PATH,
+  conversionAdvice,
+  findStateFile,
+  whyConversionIsNeeded,
+} from "../../system/storage/legacy/border.ts";
+import { readStoredFile } from "../../system/storage/legacy/stored_file.ts";
+import { SegmentStore } from "../../system/storage/segment_files.ts";
 import { ReplacementMarker } from "../../system/storage/replacement_marker.ts";
 import { largeStoreOf } from "../../system/storage/saved_state.ts";
 import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
@@ -25,8 +31,10 @@ export interface Inspection {
   readonly isLocked: boolean;
   /** The lock holder, if the operating system reports it. */
   readonly process: { readonly pid: number; readonly isStopped: boolean } | null;
-  readonly state: "usable" | "none" | "damaged" | "foreign" | "newer" | "unreadable";
+  readonly state: "usable" | "none" | "damaged" | "foreign" | "newer" | "unconverted" | "unreadable";
   readonly why: string | null;
+  /** What to do with an `unconverted` state. */
+  readonly advice?: string;
   /** Whether the damage is in a segment, while the state file is intact. */
   readonly isInSegment?: boolean;
   /** Whether the state file was written with master leases enabled. */
@@ -51,11 +59,8 @@ export function inspectNode({ name, cluster, address, stateDir }: InspectionTarg
   const process = isLocked ? processOf(lockPath) : null;
   const state = isLocked
     ? { state: "usable", why: null, hasLease: false } as const
-    : readState(path, { name, cluster });
-  // The next start converts a file of format 1, unless the node has run with this version already.
+    : readState(stateDir, { name, cluster });
   const isNew = state.state === "none" && !exists(REAL_HOST, lockPath);
-  const oldLeaseMs = isNew ? leaseWindowOfFormat1(stateDir, name) : null;
-  if (oldLeaseMs !== null) return { port, isLocked, process, state: "usable", why: null, hasLease: oldLeaseMs > 0 };
   const loading = isLocked && port === "free" ? largeStoreOf(path) : null;
   return { port, isLocked, process, isNew, loading, ...state };
 }
@@ -123,23 +128,26 @@ function processOf(lockPath: string): Inspection["process"] {
 }
 
 function readState(
-  path: string,
+  stateDir: string,
   owner: { name: string; cluster: string },
-): Pick<Inspection, "state" | "why" | "isInSegment" | "hasLease" | "unreadSegments" | "replacement"> {
+): Pick<Inspection, "state" | "why" | "advice" | "isInSegment" | "hasLease" | "unreadSegments" | "replacement"> {
   const unusable = (state: Inspection["state"], why: string | null) => ({ state, why, hasLease: false });
   let isDecoded = false;
   try {
-    const newest = newestText(Deno.readFileSync(path));
-    if ("damage" in newest) return unusable("damaged", newest.damage);
-    const { leaseWindowMs, log, memory } = decodeState(newest.text, owner);
+    const path = findStateFile(stateDir, owner);
+    const state = readStoredFile(path, owner)?.state;
+    if (state === undefined) return unusable("none", null);
+    const { leaseWindowMs, log, memory } = state;
     isDecoded = true;
+    const isAtUsualPath = path === statePath(stateDir, owner.cluster, owner.name);
+    const why = isAtUsualPath ? whyConversionIsNeeded(state, new SegmentStore(path)) : AT_FORMAT_1_PATH;
+    if (why !== null) return { ...unusable("unconverted", why), advice: conversionAdvice(path, owner.name) };
     const unreadSegments = log ? checkSegments(path, log) : 0;
     const marker = new ReplacementMarker({ path, machine: REAL_HOST }, memory);
     const reason = marker.read();
     const replaced = reason !== null && { replacement: { reason, advice: marker.advice } };
     return { state: "usable", why: null, hasLease: leaseWindowMs > 0, unreadSegments, ...replaced };
   } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return unusable("none", null);
     if (!(error instanceof StateDamage)) return unusable("unreadable", osReason(error));
     if (isDecoded) return { ...unusable("damaged", error.message), isInSegment: true };
     return unusable(error.kind, error.message);

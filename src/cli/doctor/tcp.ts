@@ -17,14 +17,10 @@ type Client = Pick<PaxosClient, "status">;
 
 /** Returns a finding for each member that answers its peers, but not their connections or large packets. */
 export async function tcpFindings(client: Client, reports: readonly NodeReport[]): Promise<Finding[]> {
-  // Release 0.1, which reports no rules, has no TCP.
-  const members = membersOf(reports).filter(({ name }) =>
-    answersOf(reports).some((it) => it.name === name && it.rules)
-  );
+  const members = membersOf(reports).filter(({ name }) => answersOf(reports).some((it) => it.name === name));
   const results = await Promise.all(members.map(async ({ name: from }) => {
     const peers = members.map(({ name }) => name).filter((to) => reachedBy(reports, to).includes(from));
-    const canTest = answersOf(reports).some(({ name, tcp }) => name === from && tcp !== undefined);
-    const status = await (canTest ? awaitTest(client, from, peers) : client.status(from, { timeoutMs: WAIT_MS }));
+    const status = await awaitTest(client, from, peers);
     return { from, peers, status };
   }));
   return members.flatMap(({ name: node, address }): Finding[] => {
@@ -66,7 +62,7 @@ export async function tcpNotices(
     ...[...nodes].map(([name, { host, port }]) => ({ name, address: formatAddress({ hostname: host, port }) })),
   ];
   const book = new AddressBook((node) => known.filter(({ name }) => name === node).map(({ address }) => address));
-  const names = answersOf(reports).filter(({ rules, tcp }) => rules && tcp?.listens !== false).map(({ name }) => name);
+  const names = answersOf(reports).filter(({ tcp }) => tcp?.listens !== false).map(({ name }) => name);
   for (const { name } of reports) book.allAddressesOf(name);
   names.push(...reports.filter(({ answersPing }) => answersPing).map(({ name }) => name));
   await within(LOOKUP_MS, book.settled());

@@ -46,7 +46,6 @@ const DESCRIPTION = {
     quiet: "print only start, stop, problems, and changes of quorum, members and master",
     verbose: "print every message in full, even heartbeats, without a rate limit; this slows a busy node down",
     "log text|json": "print text, or one JSON object per line with whole messages (default: text)",
-    rejoin: "has no effect; older versions needed it after a node had lost its state",
   },
   help: [
     "Start one node on each host, with the same configuration. The nodes keep the same values. Three nodes keep working when one of them " +
@@ -150,7 +149,7 @@ async function runNode(
     showsErrors: given.dev,
     join: given.join,
     listenOn: given.listen,
-    // Release 0.1 used only UDP, so existing setups may serve HTTP on the node's own port number.
+    // HTTP may take the node's own port number, which leaves only UDP to the node.
     withoutTcp: http?.port === configuration.nodes.get(name)?.port,
     insecure: given.insecure,
     credentials: http?.credentials,

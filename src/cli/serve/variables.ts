@@ -16,11 +16,8 @@ import { detailOf } from "../../system/platform/errors.ts";
 type Options = Readonly<Record<string, string>>;
 type Arguments = Readonly<Record<string, string | boolean | undefined>>;
 
-/**
- * These options get no variable here, because they select the configuration, override one of its settings, or do
- * nothing.
- */
-const WITHOUT_VARIABLE = ["config", "state-dir", "join", "node", "rejoin"];
+/** These options get no variable here, because they select the configuration or override one of its settings. */
+const WITHOUT_VARIABLE = ["config", "state-dir", "join", "node"];
 /** An option on the command line also overrides the variable of its opposite. */
 const OPPOSITES: Options = { quiet: "verbose", verbose: "quiet" };
 
@@ -50,7 +47,7 @@ export function withVariables<G extends Arguments>(
     return set.length === 0 ? [] : [`ignoring ${set.join(", ")}, because ${why}`];
   };
   const noNodes = "PAXOS_NODES lists no NAME=HOST";
-  // Ignore the variables unless PAXOS_NODES or PAXOS_DEV is set, because scripts for 0.4 may use names such as
+  // Ignore the variables unless PAXOS_NODES or PAXOS_DEV is set, because scripts may use names such as
   // PAXOS_HTTP themselves.
   const isDev = isBuiltIn && typed.NODE === undefined && isOn(textOf(env, "PAXOS_DEV") ?? "");
   if (source !== ENVIRONMENT_SOURCE && !isDev) {

@@ -14,7 +14,7 @@ import { Drops } from "./drops.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { Resources } from "../../system/platform/resources.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
-import { upgradeFormat1 } from "../../system/storage/format_1.ts";
+import { openStateStore } from "../../system/storage/legacy/border.ts";
 import { Listener } from "../../system/net/listener.ts";
 import type { NodeLog } from "./log.ts";
 import { Messenger } from "./messenger.ts";
@@ -23,7 +23,7 @@ import { NONE } from "../../system/security/secret.ts";
 import { SecretFile } from "../../system/security/secret_file.ts";
 import { keptStateTroubles } from "../../system/storage/kept_state.ts";
 import { largeStoreOf } from "../../system/storage/saved_state.ts";
-import { statePath, StateStore } from "../../system/storage/state_store.ts";
+import { statePath, type StateStore } from "../../system/storage/state_store.ts";
 import type { FatalCalls } from "./fatal_calls.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import { helloOf, isFetch, isSync } from "../../node/protocol/sync.ts";
@@ -160,9 +160,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   if (program !== null && options.sourcePath !== undefined) {
     program.buildId ??= sourceBuildId(sourceHash(options.sourcePath));
   }
-  const upgradeWarning = upgradeFormat1(options.stateDir, path, owner, node.save(), options.machine);
-  if (upgradeWarning !== null) warn(upgradeWarning);
-  const store = StateStore.open(path, options.machine);
+  const store = openStateStore(options.stateDir, owner, options.machine);
   const saver = resources.adopt(new StateSaver(node, store, owner), (saver) => saver.close());
   const sourcePath = options.sourcePath ?? process.argv[1] ?? "";
   servedBuilds?.open(program, sourcePath);

@@ -1,10 +1,11 @@
-// Prepares a new cluster from what is left of one that has lost its majority.
-import { instanceAfter, instanceAfterRecovery, MAX_SKIP_TO } from "../../node/protocol/instance_numbers.ts";
+// Prepares a new cluster from the data of an earlier one.
+import { instanceAfterRecovery, MAX_SKIP_TO } from "../../node/protocol/instance_numbers.ts";
 import { randomId } from "../../node/replica/storage_id.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import { type LogState, type Segment, segmentName } from "../../node/replica/log/segment.ts";
 import type { Predecessor } from "../../node/protocol/successor.ts";
-import { rulesOf } from "../../node/state/rules.ts";
+import { PROTOCOL_VERSION } from "../../node/protocol/version.ts";
+import type { Page } from "../../node/state/store/changes.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import {
   cleanUp,
@@ -22,12 +23,21 @@ import { segmentDirectory, SegmentStore } from "./segment_files.ts";
 import { encodeSegment } from "./segment_format.ts";
 import { nameBeforeRecovery, REAL_HOST, statePath, StateStore } from "./state_store.ts";
 
-/** A surviving state file, or a backup in the same form. */
-export interface Survivor
-  extends Pick<NodeState, "instanceNumber" | "snapshot" | "predecessors">, Partial<Pick<NodeState, "acceptor">> {
+/** The data of a backup, or of a state file whose vote has been settled. */
+export interface Survivor extends Pick<NodeState, "instanceNumber" | "snapshot" | "predecessors"> {
   readonly log?: Omit<LogState, "directory" | "historyFrom">;
   /** Reads the segments of `log`, one at a time. */
   readonly segments?: () => Iterable<Segment>;
+}
+
+/** What a state says about its cluster, and about those before it. */
+type Lineage = Pick<Survivor, "instanceNumber" | "predecessors"> & {
+  readonly snapshot: Pick<Survivor["snapshot"], "members"> & { readonly clusterId?: string };
+};
+
+/** Returns a segment without changes. */
+export function segmentOfPage(page: Page, pageWeight: number): Segment {
+  return { changes: [], weights: [], page, pageWeight, savedAt: 0, sweeps: Number(page.next === "") };
 }
 
 /**
@@ -45,7 +55,7 @@ export interface FirstMember {
   /** The highest instance that the old cluster is known to have reached, if that is beyond the survivor's. */
   readonly above?: number;
   /** The state files that are set aside. Their clusters are replaced too. */
-  readonly replaced?: readonly Survivor[];
+  readonly replaced?: readonly Lineage[];
   readonly random?: () => number;
 }
 
@@ -53,14 +63,13 @@ export interface FirstMember {
 const MAX_PREDECESSORS = 8;
 
 /** Returns the clusters that end with this recovery, the latest first. */
-function predecessorsOf(survivor: Survivor, replaced: readonly Survivor[]): Predecessor[] {
-  const lineOf = ({ instanceNumber, snapshot: { clusterId, members }, acceptor, predecessors = [] }: Survivor) => {
+function predecessorsOf(survivor: Lineage, replaced: readonly Lineage[]): Predecessor[] {
+  const lineOf = ({ instanceNumber, snapshot: { clusterId, members }, predecessors = [] }: Lineage) => {
     // A repeated recovery reads the file that the first one wrote. Such unused clusters must not push out the real
     // ones.
     const isUnused = predecessors.length > 0 && members.members.every(({ since }) => since === instanceNumber - 1) &&
       members.members.length === 1;
-    const reached = acceptor?.acceptedValue ? instanceAfter(acceptor.acceptedValue, instanceNumber) : instanceNumber;
-    return clusterId === undefined || isUnused ? predecessors : [[clusterId, reached] as const, ...predecessors];
+    return clusterId === undefined || isUnused ? predecessors : [[clusterId, instanceNumber] as const, ...predecessors];
   };
   const found = new Map(lineOf(survivor));
   for (const [clusterId] of replaced.flatMap(lineOf)) if (!found.has(clusterId)) found.set(clusterId, 0);
@@ -74,10 +83,8 @@ function predecessorsOf(survivor: Survivor, replaced: readonly Survivor[]): Pred
 export function recoveredState(survivor: Survivor, member: FirstMember): NodeState {
   const { name, address, nowMs, above = 0, replaced = [], random = Math.random } = member;
   // Holders need time to find the new cluster, so key leases start their lifetimes again.
-  const { snapshot: { leaseClock: _, ...snapshot }, acceptor, log } = survivor;
-  const accepted = acceptor?.acceptedValue;
-  const reached = Math.max(instanceAfter(accepted ?? {}, survivor.instanceNumber), above);
-  const instanceNumber = instanceAfterRecovery(reached, nowMs);
+  const { snapshot: { leaseClock: _, ...snapshot }, log } = survivor;
+  const instanceNumber = instanceAfterRecovery(Math.max(survivor.instanceNumber + 1, above), nowMs);
   if (!(instanceNumber <= MAX_SKIP_TO)) {
     throw new ConfigurationError(
       `Cannot continue at instance ${instanceNumber}: the limit is ${MAX_SKIP_TO}. Check this host's clock and the instance to exceed.`,
@@ -86,23 +93,11 @@ export function recoveredState(survivor: Survivor, member: FirstMember): NodeSta
   const storageId = randomId({ random });
   const members = { members: [{ name, address, memory: storageId, since: instanceNumber - 1 }], removed: [] };
   const predecessors = predecessorsOf(survivor, replaced);
-  const identity = rulesOf(snapshot.version ?? 1).hasClusterId && { clusterId: randomId({ random }) };
-  // The survivor's last vote may have completed a write that a client saw succeed. Paxos finishes it in the new
-  // cluster.
-  const { initial, updates, outputs, now, shortage } = accepted ?? {};
-  const lastVote = {
-    ...(initial && { initial }),
-    ...(outputs && { outputs }),
-    ...(now !== undefined && { now }),
-    ...(shortage && { shortage }),
-  };
   return {
     ...{ memory: storageId, wasMember: true, leaseWindowMs: 0, instanceNumber },
-    snapshot: { ...snapshot, members, ...identity },
+    snapshot: { ...snapshot, members, version: PROTOCOL_VERSION, clusterId: randomId({ random }) },
     ...(predecessors.length > 0 && { predecessors }),
-    acceptor: acceptor === undefined || updates === undefined
-      ? { promisedId: null, acceptedId: null, acceptedValue: null }
-      : { ...acceptor, acceptedValue: { updates, ...lastVote } },
+    acceptor: { promisedId: null, acceptedId: null, acceptedValue: null },
     // Changes may be lost between the survivor and the new cluster, so a watcher must get a gap.
     ...(log !== undefined && { log: { ...log, directory: storageId, historyFrom: instanceNumber } }),
   };
@@ -115,6 +110,8 @@ export interface StateFiles {
   readonly name: string;
   /** Other nodes that may have a state file here. */
   readonly others?: readonly string[];
+  /** Further state files of the old cluster to set aside. */
+  readonly strays?: readonly string[];
   readonly machine?: Machine;
 }
 
@@ -124,11 +121,13 @@ export interface StateFiles {
  * After a crash it can be repeated.
  */
 export function installState(state: NodeState, files: StateFiles, segments: Iterable<Segment> = []): string[] {
-  const { stateDir, cluster, name, others = [], machine = REAL_HOST } = files;
+  const { stateDir, cluster, name, others = [], strays = [], machine = REAL_HOST } = files;
   using locks = new DisposableStack();
   const lock = (path: string) => locks.adopt(StateStore.open(path, machine), (store) => store.close());
   const own = lock(statePath(stateDir, cluster, name));
-  const otherPaths = others.map((other) => statePath(stateDir, cluster, other)).filter((path) => exists(machine, path));
+  const otherPaths = [...others.map((other) => statePath(stateDir, cluster, other)), ...strays].filter((path) =>
+    exists(machine, path)
+  );
   otherPaths.forEach(lock);
   const store = new SegmentStore(own.path, machine);
   store.keepOnly(UNFINISHED, []);
@@ -153,7 +152,7 @@ export function installState(state: NodeState, files: StateFiles, segments: Iter
   }
   own.saveState(state, { name, cluster });
   for (const path of otherPaths) step("move", path, () => machine.files.renameSync(path, keep(path)));
-  syncDirectory(machine, dirname(own.path));
+  for (const directory of new Set([own.path, ...otherPaths].map(dirname))) syncDirectory(machine, directory);
   return kept;
 }
 

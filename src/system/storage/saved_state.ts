@@ -1,57 +1,19 @@
-import { Buffer } from "node:buffer";
 import type { ChangeLog } from "../../node/replica/log/change_log.ts";
-import {
-  decodeState,
-  encodeState,
-  type NodeState,
-  type Owner,
-  ownerOf,
-  StateDamage,
-} from "../../node/replica/node_state.ts";
+import { decodeState, type NodeState, type Owner, ownerOf, StateDamage } from "../../node/replica/node_state.ts";
 import { ConfigurationError, ignoreErrors, StateError } from "../platform/errors.ts";
 import { formatBytes } from "../../node/state/byte_sizes.ts";
-import { absentAsNull, type Machine } from "./atomic_file.ts";
-import { readFormat1 } from "./format_1.ts";
+import { absentAsNull } from "./atomic_file.ts";
 import { newestText } from "./state_slots.ts";
 import { adviceFor, REAL_HOST, type StateStore } from "./state_store.ts";
 
 /**
- * Reads a state file of any format without locking or changing it; `null` if it does not exist. Throws `StateDamage` if
- * it is unusable or does not belong to `expected`, and the OS error if it is unreadable. Format 1 records neither a
- * cluster name nor addresses.
+ * Reads a state file without locking or changing it; `null` if it does not exist. Throws `StateDamage` if it is
+ * unusable or does not belong to `expected`, and the OS error if it is unreadable.
  */
 export function readState(path: string, expected?: Owner): { state: NodeState; owner: Owner } | null {
   const bytes = absentAsNull(() => REAL_HOST.files.readFileSync(path));
-  return bytes && decodeFile(bytes, expected);
-}
-
-/** How often to read a file that keeps changing, before it counts as damaged. */
-const MAX_READS = 20;
-
-/**
- * Like `readState`, for a node that may be running. A read that overlaps its saves can look like damage, so damage
- * counts only if the next read finds the same bytes.
- */
-export function readLiveState(path: string, owner: Owner, { files }: Machine = REAL_HOST): NodeState | null {
-  let before: Uint8Array | null = null;
-  for (let reads = 1;; reads++) {
-    const bytes = absentAsNull(() => files.readFileSync(path));
-    if (bytes === null) return null;
-    const isChanging = before !== null && Buffer.compare(before, bytes) !== 0;
-    try {
-      return decodeFile(bytes, owner, isChanging).state;
-    } catch (error) {
-      if ((before !== null && !isChanging) || reads === MAX_READS) throw error;
-    }
-    before = bytes;
-  }
-}
-
-function decodeFile(bytes: Uint8Array, expected?: Owner, isChanging = false): { state: NodeState; owner: Owner } {
-  const old = readFormat1(bytes);
-  const newest = old === null
-    ? newestText(bytes, isChanging)
-    : { text: encodeState(old.state, { name: old.name, cluster: expected?.cluster ?? "" }) };
+  if (bytes === null) return null;
+  const newest = newestText(bytes);
   if ("damage" in newest) throw new StateDamage("damaged", newest.damage);
   const owner = expected ?? ownerOf(newest.text);
   return { state: decodeState(newest.text, owner), owner };
@@ -70,11 +32,15 @@ export function savedState(store: StateStore, owner: Owner, joins: boolean, log?
     log?.discard(state);
     return null;
   } catch (error) {
-    if (!(error instanceof StateDamage)) throw error;
-    const start = `Cannot start node ${owner.name} from ${store.path}: ${error.message}.`;
-    if (error.kind === "damaged") throw new StateError(`${start} ${adviceFor(store.path)}`, { cause: error });
-    throw new ConfigurationError(start, { cause: error });
+    throw error instanceof StateDamage ? startError(error, owner, store.path) : error;
   }
+}
+
+/** Returns the error with which a node refuses to start from an unusable file. */
+export function startError(damage: StateDamage, { name }: Owner, path: string): Error {
+  const start = `Cannot start node ${name} from ${path}: ${damage.message}.`;
+  if (damage.kind === "damaged") return new StateError(`${start} ${adviceFor(path)}`, { cause: damage });
+  return new ConfigurationError(start, { cause: damage });
 }
 
 /** The size from which loading a store takes long enough to be reported. */

@@ -1,7 +1,7 @@
 // Reads, writes, checks and deletes the segment files of the change log.
 import type { Segment, SegmentFiles } from "../../node/replica/log/segment.ts";
 import { StateDamage } from "../../node/replica/node_state.ts";
-import { ignoreErrors, isNamed, isOutOfDescriptors, StateError } from "../platform/errors.ts";
+import { ignoreErrors, isNamed, isOutOfDescriptors } from "../platform/errors.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { FROM_END } from "../platform/file_system.ts";
 import {
@@ -23,7 +23,7 @@ import {
 } from "./atomic_file.ts";
 import { Scratch } from "./scratch.ts";
 import { decodeSegment, encodeSegment, repairedSegment } from "./segment_format.ts";
-import { adviceFor, REAL_HOST } from "./state_store.ts";
+import { damageError, REAL_HOST } from "./state_store.ts";
 import { isDiskFull, releaseReserve, sizeOf } from "./disk_space.ts";
 
 const SEGMENT_FILE = /^\d+-\d+\.json(\.tmp)?$/;
@@ -161,7 +161,7 @@ export class SegmentStore implements SegmentFiles {
     if (this.#failure !== null) throw this.#failure;
     for (let count = Math.min(FILES_PER_CHECK, this.#paths.size); count > 0; count--) {
       const path = this.#toFind()!;
-      if (!exists(this.machine, path)) throw this.#lost(this.#missing(path));
+      if (!exists(this.machine, path)) throw damageError(this.statePath, this.#missing(path));
     }
     if (this.#isScrubbing) return;
     const path = this.#degraded.pop() ?? (this.#checks++ % CHECKS_PER_SCRUB === 0 ? this.#toScrub() : undefined);
@@ -207,7 +207,7 @@ export class SegmentStore implements SegmentFiles {
     }
     const repaired = repairedSegment(bytes);
     if (repaired === bytes || !this.#paths.has(path)) return;
-    if (repaired === null) throw this.#lost(noCopyIn(path));
+    if (repaired === null) throw damageError(this.statePath, noCopyIn(path));
     await this.#create(path, () => repaired);
   }
 
@@ -249,10 +249,6 @@ export class SegmentStore implements SegmentFiles {
     if (exists(this.machine, dirname(path))) return `its segment ${path} is missing`;
     return `its keys are in the directory ${dirname(path)}, which is missing. ` +
       "If the file was moved or copied, bring that directory too. Without it, the file is of no use";
-  }
-
-  #lost(reason: string): StateError {
-    return new StateError(`The state file ${this.statePath} is damaged: ${reason}. ${adviceFor(this.statePath)}`);
   }
 }
 

@@ -1,4 +1,4 @@
-// Checks a state file of format 4 or 5 against what was written to it, with a bounded amount of reading per call, and
+// Checks a state file against what was written to it, with a bounded amount of reading per call, and
 // repairs a slot.
 import * as zlib from "node:zlib";
 import { COPIES, pairOf } from "../../node/replica/state_copies.ts";

@@ -1,4 +1,4 @@
-// Encodes the saves of state formats 4 and 5, in which each slot holds a checkpoint and a log of patches. This module
+// Encodes the saves of a state file, in which each slot holds a checkpoint and a log of patches. This module
 // does no I/O.
 //
 // The log records how the state changed, not the entries that changed it: replaying entries would need the state
@@ -6,7 +6,7 @@
 import { Buffer } from "node:buffer";
 import * as zlib from "node:zlib";
 import type { LogState } from "../../node/replica/log/segment.ts";
-import { checkInvariants, encodeState, formatOf, type NodeState, type Owner } from "../../node/replica/node_state.ts";
+import { checkInvariants, encodeState, type NodeState, type Owner } from "../../node/replica/node_state.ts";
 import { encodeText } from "../platform/bytes.ts";
 import { diff, diffQueues, field, patchOf } from "./json_patch.ts";
 import { Scratch } from "./scratch.ts";
@@ -57,7 +57,7 @@ export class StateLog {
   #lastPatch: Uint8Array = new Uint8Array();
   readonly #scratch = new Scratch();
 
-  private constructor(readonly owner: Owner, readonly slotBytes: number, private readonly format: number) {}
+  private constructor(readonly owner: Owner, readonly slotBytes: number) {}
 
   /**
    * Returns the log of a new file, and what each of its blank slots begins with: the state as save 0. The slots have
@@ -72,7 +72,7 @@ export class StateLog {
     const checkpoint = encodeText(`${encodeState(state, owner)}\n`);
     const bytes = checkpoint.length;
     const slotBytes = bytes + 2 * RESERVED_BYTES <= spareSlotBytes ? spareSlotBytes : slotBytesFor(bytes, savesSpace);
-    const log = new StateLog(owner, slotBytes, formatOf(state));
+    const log = new StateLog(owner, slotBytes);
     const start = log.#restart(0, checkpoint)[0]!.bytes;
     log.pairs[1] = log.pairs[0]!;
     log.#snapshot = state.snapshot;
@@ -81,9 +81,8 @@ export class StateLog {
     return { log, start };
   }
 
-  /** Returns the writes for the next save; `null` if the state needs a file of another size or format. */
+  /** Returns the writes for the next save; `null` if the state needs a file of another size. */
   next(save: number, state: NodeState): SlotWrite[] | null {
-    if (formatOf(state) !== this.format) return null;
     checkInvariants(state);
     const patch = this.#patchTo(state);
     // The pairs alternate, so this one also lacks the previous patch.
@@ -109,15 +108,9 @@ export class StateLog {
 
     const checkpoint = encodeText(`${encodeState(state, this.owner)}\n`);
     const bytes = checkpoint.length;
-    if (state.log === undefined) {
-      const needed = slotBytesFor(bytes);
-      if (needed > this.slotBytes || 4 * needed < this.slotBytes) return null;
-    } else {
-      // The tail of the change log grows and shrinks all the time, so the file grows early, and shrinks only at
-      // startup.
-      if (bytes + 2 * RESERVED_BYTES > this.slotBytes) return null;
-      this.wantedSlotBytes = slotBytesFor(bytes + Math.min(bytes, MAX_HEADROOM_BYTES));
-    }
+    // The tail of the change log grows and shrinks all the time, so the file grows early, and shrinks only at startup.
+    if (bytes + 2 * RESERVED_BYTES > this.slotBytes) return null;
+    this.wantedSlotBytes = slotBytesFor(bytes + Math.min(bytes, MAX_HEADROOM_BYTES));
     return this.#restart(save, checkpoint);
   }
 

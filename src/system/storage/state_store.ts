@@ -17,7 +17,7 @@ import {
   writeAtomically,
 } from "./atomic_file.ts";
 import { detailOf, StateError } from "../platform/errors.ts";
-import { encodeState, formatOf, LOG_FORMAT, type NodeState, type Owner } from "../../node/replica/node_state.ts";
+import type { NodeState, Owner } from "../../node/replica/node_state.ts";
 import { COPIES, pairOf } from "../../node/replica/state_copies.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { platform } from "../platform/platform.ts";
@@ -25,18 +25,9 @@ import { serverPlatform } from "../platform/server_platform.ts";
 import { hasSave, mirrorSlot, SlotScrubber } from "./slot_scrubber.ts";
 import { blankSlots, PAGE_BYTES, SpareFile, sparePath } from "./spare_file.ts";
 import { type SlotWrite, StateLog } from "./state_log.ts";
-import { encodeSlots, newestSlot, newestText, SlotBuffer } from "./state_slots.ts";
+import { newestSlot, newestText } from "./state_slots.ts";
 import { quoted } from "../platform/shell.ts";
 import { isDiskFull, releaseReserve } from "./disk_space.ts";
-
-/** The content of a file in which every save is a whole state: formats 2 and 3, which 0.1 and 0.2 can read. */
-interface WholeStates {
-  readonly slot: SlotBuffer;
-  /** The unpadded length of each slot. */
-  readonly used: number[];
-  /** Whether the other half still needs a copy of the last save. */
-  copyDue: boolean;
-}
 
 export const REAL_HOST: Machine = { files: serverPlatform.files, os: platform.os };
 
@@ -60,7 +51,7 @@ export class StateStore {
   /** A file made by this process, unless the disk had no room for one. */
   #file: OpenedFile | null = null;
   /** What that file holds; `null` if it must not be written again, as after a failed write. */
-  #content: WholeStates | StateLog | null = null;
+  #content: StateLog | null = null;
   #lastSave = 0;
   #isDegraded = false;
   #scrubber = new SlotScrubber();
@@ -106,23 +97,17 @@ export class StateStore {
     syncFile(machine, path);
     syncDirectory(machine, dirname(path));
     const newest = newestText(bytes);
-    if ("damage" in newest) {
-      throw new StateError(`The state file ${path} is damaged: ${newest.damage}. ${adviceFor(path)}`);
-    }
+    if ("damage" in newest) throw damageError(path, newest.damage);
     if (newest.loneSlot !== undefined) mirrorSlot(machine, path, bytes, newest.loneSlot);
     return newest.text;
   }
 
-  /**
-   * Saves the state durably, in the format of its protocol version. After a `StateError` the node must stop without
-   * sending anything.
-   */
+  /** Saves the state durably. After a `StateError` the node must stop without sending anything. */
   saveState(state: NodeState, owner: Owner): void {
-    if (formatOf(state) < LOG_FORMAT) return this.save(encodeState(state, owner));
     const log = this.#content;
     this.#content = null;
     // Appending would not repair a corrupt copy.
-    const canAppend = log instanceof StateLog && !this.#isDegraded && !this.#spare?.isReady;
+    const canAppend = log !== null && !this.#isDegraded && !this.#spare?.isReady;
     const writes = canAppend ? log.next(this.#lastSave + 1, state) : null;
     if (!canAppend || writes === null) return this.#restartLog(state, owner);
     this.#append(log, writes);
@@ -166,7 +151,7 @@ export class StateStore {
     const bytes = readIfExists(this.machine, this.path) ?? new Uint8Array();
     const newest = newestSlot(bytes);
     const { log } = StateLog.create(state, owner, bytes.length / COPIES);
-    if ("damage" in newest || !newest.isLog || COPIES * log.slotBytes !== bytes.length) return false;
+    if ("damage" in newest || COPIES * log.slotBytes !== bytes.length) return false;
     this.#replace(log, () => {});
     this.#lastSave = newest.save;
     for (const save of [newest.save + 1, newest.save + 2]) this.#append(log, log.takeOver(save, state));
@@ -175,57 +160,27 @@ export class StateStore {
 
   #append(log: StateLog, writes: readonly SlotWrite[]): void {
     this.#content = null;
-    this.#commit(log, (index) => {
-      for (const { offset, bytes } of writes) this.#write(index * log.slotBytes + offset, bytes);
-    });
-  }
-
-  /** Saves a whole encoded state durably, under protocol version 1 or 2. Call `copy` later. */
-  save(text: string): void {
-    const content = this.#content;
-    this.#content = null;
-    if (content !== null && "slot" in content) {
-      const used = content.slot.fill(this.#lastSave + 1, text);
-      content.copyDue = true;
-      if (used !== null) return this.#commit(content, (index) => this.#writeSlot(content, index, used));
+    for (const index of pairOf(++this.#lastSave)) {
+      for (const { offset, bytes } of writes) {
+        step("write", this.path, () => writeAt(this.#file!, index * log.slotBytes + offset, bytes));
+      }
     }
-    const bytes = encodeSlots(text);
-    const slot = new SlotBuffer(bytes.length / COPIES);
-    slot.fill(0, text);
-    const used = Array<number>(COPIES).fill(slot.bytes.length);
-    try {
-      this.#replace({ slot, used, copyDue: false }, () => writeAtomically(this.machine, this.path, bytes));
-    } catch (error) {
-      if (!this.#mayRetry(error) || !releaseReserve(this.machine, this.path, this.reserveReleased)) throw error;
-      this.save(text);
-    }
-  }
-
-  /**
-   * Mirrors the last save into the other half of the file, for a downgrade to 0.1. That release reads only the first
-   * slot of each half, and would load a stale state if the newer slot were corrupt.
-   */
-  copy(): void {
-    const content = this.#content;
-    if (content instanceof StateLog || !content?.copyDue) return;
-    this.#writeSlot(content, pairOf(this.#lastSave + 1)[0], content.used[pairOf(this.#lastSave)[0]]!);
-    content.copyDue = false;
+    step("sync", this.path, () => this.#file!.syncDataSync());
+    this.#content = log;
   }
 
   /**
    * Throws a `StateError` if the file no longer holds what was saved last. This process still has the old file open,
-   * and would not notice that it was deleted, unmounted or replaced. A log is read whole only if a bounded check finds
+   * and would not notice that it was deleted, unmounted or replaced. It is read whole only if a bounded check finds
    * something wrong.
    */
   verify(): void {
     const { path, machine } = this;
     const content = this.#content;
     if (content === null) return;
-    if (content instanceof StateLog) {
-      const isAsKnown = (file: OpenedFile) =>
-        this.#isDegraded ? hasSave(file, content, this.#lastSave) : this.#scrubber.looksIntact(file, content);
-      if (reading(machine, path, isAsKnown)) return;
-    }
+    const isAsKnown = (file: OpenedFile) =>
+      this.#isDegraded ? hasSave(file, content, this.#lastSave) : this.#scrubber.looksIntact(file, content);
+    if (reading(machine, path, isAsKnown)) return;
     const bytes = readIfExists(machine, path);
     if (bytes === null) {
       throw new StateError(
@@ -234,14 +189,13 @@ export class StateStore {
       );
     }
     const newest = newestSlot(bytes);
-    const line = "slot" in content ? content.slot.header : content.pairs[this.#lastSave % 2]!.trailer;
-    if ("damage" in newest || newest.line !== line) {
+    if ("damage" in newest || newest.line !== content.pairs[this.#lastSave % 2]!.trailer) {
       throw new StateError(
         `The state file ${path} was changed or replaced while the node was running. ${adviceFor(path)}`,
       );
     }
     // Whatever the bounded check has found, the next save repairs it.
-    this.#isDegraded = newest.isDegraded || content instanceof StateLog;
+    this.#isDegraded = true;
   }
 
   /** Resolves once no larger file is being prepared. */
@@ -256,13 +210,7 @@ export class StateStore {
     cleanUp(() => this.#file?.close(), () => this.lock.unlockSync(), () => this.lock.close());
   }
 
-  #commit(content: WholeStates | StateLog, writeSlot: (index: number) => void): void {
-    for (const index of pairOf(++this.#lastSave)) writeSlot(index);
-    step("sync", this.path, () => this.#file!.syncDataSync());
-    this.#content = content;
-  }
-
-  #replace(content: WholeStates | StateLog, create: () => void): void {
+  #replace(content: StateLog, create: () => void): void {
     const { path, machine } = this;
     // Closing first frees the one descriptor that the next steps need, even if clients hold all others.
     this.#file?.close();
@@ -274,17 +222,10 @@ export class StateStore {
     this.#scrubber = new SlotScrubber();
     this.#isDegraded = false;
   }
+}
 
-  /** Writes only enough bytes to cover the slot's old and new content, skipping the padding. */
-  #writeSlot({ slot, used }: WholeStates, index: number, length: number): void {
-    const bytes = slot.bytes.subarray(0, Math.max(length, used[index]!));
-    used[index] = length;
-    this.#write(index * slot.bytes.length, bytes);
-  }
-
-  #write(offset: number, bytes: Uint8Array): void {
-    step("write", this.path, () => writeAt(this.#file!, offset, bytes));
-  }
+export function damageError(path: string, damage: string): StateError {
+  return new StateError(`The state file ${path} is damaged: ${damage}. ${adviceFor(path)}`);
 }
 
 /** Returns recovery instructions for an unusable state file. */

@@ -23,35 +23,22 @@ function overwrite(host: LoggedHost): void {
   host.apply({ updates: [{ key: "a", value: `v${host.instanceNumber}`, session: [0, "s", host.instanceNumber] }] });
 }
 
-/** Passes through formats 2 to 5, and then gets a quota. */
-const upgrade: Scenario = async (host) => {
-  for (const version of [1, 2, 3, 4]) {
-    host.apply({ version });
-    await changes(host, 2);
-  }
-  host.apply({ quota: 1e6 });
-  await changes(host, 8);
-};
+const fromEmpty: Scenario = (host) => changes(host, 12);
 
-/** Starts from a whole state with a quota, as a host with its own `Store` saves it. */
-const fromWholeState: Scenario = async (host) => {
-  host.apply({ version: 4, quota: 1e6 });
+/** The first save has keys, which need segments first. */
+const fromFilled: Scenario = async (host) => {
   for (let count = 0; count < 10; count++) host.change();
-  host.allowed = [null, host.text];
-  host.store.saveState({ ...host.save(), snapshot: host.state.save() }, OWNER);
-  host.allowed = [host.text];
   await changes(host, 3);
 };
 
 /** Fills the slots until the file is replaced by a larger one, and that is restarted too. */
 const growth: Scenario = async (host) => {
-  host.apply({ version: 4, quota: 1e6 });
   await host.commit();
   await changes(host, 14, 9000);
 };
 
 const transfers: Scenario = async (host) => {
-  await fromWholeState(host);
+  await fromFilled(host);
   await host.receive(true);
   await host.receive(false);
   await changes(host, 2);
@@ -59,7 +46,6 @@ const transfers: Scenario = async (host) => {
 
 /** A new node, whose state file names no segments until the end. */
 const firstTransfer: Scenario = async (host) => {
-  host.apply({ version: 3 });
   await host.commit();
   await host.receive(false);
 };
@@ -67,14 +53,14 @@ const firstTransfer: Scenario = async (host) => {
 /** A node on a nearly full disk learns many changes at once, and then fetches the store. */
 const backlog: Scenario = async (host) => {
   host.sizes.savesSpace = true;
-  await fromWholeState(host);
+  await fromFilled(host);
   for (let count = 0; count < 60; count++) host.change();
   await host.commit();
   await host.receive(false);
   await changes(host, 2);
 };
 
-const SCENARIOS = { upgrade, fromWholeState, growth, transfers, firstTransfer, backlog };
+const SCENARIOS = { fromEmpty, fromFilled, growth, transfers, firstTransfer, backlog };
 
 /** Damages one copy in every file: a byte of a slot, a block of a segment, or the end of a segment. */
 function damageCopies(disk: CrashDisk): CrashDisk {
@@ -95,8 +81,8 @@ function damageCopies(disk: CrashDisk): CrashDisk {
 function load(host: LoggedHost): void {
   const text = host.load();
   if (!host.allowed.includes(text)) assertEquals([text], host.allowed, "neither the last nor the pending state");
-  // Segments are deleted now, so there is no way back. Older formats have none, and rely on the save at startup.
-  if (host.state.version >= 3) host.allowed = [text];
+  // Segments are deleted now, so there is no way back.
+  host.allowed = [text];
 }
 
 /** Starts a node, which must find an allowed state and leave only the files that it needs. */
@@ -174,13 +160,13 @@ async function searchFullDisks(seed: number, run: Scenario, every: number): Prom
 
 Deno.test("a power cut at any call, plus a damaged copy in each file, loses no save of the change log (S11)", async () => {
   const calls = new Set<string>();
-  for (const run of [upgrade, growth]) await searchCrashes(new CrashDisk(randomFrom(1)), run, 60, calls);
+  for (const run of [fromEmpty, growth]) await searchCrashes(new CrashDisk(randomFrom(1)), run, 60, calls);
   const expected = ["remove state/A.a0.log/N.json", "rename state/A.a0.log/N.json.tmp", "rename state/A.json.next"];
   assertEquals(expected.filter((call) => !calls.has(call)), []);
 });
 
 Deno.test("the crash search detects a missing sync of a segment, of its directory, or of a larger state file", async () => {
-  for (const [pattern, run] of [[/\d\.json\.tmp$/, upgrade], [/\.log$/, upgrade], [/\.next$/, growth]] as const) {
+  for (const [pattern, run] of [[/\d\.json\.tmp$/, fromEmpty], [/\.log$/, fromEmpty], [/\.next$/, growth]] as const) {
     const disk = Object.assign(new CrashDisk(randomFrom(1)), { ignoresSync: (path: string) => pattern.test(path) });
     await assertRejects(() => searchCrashes(disk, run, Infinity), StateError);
   }
@@ -200,7 +186,7 @@ Deno.test("on a nearly full disk, catching up takes space for the store and not 
     await host.commit();
     return created.length;
   };
-  await fromWholeState(host);
+  await fromFilled(host);
   assert(await segmentsFor(500) > 50);
   host.sizes.savesSpace = true;
   assert(await segmentsFor(500) < 10, created.join());
@@ -214,7 +200,6 @@ Deno.test("on a nearly full disk, catching up takes space for the store and not 
 Deno.test("an old copy of the state file does not delete a log that has replaced a backlog", async () => {
   const host = new LoggedHost(new CrashDisk(randomFrom(1)));
   host.sizes.savesSpace = true;
-  host.apply({ version: 4, quota: 1e6 });
   await host.commit();
   const copy = host.disk.readFileSync(PATH).slice();
   for (let backlogs = 0; backlogs < 2; backlogs++) {

@@ -4,7 +4,6 @@ import type { NodeState } from "../../../src/node/replica/node_state.ts";
 import { DEFAULT_SIZES, type Sizes } from "../../../src/node/replica/sizes.ts";
 import { Stage } from "../../../src/node/replica/transfer/stage.ts";
 import { StateSaver } from "../../../src/server/host/state_saver.ts";
-import { bootstrappedStates } from "../../../src/sim/world/bootstrap.ts";
 import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import type { Draft } from "../../../src/node/state/draft.ts";
 import type { Entry } from "../../../src/node/state/entry.ts";
@@ -15,10 +14,10 @@ import type { Machine } from "../../../src/system/storage/atomic_file.ts";
 import { StateStore } from "../../../src/system/storage/state_store.ts";
 import { assert } from "../../assert.ts";
 import type { CrashDisk } from "./crash_disk.ts";
+import { BASE, OWNER } from "./sample_state.ts";
 
 export const PATH = "state/A.json";
-export const OWNER = { name: "A", cluster: "test" };
-const BASE = bootstrappedStates(["A"]).get("A")!;
+export { OWNER };
 const KEYS = ["a", "b", "c", "d", "e", "f", "g", "h", "é", "\ud800", "\uffff", "😀"];
 
 export class LoggedHost {
@@ -85,7 +84,6 @@ export class LoggedHost {
     const pick = () => KEYS[Math.floor(random() * KEYS.length)]!;
     const session = [0, "s", this.instanceNumber] as const;
     const value = `v${this.instanceNumber}`;
-    if (this.state.store === null) return this.apply({ updates: [{ key: pick(), value, session }] });
     const steps: Step[] = [{ op: "set", key: pick(), value }, { op: "set", key: pick(), value }];
     if (random() < 0.4) steps.push({ op: "delete", key: pick() });
     if (random() < 0.2) {
@@ -106,7 +104,6 @@ export class LoggedHost {
     const donor = new LoggedHost(this.disk.afterKill());
     donor.state.restore(this.state.save());
     donor.instanceNumber = this.instanceNumber;
-    donor.apply({ version: 4, quota: 1e6 });
     for (let count = 0; count < 5; count++) donor.change();
     const stage = this.transfer.stage = new Stage("first", null);
     const contents = donor.state.contents!;

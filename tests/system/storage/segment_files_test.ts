@@ -26,7 +26,6 @@ const SEGMENT: Segment = {
 async function running(os?: "windows"): Promise<LoggedHost> {
   const host = new LoggedHost(new CrashDisk(randomFrom(1)), [null], os);
   host.sizes.kept = 4000;
-  host.apply({ version: 4, quota: 1e6 });
   for (let count = 0; count < 8; count++) {
     host.change();
     await host.commit();

@@ -1,39 +1,32 @@
-// State formats 4 and 5 on a fault-injecting disk, and truncated files of every format.
+// Checkpoints and patches on a fault-injecting disk.
 import { Buffer } from "node:buffer";
 import { encodeState, type NodeState } from "../../../src/node/replica/node_state.ts";
 import { COPIES } from "../../../src/node/replica/state_copies.ts";
 import { StateError } from "../../../src/system/platform/errors.ts";
-import { bootstrappedStates } from "../../../src/sim/world/bootstrap.ts";
-import { readFormat1 } from "../../../src/system/storage/format_1.ts";
-import { readState } from "../../../src/system/storage/saved_state.ts";
 import { newestText } from "../../../src/system/storage/state_slots.ts";
 import type { InstanceChanges } from "../../../src/node/state/store/changes.ts";
+import type { Row } from "../../../src/node/state/store/steps.ts";
 import { StateStore } from "../../../src/system/storage/state_store.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
-import { longTest, systemTest } from "../../permissions.ts";
+import { longTest } from "../../permissions.ts";
 import { randomFrom } from "../../sim/checkers/histories.ts";
 import { CrashDisk } from "./crash_disk.ts";
 import { FakeDisk } from "./fake_disk.ts";
+import { BASE, OWNER } from "./sample_state.ts";
 
 const PATH = "state/A.json";
-const OWNER = { name: "A", cluster: "test" };
-const BASE = bootstrappedStates(["A"], undefined, 1).get("A")!;
 
 /** A state with one value of `bytes` bytes that differs in each instance, and one that never changes. */
-function state(instanceNumber: number, bytes: number, version = 3, ballast = "é"): NodeState {
-  const machine = [["ballast", ballast, 0], ["key", String(instanceNumber % 10).repeat(bytes), instanceNumber]];
-  return { ...BASE, instanceNumber, snapshot: { ...BASE.snapshot, version, machine } };
+function state(instanceNumber: number, bytes: number, ballast = "é"): NodeState {
+  const machine: Row[] = [["ballast", ballast, 0], ["key", String(instanceNumber % 10).repeat(bytes), instanceNumber]];
+  return { ...BASE, instanceNumber, snapshot: { ...BASE.snapshot, machine } };
 }
 
 const open = (files: FakeDisk) => StateStore.open(PATH, { files, os: "linux" });
 const textOf = (bytes: Uint8Array | null): string | null => bytes && (Object(newestText(bytes)).text ?? "refused");
 
-/** Migrates from format 2 through 3 to 4, appends, checkpoints both pairs, appends again and grows. */
-const HISTORY = [
-  state(0, 1, 1),
-  state(1, 1, 2),
-  ...[9000, 10, 9000, 9000, 2000, 10, 10, 30_000, 10].map((bytes, index) => state(index + 2, bytes)),
-];
+/** Appends, checkpoints both pairs, appends again and grows. */
+const HISTORY = [1, 9000, 10, 9000, 9000, 2000, 10, 10, 30_000, 10].map((bytes, index) => state(index, bytes));
 
 /** Cuts the power at every file system call, and checks each disk that `outcomes` says it can leave. */
 function searchCrashes(outcomes: (disk: FakeDisk, keepsNames: boolean) => Iterable<FakeDisk>, dataSync = true): void {
@@ -59,13 +52,13 @@ function searchCrashes(outcomes: (disk: FakeDisk, keepsNames: boolean) => Iterab
   }
 }
 
-Deno.test("a crash at any call of a migration, append or checkpoint loses no save", () => {
+Deno.test("a crash at any call of an append or checkpoint loses no save", () => {
   const outcomes = (disk: FakeDisk, keepsNames: boolean) => [disk.afterPowerFailure(keepsNames)];
   searchCrashes(outcomes);
   assertThrows(() => searchCrashes(outcomes, false), Error, "lost a save");
 });
 
-longTest("torn writes of a migration, append or checkpoint plus one corrupt copy lose no save", () => {
+longTest("torn writes of an append or checkpoint plus one corrupt copy lose no save", () => {
   searchCrashes((disk, keepsNames) => disk.afterPowerFailures(keepsNames, PATH, keepsNames ? COPIES : 0));
 });
 
@@ -79,20 +72,21 @@ function saved(states: readonly NodeState[]): { disk: FakeDisk; store: StateStor
 
 longTest("a save appends only its change, whatever is stored", () => {
   const ballast = "x".repeat(250_000);
-  const { file } = saved([0, 1, 2].map((at) => state(at, 1, 3, ballast)));
+  const { file } = saved([0, 1, 2].map((at) => state(at, 1, ballast)));
   assertEquals(Buffer.from(file).toString().split("\n").slice(3, 5), [
     '{"patch":{"instanceNumber":[1],"snapshot":{"machine":{"1":[1,["key","1",1]]}}}}',
     '{"patch":{"instanceNumber":[2],"snapshot":{"machine":{"1":[1,["key","2",2]]}}}}',
   ]);
 });
 
-Deno.test("saves and checkpoints take one sync each, and the file shrinks with the state", () => {
-  const { disk, store } = saved([state(0, 100_000)]);
-  for (let at = 1; at < 60; at++) {
+Deno.test("saves and checkpoints take one sync each, and the file shrinks at the next start", () => {
+  const { disk } = saved([state(0, 100_000)]);
+  const store = open(disk);
+  store.saveState(state(1, 3000), OWNER);
+  for (let at = 2; at < 40; at++) {
     disk.calls.length = 0;
-    store.saveState(state(at, 9000), OWNER);
-    assertEquals(textOf(disk.bytes(PATH)), encodeState(state(at, 9000), OWNER));
-    if (at < 30) continue;
+    store.saveState(state(at, 3000), OWNER);
+    assertEquals(textOf(disk.bytes(PATH)), encodeState(state(at, 3000), OWNER));
     assertEquals(disk.calls, [`write ${PATH}`, `write ${PATH}`, `sync-data ${PATH}`]);
     assertEquals(disk.bytes(PATH)!.length, 131_072);
   }
@@ -124,10 +118,10 @@ Deno.test("corruption anywhere in one log is tolerated and repaired, and a repla
   assertThrows(() => store.verify(), StateError, "changed or replaced");
 });
 
-/** A state of format 5 whose tail has the changes of these instances. */
 /** As in a node, consecutive tails share their records. */
 const records = new Map<string, InstanceChanges>();
 
+/** A state whose tail has the changes of these instances. */
 function withTail(from: number, upTo: number, valueBytes = 300): NodeState {
   const tail = Array.from({ length: upTo - from }, (_, index) => {
     const at = from + index;
@@ -136,7 +130,7 @@ function withTail(from: number, upTo: number, valueBytes = 300): NodeState {
     return records.get(id)!;
   });
   const log = { directory: "d", generation: 1, first: 0, next: 0, historyFrom: 0, tail };
-  return { ...BASE, snapshot: { ...BASE.snapshot, version: 4 }, log };
+  return { ...BASE, log };
 }
 
 Deno.test("a patch has only the ends of a tail that grows and loses its front", () => {
@@ -190,26 +184,11 @@ Deno.test("verify reads a bounded part of a large file, and still finds damage a
   assertThrows(() => store.verify(), StateError, "changed or replaced");
 });
 
-Deno.test("a truncated state file is refused in formats 2 to 4", () => {
-  for (const version of [1, 2, 3]) {
-    const { file } = saved([20_000, 1, 1, 1].map((bytes, at) => state(at, bytes, version)));
-    // `cc7f528` writes no tabs.
-    const whole = version === 2 ? file.map((byte) => byte === 0x09 ? 0x20 : byte) : file;
-    assertEquals(textOf(whole), encodeState(state(3, 1, version), OWNER));
-    for (let end = 0; end < whole.length; end += 2048) assertEquals(textOf(whole.subarray(0, end)), "refused");
-    if (version === 3) assertEquals(textOf(whole.fill(0, whole.length / 2)), "refused");
-  }
-});
-
-systemTest("readState reads the files of all releases, and a truncated format 1 file is refused", () => {
-  const promises = `${import.meta.dirname}/../../promises`;
-  for (const directory of ["8854041/killed", "ed101d4/state/recorded", "cc7f528/state/recorded"]) {
-    const { state, owner } = readState(`${promises}/${directory}/A.json`)!;
-    assertEquals([owner.name, state.wasMember], ["A", true]);
-  }
-  assertEquals(readState(`${promises}/absent.json`), null);
-  const file = Deno.readFileSync(`${promises}/8854041/killed/A.json`);
-  for (let end = 0; end < file.length; end += 512) assertEquals(readFormat1(file.subarray(0, end)), null);
+Deno.test("a truncated or half-written state file is refused", () => {
+  const { file } = saved([20_000, 1, 1, 1].map((bytes, at) => state(at, bytes)));
+  assertEquals(textOf(file), encodeState(state(3, 1), OWNER));
+  for (let end = 0; end < file.length; end += 2048) assertEquals(textOf(file.subarray(0, end)), "refused");
+  assertEquals(textOf(file.fill(0, file.length / 2)), "refused");
 });
 
 Deno.test("a start on a full disk saves in the existing file, and loses nothing at any power cut", () => {

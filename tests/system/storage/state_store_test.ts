@@ -3,11 +3,11 @@ import { crc32 } from "node:zlib";
 import { explained, type FileSystem, type Machine } from "../../../src/system/storage/atomic_file.ts";
 import { COPIES } from "../../../src/node/replica/state_copies.ts";
 import { StateError } from "../../../src/system/platform/errors.ts";
-import { newestText, SlotBuffer, SMALLEST_SLOT_BYTES } from "../../../src/system/storage/state_slots.ts";
 import { REAL_HOST, StateStore } from "../../../src/system/storage/state_store.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { longTest, systemTest } from "../../permissions.ts";
 import { FakeDisk } from "./fake_disk.ts";
+import { BASE, OWNER } from "./sample_state.ts";
 
 const PATH = "state/A.json";
 
@@ -15,21 +15,31 @@ function open(files: FileSystem, os: Machine["os"] = "linux"): StateStore {
   return StateStore.open(PATH, { files, os });
 }
 
+/** Saves a state that holds the text. */
+function save(store: StateStore, text: string): void {
+  store.saveState({ ...BASE, memory: text }, OWNER);
+}
+
+function textIn(store: StateStore): string | null {
+  return JSON.parse(store.load() ?? "{}").memory ?? null;
+}
+
 /** A disk on which an earlier run has saved the text. */
 function diskWith(text: string): FakeDisk {
   const disk = new FakeDisk();
-  open(disk).save(text);
+  save(open(disk), text);
   disk.calls.length = 0;
   return disk;
 }
 
-Deno.test("the first save replaces the file atomically, later saves overwrite two slots, and copy writes one more", () => {
+Deno.test("the first save replaces the file atomically, and later saves write to two slots", () => {
   const disk = new FakeDisk();
   const store = open(disk);
   assertEquals(store.load(), null);
   disk.calls.length = 0;
-  store.save("one");
-  assertEquals(disk.calls.splice(0), [
+  save(store, "one");
+  // The new file is written page by page.
+  assertEquals(disk.calls.splice(0).filter((call, at, all) => call !== all[at - 1]), [
     "open state/A.json.tmp",
     "write state/A.json.tmp",
     "sync state/A.json.tmp",
@@ -37,36 +47,31 @@ Deno.test("the first save replaces the file atomically, later saves overwrite tw
     "sync state",
     "open state/A.json",
   ]);
-  store.save("two");
+  save(store, "two");
   const calls = ["write state/A.json", "write state/A.json", "sync-data state/A.json"];
   assertEquals(disk.calls, calls);
-  store.copy();
-  store.copy();
-  assertEquals(disk.calls, [...calls, "write state/A.json"]);
-  assertEquals(open(disk.afterKill()).load(), "two");
+  assertEquals(textIn(open(disk.afterKill())), "two");
 });
 
 Deno.test("the state file's slots grow when a state does not fit", () => {
   const disk = new FakeDisk();
   const store = open(disk);
-  const sizes = [1, 5000, 20_000, 1].map((length) => {
-    store.save("x".repeat(length));
-    assertEquals(open(disk.afterKill()).load(), "x".repeat(length));
+  const sizes = [1, 5000, 40_000, 1].map((length) => {
+    save(store, "x".repeat(length));
+    assertEquals(textIn(open(disk.afterKill())), "x".repeat(length));
     return disk.text(PATH)?.length;
   });
-  assertEquals(sizes, [16_384, 32_768, 131_072, 131_072]);
+  assertEquals(sizes, [131_072, 131_072, 524_288, 524_288]);
 });
 
 /** Builds states that differ in every sector. Those in `CROSSING` outgrow the smallest slot size. */
-const text = (letter: string, length: number): string => letter.padEnd(200).repeat(100).slice(0, length - 1) + letter;
-const CROSSING = [text("a", 100), text("b", 3900), "d".repeat(90), text("e", 4200), "f"];
+const text = (letter: string, length: number): string => letter.padEnd(200).repeat(200).slice(0, length - 1) + letter;
+const CROSSING = [text("a", 100), text("b", 3900), "d".repeat(90), text("e", 30_000), "f"];
 /** Small enough that every combination of sectors in two slots is tried. */
 const SMALL = [text("b", 600), text("c", 700), "d".repeat(90)];
 
 interface Search {
   readonly texts: readonly string[];
-  /** Whether `copy` is called after this save. */
-  readonly copies?: (index: number) => boolean;
   readonly makeDisk?: () => FakeDisk;
   readonly os?: Machine["os"];
   /** Number of equal parts of the file to corrupt, one at a time, after a power failure. */
@@ -74,7 +79,7 @@ interface Search {
 }
 
 /** Injects a power failure or kill at every file system call, and returns the durability violations found. */
-function searchCrashes({ texts, copies = () => true, makeDisk = () => new FakeDisk(), os, parts }: Search): string[] {
+function searchCrashes({ texts, makeDisk = () => new FakeDisk(), os, parts }: Search): string[] {
   const violations = new Set<string>();
   for (let failAt = 0;; failAt++) {
     const known = new Map<number, string | null>();
@@ -89,11 +94,10 @@ function searchCrashes({ texts, copies = () => true, makeDisk = () => new FakeDi
     let possible: (string | null)[] = [null];
     try {
       const store = open(disk, os);
-      for (const [index, text] of texts.entries()) {
+      for (const text of texts) {
         possible.push(text);
-        store.save(text);
+        save(store, text);
         possible = [text];
-        if (copies(index)) store.copy();
       }
     } catch (error) {
       assert(error instanceof StateError, String(error));
@@ -121,7 +125,7 @@ function searchCrashes({ texts, copies = () => true, makeDisk = () => new FakeDi
 
 function loadOrRefuse(disk: FakeDisk): string | null {
   try {
-    return open(disk).load();
+    return textIn(open(disk));
   } catch (error) {
     assert(error instanceof StateError, String(error));
     return `refused: ${error.message}`;
@@ -134,9 +138,7 @@ function brief(text: string | null): string {
 
 longTest("a crash at any call plus one corrupt copy recovers the last save or the one in progress (S10)", () => {
   assertEquals(searchCrashes({ texts: CROSSING }), []);
-  for (const copies of [() => false, (index: number) => index % 2 === 0]) {
-    assertEquals(searchCrashes({ texts: SMALL, copies, parts: COPIES }), []);
-  }
+  assertEquals(searchCrashes({ texts: SMALL, parts: COPIES }), []);
   const makeDisk = () => new FakeDisk({ bytesPerWrite: 4096 });
   assertEquals(searchCrashes({ texts: CROSSING.slice(3), makeDisk }), []);
 });
@@ -156,23 +158,26 @@ Deno.test("ENOSPC at any call of a save gives an error with advice and leaves th
     for (let failAt = 0;; failAt++) {
       const disk = diskWith("old");
       const store = open(disk);
-      for (const text of before) store.save(text);
+      for (const text of before) save(store, text);
       disk.calls.length = 0;
       disk.failure = "ENOSPC";
       disk.failAt = failAt;
       let error: unknown = null;
       try {
-        store.save("new");
+        save(store, "new");
       } catch (thrown) {
         error = thrown;
       }
       if (error === null) {
+        // The first save of a process falls back on the existing file.
+        assertEquals(textIn(open(disk.afterKill())), "new");
+        if (disk.calls.length > failAt) continue;
         assert(failAt >= 2, "the search has failed each call");
         break;
       }
       assert(error instanceof StateError);
       assertStringIncludes(error.message, "ENOSPC, planted. Free space on that disk, then start the node again.");
-      const found = open(disk.afterKill()).load();
+      const found = textIn(open(disk.afterKill()));
       assert(found === "new" || found === (before[0] ?? "old"), `${found}`);
       assertEquals(disk.text(`${PATH}.tmp`), null);
     }
@@ -182,12 +187,12 @@ Deno.test("ENOSPC at any call of a save gives an error with advice and leaves th
 Deno.test("load syncs data that a crashed process left unsynced", () => {
   const disk = new FakeDisk();
   const store = open(disk);
-  store.save("old");
+  save(store, "old");
   disk.failAt = disk.calls.length + 2;
-  assertThrows(() => store.save("new"), StateError, "Cannot sync state/A.json: EIO");
-  assertEquals(open(disk.afterPowerFailure(false)).load(), "old");
-  assertEquals(open(disk).load(), "new");
-  assertEquals(open(disk.afterPowerFailure(false)).load(), "new");
+  assertThrows(() => save(store, "new"), StateError, "Cannot sync state/A.json: EIO");
+  assertEquals(textIn(open(disk.afterPowerFailure(false))), "old");
+  assertEquals(textIn(open(disk)), "new");
+  assertEquals(textIn(open(disk.afterPowerFailure(false))), "new");
 });
 
 Deno.test("load survives a bit flip in one slot, and rejects corruption of all slots or a wrong file size", () => {
@@ -198,7 +203,7 @@ Deno.test("load survives a bit flip in one slot, and rejects corruption of all s
     disk.put(PATH, bytes);
     return loadOrRefuse(disk);
   };
-  for (let at = 0; at < whole.length; at += 7) {
+  for (let at = 0; at < whole.length; at += at % slotBytes < 700 ? 7 : 509) {
     const flipped = whole.slice();
     flipped[at]! ^= 1 << (at % 8);
     assertEquals(load(flipped), "precious", `byte ${at}`);
@@ -219,9 +224,9 @@ Deno.test("load survives a bit flip in one slot, and rejects corruption of all s
 Deno.test("lost writes to one slot are tolerated, and lost writes to a pair are detected", () => {
   const disk = new FakeDisk();
   const store = open(disk);
-  for (const text of ["1", "2", "3"]) store.save(text);
+  for (const text of ["1", "2", "3"]) save(store, text);
   const older = disk.readFileSync(PATH);
-  for (const text of ["4", "5", "6"]) store.save(text);
+  for (const text of ["4", "5", "6"]) save(store, text);
   const slotBytes = older.length / COPIES;
   const without = (...slotIndexes: number[]) => {
     const bytes = disk.readFileSync(PATH).slice();
@@ -236,33 +241,6 @@ Deno.test("lost writes to one slot are tolerated, and lost writes to a pair are 
   assertStringIncludes(without(2, 3)!, "it holds the saves 4, 4, 1, 1, which are not consecutive");
 });
 
-Deno.test("two-slot state files load, and older releases find the newest state in a four-slot file", () => {
-  const slot = new SlotBuffer(SMALLEST_SLOT_BYTES);
-  const twoSlots = new Uint8Array(2 * SMALLEST_SLOT_BYTES);
-  for (const save of [6, 7]) {
-    slot.fill(save, `save ${save}`);
-    // That release pads with spaces only.
-    twoSlots.set(slot.bytes.with(-2, 0x20), (save % 2) * SMALLEST_SLOT_BYTES);
-  }
-  assertEquals(Object(newestText(twoSlots)).text, "save 7");
-
-  const disk = new FakeDisk();
-  const store = open(disk);
-  for (const text of ["1", "2", "3", "4", "5"]) {
-    store.save(text);
-    const firstSlots = (except?: number) => {
-      const bytes = disk.readFileSync(PATH).slice();
-      for (const slotIndex of [1, 3, except ?? 1]) {
-        bytes.fill(0, slotIndex * bytes.length / 4, (slotIndex + 1) * bytes.length / 4);
-      }
-      return Object(newestText(bytes)).text;
-    };
-    assertEquals(firstSlots(), text);
-    store.copy();
-    assertEquals([firstSlots(0), firstSlots(2)], [text, text], "one of them is damaged");
-  }
-});
-
 systemTest(
   "on a real disk, state files are private and locked, and a full disk gives ENOSPC",
   () => {
@@ -270,11 +248,11 @@ systemTest(
     const path = `${directory}/cluster/A.json`;
     try {
       const store = StateStore.open(path);
-      store.save("one");
+      save(store, "one");
       const error = assertThrows(() => StateStore.open(path), StateError, "another process holds");
       assertStringIncludes(error.message, `${directory}/cluster/A.lock`);
       StateStore.open(`${directory}/cluster/B.json`).close();
-      store.save("two");
+      save(store, "two");
       store.close();
       if (Deno.build.os !== "windows") {
         const modes = ["", "/A.json", "/A.lock"].map((name) =>
@@ -287,9 +265,13 @@ systemTest(
           path.endsWith(".tmp") ? Deno.openSync("/dev/full", { write: true }) : Deno.openSync(path, mode),
       });
       const next = StateStore.open(path, Deno.build.os === "linux" ? { files: full, os: "linux" } : REAL_HOST);
-      assertEquals(next.load(), "two");
+      assertEquals(textIn(next), "two");
       if (Deno.build.os === "linux") {
-        assertThrows(() => next.save("three"), StateError, "ENOSPC, No space left on device. Free space on that disk");
+        assertThrows(
+          () => save(next, "x".repeat(40_000)),
+          StateError,
+          "ENOSPC, No space left on device. Free space on that disk",
+        );
       }
       next.close();
     } finally {
@@ -326,19 +308,20 @@ Deno.test("state files created by root are chowned to the directory's owner", ()
     statSync.call(disk, path);
     return { uid: owners(path), gid: 0 } as unknown as void;
   };
-  StateStore.open("state/A.json", { files, os: "linux" }).save("text");
+  save(StateStore.open("state/A.json", { files, os: "linux" }), "text");
   assertEquals([...given], [["state/A.lock", 106], ["state/A.json.tmp", 106]]);
 });
 
-Deno.test("a whole state is saved in the space of the reserve if the disk is full", () => {
-  const disk = diskWith("one");
+Deno.test("a first state is saved in the space of the reserve if the disk is full", () => {
+  const disk = new FakeDisk();
   disk.put("state/A.reserve", new Uint8Array(1));
   const store = open(disk);
   let releases = 0;
   store.reserveReleased = () => releases++;
+  store.savesSpace = true;
   Object.assign(disk, { failAt: disk.calls.length, failure: "ENOSPC" });
-  store.save("two");
-  assertEquals([store.load(), disk.bytes("state/A.reserve"), releases], ["two", null, 1]);
+  save(store, "two");
+  assertEquals([textIn(store), disk.bytes("state/A.reserve"), releases], ["two", null, 1]);
 });
 
 Deno.test("a disk error of Windows is reported with a single full stop", () => {

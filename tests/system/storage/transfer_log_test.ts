@@ -11,7 +11,6 @@ const PAGE_WEIGHT = 1000;
 
 function emptyStore(): LoggedHost {
   const host = new LoggedHost(new CrashDisk(randomFrom(1)));
-  host.apply({ version: 4, quota: 1e6 });
   return host;
 }
 

@@ -3,20 +3,13 @@ import { DEFAULT_SIZES } from "../../node/replica/sizes.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { ChainState } from "../../node/apply/chain_state.ts";
 import { type Cursor, OVERHEAD_BYTES } from "../../node/state/store/changes.ts";
-import {
-  DEFAULT_QUOTA_BYTES,
-  itemTooLarge,
-  MAX_KEYS,
-  MAX_QUOTA_BYTES,
-  MAX_SHORT_KEY_UNITS,
-  MAX_STATE_BYTES,
-} from "../../node/state/limits.ts";
+import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../../node/state/limits.ts";
 import { Members } from "../../node/state/members.ts";
-import { NEWEST_VERSION } from "../../node/state/rules.ts";
 import { revisionAt, type Row } from "../../node/state/store/steps.ts";
-import type { Survivor } from "../../system/storage/recovery.ts";
-import { type Backup, type Item, quotaFor, type ReadOptions } from "./item.ts";
-import { firstOfMachine, headerProblem, machineOf } from "./machine_header.ts";
+import { withoutStoredIndexes } from "../../system/storage/legacy/stored_indexes.ts";
+import { segmentOfPage, type Survivor } from "../../system/storage/recovery.ts";
+import { type Backup, type Item, quotaFor, type ReadOptions } from "../../client/backup/item.ts";
+import { firstOfMachine, headerProblem, machineOf } from "../../client/backup/machine_header.ts";
 import { createRow, pickContent, rowBytes, rowHash } from "../../node/state/store/row.ts";
 import { REFUSALS } from "../../node/state/refusals.ts";
 
@@ -43,18 +36,17 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
   // prefix gets instance 0, because it is not a complete copy of any instance.
   const predecessors = /^\w{1,32}$/.test(id) ? [[id, prefix ? 0 : instanceNumber] as const] : [];
   const origin = { instanceNumber, predecessors };
-  const segments = () => segmentsOf(backup.items(), writtenAt);
+  const segments = () => segmentsOf(machine ? itemsOfMachine(backup) : backup.items(), writtenAt);
   let sum = 0;
   let keys = 0;
   let bytes = 0;
-  let longestKey = 0;
   let next = 0;
   for (const { page } of segments()) {
     for (const row of page.rows) {
       const [key, value] = row;
-      const size = rowBytes(row);
-      if (size > MAX_STATE_BYTES) refuse(itemTooLarge({ key, value }));
-      [sum, bytes, longestKey] = [sum + rowHash(row) >>> 0, bytes + size, Math.max(longestKey, key.length)];
+      refuse(itemTooLarge({ key, value }));
+      sum = sum + rowHash(row) >>> 0;
+      bytes += rowBytes(row);
     }
     next++;
     onProgress?.("measuring", keys += page.rows.length, backup.count);
@@ -62,25 +54,21 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
   if (bytes > MAX_QUOTA_BYTES) refuse(REFUSALS.valuesFull(bytes, MAX_QUOTA_BYTES).text);
   if (keys > MAX_KEYS) refuse(`it has ${keys} keys, and ${MAX_KEYS} is the limit`);
 
-  const state = new ChainState(new Members([]));
-  // Leave the quota unset if the data allows, so that members that cannot hold one can use the state. The chain sets it
-  // if all can.
-  if (oldQuota === undefined && bytes <= MAX_STATE_BYTES && longestKey <= MAX_SHORT_KEY_UNITS) {
-    state.apply({ version: NEWEST_VERSION }, 0);
-    const steps = Array.from(backup.items(), (item) => ({ op: "set", ...item } as const));
-    const [result] = state.apply({ updates: [{ value: null, steps, session: [0, "recovery", 1] }] }, writtenAt);
-    if (!result!.applied) refuse(result!.result);
-    return { ...origin, snapshot: { ...state.save(), ...machine } };
-  }
   const quota = quotaFor(bytes, oldQuota);
   if (quota !== (oldQuota ?? DEFAULT_QUOTA_BYTES)) {
     warn(
       `warning: the values take ${bytes} bytes, so the new cluster has a quota of ${quota / 1e6} MB: see paxos quota`,
     );
   }
-  state.apply({ version: NEWEST_VERSION, quota }, 0);
-  const snapshot = { ...state.head(), ...machine, digest: { sum, keys, bytes } };
+  const snapshot = { ...new ChainState(new Members([])).head(), ...machine, quota, digest: { sum, keys, bytes } };
   return { ...origin, snapshot, log: { generation: 1, first: 0, next, tail: [] }, segments };
+}
+
+function* itemsOfMachine(backup: Backup): Generator<Item, void> {
+  for (const item of backup.items()) {
+    const value = withoutStoredIndexes(item.key, item.value);
+    if (value !== null) yield { ...item, value };
+  }
 }
 
 /** Yields one sweep of pages, without changes. */
@@ -90,10 +78,9 @@ function* segmentsOf(items: Iterable<Item>, instanceNumber: number): Generator<S
   let rows: Row[] = [];
   let weight = 0;
   const cut = (next: Cursor): Segment => {
-    const page = { cursor, next, rows, leases: [] };
-    const pageWeight = weight;
+    const segment = segmentOfPage({ cursor, next, rows, leases: [] }, weight);
     [cursor, rows, weight] = [next, [], 0];
-    return { changes: [], weights: [], page, pageWeight, savedAt: 0, sweeps: Number(next === "") };
+    return segment;
   };
   for (const item of items) {
     if (weight >= 2 * DEFAULT_SIZES.segment) yield cut(`k${item.key}`);

@@ -1,24 +1,34 @@
 // Finds and checks the survivors: the state files and backups from which `recover` can rebuild a cluster.
+import { readIfArchive } from "../../client/backup/archive/reader.ts";
+import { readAs } from "../../client/backup/import/formats.ts";
+import { fileInput } from "../../client/backup/input.ts";
+import type { Backup, OnProgress } from "../../client/backup/item.ts";
+import { type ActionCounts, restoredWork } from "../../client/backup/restored_work.ts";
+import { segmentNames } from "../../node/replica/log/segment.ts";
+import { StateDamage } from "../../node/replica/node_state.ts";
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";
 import { MAX_FILE_BYTES } from "../../system/config/text_file.ts";
-import { type Segment, segmentNames } from "../../node/replica/log/segment.ts";
-import { type NodeState, StateDamage } from "../../node/replica/node_state.ts";
 import { ConfigurationError, osReason } from "../../system/platform/errors.ts";
 import { dirname, join } from "../../system/platform/paths.ts";
 import { absentAsNull, exists } from "../../system/storage/atomic_file.ts";
+import { findStateFile } from "../../system/storage/legacy/border.ts";
+import { newestFirst } from "../../system/storage/legacy/newest_state.ts";
+import { readStoredFile } from "../../system/storage/legacy/stored_file.ts";
+import type { StoredFile } from "../../system/storage/legacy/stored_state.ts";
 import type { Survivor } from "../../system/storage/recovery.ts";
-import { readState } from "../../system/storage/saved_state.ts";
 import { segmentDirectory, SegmentStore } from "../../system/storage/segment_files.ts";
 import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
-import { readIfArchive } from "./archive/reader.ts";
-import { readAs } from "./import/formats.ts";
-import { fileInput } from "./input.ts";
-import type { Backup, OnProgress } from "./item.ts";
-import { type ActionCounts, restoredWork } from "./restored_work.ts";
 import { survivorOfBackup } from "./survivor_of_backup.ts";
 
-/** Only a backup has `actions`. Those of a state file are not known before its log is applied. */
-export type Found = Survivor & { readonly path: string; readonly actions?: readonly ActionCounts[] };
+export interface FoundFile extends StoredFile {
+  readonly path: string;
+  readonly segments: SegmentStore;
+}
+
+export interface FoundBackup extends Survivor, Disposable {
+  readonly path: string;
+  readonly actions: readonly ActionCounts[];
+}
 
 export interface Search {
   readonly configuration: ClusterConfiguration;
@@ -33,46 +43,46 @@ export interface Search {
 /** A larger file is no state file, and is not read into memory to make sure. */
 const MAX_STATE_FILE_BYTES = 256_000_000;
 
-/** Returns the state files on this host that hold data, the newest first. Their segments are not checked yet. */
-export function localSurvivors({ configuration: { cluster, nodes }, stateDir, warn }: Search): Found[] {
+/** Returns the state files on this host, the newest first. Their segments are not checked yet. */
+export function localFiles({ configuration: { cluster, nodes }, stateDir, warn }: Search): FoundFile[] {
   return [...nodes.keys()].flatMap((name) => {
-    const path = statePath(stateDir, cluster, name);
-    const found = unlessDamaged(path, () => readState(path, { name, cluster })?.state);
-    if (typeof found !== "string") return found?.instanceNumber ? [survivorOf(path, found, [path])] : [];
-    warn(`warning: ${path} is not used: ${found}`);
-    return [];
-  }).sort((a, b) => b.instanceNumber - a.instanceNumber || acceptedNumberOf(b) - acceptedNumberOf(a));
-}
-
-function acceptedNumberOf({ acceptor }: Survivor): number {
-  return acceptor?.acceptedId?.number ?? -1;
+    const path = findStateFile(stateDir, { name, cluster });
+    const skip = (reason: string) => {
+      warn(`warning: ${path} is not used: ${reason}`);
+      return [];
+    };
+    const found = unlessDamaged(path, () => readStoredFile(path, { name, cluster }));
+    if (found === null) return [];
+    if (typeof found === "string") return skip(found);
+    // A file outside the cluster's directory does not state its cluster, so only its members can show that.
+    const members = found.state.snapshot.members.members.map((member) => member.name);
+    if (path !== statePath(stateDir, cluster, name) && !members.every((member) => nodes.has(member))) {
+      return skip(`it belongs to a cluster of ${members.join(", ")}`);
+    }
+    return [withSegments(path, found, [path])];
+  }).sort(newestFirst);
 }
 
 /** Checks the segments of a local state file, and warns if they are damaged. */
-export function isIntact(found: Found, search: Search): boolean {
+export function isIntact(found: FoundFile, search: Search): boolean {
   const damage = damageOf(found, search);
   if (damage !== null) search.warn(`warning: ${found.path} is not used: ${damage}`);
   return damage === null;
 }
 
-function damageOf(found: Found, search: Search): string | null {
-  const { path, log } = found;
-  const damage = unlessDamaged(path, () => segmentsOf(found, "checking", search).forEach(() => {}));
+function damageOf({ path, state: { log }, segments }: FoundFile, { onProgress }: Search): string | null {
+  if (log === undefined) return null;
+  const damage = unlessDamaged(path, () => {
+    for (const [index, name] of segmentNames(log).entries()) {
+      segments.read(log.directory, name);
+      onProgress("checking", index + 1, log.next - log.first);
+    }
+  });
   if (typeof damage !== "string") return null;
   // A running node deletes old segments. If the log has moved on, report no damage: `recover` will refuse for a better
   // reason.
-  const now = unlessDamaged(path, () => readState(path)?.state.log);
-  return typeof now === "object" && (now.first !== log?.first || now.generation !== log.generation) ? null : damage;
-}
-
-export function* segmentsOf(found: Found, task: string, { onProgress }: Search): Generator<Segment, void> {
-  const { log, segments } = found;
-  if (log === undefined || segments === undefined) return;
-  let count = 0;
-  for (const segment of segments()) {
-    onProgress(task, ++count, log.next - log.first);
-    yield segment;
-  }
+  const now = unlessDamaged(path, () => readStoredFile(path)?.state.log);
+  return typeof now === "object" && (now.first !== log.first || now.generation !== log.generation) ? null : damage;
 }
 
 /**
@@ -83,7 +93,7 @@ export function readSurvivor(
   path: string,
   writtenAt: (instanceNumber: number) => number,
   search: Search,
-): Found & Disposable {
+): FoundFile | FoundBackup {
   const info = unlessDamaged(path, () => absentAsNull(() => Deno.statSync(path))) as Deno.FileInfo | null;
   if (info?.isDirectory) {
     const example = `${search.configuration.cluster}/NODE.json`;
@@ -111,14 +121,14 @@ export function readSurvivor(
     }
   }
   const damage = damageOf(state, search);
-  if (damage === null) return { ...state, [Symbol.dispose]() {} };
+  if (damage === null) return state;
   throw new ConfigurationError(
     `Cannot recover from ${path}: ${damage}. Use a complete copy from a stopped node, or a backup.`,
   );
 }
 
 /** The result owns the backup. */
-function survivorFrom(backup: Backup, writtenAt: (instance: number) => number, search: Search): Found & Disposable {
+function survivorFrom(backup: Backup, writtenAt: (instance: number) => number, search: Search): FoundBackup {
   using owned = new DisposableStack();
   const { source, origin } = owned.use(backup);
   const work = origin.backup_machine ? owned.use(restoredWork(backup, { ...search, now: Date.now() })) : null;
@@ -128,29 +138,23 @@ function survivorFrom(backup: Backup, writtenAt: (instance: number) => number, s
   return { path: source, ...survivor, actions: work?.actions ?? [], [Symbol.dispose]: () => kept.dispose() };
 }
 
-/** Returns the survivor in a state file of any node, or how the file is damaged. */
-function stateAt(path: string, { stateDir }: Search): Found | string {
+/** Returns the state file of any node, or how it is damaged. */
+function stateAt(path: string, { stateDir }: Search): FoundFile | string {
   return unlessDamaged(path, () => {
-    const found = readState(path);
+    const found = readStoredFile(path);
     if (found === null) return "it does not exist";
-    const { state, owner: { name, cluster } } = found;
-    if (state.instanceNumber === 0) throw new StateDamage("foreign", "its node never received any data");
+    const { name, cluster } = found.owner;
     // The file may have been renamed, linked or moved without its segments.
     const beside = [path, Deno.realPathSync(path)].map((at) => join(dirname(at), `${name}.json`));
-    return survivorOf(path, state, [...beside, path, statePath(stateDir, cluster, name)]);
+    return withSegments(path, found, [...beside, path, statePath(stateDir, cluster, name)]);
   });
 }
 
-/**
- * Returns the survivor for a state. Its segments are read from beside the first of `statePaths` that has a segment
- * directory.
- */
-function survivorOf(path: string, state: NodeState, statePaths: readonly string[]): Found {
-  const { log } = state;
-  if (log === undefined) return { path, ...state };
-  const home = statePaths.find((at) => exists(REAL_HOST, segmentDirectory(at, log.directory))) ?? statePaths[0]!;
-  const store = new SegmentStore(home);
-  return { path, ...state, segments: () => segmentNames(log).values().map((name) => store.read(log.directory, name)) };
+/** The segments are read from beside the first of `statePaths` that has their directory. */
+function withSegments(path: string, file: StoredFile, statePaths: readonly string[]): FoundFile {
+  const { log } = file.state;
+  const home = log && statePaths.find((at) => exists(REAL_HOST, segmentDirectory(at, log.directory)));
+  return { path, ...file, segments: new SegmentStore(home ?? statePaths[0]!) };
 }
 
 /** Returns the result of reading a state, or how that is damaged. Throws if it is unusable for another reason. */

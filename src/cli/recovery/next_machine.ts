@@ -1,0 +1,13 @@
+import { ChainState } from "../../node/apply/chain_state.ts";
+import { Members } from "../../node/state/members.ts";
+import { loadComposition } from "../../server/user_code/node_file.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import type { NextMachine } from "../../system/storage/legacy/opaque_state.ts";
+
+/** Loads the file of `recover --node`. */
+export async function loadNextMachine(path: string): Promise<NextMachine> {
+  const { createMachine } = await loadComposition(path, false);
+  const { identity, program } = new ChainState(new Members([]), createMachine?.()).runner;
+  if (program?.build !== undefined) return { path, name: identity.name, build: program.build };
+  throw new ConfigurationError(`${path} exports no state machine: name a file with export default machine({ ... }).`);
+}

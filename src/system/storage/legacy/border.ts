@@ -1,0 +1,100 @@
+// Decides which state files a node may open in place. `paxos recover` converts all others.
+//
+// Nodes must not convert their own files: one may have applied an entry under the old rules that the others still hold
+// as a vote, and would apply under today's. A file of 0.9 opens because its vote has the same effect here as there.
+import { PROTOCOL_VERSION } from "../../../node/protocol/version.ts";
+import type { SegmentFiles } from "../../../node/replica/log/segment.ts";
+import { type Owner, StateDamage } from "../../../node/replica/node_state.ts";
+import { ConfigurationError } from "../../platform/errors.ts";
+import { quoted } from "../../platform/shell.ts";
+import { exists, type Machine, readIfExists } from "../atomic_file.ts";
+import { startError } from "../saved_state.ts";
+import { SegmentStore } from "../segment_files.ts";
+import { damageError, nameBeforeRecovery, REAL_HOST, statePath, StateStore } from "../state_store.ts";
+import { format1Path } from "./format_1.ts";
+import { decodeStoredFile } from "./stored_file.ts";
+import { hasStoredIndexes } from "./stored_indexes.ts";
+import { type StoredState, VERSION_OF_0_9, versionOf, whyCodeIsNeeded } from "./stored_state.ts";
+
+export const AT_FORMAT_1_PATH = "it is from before release 0.1, which moved the state files into a directory";
+
+/**
+ * Locks the state file of a node that is starting. Throws a `ReportedError`, and leaves the state as it is, unless the
+ * node has no file or one that it can open in place.
+ */
+export function openStateStore(stateDir: string, owner: Owner, machine: Machine = REAL_HOST): StateStore {
+  const path = statePath(stateDir, owner.cluster, owner.name);
+  const found = findStateFile(stateDir, owner, machine);
+  if (found !== path) throw refusal(found, owner.name, AT_FORMAT_1_PATH, machine);
+  // The file is checked under the lock, because the old program could otherwise vote once more.
+  const store = StateStore.open(path, machine);
+  try {
+    const bytes = readIfExists(machine, path);
+    const state = bytes && stateIn(bytes, path, owner);
+    const reason = state && whyConversionIsNeeded(state, new SegmentStore(path, machine));
+    if (reason !== null) throw refusal(path, owner.name, reason, machine);
+    return store;
+  } catch (error) {
+    store.close();
+    throw error instanceof StateDamage ? startError(error, owner, path) : error;
+  }
+}
+
+function stateIn(bytes: Uint8Array, path: string, owner: Owner): StoredState {
+  try {
+    return decodeStoredFile(bytes, owner).state;
+  } catch (error) {
+    throw error instanceof StateDamage && error.kind === "damaged" ? damageError(path, error.message) : error;
+  }
+}
+
+/** Returns the usual path of a node's state file, unless it has a file only where format 1 kept it. */
+export function findStateFile(stateDir: string, owner: Owner, machine: Machine = REAL_HOST): string {
+  const path = statePath(stateDir, owner.cluster, owner.name);
+  const earlier = format1Path(stateDir, owner.name);
+  const bytes = exists(machine, path) ? null : readIfExists(machine, earlier);
+  return bytes === null || isOfOtherCluster(bytes, owner.cluster) ? path : earlier;
+}
+
+/** Releases up to 0.9 converted a file of format 1 before they moved it, so one at the old path can name a cluster. */
+function isOfOtherCluster(bytes: Uint8Array, cluster: string): boolean {
+  try {
+    return ![cluster, ""].includes(decodeStoredFile(bytes).owner.cluster);
+  } catch (error) {
+    if (error instanceof StateDamage) return false;
+    throw error;
+  }
+}
+
+/** Returns why a node cannot open this state in place; `null` if it can. Throws `StateDamage`. */
+export function whyConversionIsNeeded(state: StoredState, segments: Pick<SegmentFiles, "read">): string | null {
+  const { snapshot, snapshot: { members: { members } }, acceptor: { acceptedValue: vote }, log } = state;
+  const version = versionOf(snapshot);
+  if (version === PROTOCOL_VERSION) return null;
+  if (state.instanceNumber === 0) return "an earlier release wrote it before the node had learned its first entry";
+  if (version !== VERSION_OF_0_9) return `an earlier release wrote it under protocol version ${version}`;
+  if (snapshot.quota === undefined || log === undefined) {
+    return "release 0.9 wrote it without a quota, as for a class or a state machine with initial";
+  }
+  if (2 * members.filter(({ memory }) => memory !== null).length <= members.length) {
+    return "release 0.9 wrote it before a majority of the members had been admitted";
+  }
+  const reason = vote && whyCodeIsNeeded(snapshot, vote);
+  if (reason !== null) return `it ends with a vote that only release 0.9 can apply, because ${reason}`;
+  return snapshot.runs !== undefined && hasStoredIndexes(log, segments) ? "it has the stored indexes of 0.7" : null;
+}
+
+/** Tells the operator what to do with a file that needs a conversion. */
+export function conversionAdvice(path: string, name: string, machine: Machine = REAL_HOST): string {
+  const rename = `mv -i ${quoted(path)} ${quoted(nameBeforeRecovery(path, machine))}`;
+  return `stop all nodes, and convert the cluster once, on one host: paxos recover ${name} --from ${quoted(path)}, ` +
+    "with another --from for a copy of each other node's state file. If the cluster already serves with this " +
+    `release, run ${rename} instead, and start this node with --join`;
+}
+
+function refusal(path: string, name: string, reason: string, machine: Machine): ConfigurationError {
+  return new ConfigurationError(
+    `Cannot start node ${name} from ${path}: ${reason}. Nothing was changed. ` +
+      `To go on, ${conversionAdvice(path, name, machine)}.`,
+  );
+}

@@ -1,0 +1,172 @@
+// Turns the newest stored state and its vote into a state of this program. One process does that for the whole cluster,
+// and the other nodes copy the result, so the replicas cannot diverge.
+import { machine } from "../../../machine/machine.ts";
+import { ChainState } from "../../../node/apply/chain_state.ts";
+import { instanceAfter } from "../../../node/protocol/instance_numbers.ts";
+import { PROTOCOL_VERSION } from "../../../node/protocol/version.ts";
+import { withContents } from "../../../node/replica/log/change_log.ts";
+import { type Segment, type SegmentFiles, segmentNames } from "../../../node/replica/log/segment.ts";
+import type { NodeState } from "../../../node/replica/node_state.ts";
+import { DEFAULT_SIZES } from "../../../node/replica/sizes.ts";
+import type { Entry } from "../../../node/state/entry.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../../node/state/limits.ts";
+import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
+import { Members } from "../../../node/state/members.ts";
+import type { Snapshot } from "../../../node/state/snapshot.ts";
+import type { Cursor } from "../../../node/state/store/changes.ts";
+import type { Contents } from "../../../node/state/store/contents.ts";
+import { withValue } from "../../../node/state/store/row.ts";
+import type { Row } from "../../../node/state/store/steps.ts";
+import { ConfigurationError } from "../../platform/errors.ts";
+import { segmentOfPage, type Survivor } from "../recovery.ts";
+import { TRANSACTIONS, whyEffectIsUnknown } from "./old_rules.ts";
+import { checkName, isOpaque, type NextMachine, partsOf, storeOpaque } from "./opaque_state.ts";
+import { hasStoredIndexes, withoutStoredIndexes } from "./stored_indexes.ts";
+import { type StoredEntry, type StoredState, versionOf } from "./stored_state.ts";
+
+export interface ConversionOptions {
+  readonly next?: NextMachine | undefined;
+  /** Whether a vote with an unknown effect is stored under a key. Otherwise it stops the conversion. */
+  readonly keepsVote?: boolean;
+}
+
+export interface Conversion extends Survivor {
+  /** Whether the updates of the vote were applied. */
+  readonly hasAppliedVote: boolean;
+  /** The prefix of the keys whose values, joined, are the JSON of a vote that was not applied. */
+  readonly keptVote?: string;
+  /** Whether the state of an older kind of machine is now in a collection. */
+  readonly wasOpaque: boolean;
+}
+
+type Files = Pick<SegmentFiles, "read">;
+
+/**
+ * Returns the state after the vote, which is applied in its own instance, so that its revisions are those that clients
+ * have seen. Changes no file. Throws `StateDamage`, or a `ConfigurationError` in place of any guess.
+ */
+export function convert(
+  stored: StoredState,
+  vote: StoredEntry | null,
+  files: Files,
+  { next, keepsVote = false }: ConversionOptions = {},
+): Conversion {
+  const { instanceNumber, snapshot: old, log, predecessors = [] } = stored;
+  const opaque = isOpaque(old, next) ? storeOpaque(old, next) : null;
+  if (opaque === null && next !== undefined) checkName(next, old.runs?.name);
+  const { customValues: _, runs: oldRuns, ...fields } = old;
+  // Without the next machine, an opaque state opens as plain keys.
+  const runs = opaque === null ? oldRuns : next && opaque.runs;
+  const clusterId = old.clusterId ?? vote?.clusterId;
+  const snapshot = {
+    ...fields,
+    version: PROTOCOL_VERSION,
+    quota: old.quota ?? DEFAULT_QUOTA_BYTES,
+    ...(clusterId !== undefined && { clusterId }),
+    ...(runs !== undefined && { runs }),
+    ...(opaque !== null && { machine: opaque.pairs.map(([key, value]): Row => [key, value, instanceNumber]) }),
+  } as Snapshot;
+  const common = {
+    instanceNumber: vote === null ? instanceNumber : instanceAfter(vote, instanceNumber),
+    predecessors,
+    wasOpaque: opaque !== null,
+    hasAppliedVote: false,
+  };
+  const hasUpdates = (vote?.updates ?? []).length > 0;
+  const isBinding = hasUpdates || vote?.machineVersion !== undefined;
+  const entry = isBinding || vote?.expired !== undefined ? vote : null;
+  // A large store that needs no change is copied one segment at a time.
+  if (log !== undefined && entry === null && !(runs !== undefined && hasStoredIndexes(log, files))) {
+    const segments = () => segmentNames(log).values().map((name) => files.read(log.directory, name));
+    return { ...common, snapshot, log, segments };
+  }
+
+  const state = load({ ...stored, snapshot } as NodeState, files);
+  const contents = state.contents!;
+  let keptVote: string | undefined;
+  let hasAppliedVote = false;
+  if (entry !== null) {
+    const reason = opaque === null
+      ? whyEffectIsUnknown(old, contents, entry)
+      : "only the code of the old state machine can apply it";
+    if (reason === null) {
+      applyVote(state, stored, entry);
+      hasAppliedVote = hasUpdates;
+    } else if (isBinding) {
+      if (!keepsVote) throw unknownVote(instanceNumber, reason);
+      keptVote = keepVote(contents, entry, instanceNumber);
+    }
+  }
+  if (runs !== undefined) dropStoredIndexes(contents, instanceNumber);
+  const segments = [...pagesOf(contents)];
+  return {
+    ...common,
+    hasAppliedVote,
+    ...(keptVote !== undefined && { keptVote }),
+    snapshot: { ...state.head(), ...(runs !== undefined && { runs }), digest: contents.digest },
+    log: { generation: 1, first: 0, next: segments.length, tail: [] },
+    segments: () => segments,
+  };
+}
+
+/** Replicas apply outputs without the user's code, so an empty machine of the same name stands in for it. */
+function load(saved: NodeState, files: Files): ChainState {
+  const name = saved.snapshot.runs?.name;
+  const StandIn = name === undefined ? undefined : machine({ name, collections: {}, commands: {} });
+  const state = new ChainState(new Members([]), StandIn && new StandIn());
+  state.restore(withContents(saved, files).snapshot);
+  return state;
+}
+
+/** The new cluster has other members and no master, so only the parts that change the data are applied. */
+function applyVote(state: ChainState, { instanceNumber, snapshot: old }: StoredState, vote: StoredEntry): void {
+  const { idleUpTo, shortage, updates = [], outputs, expired, now } = vote;
+  const results = state.apply({ idleUpTo, shortage, updates, outputs, expired, now } as Entry, instanceNumber);
+  // An instance has no room for more changes, and leaves the rest pending. Without a quota there was no such limit.
+  if (old.quota === undefined && results.length < updates.length) {
+    throw new ConfigurationError(
+      `The vote in instance ${instanceNumber} has more changes than an instance can hold now. ${LET_IT_DECIDE}.`,
+    );
+  }
+  // These versions had one revision for a whole instance, and none for the creation of a key.
+  if (versionOf(old) >= TRANSACTIONS) return;
+  const contents = state.contents!;
+  contents.replay(contents.rows.list.map(([key, value, writtenIn]): Row => [key, value, writtenIn]));
+}
+
+const LET_IT_DECIDE = "Start release 0.9 on the files of all nodes, with the old --node file if there was one, " +
+  "wait until it answers a read, stop it with SIGTERM, and repeat this command";
+
+function unknownVote(instanceNumber: number, reason: string): ConfigurationError {
+  return new ConfigurationError(
+    `Nothing was changed, because the effect of the vote in instance ${instanceNumber} is unknown: ${reason}. ` +
+      `A client may have been told that it succeeded. ${LET_IT_DECIDE}. ` +
+      "Or add --keep-vote, which stores the vote under a key without applying it.",
+  );
+}
+
+function keepVote(contents: Contents, vote: StoredEntry, instanceNumber: number): string {
+  const prefix = `unapplied-vote/${instanceNumber}/`;
+  const keyOf = (index: number) => prefix + String(index).padStart(3, "0");
+  if (!contents.rows.withPrefix(prefix)[Symbol.iterator]().next().done) {
+    throw new ConfigurationError(`Cannot keep the vote, because there are keys under ${prefix}. ${LET_IT_DECIDE}.`);
+  }
+  contents.replay(partsOf(JSON.stringify(vote)).map((part, index): Row => [keyOf(index), part, instanceNumber]));
+  return prefix;
+}
+
+function dropStoredIndexes(contents: Contents, instanceNumber: number): void {
+  for (const row of [...contents.rows.withPrefix(`${MACHINE_PREFIX}.`)]) {
+    const value = withoutStoredIndexes(row[0], row[1]);
+    if (value !== row[1]) contents.replay([value === null ? [row[0], null, instanceNumber, 0] : withValue(row, value)]);
+  }
+}
+
+function* pagesOf(contents: Contents): Generator<Segment, void> {
+  let cursor: Cursor = "";
+  do {
+    const [page, weight] = contents.page(cursor, 2 * DEFAULT_SIZES.segment);
+    yield segmentOfPage(page, weight);
+    cursor = page.next;
+  } while (cursor !== "");
+}

@@ -1,0 +1,68 @@
+// Reads a state file of any release, without locking or changing it.
+import { Buffer } from "node:buffer";
+import { PROTOCOL_VERSION } from "../../../node/protocol/version.ts";
+import { checkInvariants, type NodeState, type Owner, StateDamage } from "../../../node/replica/node_state.ts";
+import { tryParse } from "../../../node/state/json.ts";
+import { absentAsNull, type Machine } from "../atomic_file.ts";
+import { newestText } from "../state_slots.ts";
+import { REAL_HOST } from "../state_store.ts";
+import { readFormat1 } from "./format_1.ts";
+import { type StoredFile, type StoredState, versionOf } from "./stored_state.ts";
+import { newestWholeState } from "./whole_slots.ts";
+
+/** The formats that state their number. Formats 4 and 5 have the same slots, and differ in where the rows may be. */
+const FORMATS = [2, 3, 4, 5];
+
+/** How often to read a file that keeps changing, before it counts as damaged. */
+const MAX_READS = 20;
+
+/**
+ * Returns `null` if the file does not exist. Throws `StateDamage` if it is unusable or does not belong to `expected`,
+ * and the OS error if it is unreadable. A read that overlaps the saves of a running node can look like damage, so
+ * damage counts only if the next read finds the same bytes.
+ */
+export function readStoredFile(path: string, expected?: Owner, { files }: Machine = REAL_HOST): StoredFile | null {
+  let before: Uint8Array | null = null;
+  for (let reads = 1;; reads++) {
+    const bytes = absentAsNull(() => files.readFileSync(path));
+    if (bytes === null) return null;
+    const isChanging = before !== null && Buffer.compare(before, bytes) !== 0;
+    try {
+      return decodeStoredFile(bytes, expected, isChanging);
+    } catch (error) {
+      if ((before !== null && !isChanging) || reads === MAX_READS) throw error;
+    }
+    before = bytes;
+  }
+}
+
+/** Throws `StateDamage`. `isChanging` says that a node was saving while the bytes were read. */
+export function decodeStoredFile(bytes: Uint8Array, expected?: Owner, isChanging = false): StoredFile {
+  const { state, owner } = readFormat1(bytes, expected?.cluster ?? "") ?? decodeSlots(bytes, isChanging);
+  if (expected !== undefined && (owner.name !== expected.name || owner.cluster !== expected.cluster)) {
+    const whose = `node ${JSON.stringify(owner.name)} of cluster ${JSON.stringify(owner.cluster)}`;
+    throw new StateDamage("foreign", `it belongs to ${whose}, and a state is never used by another one`);
+  }
+  checkInvariants(state as NodeState);
+  const version = Math.max(versionOf(state.snapshot), state.acceptor.acceptedValue?.version ?? 0);
+  if (version > PROTOCOL_VERSION) {
+    throw newer(`it has protocol version ${version}, and this program knows ${PROTOCOL_VERSION}`);
+  }
+  return { state, owner };
+}
+
+function decodeSlots(bytes: Uint8Array, isChanging: boolean): StoredFile {
+  const newest = newestWholeState(bytes, isChanging) ?? newestText(bytes, isChanging);
+  if ("damage" in newest) throw new StateDamage("damaged", newest.damage);
+  const json = tryParse(newest.text);
+  if (json === null) throw new StateDamage("damaged", "it is not JSON");
+  const { format, cluster, node, ...state } = Object(json);
+  if (!FORMATS.includes(format)) {
+    throw newer(`it has format ${JSON.stringify(format)}, and this program reads 1 to ${FORMATS.at(-1)}`);
+  }
+  return { state: state as StoredState, owner: { name: String(node), cluster: String(cluster) } };
+}
+
+function newer(problem: string): StateDamage {
+  return new StateDamage("newer", `${problem}: use the newer release that wrote it`);
+}
