@@ -50,15 +50,15 @@ export class Checkout {
     await until(`paxos ${args.join(" ")} succeeds`, () => this.run(...args), { holds: ({ code }) => code === 0 });
   }
 
-  /** Starts nodes. Disposal stops the first one cleanly and kills the others, so that both kinds of file remain. */
-  serve(names: readonly string[], stateDir: string): AsyncDisposable {
+  /** Starts nodes. Disposal sends `signal` to the first one and kills the others, so that both kinds of file remain. */
+  serve(names: readonly string[], stateDir: string, signal: Deno.Signal = "SIGTERM"): AsyncDisposable {
     const servers = names.map((name) => {
       const http = name === "A" ? ["--http", new URL(this.url).port] : [];
       return this.spawn(["serve", name, "--quiet", "--state-dir", stateDir, ...http]);
     });
     return {
       [Symbol.asyncDispose]: async () => {
-        for (const [index, server] of servers.entries()) kill(server, index === 0 ? "SIGTERM" : "SIGKILL");
+        for (const [index, server] of servers.entries()) kill(server, index === 0 ? signal : "SIGKILL");
         await Promise.all(servers.map(({ status }) => status));
         for (const { name } of Deno.readDirSync(`${this.directory}/${stateDir}/${CLUSTER}`)) {
           if (/\.(lock|reserve)$/.test(name)) Deno.removeSync(`${this.directory}/${stateDir}/${CLUSTER}/${name}`);
@@ -67,7 +67,7 @@ export class Checkout {
     };
   }
 
-  /** Waits until every node votes, and the cluster has reached a protocol version with transactions and a quota. */
+  /** Waits until every node votes, and the cluster takes writes. */
   async awaitStore(): Promise<void> {
     await this.succeed("quota", "256MB");
     await this.succeed("kv", "put", "ready", "yes");

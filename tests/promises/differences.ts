@@ -5,7 +5,7 @@ const VERBATIM = [
 
 /**
  * Describes the first incompatible difference from the recorded JSON, or returns `null`. Numbers and free text may
- * differ. Extra keys are allowed unless the reader is `strict`, like the nodes and clients of `ed101d4`.
+ * differ. Extra keys are allowed unless the comparison is `strict`.
  */
 export function jsonDifference(recorded: unknown, today: unknown, strict = false, path = ""): string | null {
   // A field that was null when recorded may have a value in another run.
@@ -36,13 +36,5 @@ function kindOf(json: unknown): string {
 
 /** Masks numbers, because instance numbers and times vary between runs. */
 export function withoutNumbers(text: string): string {
-  return corrected(text).replace(/\d+/g, "0");
-}
-
-/**
- * Masks two corrections to `elect` since `ed101d4`: it deletes the holder's name when the command ends, and it appends
- * fields to job records, which old candidates read as part of the name.
- */
-export function corrected(text: string): string {
-  return text.replace(/,"lead":"host-1"|\nlead host-1/g, "").replace(/(over \d+ host-1)[^"\n]*/g, "$1");
+  return text.replace(/\d+/g, "0");
 }

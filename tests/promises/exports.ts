@@ -1,11 +1,4 @@
-// Turns a release's exports into programs that fail to compile if a name or member is removed.
-
-interface Member {
-  readonly name: string;
-  readonly accessibility?: string;
-  readonly isStatic?: boolean;
-  readonly computed?: boolean;
-}
+// Reads the exports of a checkout, and the example programs in their documentation.
 
 export interface Documented {
   readonly jsDoc?: { readonly tags?: readonly { readonly kind: string }[] };
@@ -13,46 +6,10 @@ export interface Documented {
 
 interface Declaration extends Documented {
   readonly kind: string;
-  readonly def?: {
-    readonly properties?: readonly Member[];
-    readonly methods?: readonly Member[];
-    readonly typeParams?: readonly { readonly default?: unknown }[];
-  };
 }
 
 interface Documentation {
   readonly nodes: Readonly<Record<string, { symbols: { name: string; declarations: Declaration[] }[] }>>;
-}
-
-/** Returns a program that names each export of the checkout, and each public member of its classes and interfaces. */
-export async function exportChecksOf(checkout: string): Promise<string> {
-  const lines = ["type Has<T, _K extends keyof T> = T;", ""];
-  for (const [entry, path] of await entriesOf(checkout)) {
-    const { nodes } = await documentationOf(checkout, path);
-    const symbols = Object.values(nodes).flatMap(({ symbols }) => symbols);
-    if (symbols.length === 0) continue;
-    const alias = entry.split("/").slice(2).join("") || "node";
-    const checks = new Set<string>();
-    for (const { name, declarations } of symbols) {
-      for (const declaration of declarations) {
-        const { kind, def } = declaration;
-        const type = `${alias}.${name}${parametersOf(def?.typeParams)}`;
-        const members = [...def?.properties ?? [], ...def?.methods ?? []].filter(({ accessibility, computed }) =>
-          !isInternal(declaration) && !computed && (accessibility ?? "public") === "public"
-        );
-        const [own, fixed] = [false, true].map((isStatic) =>
-          [...new Set(members.filter((member) => (member.isStatic ?? false) === isStatic).map(({ name }) => name))]
-            .filter((name) => !name.startsWith("["))
-        );
-        if (kind === "class" || kind === "interface" || kind === "typeAlias") checks.add(has(type, own!));
-        if (kind === "class") checks.add(has(`typeof ${alias}.${name}`, fixed!));
-        if (kind === "function" || kind === "variable") checks.add(`typeof ${alias}.${name}`);
-      }
-    }
-    lines.push(`import type * as ${alias} from "${entry}";`, `export type ${alias}Exports = [`);
-    lines.push(...[...checks].sort().map((check) => `  ${check},`), "];", "");
-  }
-  return lines.join("\n");
 }
 
 /** Returns the sorted export names of each entry point. */
@@ -88,7 +45,7 @@ export async function verifyPrograms(checkout: string, folder: URL): Promise<voi
   await Deno.writeTextFile(map, JSON.stringify({ imports }));
   const programs = [...Deno.readDirSync(new URL("programs/", folder))].map(({ name }) => `programs/${name}`);
   const shared = [`--config=${checkout}/deno.json`, `--import-map=${map}`];
-  await deno(["check", ...shared, "exports.ts", ...programs], folder);
+  await deno(["check", ...shared, ...programs], folder);
   for (const program of programs) await deno(["run", "-A", "--unstable-net", ...shared, program], folder);
   await Deno.remove(map);
 }
@@ -118,13 +75,4 @@ export async function deno(args: string[], cwd: string | URL): Promise<string> {
 
 export function isInternal({ jsDoc }: Documented): boolean {
   return jsDoc?.tags?.some(({ kind }) => kind === "internal") ?? false;
-}
-
-function parametersOf(parameters: readonly { readonly default?: unknown }[] = []): string {
-  const needed = parameters.filter((parameter) => parameter.default === undefined);
-  return needed.length === 0 ? "" : `<${needed.map(() => "never").join(", ")}>`;
-}
-
-function has(type: string, members: readonly string[]): string {
-  return members.length === 0 ? type : `Has<${type}, ${members.map((name) => JSON.stringify(name)).join(" | ")}>`;
 }

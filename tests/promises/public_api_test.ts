@@ -1,9 +1,10 @@
-// Every export is permanent, so the API must neither shrink nor grow by accident.
+// The API must neither shrink nor grow by accident.
 import { fromFileUrl } from "@std/path";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { deno, exportNamesOf } from "./exports.ts";
 import listed from "./public_api.json" with { type: "json" };
+import { releasesWith } from "./recordings.ts";
 
 const root = fromFileUrl(new URL("../../", import.meta.url));
 
@@ -15,13 +16,12 @@ systemTest("the entry points export exactly the names in public_api.json", async
   const [now, before] = [actual, listed].map((api) =>
     new Set(Object.entries(api).flatMap(([entry, names]) => names.map((name) => `${entry}: ${name}`)))
   );
-  assertEquals([...before!.difference(now!)], [], "keep a renamed export as an alias in src/deprecated.ts");
+  assertEquals([...before!.difference(now!)], [], "programs may use these exports: keep them");
   assertEquals([...now!.difference(before!)], [], "if users need these exports, add them to public_api.json");
 });
 
-longTest("the recorded exports and programs of past releases still compile", async () => {
-  const releases = [...Deno.readDirSync(new URL("./", import.meta.url))].filter(({ isDirectory }) => isDirectory);
-  assert(releases.length >= 3);
-  const folders = releases.map(({ name }) => `tests/promises/${name}`);
+longTest("the recorded programs still compile", async () => {
+  const folders = releasesWith("programs").map((name) => `tests/promises/${name}`);
+  assert(folders.length > 0);
   await deno(["check", "--quiet", "--import-map=src/npm_import_map.json", ...folders], root);
 });

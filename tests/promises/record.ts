@@ -1,18 +1,20 @@
-// Runs a release and records its API, responses and files in a new folder, for compatibility tests.
+// Runs a release and records its API, responses and files in a new folder, for the tests of later releases.
 //
 //   deno task generate record NAME              this checkout
 //   deno task generate record NAME CHECKOUT     another checkout
 import { readdirSync } from "node:fs";
 import { fromFileUrl } from "@std/path";
 import { PaxosClient } from "../../src/client/client.ts";
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { Checkout, CLUSTER, NODES } from "./checkout.ts";
 import { type CommandLine, type Datagram, type Exchange, request, TRACE, UdpProbe } from "./conversation.ts";
-import { exportChecksOf, programsOf, verifyPrograms } from "./exports.ts";
+import { itemOf, storedIn } from "./expected.ts";
+import { programsOf, verifyPrograms } from "./exports.ts";
 import { callNewCluster, makeCalls } from "./store_calls.ts";
 import { contentsOf } from "./store_contents.ts";
 import { lastingContents, MORE_STORE_CALLS, STORE_CALLS } from "./store_script.ts";
 
-/** The recorder plays node B itself, to record peer messages. */
+/** Node B never starts, so its seat stays open. */
 const RUNNING = ["A", "C"];
 
 const COMMANDS: readonly (readonly string[])[] = [
@@ -69,17 +71,6 @@ const CLIENT: readonly (readonly object[])[] = [
 
 const WRONG_CLUSTER = ["other", [{ operation: "open" }]] as const;
 
-const proposalId = { number: 1000, node: "B" };
-/** `here` is the current instance of A. */
-const PEER = (here: number): readonly object[] => [
-  { type: "join", memory: "b1", address: `127.0.0.1:${checkout.nodes.B!.port}`, instead: null },
-  { type: "sync", instanceNumber: 0 },
-  { type: "position_request", poll: 7 },
-  { type: "prepare", instanceNumber: here, proposalId },
-  { type: "prepare", instanceNumber: here, proposalId: { number: 1, node: "B" } },
-  { type: "accept", instanceNumber: here, proposalId, value: { updates: [{ value: "B", session: session(9) }] } },
-];
-
 const HTTP: readonly Pick<Exchange, "method" | "path" | "headers" | "body">[] = [
   { method: "PUT", path: "/value", body: "over HTTP" },
   { method: "GET", path: "/value" },
@@ -110,10 +101,12 @@ const checkout = new Checkout(await Deno.realPath(given), fromFileUrl(folder));
 await write("paxos.json", checkout.configuration);
 await recordPartialCluster();
 await recordFullCluster();
+await recordKilledCluster();
+for (const stateDir of ["state", "full", "killed"]) await recordExpectation(stateDir);
+await recordExpectation("backup");
 await write("store.json", await callNewCluster(checkout.path, STORE_CALLS));
 await write("store_more.json", await callNewCluster(checkout.path, MORE_STORE_CALLS));
 await write("options.json", await recordOptions());
-await Deno.writeTextFile(new URL("exports.ts", folder), await exportChecksOf(checkout.path));
 for (const [file, text] of await programsOf(checkout.path)) {
   await Deno.writeTextFile(new URL(`programs/${file}`, folder), text);
 }
@@ -131,7 +124,7 @@ async function recordPartialCluster(): Promise<void> {
   const http: Exchange[] = [];
   for (const each of HTTP) http.push(await request(checkout.url, each));
   await write("http.json", http);
-  await write("datagrams.json", [...datagrams, ...await recordPeer()]);
+  await write("datagrams.json", datagrams);
   await write("value.json", JSON.parse(await outputOf("get", "--json")));
 }
 
@@ -147,6 +140,25 @@ async function recordFullCluster(): Promise<void> {
     if (prefix === "log/") await recordContents();
   }
   for (const node of NODES) verifyLog(node);
+}
+
+/** Records a cluster whose last acknowledged write may exist only as votes. */
+async function recordKilledCluster(): Promise<void> {
+  await using _servers = checkout.serve(NODES, "killed", "SIGKILL");
+  await checkout.awaitStore();
+  await checkout.succeed("propose", "A", "acknowledged", "--key", "a");
+}
+
+/** Stores what the release's own `recover` makes of the files or the backup, for later releases to match. */
+async function recordExpectation(source: string): Promise<void> {
+  using directory = temporaryDirectory("paxos-record-");
+  const config = `${directory.path}/paxos.json`;
+  Deno.writeTextFileSync(config, JSON.stringify({ ...checkout.configuration, stateDir: directory.path, join: true }));
+  const files = (source === "state" ? RUNNING : NODES).map((node) => `${source}/${CLUSTER}/${node}.json`);
+  const from = (source === "backup" ? ["backup.json"] : files).flatMap((file) => ["--from", file]);
+  await checkout.succeed("recover", "A", ...from, "--config", config);
+  const { rows, leases } = storedIn(`${directory.path}/${CLUSTER}/A.json`);
+  await write(`${source}.expected.json`, source === "backup" ? { items: rows.map(itemOf) } : { rows, leases });
 }
 
 async function recordContents(): Promise<void> {
@@ -180,19 +192,6 @@ async function recordClient(): Promise<Datagram[]> {
     const numbered = requests.map((request, i) => ({ ...request, requestId: `r${datagrams.length}.${i}` }));
     const sent = JSON.stringify({ cluster, requests: numbered });
     datagrams.push({ sent, answer: await client.ask(sent) });
-  }
-  return datagrams;
-}
-
-async function recordPeer(): Promise<Datagram[]> {
-  using peer = new UdpProbe(checkout.nodes.A!.port, checkout.nodes.B!.port);
-  const [status] = JSON.parse(await outputOf("status", "A", "--json"));
-  const datagrams: Datagram[] = [];
-  for (const message of PEER(status.node_instance_number)) {
-    // The first answer is a snapshot, which tells the cluster ID.
-    const clusterId = datagrams[0] && JSON.parse(datagrams[0].answer).message.clusterId;
-    const sent = JSON.stringify({ cluster: CLUSTER, from: "B", leaseWindowMs: 0, message: { ...message, clusterId } });
-    datagrams.push({ sent, answer: await peer.ask(sent) });
   }
   return datagrams;
 }

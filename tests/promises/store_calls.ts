@@ -2,7 +2,7 @@
 import { Checkout, CLUSTER, kill, NODES } from "./checkout.ts";
 import { UdpProbe } from "./conversation.ts";
 
-/** Nodes send the fields of protocol version 3 only in response to request IDs that begin like this. */
+/** Nodes send the fields of the store only in response to request IDs that begin like this. */
 const OPEN_ID = "+";
 
 /** Text, or bytes that are not UTF-8. */

@@ -48,7 +48,7 @@ const KV_COMMANDS: readonly Call[] = [
   paxos("kv unknown"),
 ];
 
-/** Imports, pages, resumed watches, leases and the quota, which came with 0.4. */
+/** Imports, pages, resumed watches, leases and the quota. */
 const LARGE_STORE_CALLS: readonly Call[] = [
   paxos("quota 300MB"),
   paxos("quota --json"),
@@ -211,7 +211,7 @@ export const STORE_CALLS: readonly Call[] = [
   ...[...STORE_ROUTES, ...CONSUL_ROUTES, ...SECRET_COMMANDS],
 ];
 
-/** Calls on a second new cluster. They have their own file, because they were added after 0.4.0 was recorded. */
+/** Calls on a second new cluster. */
 export const MORE_STORE_CALLS: readonly Call[] = [
   saving("START", "revision", http("GET", "/changes?key=p/a")),
   saving("LEASE", "lease", paxos("lease grant 1h --name web --json")),
