@@ -153,6 +153,8 @@ export { DEFAULT_SETTINGS } from "./node/replica/ports.ts";
 
 // The types that a strategy or a host needs.
 export type * from "./paxos/core.ts";
+export type { BaseChain } from "./paxos/chain/chain.ts";
+export type { BaseSnapshotMessage } from "./paxos/chain/messages.ts";
 export type { Chain };
 export type { ChainState, Snapshot } from "./node/apply/chain_state.ts";
 export type { Replicable } from "./node/machine/replicated/program.ts";

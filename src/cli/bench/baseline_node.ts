@@ -7,6 +7,7 @@ import { type DatagramSocket, receiveAll } from "../../system/net/datagram_socke
 import { StateStore } from "../../system/storage/state_store.ts";
 import { decodeDatagram, encodePeerMessage, encodeResponses } from "../../node/wire/datagram.ts";
 import { ChainState } from "../../node/apply/chain_state.ts";
+import type { NodeState } from "../../node/replica/node_state.ts";
 import { Members } from "../../node/state/members.ts";
 
 /** Each level includes the guarantees of the previous ones. `fair` adds the complete state file. */
@@ -15,6 +16,8 @@ export type Level = typeof LEVELS[number];
 
 export const CLUSTER = "bound";
 const SENDER = { cluster: CLUSTER, from: "A", leaseWindowMs: 0 };
+const OWNER = { cluster: CLUSTER, name: "A" };
+const STORAGE_ID = "baseline";
 const PROPOSAL_ID = { number: 1, node: "A" };
 const FILE_BYTES = 2 ** 20;
 /** How many updates of the benchmark fit into an entry. */
@@ -99,17 +102,23 @@ export class BaselineNode {
   }
 
   #apply(): void {
-    if (this.#accept !== null) this.#state?.applyUpdates(this.#accept.value.updates ?? [], this.#accept.instanceNumber);
+    if (this.#accept !== null) this.#state?.apply(this.#accept.value, this.#accept.instanceNumber);
     this.#accept = null;
   }
 
   #save(accept: Accept): void {
     this.#accept = accept;
     const disk = this.#disk;
-    if (disk instanceof StateStore) return disk.save(JSON.stringify({ snapshot: this.#state?.saveContent(), accept }));
+    if (disk instanceof StateStore) return disk.saveState(this.#stateWith(accept), OWNER);
     disk.seekSync(0, Deno.SeekMode.Start);
     disk.writeSync(encoder.encode(JSON.stringify(accept)));
     disk.syncDataSync();
+  }
+
+  #stateWith({ instanceNumber, proposalId, value }: Accept): NodeState {
+    const acceptor = { promisedId: proposalId, acceptedId: proposalId, acceptedValue: value };
+    const snapshot = this.#state!.head();
+    return { memory: STORAGE_ID, wasMember: true, leaseWindowMs: 0, instanceNumber, snapshot, acceptor };
   }
 
   #sendToPeers(message: PeerMessage, ports: readonly number[]): void {

@@ -3,7 +3,6 @@ import { Load, type LoadOperation, type LoadResult, type NodeAt, percentile } fr
 import { isLoopback, resolveAddress } from "../../system/net/addresses.ts";
 import { openSocket } from "../../system/net/datagram_socket.ts";
 import { ConfigurationError, NetworkError } from "../../system/platform/errors.ts";
-import { CipherNegotiation } from "../../system/security/version_1_negotiation.ts";
 import { MessageSecurity } from "../../system/security/message_security.ts";
 import { randomClientName, readSecrets } from "../../system/security/secret.ts";
 import { duration, integerInRange } from "../shared/arguments.ts";
@@ -131,11 +130,11 @@ async function measureLoad(
   clients: number,
   seconds: number,
 ): Promise<Measured[]> {
-  const negotiation = secretFile === undefined
+  const security = secretFile === undefined
     ? undefined
-    : new CipherNegotiation(await MessageSecurity.create(randomClientName(), readSecrets(secretFile)));
+    : await MessageSecurity.create(randomClientName(), readSecrets(secretFile));
   const socket = openSocket({ hostname: localAddress(nodes.map(([, address]) => address)), port: 0 });
-  const load = new Load({ socket, cluster, nodes, negotiation, clients, value: "v".repeat(VALUE_BYTES) });
+  const load = new Load({ socket, cluster, nodes, security, clients, value: "v".repeat(VALUE_BYTES) });
   using progress = new Progress();
   let phase = "";
   const ticker = setInterval(() => progress.show(`${phase}: ${load.done.toLocaleString("en")} operations`), 200);

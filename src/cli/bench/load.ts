@@ -1,8 +1,7 @@
 // A closed-loop load generator. It is lighter than the real client, so that the cluster is the bottleneck.
 import type { ClientRequest, ClientResponse, OpenedResult } from "../../node/protocol/requests.ts";
 import { type DatagramSocket, receiveAll } from "../../system/net/datagram_socket.ts";
-import type { CipherNegotiation } from "../../system/security/version_1_negotiation.ts";
-import { PLAIN } from "../../system/security/message_security.ts";
+import type { MessageSecurity } from "../../system/security/message_security.ts";
 import { decodeDatagram, encodeRequests } from "../../node/wire/datagram.ts";
 import { pollUntil } from "../shared/poll.ts";
 
@@ -29,8 +28,8 @@ export interface LoadOptions {
   readonly cluster: string;
   /** Clients start with the first node and fail over to the next. */
   readonly nodes: readonly NodeAt[];
-  /** Encrypts or signs messages if the cluster has a secret. */
-  readonly negotiation?: CipherNegotiation | undefined;
+  /** Encrypts messages if the cluster has a secret. */
+  readonly security?: MessageSecurity | undefined;
   readonly clients: number;
   readonly value: string;
 }
@@ -137,13 +136,12 @@ export class Load {
 
   #flush(): void {
     this.#isFlushDue = false;
-    const { socket, nodes, cluster, negotiation } = this.options;
+    const { socket, nodes, cluster, security } = this.options;
     const [node, address] = nodes[this.#target]!;
     // A datagram that cannot be sent counts as lost, and is resent.
     for (const text of encodeRequests(this.#outbox.splice(0, MAX_BURST), cluster)) {
       const plain = encoder.encode(text);
-      const outgoing = negotiation?.write(node, plain);
-      socket.send(outgoing?.question ?? outgoing?.bytes ?? plain, address).catch(() => {});
+      socket.send(security?.seal(node, plain) ?? plain, address).catch(() => {});
     }
   }
 
@@ -165,16 +163,12 @@ export class Load {
   }
 
   #received(bytes: Uint8Array): void {
-    const { negotiation } = this.options;
-    const decrypted = negotiation?.seal.open(bytes) ?? { sender: null, payload: bytes, protection: PLAIN };
-    if ("refused" in decrypted) return;
-    const { sender, payload, protection } = decrypted;
-    if (sender !== null) negotiation?.heard(sender, protection);
-    const decoded = decodeDatagram(decoder.decode(payload));
+    const opened = this.options.security?.open(bytes) ?? { payload: bytes };
+    if ("refused" in opened) return;
+    const decoded = decodeDatagram(decoder.decode(opened.payload));
     if (decoded.kind !== "responses") return;
     this.#lastResponseMs = performance.now();
     for (const response of decoded.responses) {
-      if (sender !== null && response.result === "refused") negotiation?.refused(sender, response.requestId);
       const client = this.#waiting.get(response.requestId);
       if (client === undefined) continue;
       this.#waiting.delete(response.requestId);

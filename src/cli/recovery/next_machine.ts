@@ -7,7 +7,7 @@ import type { NextMachine } from "../../system/storage/legacy/opaque_state.ts";
 /** Loads the file of `recover --node`. */
 export async function loadNextMachine(path: string): Promise<NextMachine> {
   const { createMachine } = await loadComposition(path, false);
-  const { identity, program } = new ChainState(new Members([]), createMachine?.()).runner;
-  if (program?.build !== undefined) return { path, name: identity.name, build: program.build };
+  const { program } = new ChainState(new Members([]), createMachine?.()).runner;
+  if (program?.build !== undefined) return { path, name: program.name, build: program.build };
   throw new ConfigurationError(`${path} exports no state machine: name a file with export default machine({ ... }).`);
 }

@@ -24,13 +24,11 @@ export const RESTORES: unique symbol = Symbol("restores");
 /** The option with further fields of a command's update. */
 export const COMMAND_FIELDS: unique symbol = Symbol("command fields");
 
-type CommandFields = Pick<Update, "idempotencyKey" | "mayIgnoreKey" | "batch">;
+type CommandFields = Pick<Update, "idempotencyKey" | "batch">;
 
 /** Returns the options of `propose` for a command that may have an idempotency key. */
-export function idempotencyOptions(idempotencyKey: string | undefined, mayIgnoreKey = false): object {
-  return idempotencyKey === undefined
-    ? {}
-    : { [COMMAND_FIELDS]: { idempotencyKey, ...(mayIgnoreKey && { mayIgnoreKey }) } };
+export function idempotencyOptions(idempotencyKey: string | undefined): object {
+  return idempotencyKey === undefined ? {} : { [COMMAND_FIELDS]: { idempotencyKey } };
 }
 
 /** Proposes one update in a session, so that it is applied only once however often it is sent. */

@@ -1,11 +1,10 @@
 // Describes messages, and the entries and values in them, in words.
-import { classifyPoll } from "./positions.ts";
 import type { Entry } from "../state/entry.ts";
 import { describeKey, describeParts, describeUpdate, formatCommand } from "../state/entry_text.ts";
 import type { Fetch, LeaseView, PeerMessage, Place, Slice, SnapshotMessage, SyncMessage } from "./messages.ts";
 import type { ClientRequest, ClientResult } from "./requests.ts";
 import type { Command } from "../state/state_machine.ts";
-import type { NamedValue } from "../state/values.ts";
+import type { Row } from "../state/store/steps.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
 import { classifySync } from "./sync.ts";
 
@@ -49,7 +48,6 @@ export function describeMessage(message: PeerMessage, write = describeWrite): st
       if (message.for !== undefined) return `forwards the request to admit ${message.for.name}`;
       return message.instead === null ? "asks for a snapshot" : "asks for a snapshot and admission";
     case "position_request":
-      if (classifyPoll(message) === "release probe") return "poll for a heartbeat";
       if (message.extension !== undefined) return "poll to extend the lease";
       return message.wantsTicket ? "poll for a successor" : "poll";
     case "position": {
@@ -68,7 +66,7 @@ function describeSync(message: SyncMessage, write: typeof describeWrite): string
     case "piece":
       return `slice, ${describeSlice(sync.piece.slice)}`;
     case "heartbeat":
-      return `hello, knows version ${sync.hello.version}`;
+      return "hello";
     case "flow":
       return `flow control: ${Object.keys(sync.flow)}`;
     case "forward":
@@ -133,14 +131,10 @@ export function describeAccepted(id: ProposalId | null, entry: Entry | null, wri
     : `accepted ${formatProposalId(id)} ${describeEntry(entry, write)}`;
 }
 
-/** Example: `value "x"`. A user-defined state is shown as JSON. */
-export function describeMachine(machine: unknown): string {
-  const values = Array.isArray(machine) ? machine as NamedValue[] : null;
-  if (values?.every((value) => Array.isArray(value) && typeof value[1] === "string" && value.length >= 3)) {
-    const named = values.map(([key, value]) => `${key === "" ? "value" : `${key} =`} ${describeValue(value)}`);
-    return named.length === 0 ? "no value" : named.join(", ");
-  }
-  return `state ${excerpt(JSON.stringify(machine))}`;
+/** Example: `value "x"`. */
+export function describeMachine(rows: readonly Row[]): string {
+  const named = rows.map(([key, value]) => `${key === "" ? "value" : `${key} =`} ${describeValue(value)}`);
+  return named.length === 0 ? "no value" : named.join(", ");
 }
 
 /** In a simulation, only a custom state machine gets values that look like commands. */

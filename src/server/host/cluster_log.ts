@@ -100,7 +100,7 @@ export class ClusterLog {
     }
     this.#unreachable = unreachable;
 
-    const hasQuorum = quorumCheck.hasQuorum && this.node.machines.code.verdict === null &&
+    const hasQuorum = quorumCheck.hasQuorum &&
       members.hasQuorum((name) => voters.includes(name));
     if (this.#hasQuorum === null) {
       const isHindered = troubles.some((trouble) => stopsRollout(trouble) || isLaterCluster(trouble));

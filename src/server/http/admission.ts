@@ -1,5 +1,5 @@
 import { ReadPacer, TURN_BYTES } from "../../system/net/read_pacer.ts";
-import { MAX_COMMAND_BYTES, MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
+import { MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
 import { MAX_WAIT_MS, type Release } from "./pool.ts";
 import type { HttpRequest } from "./requests.ts";
 import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
@@ -78,13 +78,11 @@ function pace(user: string): Promise<void> | null {
   return pacers.get(user)!.admit(pacedUsers * TURN_BYTES / RESPONSES_PER_TURN);
 }
 
-/**
- * Assumes `MAX_COMMAND_BYTES` for a body of unknown length. Most are small, and at the maximum size two would hold up
- * all others.
- */
+/** Assumed for a body of unknown length. Most are small, and at the maximum size two would hold up all others. */
+const USUAL_BODY_BYTES = 300_000;
 function expectedBytes({ headers, body }: HttpRequest): number {
   if (body === null) return 0;
-  return Math.min(parseInt(headers.get("content-length") ?? `${MAX_COMMAND_BYTES}`), MAX_UPDATE_BYTES);
+  return Math.min(parseInt(headers.get("content-length") ?? `${USUAL_BODY_BYTES}`), MAX_UPDATE_BYTES);
 }
 
 function busyResponse(why: string): HttpResponse {

@@ -49,7 +49,7 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
     return cancel;
   };
   const read = async () => {
-    const found = wokenBy !== null && node.watchers.hasChanges && hasHistoryOf(node, client.clusterId)
+    const found = wokenBy !== null && hasHistoryOf(node, client.clusterId)
       ? { ...wokenBy, outcome: "value" as const }
       : await client.changes({ key, prefix, after, timeoutMs: TIMEOUT_MS });
     if (found.outcome !== "value") return found;

@@ -5,7 +5,7 @@ import { describeEntry, type Entry } from "../../node/state/entry.ts";
 import { describeApplied, whyNoEffect } from "../../node/state/entry_text.ts";
 import type { NodeState } from "./node_view.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
-import { excerptOf, MAX_COMMAND_BYTES } from "../../node/state/limits.ts";
+import { excerptOf, MAX_LOGGED_LENGTH } from "../../node/state/limits.ts";
 import { proposalIdToJson, transferToJson } from "./field_json.ts";
 
 /** The length at which a description cuts values, in characters. */
@@ -54,7 +54,7 @@ export function eventFields(event: NodeEvent): Record<string, unknown> {
  */
 function stableText(entry: Entry): string {
   const text = describeEntry(entry);
-  return text.length > MAX_COMMAND_BYTES ? describeEntry(shortened(entry)) : text;
+  return text.length > MAX_LOGGED_LENGTH ? describeEntry(shortened(entry)) : text;
 }
 
 /** Returns a message for a log, without what only a large store sends: the content of a slice, and very long values. */
@@ -73,7 +73,7 @@ function summaryOf({ since, upTo, changes, page }: Slice): Record<string, number
 
 /** Cuts the texts that are too long for a log. Programs may rely on shorter ones being whole. */
 function shortened<T>(json: T): T {
-  if (typeof json === "string") return json.length > MAX_COMMAND_BYTES ? excerptOf(json) as T : json;
+  if (typeof json === "string") return json.length > MAX_LOGGED_LENGTH ? excerptOf(json) as T : json;
   if (typeof json !== "object" || json === null) return json;
   if (Array.isArray(json)) return json.map(shortened) as T;
   return Object.fromEntries(Object.entries(json).map(([key, value]) => [key, shortened(value)])) as T;

@@ -1,7 +1,6 @@
 // All that HTTP and Consul's API know of the local node. Their requests go through their client, except those of
 // `DirectReads`.
 import type { LocalNode } from "../../client/api/local_node.ts";
-import { STEP } from "../../node/state/step_status.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { ValueResult } from "../../node/protocol/requests.ts";
 import type { Traffic } from "../host/messenger.ts";
@@ -10,7 +9,7 @@ import { connectionMemoryOf } from "../../node/service/capacity.ts";
 import { shownState } from "../host/shown_state.ts";
 import type { ReplicatedValue as Node } from "../../node/service/replicated_value.ts";
 import { defaultKeyValue } from "../../node/service/replies.ts";
-import { RecentRefusals } from "../../node/service/recent_refusals.ts";
+import type { RecentRefusals } from "../../node/service/recent_refusals.ts";
 import type { Activity, CallType } from "../../node/protocol/activity.ts";
 
 export type { NodeState, RecentRefusals };
@@ -25,9 +24,9 @@ type View<T, Name extends keyof T> = Readonly<Pick<T, Name>>;
 export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers" | "leaseStatus"> {
   readonly state: View<
     Node["state"],
-    "clusterId" | "quota" | "members" | "runner" | "store" | typeof STEP
+    "clusterId" | "quota" | "members" | "runner" | "store" | "stepStatus"
   >;
-  readonly watchers: View<Node["watchers"], "subscribe" | "subscribeToChanges" | "hasChanges">;
+  readonly watchers: View<Node["watchers"], "subscribe" | "subscribeToChanges">;
   readonly health: View<Node["health"], "isInTouch" | "status">;
   readonly heartbeats: View<Node["heartbeats"], "of">;
   readonly out: View<Node["out"], "hasVoted">;
@@ -42,9 +41,9 @@ export interface ServerView extends Pick<LocalNode, "connect"> {
   readonly traffic: Readonly<Traffic>;
 }
 
-/** Returns where to record refusals for the node's status. A node from another copy of the library reports none. */
+/** Returns where to record refusals for the node's status. */
 export function refusalsOf(node: Node): RecentRefusals {
-  return node.refusals ?? new RecentRefusals(() => node.env.now());
+  return node.refusals;
 }
 
 /** Returns how many bytes HTTP connections may take now. */
@@ -62,9 +61,9 @@ export function awaitRetry(node: Node): void {
   node.runtime.pacing.awaitRetry();
 }
 
-/** Returns `null` if the node has no state machine, or is from another copy of the library. */
+/** Returns `null` if the node has no state machine. */
 export function activityOf(node: Node, isVisible: (type: CallType, name: string) => boolean): Activity | null {
-  return node.runtime.reports.activity(isVisible, node.health.isInTouch) ?? null;
+  return node.runtime.reports.activity(isVisible, node.health.isInTouch);
 }
 
 /** Returns whether the node runs a state machine, and so takes commands and queries. */

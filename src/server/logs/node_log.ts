@@ -11,7 +11,7 @@ import {
   describeResult,
 } from "../../node/protocol/describe_messages.ts";
 import { describeApplied, describeKey } from "../../node/state/entry_text.ts";
-import { MAX_COMMAND_BYTES } from "../../node/state/limits.ts";
+import { MAX_LOGGED_LENGTH } from "../../node/state/limits.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { SYSTEM_TIMERS, type SystemTimers } from "../../system/platform/timers.ts";
 import { LogBudget } from "./log_budget.ts";
@@ -188,7 +188,7 @@ function eventText(event: Exclude<NodeEvent, { kind: "saved" }>): string {
 /** A decision that is too long for a log keeps the start of its values, its conditions and its failures. */
 function chosenText({ entry, results }: Extract<NodeEvent, { kind: "chosen" }>): string {
   const text = describeApplied(entry, results);
-  return text.length > MAX_COMMAND_BYTES ? describeApplied(entry, results, MAX_EXCERPT_LENGTH) : text;
+  return text.length > MAX_LOGGED_LENGTH ? describeApplied(entry, results, MAX_EXCERPT_LENGTH) : text;
 }
 
 function leaseText({ change, holder, forMs }: Omit<LeaseEvent, "kind">): string {

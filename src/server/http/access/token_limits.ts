@@ -2,7 +2,7 @@
 import type { ShortageCode } from "../../../node/protocol/diagnostic.ts";
 import type { NamedToken, Token, TokenSource } from "../../../system/security/token.ts";
 import { formatBytes } from "../../../node/state/byte_sizes.ts";
-import { LEASED_RESERVE_BYTES, MAX_KEYS, maxLeaseBytesOf } from "../../../node/state/limits.ts";
+import { LEASED_RESERVE_BYTES, MAX_KEYS, MAX_LEASE_BYTES } from "../../../node/state/limits.ts";
 import { bytesByToken } from "../../../node/machine/replicated/command_bytes.ts";
 import { leaseBytes } from "../../../node/state/sizes.ts";
 import { attributesOf, isElectionFlags, pickAttributes, rowBytes, storedBytes } from "../../../node/state/store/row.ts";
@@ -122,8 +122,8 @@ export class TokenLimits {
 
   #reserves(): { readonly from: Amounts; readonly size: Amounts } {
     const { quota } = this.node.state;
-    const leaseReserve = LEASE_RESERVE * maxLeaseBytesOf(quota);
-    const leaseBytes = maxLeaseBytesOf(quota) - leaseReserve;
+    const leaseReserve = LEASE_RESERVE * MAX_LEASE_BYTES;
+    const leaseBytes = MAX_LEASE_BYTES - leaseReserve;
     return {
       from: { bytes: quota, keys: MAX_KEYS, leases: Infinity, leaseBytes },
       size: { bytes: LEASED_RESERVE_BYTES, keys: RESERVED_KEYS, leases: 0, leaseBytes: leaseReserve },
