@@ -7,7 +7,7 @@ import { instanceAfterRecovery, MAX_SKIP_TO } from "../node/protocol/instance_nu
 import { ConfigurationError, UsageError } from "../system/platform/errors.ts";
 import { installState, recoveredState, type Survivor } from "../system/storage/recovery.ts";
 import { statePath } from "../system/storage/state_store.ts";
-import { loadNextMachine } from "./recovery/next_machine.ts";
+import { loadNextMachine } from "./recovery/machines.ts";
 import { readSource } from "./recovery/source.ts";
 import { localFiles } from "./recovery/survivors.ts";
 import { AT } from "./backup/open_input.ts";

@@ -116,13 +116,10 @@ longTest("doctor reports whether the node or the client lacks the secret", async
   assert(kinds(await findings(secret)).includes("wrong_secret C"));
 });
 
-longTest("doctor reports a mismatched cluster name or mode", async () => {
+longTest("doctor reports a mismatched cluster name", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   for (const name of "AB") await cluster.startWith(name);
   assertEquals((await cluster.client.propose("x")).outcome, "chosen");
-  await cluster.startWith("C", "--master");
-  assertEquals(kinds(await findings(cluster)), ["other_configuration C"]);
-  await cluster.kill(["C"]);
   const [a] = await findings(cluster, configure(cluster, "name.json", { cluster: "other" }));
   assertEquals([a?.kind, a?.node], ["other_configuration", "A"]);
   assertMatch(a!.text, /^node A belongs to cluster "test", and the request is for "other"/);

@@ -36,5 +36,10 @@ function kindOf(json: unknown): string {
 
 /** Masks numbers, because instance numbers and times vary between runs. */
 export function withoutNumbers(text: string): string {
-  return text.replace(/\d+/g, "0");
+  return withoutRunDetails(text).replace(/\d+/g, "0");
+}
+
+/** Masks the time and the random ID at the end of a job's record. */
+function withoutRunDetails(text: string): string {
+  return text.replace(/(over \d+ host-1)[^"\n]*/g, "$1");
 }

@@ -6,6 +6,7 @@ import { type Conversion, type ConversionOptions, convert } from "../../system/s
 import { newestFirst, type NewestState, newestState } from "../../system/storage/legacy/newest_state.ts";
 import { COLLECTION } from "../../system/storage/legacy/opaque_state.ts";
 import type { Survivor } from "../../system/storage/recovery.ts";
+import { emptyMachine } from "./machines.ts";
 import { type FoundFile, isIntact, readSurvivor, type Search } from "./survivors.ts";
 
 export interface Source extends Disposable {
@@ -19,7 +20,7 @@ export interface Source extends Disposable {
   readonly actions?: readonly ActionCounts[];
 }
 
-export interface SourceOptions extends Search, ConversionOptions {
+export interface SourceOptions extends Search, Pick<ConversionOptions, "next" | "keepsVote"> {
   /** The paths that the operator has named. Without any, `local` is used. */
   readonly from: readonly string[];
   readonly local: readonly FoundFile[];
@@ -77,11 +78,11 @@ function differ(a: string | undefined, b: string | undefined): boolean {
   return Boolean(a && b && a !== b);
 }
 
-function fromFiles(files: readonly FoundFile[], options: ConversionOptions): Source {
+function fromFiles(files: readonly FoundFile[], options: SourceOptions): Source {
   const newest = newestState(files);
   const { file: { path, state, segments }, vote, missing } = newest;
   try {
-    const survivor = convert(state, vote, segments, options);
+    const survivor = convert(state, vote, segments, { ...options, emptyMachine });
     const report = reportOf(newest, survivor, options);
     const { instanceNumber } = state;
     return {
@@ -106,7 +107,7 @@ function lossReport(path: string, instanceNumber: number): string {
 function reportOf(
   { file: { path, state: { instanceNumber } }, vote, missing }: NewestState<FoundFile>,
   { hasAppliedVote, keptVote, wasOpaque }: Conversion,
-  { next }: ConversionOptions,
+  { next }: SourceOptions,
 ): string[] {
   const lines = missing.length === 0
     ? [`${path} ends at instance ${instanceNumber}: the files of a majority show that the cluster chose nothing later`]

@@ -23,10 +23,14 @@ function overwrite(host: LoggedHost): void {
   host.apply({ updates: [{ key: "a", value: `v${host.instanceNumber}`, session: [0, "s", host.instanceNumber] }] });
 }
 
-const fromEmpty: Scenario = (host) => changes(host, 12);
+const fromEmpty: Scenario = async (host) => {
+  await host.commit();
+  await changes(host, 12);
+};
 
-/** The first save has keys, which need segments first. */
+/** Learns many keys between two saves, so that the second needs segments first. */
 const fromFilled: Scenario = async (host) => {
+  await host.commit();
   for (let count = 0; count < 10; count++) host.change();
   await changes(host, 3);
 };

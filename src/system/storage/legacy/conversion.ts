@@ -1,6 +1,5 @@
 // Turns the newest stored state and its vote into a state of this program. One process does that for the whole cluster,
 // and the other nodes copy the result, so the replicas cannot diverge.
-import { machine } from "../../../machine/machine.ts";
 import { ChainState } from "../../../node/apply/chain_state.ts";
 import { instanceAfter } from "../../../node/protocol/instance_numbers.ts";
 import { PROTOCOL_VERSION } from "../../../node/protocol/version.ts";
@@ -25,6 +24,8 @@ import { hasStoredIndexes, withoutStoredIndexes } from "./stored_indexes.ts";
 import { type StoredEntry, type StoredState, versionOf } from "./stored_state.ts";
 
 export interface ConversionOptions {
+  /** Returns an empty machine of this name. It is enough, because outputs are applied without the user's code. */
+  readonly emptyMachine: (name: string) => ConstructorParameters<typeof ChainState>[1];
   readonly next?: NextMachine | undefined;
   /** Whether a vote with an unknown effect is stored under a key. Otherwise it stops the conversion. */
   readonly keepsVote?: boolean;
@@ -49,7 +50,7 @@ export function convert(
   stored: StoredState,
   vote: StoredEntry | null,
   files: Files,
-  { next, keepsVote = false }: ConversionOptions = {},
+  { emptyMachine, next, keepsVote = false }: ConversionOptions,
 ): Conversion {
   const { instanceNumber, snapshot: old, log, predecessors = [] } = stored;
   const opaque = isOpaque(old, next) ? storeOpaque(old, next) : null;
@@ -81,7 +82,8 @@ export function convert(
     return { ...common, snapshot, log, segments };
   }
 
-  const state = load({ ...stored, snapshot } as NodeState, files);
+  const state = new ChainState(new Members([]), runs && emptyMachine(runs.name));
+  state.restore(withContents({ ...stored, snapshot } as NodeState, files).snapshot);
   const contents = state.contents!;
   let keptVote: string | undefined;
   let hasAppliedVote = false;
@@ -107,15 +109,6 @@ export function convert(
     log: { generation: 1, first: 0, next: segments.length, tail: [] },
     segments: () => segments,
   };
-}
-
-/** Replicas apply outputs without the user's code, so an empty machine of the same name stands in for it. */
-function load(saved: NodeState, files: Files): ChainState {
-  const name = saved.snapshot.runs?.name;
-  const StandIn = name === undefined ? undefined : machine({ name, collections: {}, commands: {} });
-  const state = new ChainState(new Members([]), StandIn && new StandIn());
-  state.restore(withContents(saved, files).snapshot);
-  return state;
 }
 
 /** The new cluster has other members and no master, so only the parts that change the data are applied. */
@@ -147,11 +140,10 @@ function unknownVote(instanceNumber: number, reason: string): ConfigurationError
 
 function keepVote(contents: Contents, vote: StoredEntry, instanceNumber: number): string {
   const prefix = `unapplied-vote/${instanceNumber}/`;
-  const keyOf = (index: number) => prefix + String(index).padStart(3, "0");
   if (!contents.rows.withPrefix(prefix)[Symbol.iterator]().next().done) {
     throw new ConfigurationError(`Cannot keep the vote, because there are keys under ${prefix}. ${LET_IT_DECIDE}.`);
   }
-  contents.replay(partsOf(JSON.stringify(vote)).map((part, index): Row => [keyOf(index), part, instanceNumber]));
+  contents.replay(partsOf(JSON.stringify(vote)).map(([number, part]): Row => [prefix + number, part, instanceNumber]));
   return prefix;
 }
 

@@ -1,6 +1,5 @@
 // A class, a machine with `initial` and a subclass of `Values` with its own `save` stored JSON that only their code
 // understands. A conversion keeps it verbatim in a collection, from where a migration of the user's can move it.
-import { encodeKey } from "../../../machine/keyed/key_encoding.ts";
 import type { Build } from "../../../node/machine/replicated/program.ts";
 import { itemTooLarge } from "../../../node/state/limits.ts";
 import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
@@ -58,11 +57,11 @@ export function storeOpaque(
   const name = old === undefined || old.name === NAMELESS ? next?.name ?? NAMELESS : old.name;
   const runs = { name, version: old?.version ?? 1 };
   if (next !== undefined) checkMigration(next, runs);
-  const keyOf = (key: unknown) => `${MACHINE_PREFIX}${COLLECTION}/${encodeKey(key)}`;
+  const keyOf = (key: string) => `${MACHINE_PREFIX}${COLLECTION}/${key}`;
   const whole = { key: keyOf("state"), value: JSON.stringify(machine ?? null) };
   const items: Pair[] = itemTooLarge(whole) === null
     ? [[whole.key, whole.value]]
-    : partsOf(whole.value).map((part, index) => [keyOf(["part", index]), JSON.stringify(part)]);
+    : partsOf(whole.value).map(([number, part]) => [keyOf(`part-${number}`), JSON.stringify(part)]);
   return { runs, pairs: [[MACHINE_PREFIX, JSON.stringify(runs)], ...items] };
 }
 
@@ -89,13 +88,13 @@ export function checkName({ path, name }: NextMachine, stored: string | undefine
   );
 }
 
-/** Cuts text into parts that each fit in a row. No cut separates a surrogate pair. */
-export function partsOf(text: string): string[] {
-  const parts: string[] = [];
+/** Cuts text into numbered parts that each fit in a row. No cut separates a surrogate pair. */
+export function partsOf(text: string): Pair[] {
+  const parts: Pair[] = [];
   for (let start = 0, end = 0; start < text.length; start = end) {
     end = start + PART_UNITS;
     if (text.codePointAt(end - 1)! > 0xffff) end++;
-    parts.push(text.slice(start, end));
+    parts.push([String(parts.length).padStart(3, "0"), text.slice(start, end)]);
   }
   return parts;
 }

@@ -1,8 +1,9 @@
 // How a conversion chooses among files, and which votes it applies.
+import { emptyMachine } from "../../../../src/cli/recovery/machines.ts";
 import type { MemberChange } from "../../../../src/node/state/members.ts";
 import type { Row } from "../../../../src/node/state/store/steps.ts";
 import { ConfigurationError } from "../../../../src/system/platform/errors.ts";
-import { type ConversionOptions, convert } from "../../../../src/system/storage/legacy/conversion.ts";
+import { convert } from "../../../../src/system/storage/legacy/conversion.ts";
 import { newestState } from "../../../../src/system/storage/legacy/newest_state.ts";
 import type { StoredEntry, StoredSnapshot, StoredState } from "../../../../src/system/storage/legacy/stored_state.ts";
 import { assert, assertEquals, assertThrows } from "../../../assert.ts";
@@ -30,8 +31,8 @@ function write(value: string, key = "k") {
   return { key, value, session: [0, key, 1] as const };
 }
 
-function converted(snapshot: Partial<StoredSnapshot>, vote: StoredEntry | null, options?: ConversionOptions) {
-  const result = convert(file("A", {}, snapshot).state, vote, { read: () => null! }, options);
+function converted(snapshot: Partial<StoredSnapshot>, vote: StoredEntry | null) {
+  const result = convert(file("A", {}, snapshot).state, vote, { read: () => null! }, { emptyMachine });
   return { ...result, rows: [...result.segments!()].flatMap(({ page }) => page.rows) };
 }
 

@@ -1,4 +1,5 @@
 import assert from "node:assert";
+import { emptyMachine } from "../../../../src/cli/recovery/machines.ts";
 import type { NodeState } from "../../../../src/node/replica/node_state.ts";
 import { convert } from "../../../../src/system/storage/legacy/conversion.ts";
 import type { Survivor } from "../../../../src/system/storage/recovery.ts";
@@ -10,6 +11,7 @@ export function settled(state: NodeState): Survivor {
     state,
     state.acceptor.acceptedValue,
     files,
+    { emptyMachine },
   );
   const pages = Array.from(segments!(), ({ page }) => page);
   const store = snapshot.store && { store: { ...snapshot.store, leases: pages.flatMap(({ leases }) => leases) } };

@@ -1,8 +1,15 @@
+import { machine } from "../../machine/machine.ts";
 import { ChainState } from "../../node/apply/chain_state.ts";
 import { Members } from "../../node/state/members.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
+import type { ConversionOptions } from "../../system/storage/legacy/conversion.ts";
 import type { NextMachine } from "../../system/storage/legacy/opaque_state.ts";
+
+export const emptyMachine: ConversionOptions["emptyMachine"] = (name) => {
+  const Empty = machine({ name, collections: {}, commands: {} });
+  return new Empty();
+};
 
 /** Loads the file of `recover --node`. */
 export async function loadNextMachine(path: string): Promise<NextMachine> {
