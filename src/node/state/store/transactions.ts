@@ -106,7 +106,7 @@ function exceededLimit(
  * Whether the instance can take no more updates. Those that fail count too, or a batch of them could block every node
  * for seconds.
  */
-export function isInstanceFull({ contents, entryWeight, wastedWeight }: Store): boolean {
+export function isInstanceFull({ entryWeight, wastedWeight }: Store): boolean {
   return entryWeight + wastedWeight >= FULL_INSTANCE_WEIGHT;
 }
 
