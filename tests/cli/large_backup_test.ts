@@ -87,7 +87,7 @@ longTest("a large restore is checked first, and finishes when it is repeated aft
   assertEquals((await backupOf(servers)).values, {});
 
   const interrupted = run(servers, "restore - --timeout 1", values);
-  await servers.until("two batches are written", () => servers.running.get("A")!.node.state.stateBytes > 500_000);
+  await servers.until("two batches are written", () => servers.running.get("A")!.node.state.store.bytes > 500_000);
   await Promise.all(["B", "C"].map((name) => servers.stop(name)));
   const { code, noted, printed } = await interrupted;
   assertMatch(printed.at(-1)!, /^wrote \d+ keys/);

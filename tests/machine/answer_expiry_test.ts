@@ -23,7 +23,7 @@ Deno.test("followers leave the expiry of answers to the leader, unless that is d
 Deno.test("answers expire while a migration waits for their room", () => {
   const cluster = new MachineCluster(till({ idempotencyTtlMs: 10_000 }));
   cluster.write(add("long", "k"));
-  cluster.write({ value: null, steps: [], quota: cluster.node("A").state.stateBytes });
+  cluster.write({ value: null, steps: [], quota: cluster.node("A").state.store.bytes });
   const grow = ({ notes }: { notes: Map<number, string> }) => void notes.set(1, "x".repeat(1000));
   cluster.Machine = till({ idempotencyTtlMs: 10_000, versions: { 2: { data: grow, calls: {} } } });
   cluster.restart(NAMES);

@@ -60,7 +60,7 @@ Deno.test("a full share refuses new keys and is reported, but serves repeats and
   cluster.write({ value: null, steps: [], quota: 8000 });
   const outcomes = Array.from({ length: 20 }, (_, n) => cluster.write(add("a", `k${n}`)));
   assertEquals(outcomes.at(-1)!.code, "answers_full");
-  assert(cluster.node("A").state.stateBytes < 2500);
+  assert(cluster.node("A").state.store.bytes < 2500);
   assert(JSON.stringify(cluster.node("A").health.status(null)).includes("lower idempotencyTtlMs"));
   assertEquals(answerOf(cluster.write(add("a", "k0"))), answerOf(outcomes[0]!));
   const update = { ...add("b", "k0"), session: [cluster.node("A").instanceNumber, "s", 1] as const };
@@ -72,7 +72,7 @@ Deno.test("a full store gives no answer that it cannot keep, and can be emptied 
   const cluster = new MachineCluster(till());
   cluster.write(add("a"));
   for (let id = 0; id < 5; id++) cluster.command("note", id);
-  cluster.write({ value: null, steps: [], quota: cluster.node("A").state.stateBytes });
+  cluster.write({ value: null, steps: [], quota: cluster.node("A").state.store.bytes });
   const calls = ["no", "no", "no", "b", "b"].map((name) => cluster.submit(add(name)));
   cluster.run(1000);
   for (const { outcome } of calls) assertEquals(outcome!.code, "values_full");

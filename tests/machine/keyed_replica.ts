@@ -6,8 +6,6 @@ import { headerOf, type Program, programOf } from "../../src/node/machine/replic
 import type { ReadSet } from "../../src/node/machine/replicated/read_set.ts";
 import { type Rows, Workspace } from "../../src/node/machine/replicated/workspace.ts";
 import type { Write } from "../../src/node/state/entry.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../src/node/state/limits.ts";
-import { NEWEST_VERSION, rulesOf } from "../../src/node/state/rules.ts";
 import type { Row } from "../../src/node/state/store/steps.ts";
 import { Store } from "../../src/node/state/store/store.ts";
 import { assert } from "../assert.ts";
@@ -23,10 +21,8 @@ export class KeyedReplica {
 
   constructor(machine: AnyMachine, rows: readonly Row[] = []) {
     this.program = programOf(machine)!;
-    this.store.sort();
     this.store.rows.load(rows);
-    const limits = { rules: rulesOf(NEWEST_VERSION), quota: DEFAULT_QUOTA_BYTES };
-    this.data = dataVersionReader(this.store, headerOf({ name: "", version: 1 }), this.program, limits);
+    this.data = dataVersionReader(this.store, headerOf({ name: "", version: 1 }), this.program);
     this.indexes = new DerivedIndexes(this.store, this.program, this.data);
   }
 
@@ -36,7 +32,6 @@ export class KeyedReplica {
 
   workspace(rows: Rows = this.store.rows, isWritable = true, maxWeight?: number): Workspace {
     const keys = new Workspace(rows, isWritable, maxWeight);
-    keys.derivesIndexes = true;
     keys.indexes = this.indexes;
     return keys;
   }

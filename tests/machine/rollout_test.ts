@@ -127,7 +127,7 @@ Deno.test("a full store takes a new version, and a growing migration leaves room
   };
   cluster.command("put", [1, "a".repeat(2000)]);
   const setQuota = (quota: number) => assertEquals(cluster.write({ value: null, steps: [], quota }).outcome, "chosen");
-  setQuota(cluster.nodes[0]!.state.stateBytes);
+  setQuota(cluster.nodes[0]!.state.store.bytes);
   deployAll(mail2([]));
   setQuota(20_000);
   const data = each("texts", () => "a".repeat(19_200));

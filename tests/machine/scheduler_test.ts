@@ -161,7 +161,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     // More than one entry holds.
     cluster.command("plan", [300, 1000, "note", 300]);
     cluster.command("plan", [1, 1000, "order", null]);
-    cluster.write({ value: null, steps: [], quota: cluster.node("A").state.stateBytes });
+    cluster.write({ value: null, steps: [], quota: cluster.node("A").state.store.bytes });
     assert(cluster.runUntil(() => countOf(cluster, "orders") === 2, 1100));
     const waiting = () => [...keyedRuntimeOf(cluster.node(firstOf(cluster)))!.background.waiting];
     assertEquals(waiting(), [["note", "no_room"]]);
