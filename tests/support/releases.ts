@@ -1,7 +1,7 @@
 // The earlier releases, for the tests and benchmarks that run them.
 import { toFileUrl } from "@std/path";
 
-/** Commits by version, as in the table of compatibility.md. */
+/** Commits by version, as in the table of upgrading.md. */
 export const RELEASES: Readonly<Record<string, string>> = {
   "0.1": "ed101d4",
   "0.2": "cc7f528",
