@@ -1,8 +1,5 @@
 // Structural diffs of immutable JSON data. Parts that both sides share by reference are skipped without being read.
 // Key order is preserved, because a state machine can observe it and replicas must stay identical.
-//
-// Under a quota, the snapshot has no keys. Only without one, as in state format 4 of release 0.3, are all rows compared
-// at every save.
 
 /**
  * `[value]` replaces a value. The patch of an object maps keys to their patches, or to `null` to delete them. The patch

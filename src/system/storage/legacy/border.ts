@@ -52,7 +52,7 @@ function stateIn(bytes: Uint8Array, path: string, owner: Owner): StoredState {
 export function findStateFile(stateDir: string, owner: Owner, machine: Machine = REAL_HOST): string {
   const path = statePath(stateDir, owner.cluster, owner.name);
   const earlier = format1Path(stateDir, owner.name);
-  const bytes = exists(machine, path) ? null : readIfExists(machine, earlier);
+  const bytes = exists(machine, path) || !exists(machine, earlier) ? null : readIfExists(machine, earlier);
   return bytes === null || isOfOtherCluster(bytes, owner.cluster) ? path : earlier;
 }
 
