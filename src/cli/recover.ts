@@ -109,7 +109,7 @@ export const recover: Command = command(
         print(`${newest.path} is newer, at instance ${newest.state.instanceNumber}: to use it, leave out --from`);
       }
       for (const line of describeActions(source.actions ?? [], config, isDryRun)) note(line);
-      if (source.actions === undefined && survivor.snapshot.runs !== undefined) {
+      if (source.mayLackWrites && source.actions === undefined && survivor.snapshot.runs !== undefined) {
         note("if the state machine has actions, workers will run those in this copy, even if they have run since");
       }
       const earlier = newest?.state.predecessors?.[0]?.[1];
