@@ -65,7 +65,7 @@ systemTest("architecture.md lists every folder of src, in the order that imports
   const folders = [...Deno.readDirSync(new URL("../../src/", import.meta.url))].filter(({ isDirectory }) =>
     isDirectory
   );
-  assertEquals([...listed, "docs", "runtime"].sort(), [...folders.map(({ name }) => name), "mod.ts"].sort());
+  assertEquals([...listed, "docs"].sort(), [...folders.map(({ name }) => name), "mod.ts"].sort());
   assertEquals(listed.filter((name) => GROUPS.includes(name)), GROUPS.filter((name) => listed.includes(name)));
 });
 

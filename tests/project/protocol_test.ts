@@ -1,5 +1,6 @@
 // Plays the example conversation, which protocol.md quotes, with a real node, and runs the programs on that page.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
+import { decodeState } from "../../src/node/replica/node_state.ts";
 import { parseConfiguration } from "../../src/system/config/configuration.ts";
 import { openSocket, receiveAll } from "../../src/system/net/datagram_socket.ts";
 import { loadComposition } from "../../src/server/user_code/node_file.ts";
@@ -11,6 +12,7 @@ import { longTest, succeeds, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { blocksOf, read } from "../support/documents.ts";
 import { HANG_MS, until } from "../support/until.ts";
+import { signedProtectionOf } from "../system/security/secrets.ts";
 
 const PAGE = "src/docs/internals/protocol.md";
 const CONVERSATION = "tests/node/wire/conversation.txt";
@@ -42,11 +44,11 @@ const comparable = (text: string): string =>
 
 /** Builds the peer's reply to A's rollback check, reporting no newer state. */
 function confirm(from: string, question: string): string {
-  const { cluster, leaseWindowMs, message } = JSON.parse(question);
-  const { memory, check: answersCheck, version } = message.hello;
+  const { message, ...envelope } = JSON.parse(question);
+  const { memory, check: answersCheck } = message.hello;
   const recalls = { memory, progress: null };
-  const hello = { version, memory: `${from.toLowerCase()}1`, asks: false, recalls, answersCheck };
-  return JSON.stringify({ cluster, from, leaseWindowMs, message: { ...message, hello } });
+  const hello = { memory: `${from.toLowerCase()}1`, asks: false, recalls, answersCheck };
+  return JSON.stringify({ ...envelope, from, message: { ...message, hello } });
 }
 
 /** Runs node A from the documented state file. The test plays the client and both peers. */
@@ -75,11 +77,10 @@ class Conversation implements AsyncDisposable {
         this.#nextDatagram.resolve();
       });
     }
-    const [state] = blocksOf(read("src/docs/internals/storage.md"), "json").map((block) =>
-      JSON.stringify(JSON.parse(block))
-    );
+    const [state] = blocksOf(read("src/docs/internals/storage.md"), "json");
     const store = StateStore.open(statePath(this.#directory, "example", "A"));
-    store.save(this.#withTestPorts(state!));
+    const owner = { cluster: "example", name: "A" };
+    store.saveState(decodeState(this.#withTestPorts(state!), owner), owner);
     store.close();
     const nodes = Object.fromEntries(this.#ports.map((port, index) => ["ABC"[index], { host: "127.0.0.1", port }]));
     this.#server = await Server.start({
@@ -163,7 +164,7 @@ systemTest(
     try {
       const all = conversations();
       const text = JSON.stringify(all);
-      const lease = all.filter((block) => JSON.stringify(block).match(/"leaseWindowMs\\":2000,\\"message/));
+      const lease = all.filter((block) => JSON.stringify(block).match(/"leaseMs\\":2000,\\"message/));
       const redirected = all.filter((block) => JSON.stringify(block).includes("redirected"));
       assertEquals([lease.length, redirected.length], [1, 1]);
       await play(all.filter((block) => !lease.includes(block) && !redirected.includes(block)), false);
@@ -214,7 +215,7 @@ const SECRET = "0123456789abcdef0123456789abcdef";
 systemTest("signing the example message yields the tag in protocol.md", async () => {
   const [line, payload] = /^sealed @me \w+ (.*)$/m.exec(read(PAGE).text)!;
   const security = await MessageSecurity.create("@me", new TextEncoder().encode(SECRET));
-  const signed = security.seal("A", new TextEncoder().encode(payload), security.signedProtection)!;
+  const signed = security.seal("A", new TextEncoder().encode(payload), signedProtectionOf(security))!;
   assertEquals(new TextDecoder().decode(signed), line);
 });
 

@@ -1,17 +1,13 @@
-// Checks that the reference lists exactly the options of `machine` and `defineMachine`, and the metrics.
-import type { ClassDefinition, Definition, KeyedDefinition, MachineDefinition } from "../../src/machine/machine.ts";
+// Checks that the reference lists exactly the options of `machine`, and the metrics.
+import type { MachineDefinition } from "../../src/machine/machine.ts";
 import { USER_FIELDS } from "../../src/server/http/counts.ts";
 import { assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { read, sectionOf } from "../support/documents.ts";
 
 type Option = keyof MachineDefinition<never, never, never>;
-type OlderOption =
-  | keyof KeyedDefinition<never, never, never>
-  | keyof Definition<never, never, never>
-  | keyof ClassDefinition;
 
-/** The compiler keeps both lists complete. */
+/** The compiler keeps this list complete. */
 const OPTIONS: Record<Option, true> = {
   name: true,
   collections: true,
@@ -27,16 +23,6 @@ const OPTIONS: Record<Option, true> = {
   sample: true,
   check: true,
 };
-const OLDER_OPTIONS: Record<Exclude<OlderOption, Option>, true> = {
-  version: true,
-  migrations: true,
-  calls: true,
-  previous: true,
-  upgrade: true,
-  everyNode: true,
-  initial: true,
-  class: true,
-};
 
 function captures(text: string, pattern: RegExp): string[] {
   return Array.from(text.matchAll(pattern), ([, found]) => found!);
@@ -50,10 +36,6 @@ function namesInTable(page: string, title: string, column: number): string[] {
 
 systemTest("machines.md lists every option of machine", () => {
   assertEquals(namesInTable("machines.md", "Options of `machine`", 1), Object.keys(OPTIONS).sort());
-});
-
-systemTest("machines-older.md lists every further option of defineMachine", () => {
-  assertEquals(namesInTable("machines-older.md", "Options of `defineMachine`", 1), Object.keys(OLDER_OPTIONS).sort());
 });
 
 systemTest("monitoring.md lists every metric", () => {

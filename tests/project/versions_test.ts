@@ -1,15 +1,15 @@
 // The documents name versions by number, and one table maps the numbers to commits.
-import { NEWEST_VERSION } from "../../src/node/state/rules.ts";
+import { PROTOCOL_VERSION } from "../../src/node/protocol/version.ts";
 import { VERSION } from "../../src/version.ts";
 import { assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
 import { RELEASES } from "../support/releases.ts";
 
-const COMPATIBILITY = "src/docs/reference/compatibility.md";
+const PAGE = "src/docs/reference/upgrading.md";
 
 systemTest("the table of versions lists the releases that the tests run, and this one", () => {
-  const rows = [...read(COMPATIBILITY).text.matchAll(/^\| (\d\S*) +\| (.*?) +\| (\d+) /gm)];
+  const rows = [...read(PAGE).text.matchAll(/^\| (\d\S*) +\| (.*?) +\| (\d+) /gm)];
   // An unreleased version has no commit yet.
   const released = rows.at(-1)![2] === "this one" ? rows.slice(0, -1) : rows;
   assertEquals(released.map(([, version, commit]) => [version, commit!.replaceAll("`", "")]), Object.entries(RELEASES));
@@ -17,5 +17,5 @@ systemTest("the table of versions lists the releases that the tests run, and thi
   const [major, minor] = VERSION.split(".").map(Number) as [number, number];
   // The program keeps the number of the last release until the next one is made.
   const isAhead = released.length < rows.length && `${major}.${minor}` in RELEASES;
-  assertEquals([version, Number(protocol)], [`${major}.${isAhead ? minor + 1 : minor}`, NEWEST_VERSION]);
+  assertEquals([version, Number(protocol)], [`${major}.${isAhead ? minor + 1 : minor}`, PROTOCOL_VERSION]);
 });
