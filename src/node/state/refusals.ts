@@ -236,9 +236,7 @@ export const REFUSALS = {
     text: `${text}: ${next}. Read the item again afterwards, because its shape may have changed`,
   }),
   reservedKey: (key: string) => ({ code: "machine", text: `no value can be called ${quote(key)}` }),
-  noTransactions: () => ({ code: "invalid", text: "this state machine has no transactions" }),
   noReason: () => ({ code: "machine", text: "the state machine has refused it" }),
-  noResult: () => ({ code: "machine_failed", text: "the state machine has returned no result" }),
   machineFailed: (error: string) => ({ code: "machine_failed", text: `the state machine has failed with a ${error}` }),
 } satisfies Record<string, (...details: never[]) => Refusal>;
 

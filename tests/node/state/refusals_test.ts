@@ -4,15 +4,7 @@ import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { transact } from "../service/store_requests.ts";
 
 /** The two exceptions get their text from the state of a rollout. */
-type Kind = Exclude<keyof typeof REFUSALS, "unavailable" | "untimelyRepair" | Unused>;
-type Unused =
-  | "noTransactions"
-  | "noResult"
-  | "noTimers"
-  | "unsavable"
-  | "attributesNotSaved"
-  | "attributesNotStored"
-  | "noRevision";
+type Kind = Exclude<keyof typeof REFUSALS, "unavailable" | "untimelyRepair">;
 type StepKind = keyof typeof STEP_FAILURES;
 
 /** The details of each refusal, with its cause and text. */
