@@ -125,15 +125,6 @@ export class Cluster implements AsyncDisposable {
     return ["serve", name, "--config", this.configOf(name), ...more];
   }
 
-  /** Starts a node that is expected to exit, and returns its exit code and output. Kills it after a minute. */
-  async serveToEnd(name: string): Promise<{ code: number; printed: string }> {
-    const process = new PaxosProcess(this.#serveArgs(name), () => {}, {}, this.#programOf(name));
-    const timer = setTimeout(() => process.kill(), 60_000);
-    const code = await process.exited;
-    clearTimeout(timer);
-    return { code, printed: process.tail };
-  }
-
   /** Signals the nodes simultaneously (by default all, with SIGKILL), and returns their exit codes. */
   async kill(names: Iterable<string> = this.running.keys(), signal?: Deno.Signal): Promise<number[]> {
     return await Promise.all([...names].flatMap((name) => {

@@ -15,7 +15,7 @@ export const RELEASES: Readonly<Record<string, string>> = {
 };
 
 /** The version of the newest release. */
-export const PREVIOUS_RELEASE: string = Object.keys(RELEASES).at(-1)!;
+const PREVIOUS_RELEASE: string = Object.keys(RELEASES).at(-1)!;
 
 /** Writes the files of a release, or of any commit, to a directory. "previous" names the newest release. */
 export async function checkOut(version: string, directory: string): Promise<URL> {

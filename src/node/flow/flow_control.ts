@@ -10,8 +10,7 @@
 //   `#needsStream` decides whether it becomes a stream. Repetitions of a stream are dropped while it is on its way.
 //
 // A peer gets a link when it sends `has` or a flow message. It loses the link when `has` is missing where it is due
-// (see `reportsFlowControl`), or when a heartbeat without it names another program. A chain that runs at protocol
-// version 1 creates no links.
+// (see `reportsFlowControl`).
 //
 // An incoming message is reassembled, expanded and then passed to the node. If an accept or promise for this instance
 // or the next names an unknown update, it is held while the sender is asked for that update.
@@ -220,10 +219,8 @@ export class FlowControl implements Links {
   /** Learns whether the peer has flow control. */
   #noteSender(from: string, message: PeerMessage): PeerMessage {
     this.#links.get(from)?.heard();
+    if (!reportsFlowControl(message)) return message;
     const hello = helloOf(message);
-    if (!reportsFlowControl(message)) {
-      return message;
-    }
     const nowMs = this.node.env.now();
     this.#reassembly.expire(nowMs);
     if (message.has === undefined) this.#links.delete(from);

@@ -24,7 +24,7 @@ function keyOfSlice({ page, since }: Slice, answers: string | null): string {
   return JSON.stringify([page?.cursor ?? since, answers]);
 }
 
-/** These messages say whether their sender has flow control. They go only to peers that ignore unknown keys. */
+/** These messages say whether their sender has flow control. */
 export function reportsFlowControl(message: PeerMessage): message is Sync<"heartbeat"> | Sync<"fetch"> {
   const hello = helloOf(message);
   // A joining node has no initial members, and gets no echo until it is admitted.

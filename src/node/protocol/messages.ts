@@ -37,10 +37,7 @@ export interface SyncMessage extends Typed<"sync">, Place {
   readonly hello?: Hello;
   /** Updates that the sender asks the receiver to propose. */
   readonly updates?: readonly Update[];
-  /**
-   * With `updates`: a removal of a member that the sender asks the receiver to check and propose. Since protocol
-   * version 4.
-   */
+  /** With `updates`: a removal of a member that the sender asks the receiver to check and propose. */
   readonly removal?: { readonly name: string; readonly instead: string; readonly force: boolean };
   /** With `updates`: a skip that the sender asks the receiver to propose. */
   readonly skipTo?: number;

@@ -66,7 +66,7 @@ export interface TransferReport {
   readonly instancesBehind: number;
 }
 
-/** The progress of a protocol or state machine upgrade. */
+/** The version of the state machine and the progress of its deploy, or the node's protocol. */
 export interface VersionReport {
   /** The version in use. */
   readonly version: number;

@@ -46,15 +46,6 @@ export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
     else if (this.maySend(to, message)) super.send(to, this.#withClusterId(message), beforeSave);
   }
 
-  /**
-   * Sends a message that a peer of any cluster accepts.
-   *
-   * @internal
-   */
-  sendWithoutClusterId(to: string, message: PeerMessage): void {
-    if (this.maySend(to, message)) super.send(to, message);
-  }
-
   /** All recipients of a broadcast get the same object, which hosts encode only once. */
   #withClusterId(message: PeerMessage): PeerMessage {
     const { clusterId } = this.node.state;

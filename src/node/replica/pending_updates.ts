@@ -89,7 +89,7 @@ const MIN_REMOVALS = 16;
 const MIN_REMOVED_SHARE = 1 / 4;
 
 /** Maximum total size of pending updates. */
-export const MAX_WAITING_BYTES = 32_000_000;
+const MAX_WAITING_BYTES = 32_000_000;
 
 /**
  * The updates and changes of members that wait to be chosen.

@@ -183,10 +183,7 @@ export class LeaseExpiry {
     return Math.max(Math.round(ttlMs - ageMs), 0);
   }
 
-  /**
-   * Call this when a majority answers again. It shows an outage that is too short for a gap, or one before protocol
-   * version 4.
-   */
+  /** Call this when a majority answers again. It shows an outage that is too short for a gap. */
   quorumAnswers(): void {
     this.#grantGrace(this.#gapMs);
     this.schedule();

@@ -9,10 +9,7 @@ export type SessionTag = readonly [openedAt: number, id: string, sequence: numbe
 export interface Update extends Command {
   /** The session of the update. */
   readonly session: SessionTag;
-  /**
-   * Makes the update a transaction on the built-in store. `value` is then `null`, and the other command fields are
-   * absent.
-   */
+  /** Makes the update a transaction on the store. `value` is then `null`, and the other command fields are absent. */
   readonly steps?: readonly Step[];
   /** With no steps: the store's quota from the next instance on, in bytes. */
   readonly quota?: number;

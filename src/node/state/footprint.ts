@@ -1,6 +1,6 @@
 import type { Update } from "./entry.ts";
 
-/** The part of the built-in store that an update may read or write. */
+/** The part of the store that an update may read or write. */
 export interface Footprint {
   readonly keys: readonly string[];
   /** Those of `keys` that it may set or delete. It only checks the others. */

@@ -42,7 +42,7 @@ const CODES = {
   argument: ["refused", "argument"],
   /** The active version of the state machine has no such command or query. */
   unknown_name: ["refused", "argument"],
-  /** The call needs the next version of the machine or the protocol. Unlike `unavailable`, clients do not repeat it. */
+  /** The call needs the next version of the machine. Unlike `unavailable`, clients do not repeat it. */
   awaits_upgrade: ["refused", "unavailable"],
   /** The call is from an earlier version, and has no conversion. Clients do not repeat it either. */
   outdated_call: ["refused", "unavailable"],

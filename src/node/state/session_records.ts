@@ -39,7 +39,7 @@ export interface SessionsState {
   /** The rows of the store. */
   readonly machine: readonly Row[];
   /**
-   * The leases and recent deletions of the built-in store. Absent until there are any.
+   * The leases and recent deletions of the store. Absent until there are any.
    *
    * @internal
    */

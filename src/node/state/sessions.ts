@@ -154,7 +154,7 @@ export class Sessions {
   }
 
   /**
-   * Remembers the outcome of an update for its duplicates. `revision` is given for an update of the built-in store.
+   * Remembers the outcome of an update for its duplicates. `revision` is given for an update of the store.
    *
    * @internal
    */

@@ -1,4 +1,4 @@
-// Schemas of transactions and of the records of the built-in store.
+// Schemas of transactions and of the records of the store.
 import type { StoreUsage } from "../protocol/requests.ts";
 import type { Reclaimable } from "../state/store/writer.ts";
 import {

@@ -1,4 +1,4 @@
-// The HTTP service records a lease's owner as the first line of its note, because nodes of every release keep the note.
+// The HTTP service records a lease's owner as the first line of its note.
 
 const OWNER = /^token (\S+)\n/;
 

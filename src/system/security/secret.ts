@@ -136,7 +136,7 @@ function sizeAdvice(path: string): string {
 }
 
 /** Returns the content of a file that only its owner can read. */
-export function readPrivateFile(
+function readPrivateFile(
   path: string,
   files: SecretFiles = platform,
   os: string = platform.os,

@@ -10,11 +10,11 @@ import { expect, proposal, send, transact } from "./store_requests.ts";
 const set = (key: string, value = "x".repeat(10_000)) => ({ op: "set", key, value } as const);
 
 for (const nodeClass of [FollowingNode, MasterNode]) {
-  /** A node without a ceiling reports none, like one of 0.4. */
+  /** A node without a ceiling reports none. */
   const start = (ceilings: Record<string, number>, resource = "disk", limits: { entryBytes?: number } = {}) => {
     const cluster = new VirtualCluster({ nodeClass, founded: false });
     for (const name of ["A", "B", "C"]) {
-      const weight = () => cluster.isUp(name) ? cluster.node(name).state.contents?.weight ?? 0 : 0;
+      const weight = () => cluster.isUp(name) ? cluster.node(name).state.contents.weight : 0;
       cluster.start(
         name,
         name in ceilings

@@ -1,4 +1,4 @@
-// The built-in store without a cluster.
+// The store without a cluster.
 import { Random } from "../../../src/machine/random.ts";
 import { footprintOf } from "../../../src/node/state/footprint.ts";
 import { LEASED_RESERVE_BYTES, MAX_LEASE_BYTES } from "../../../src/node/state/limits.ts";

@@ -273,6 +273,6 @@ function namesOf({ members }: MemberList): string {
 }
 
 /** Includes removed members, which may be the only ones that a long-absent node knows. */
-export function storageIdsOf({ members, removed }: MemberList): string[] {
+function storageIdsOf({ members, removed }: MemberList): string[] {
   return [...members, ...removed].flatMap(({ memory }) => memory ?? []);
 }

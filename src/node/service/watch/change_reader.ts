@@ -24,7 +24,7 @@ export function instanceAbove(revision: number): number {
 }
 
 /**
- * Reads the changes of a target from the history of the built-in store.
+ * Reads the changes of a target from the history of the store.
  *
  * @internal
  */
@@ -47,7 +47,7 @@ export class ChangeReader {
    * of the history.
    */
   read(target: Target, after: number, start: number, record?: InstanceChanges): ChangesResult | GapResult {
-    const store = this.node.state.store!;
+    const store = this.node.state.store;
     if (record !== undefined) return this.#collect(target, after, [[record]], revisionAt(record[0] + 1) - 1);
     const first = store.history.from(this.node.instanceNumber);
     if (this.reaches(first, start)) return this.#collect(target, after, this.recordsSince(start), this.revision);

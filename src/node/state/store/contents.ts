@@ -24,7 +24,7 @@ import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX, TIMER_PREFIX } from "../mach
 type MachineRows = Readonly<Record<"header" | "layout", string | undefined>>;
 
 /**
- * The keys and leases of the built-in store, with their indexes and recent changes.
+ * The keys and leases of the store, with their indexes and recent changes.
  *
  * A copy can be built while the original changes: read its pages one after the other, and apply all changes from the
  * first page on. Once the pages have covered every key, the copy is exact. The literature calls this a fuzzy

@@ -15,7 +15,7 @@ export type { StoredLease };
 /** A token's part of a collection. The empty token stands for timers, and for callers without a named token. */
 export type Share = readonly [collection: string, token: string, bytes: number];
 
-/** The state of the built-in store besides its rows. */
+/** The state of the store besides its rows. */
 export interface StoreState {
   /** The leases: oldest first, or by ID in a store with a quota. */
   readonly leases: readonly StoredLease[];
