@@ -58,8 +58,7 @@ if (import.meta.main) {
       const { burst, ...changes } = JSON.parse(line);
       if (burst !== undefined) {
         // Only B keeps the time limit for its own client, so the others answer directly while they are the master.
-        const open = (node: [Server, ClusterConfiguration]) =>
-          openLocalClient(...node, console.error, Deno.args[1] === "B");
+        const open = (node: [Server, ClusterConfiguration]) => openLocalClient(...node, Deno.args[1] === "B");
         caller ??= started.promise.then(open).then(embeddedCaller);
         caller.then((call) => call(burst));
       }
