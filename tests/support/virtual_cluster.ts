@@ -113,7 +113,6 @@ export class VirtualCluster {
     };
     const node = new nodeClass({
       logsChanges: true,
-      marksStatusPolls: true,
       ...rest,
       founders: this.founders,
       address: name,

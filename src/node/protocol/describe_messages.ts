@@ -137,7 +137,7 @@ export function describeMachine(rows: readonly Row[]): string {
   return named.length === 0 ? "no value" : named.join(", ");
 }
 
-/** In a simulation, only a custom state machine gets values that look like commands. */
+/** In a simulation, only a state machine gets values that look like commands. */
 export function describeWrite(write: Command): string {
   const { value } = write;
   return value !== null && isCustomCommand(value) ? excerpt(formatCommand(value)) : describeLiteralWrite(write);

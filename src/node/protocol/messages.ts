@@ -69,7 +69,7 @@ export interface SyncMessage extends Typed<"sync">, Place {
    */
   readonly senior?: { readonly address: string; readonly admittedAt?: string };
   /**
-   * Asks for a piece of a store that has a quota.
+   * Asks for a piece of the store.
    *
    * @internal
    */
@@ -127,9 +127,7 @@ export type LeaseView = Holder | "none" | "unknown";
 export interface SnapshotMessage extends Typed<"snapshot"> {
   /** The current instance of the sender. */
   readonly instanceNumber: number;
-  /**
-   * The replicated state before that instance. Only a store without a quota, or a custom state machine, travels whole.
-   */
+  /** The replicated state before that instance. Once there is a cluster ID, a digest stands for the keys. */
   readonly snapshot: Snapshot;
   /** What the sender knows of the lease. */
   readonly lease: LeaseView;
@@ -187,7 +185,7 @@ export interface Fetch {
  * @internal
  */
 export interface SnapshotHeader extends Omit<SnapshotMessage, "snapshot"> {
-  readonly snapshot: Pick<Snapshot, "members" | "version" | "clusterId" | "leaseWindowMs">;
+  readonly snapshot: Pick<Snapshot, "members" | "clusterId" | "leaseWindowMs">;
 }
 
 /** A node that requests admission. */

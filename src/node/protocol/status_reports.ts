@@ -1,12 +1,12 @@
 /** The size of the replicated state, and its limits. */
 export interface StoreUsage {
-  /** The size of all keys and values, or of a custom state machine's state. */
+  /** The size of all keys and values. */
   readonly bytes: number;
   /** The size beyond which writes that add data are refused. Keys with a lease may exceed it a little. */
   readonly maxBytes: number;
   /** The quota, which equals `maxBytes`. */
   readonly quota?: number;
-  /** The number of keys; 0 for a custom state machine. */
+  /** The number of keys. */
   readonly keys: number;
   /** The number of key leases. */
   readonly leases: number;

@@ -101,12 +101,6 @@ export interface NodeOptions {
    */
   readonly logsChanges?: boolean;
   /**
-   * Whether polls for a status get numbers of their own, by which the logs of all nodes leave them out.
-   *
-   * @internal
-   */
-  readonly marksStatusPolls?: boolean;
-  /**
    * Whether callers get the message of a bug in the state machine, which may quote other users' data. For development.
    *
    * @internal

@@ -88,8 +88,8 @@ export class Health {
   }
 
   #beginPoll(asker: Asker): void {
-    const { polls, env, options, state: { clusterId } } = this.node;
-    const poll = polls.begin(() => this.review(), options.marksStatusPolls ? STATUS_POLLS : 0);
+    const { polls, env, state: { clusterId } } = this.node;
+    const poll = polls.begin(() => this.review(), STATUS_POLLS);
     this.#pending.set(asker.requestId, { asker, poll, deadlineMs: env.now() + REACH_MS, clusterId });
   }
 

@@ -146,7 +146,6 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     runtime: serverPlatform.runtime,
     recalls: true,
     logsChanges: true,
-    marksStatusPolls: true,
     showsErrors: options.showsErrors === true,
     sizes,
     measureRoom: () => gauge.room(),

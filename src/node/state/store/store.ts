@@ -17,7 +17,7 @@ export type Share = readonly [collection: string, token: string, bytes: number];
 
 /** The state of the store besides its rows. */
 export interface StoreState {
-  /** The leases: oldest first, or by ID in a store with a quota. */
+  /** The leases, sorted by ID. */
   readonly leases: readonly StoredLease[];
   /** The revision at which a lease was last granted or ended. */
   readonly leasesRevision: number;
