@@ -39,7 +39,7 @@ export const FAULTS: Readonly<Record<string, PlantedFault>> = {
     overrides: {
       admits: () => true,
       // Otherwise no keys are fetched for the other cluster's snapshot, and the node stops before it can do harm.
-      prefers(this: Identity, _from: string, { instanceNumber }: { instanceNumber: number }) {
+      prefers(this: Identity, { instanceNumber }: { instanceNumber: number }) {
         return instanceNumber > this.node.instanceNumber;
       },
     },

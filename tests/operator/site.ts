@@ -19,7 +19,7 @@ import "../../src/system/platform/run_within.ts";
 export const CLUSTER = "site";
 export const STATE_DIR = "/state";
 /** Time in which a repaired cluster must work again. Heartbeats back off to about a minute during long partitions. */
-export const REPAIR_MS = 90_000;
+const REPAIR_MS = 90_000;
 
 export type Addresses = Record<string, NodeAddress>;
 

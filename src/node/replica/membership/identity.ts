@@ -103,7 +103,7 @@ export class Identity {
   admits(from: string, message: PeerMessage): boolean {
     const { node, node: { state: { clusterId: own } } } = this;
     const { clusterId: theirs, type } = message;
-    if (type === "snapshot" && this.prefers(from, message)) return this.#turnTo(message);
+    if (type === "snapshot" && this.prefers(message)) return this.#turnTo(message);
     if (own === theirs) {
       const peer = this.#foreign.get(from);
       if (peer?.conflict === "open") peer.conflict = "ended";
@@ -154,12 +154,7 @@ export class Identity {
   }
 
   /** Returns whether the snapshot makes this node turn to its cluster. */
-  prefers(from: string, message: SnapshotHeader): boolean {
-    return this.#intervalsAlone > 0 && this.isBetterCluster(from, message);
-  }
-
-  /** Returns whether a searching node should leave its cluster for that of the snapshot. */
-  protected isBetterCluster(_from: string, { answers, snapshot: { clusterId } }: SnapshotHeader): boolean {
+  prefers({ answers, snapshot: { clusterId } }: SnapshotHeader): boolean {
     return this.isSearching && clusterId !== undefined && clusterId !== this.node.state.clusterId &&
       answers === this.own.storageId;
   }

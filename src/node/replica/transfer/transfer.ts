@@ -207,7 +207,7 @@ export class Transfer {
   #wouldInstall(from: string, message: SnapshotMessage): boolean {
     const { instanceNumber, state: { clusterId } } = this.node;
     const isAhead = message.instanceNumber > instanceNumber;
-    const isWanted = clusterId === message.snapshot.clusterId ? isAhead : this.identity.prefers(from, message) ||
+    const isWanted = clusterId === message.snapshot.clusterId ? isAhead : this.identity.prefers(message) ||
       (clusterId === undefined && isAhead && this.bootstrap.wouldApply(message));
     return isWanted && this.machines.understands(from, message);
   }
