@@ -19,11 +19,14 @@ import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
+import { checksumText } from "../../src/node/replica/peers/checksum.ts";
+import { fnv1a } from "../../src/node/state/hash.ts";
 import { MAX_QUOTA_BYTES } from "../../src/node/state/limits.ts";
 import { serverOf } from "../bench/versions.ts";
 import { Cluster } from "../support/cluster.ts";
 import { HANG_MS, sleep, until } from "../support/until.ts";
 import { log, optionsOf } from "./deploys/script.ts";
+import { stateOf } from "./losses.ts";
 import { UpgradeLoad } from "./upgrade_load.ts";
 
 type Release = "old" | "new";
@@ -102,7 +105,7 @@ async function restart(name: string, release: Release, signal: "SIGTERM" | "SIGK
 async function upgradeFirst(name: string, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
   await restart(name, "new", signal);
   await until(`node ${name} reports other_protocol`, () => statusOf(name), {
-    holds: ({ troubles }) => troubles.some(({ code }) => String(code) === "other_protocol"),
+    holds: ({ troubles }) => troubles.some(({ code }) => code === "other_protocol"),
     intervalMs: 50,
   });
   await awaitProbe(name, "/serving", 503);
@@ -138,13 +141,23 @@ async function setQuota(bytes: number): Promise<void> {
   });
 }
 
-async function checkChecksums(): Promise<void> {
+async function checkVerdicts(): Promise<void> {
   await sleep(VERDICT_MS);
   for (const name of cluster.names) {
     const { votes, troubles } = await statusOf(name);
     if (!votes) violations.push(`node ${name} does not vote`);
     for (const { text } of troubles) if (DIVERGENCE.test(text)) violations.push(`node ${name} reports: ${text}`);
   }
+}
+
+/** Nodes that have never compared their checksums report no difference either, so this compares their files. */
+async function compareChecksums(): Promise<void> {
+  const states = await until("all nodes have saved the same instance", () => {
+    return cluster.names.map((name) => stateOf(cluster, name)!);
+  }, { holds: (states) => new Set(states.map(({ instanceNumber }) => instanceNumber)).size === 1, intervalMs: 100 });
+  const sums = states.map(({ snapshot }) => fnv1a(checksumText(snapshot)));
+  log(`the checksums before instance ${states[0]!.instanceNumber} are ${sums.join(", ")}`);
+  if (new Set(sums).size > 1) violations.push("the checksums of the saved states differ");
 }
 
 async function run(): Promise<void> {
@@ -166,8 +179,9 @@ async function run(): Promise<void> {
   await load.end();
   // The remaining timers need space.
   await setQuota(MAX_QUOTA_BYTES);
-  const [found] = await Promise.all([load.check(cluster), checkChecksums()]);
+  const [found] = await Promise.all([load.check(cluster), checkVerdicts()]);
   violations.push(...found);
+  await compareChecksums();
   log(`outcomes: ${JSON.stringify(load.counts)}`);
   log(`the longest pause of writes was ${Math.max(...pausesMs)} ms`);
 }
