@@ -1,6 +1,6 @@
 // Estimates the memory and disk space that a store needs, and compares that with what its host has.
 import type { CapacityReport, StoreUsage, TransferReport } from "../protocol/requests.ts";
-import type { Lack } from "../state/stand_in.ts";
+import { type Lack, whoLacks } from "../state/stand_in.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_KEYS } from "../state/limits.ts";
 import { WORKING_BYTES, WORKING_SHARE } from "./headroom.ts";
@@ -227,16 +227,11 @@ function describeLacks(
   down: readonly string[],
   insteadOfDeleting: string | null,
 ): { text: string; next: string } {
-  const groups = [...Map.groupBy(lacks, ({ resource }) => resource)];
-  const texts = groups.map(([resource, group]) => {
-    const names = group.map(({ name }) => name).join(", ");
-    const who = group.length === 1 ? `node ${names} is` : `nodes ${names} are`;
-    return `${who} short of ${resource === "disk" ? "disk space" : resource}`;
-  });
-  const remedies = groups.map(([resource]) => REMEDIES.get(resource) ?? `add ${resource}`);
+  const resources = [...new Set(lacks.map(({ resource }) => resource))];
+  const remedies = resources.map((resource) => REMEDIES.get(resource) ?? `add ${resource}`);
   const advice = insteadOfDeleting === null ? ["delete keys", ...remedies] : [...remedies, insteadOfDeleting];
   if (down.length > 0) advice.push(`start ${down.join(" and ")}`);
-  return { text: texts.join(" and "), next: advice.join(", or ") };
+  return { text: whoLacks(lacks), next: advice.join(", or ") };
 }
 
 /** Describes why the cluster refuses growth, for the log and `doctor`. */

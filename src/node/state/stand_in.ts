@@ -10,6 +10,15 @@ export interface Lack {
   readonly resource: string;
 }
 
+/** Says which nodes are short of what. */
+export function whoLacks(lacks: readonly Lack[]): string {
+  return Array.from(Map.groupBy(lacks, ({ resource }) => resource), ([resource, group]) => {
+    const names = group.map(({ name }) => name).join(", ");
+    const who = group.length === 1 ? `node ${names} is` : `nodes ${names} are`;
+    return `${who} short of ${resource === "disk" ? "disk space" : resource}`;
+  }).join(" and ");
+}
+
 /** The result of a failed step quotes this much of its key. */
 const MAX_KEY_LENGTH = 60;
 const KEY_PREFIX = "\0short";

@@ -1,5 +1,7 @@
 import { isMigration, migrationUpdate } from "../replicated/maintenance_updates.ts";
 import { causeOfCode } from "../../state/refusals.ts";
+import { lacksIn } from "../../protocol/result_text.ts";
+import { whoLacks } from "../../state/stand_in.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import { isRepair } from "../replicated/repair.ts";
@@ -50,10 +52,11 @@ export class MigrationFailures {
     const { env, out, state } = this.node;
     const { build } = state.runner.program;
     if (build === undefined) return;
-    for (const { update, applied, code, result: text = "" } of results) {
+    for (const { update, applied, code, result = "" } of results) {
       if (applied) {
         if (this.#failure !== null && isRepair(update)) this.#failure = null;
       } else if (isMigration(update) && update.value === migrationUpdate(build.version).value) {
+        const text = code === "shortage" ? whoLacks(lacksIn(result)) : result;
         const known = this.recent;
         // Log only new failures. For lack of room, compare the codes, because the sizes in the text vary.
         if (causeOfCode(code) === "no_room" ? code !== known?.code : text !== known?.text) {

@@ -109,8 +109,9 @@ export function rolloutTroubles(node: KeyedNode, rollout: Rollout, awaited: read
 
 function failureOf({ code, text }: MigrationFailure, version: number, work: "switch" | "page"): Diagnostic {
   const error = text.length > MAX_ERROR_LENGTH ? `${text.slice(0, MAX_ERROR_LENGTH).toWellFormed()}...` : text;
+  const moreRoom = code === "shortage" ? "give the nodes what they lack" : "raise the quota or the limit that is named";
   const [what, next] = causeOfCode(code) === "no_room"
-    ? ["waits for room", "delete keys, or raise the quota or the limit that is named"]
+    ? ["waits for room", `delete keys, or ${moreRoom}`]
     : ["has halted", `fix the function and restart the nodes${otherRemedy(text)}`];
   const description = `to version ${version} ${what} (${error})`;
   return work === "page"
