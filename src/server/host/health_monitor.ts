@@ -126,9 +126,9 @@ export class HealthMonitor {
   onOtherProtocol(peer: string, protocol: number | null): void {
     const theirs = protocol === null ? "an earlier protocol" : `protocol ${protocol}`;
     const text = `node ${peer} has ${theirs}, and cannot work with node ${this.name}, which has ${PROTOCOL_VERSION}`;
-    const older = (protocol ?? 0) < PROTOCOL_VERSION ? peer : this.name;
-    const next = `upgrade node ${older}: the nodes of one release serve whenever they are a majority`;
-    this.#record("other_protocol", older, text, next);
+    const toUpgrade = (protocol ?? 0) < PROTOCOL_VERSION ? peer : this.name;
+    const next = `upgrade node ${toUpgrade}: the nodes of one release serve whenever they are a majority`;
+    this.#record("other_protocol", toUpgrade, text, next, peer);
   }
 
   onSameProtocol(peer: string): void {
@@ -176,10 +176,11 @@ export class HealthMonitor {
     if (!isQuiet) this.#record(code, about, text);
   }
 
-  #record(code: DiagnosticCode, about: string | null, text: string, next?: string): void {
+  /** A later occurrence with the same code and `subject` replaces this one. */
+  #record(code: DiagnosticCode, about: string | null, text: string, next?: string, subject = about): void {
     // The advice stays out of the text, to which `diagnostics` appends the age.
     const found = { ...diagnostic(code, about, text), ...(next && { next }) };
-    const key = `${code} ${about}`;
+    const key = `${code} ${subject}`;
     const atMs = this.clocks.monotonicMs();
     const before = this.#seen.get(key);
     const isNew = before === undefined || atMs - before.atMs > (RETENTION_MS[found.kind] ?? 0);

@@ -148,9 +148,9 @@ export class Health {
  * upgrade can give it one, so a rolling restart must go on.
  */
 function awaitsUpgradeOfPeers({ members, troubles }: StatusResult, self: string): boolean {
-  const older = troubles.filter(({ code, about }) => code === "other_protocol" && about !== self);
-  const running = members.filter(({ name }) => name === self || older.some(({ about }) => about === name));
-  return older.length > 0 && 2 * running.length > members.length;
+  const toUpgrade = troubles.filter(({ code, about }) => code === "other_protocol" && about !== self);
+  const running = members.filter(({ name }) => name === self || toUpgrade.some(({ about }) => about === name));
+  return toUpgrade.length > 0 && 2 * running.length > members.length;
 }
 
 function noUsableFile({ refusals }: StatusResult): ShortageReport | undefined {

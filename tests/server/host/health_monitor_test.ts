@@ -1,3 +1,4 @@
+import { PROTOCOL_VERSION } from "../../../src/node/protocol/version.ts";
 import type { Clocks } from "../../../src/system/platform/clock.ts";
 import { CHECK_INTERVAL_MS, HealthMonitor } from "../../../src/server/host/health_monitor.ts";
 import { assertEquals } from "../../assert.ts";
@@ -102,6 +103,40 @@ Deno.test("dropped messages are logged once, and appear in the status only if th
   assertEquals(fixture.warnings.length, 2);
   fixture.advance(20);
   assertEquals(texts("B", "C"), []);
+});
+
+const PROTOCOLS = [
+  { protocol: null, theirs: "an earlier protocol", toUpgrade: "B" },
+  { protocol: PROTOCOL_VERSION - 1, theirs: `protocol ${PROTOCOL_VERSION - 1}`, toUpgrade: "B" },
+  { protocol: PROTOCOL_VERSION + 1, theirs: `protocol ${PROTOCOL_VERSION + 1}`, toUpgrade: "A" },
+];
+
+Deno.test("a member with another protocol is logged once with the node to upgrade, and reported until it matches", () => {
+  for (const { protocol, theirs, toUpgrade } of PROTOCOLS) {
+    const fixture = new Fixture();
+    for (let second = 0; second < 60; second++) {
+      fixture.advance(1);
+      fixture.monitor.onOtherProtocol("B", protocol);
+      fixture.monitor.onSameProtocol("C");
+    }
+    const text = `node B has ${theirs}, and cannot work with node A, which has ${PROTOCOL_VERSION}`;
+    const next = `upgrade node ${toUpgrade}: the nodes of one release serve whenever they are a majority`;
+    assertEquals(fixture.warnings, [`${text}: ${next}`]);
+    assertEquals(fixture.monitor.diagnostics([]), [
+      { kind: "other", code: "other_protocol", about: toUpgrade, text, next },
+    ]);
+    fixture.monitor.onSameProtocol("B");
+    assertEquals(fixture.texts(), [], theirs);
+  }
+});
+
+Deno.test("a member with another protocol is no longer reported once it has been silent for 15 s", () => {
+  const fixture = new Fixture();
+  fixture.monitor.onOtherProtocol("B", null);
+  fixture.advance(15);
+  assertEquals(fixture.texts().length, 1);
+  fixture.advance(1);
+  assertEquals(fixture.texts(), []);
 });
 
 Deno.test("the health monitor remembers at most 64 senders", () => {

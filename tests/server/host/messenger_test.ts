@@ -1,5 +1,6 @@
 // Inbound filtering, response batching and TCP fallback, over a fake socket.
 import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
+import { PROTOCOL_VERSION } from "../../../src/node/protocol/version.ts";
 import type { Input } from "../../../src/node/replica/ports.ts";
 import { AddressBook } from "../../../src/system/net/address_book.ts";
 import { type DatagramSocket, maxDatagramBytes } from "../../../src/system/net/datagram_socket.ts";
@@ -48,6 +49,7 @@ class Fixture {
   readonly messenger: Messenger;
   readonly bursts: (readonly Input[])[] = [];
   readonly mismatches: string[] = [];
+  readonly protocols: [peer: string, protocol: number | null | "same"][] = [];
   readonly dropped: Record<string, number> = {};
   readonly #drops: Drops;
 
@@ -67,13 +69,15 @@ class Fixture {
       book: new AddressBook((name) => [`127.0.0.1:${"ABC".indexOf(name) + 1}`], () => 0),
       drops: this.#drops,
       monitor: {
-        onOutdated: () => {},
+        onOtherProtocol: (peer, protocol) => this.protocols.push([peer, protocol]),
+        onSameProtocol: (peer) => this.protocols.push([peer, "same"]),
         onAuthFailure: () => {},
         onMatch: () => {},
         onMismatch: (peer, how) => this.mismatches.push(`${peer} ${how}`),
       },
       log: { showsMessages: false, sent: () => {}, received: () => {}, event: () => {} },
       security,
+      isMember: (peer) => "ABC".includes(peer),
       ...options,
     });
   }
@@ -132,6 +136,25 @@ Deno.test("messages from another cluster, mode or lease window are dropped, and 
   assertEquals(other.socket.sent.length, 1, "an answer is not answered");
 });
 
+Deno.test("messages with another protocol are dropped without a reply, and reported if they are from a member", async () => {
+  const later = PROTOCOL_VERSION + 1;
+  const datagram = (fields: object) => JSON.stringify({ cluster: "shop", ...fields });
+  const fixture = new Fixture([
+    [datagram({ from: "B", leaseWindowMs: 0, message: join }), 77],
+    [datagram({ from: "C", protocol: later, leaseMs: 0, message: sync }), 78],
+    [datagram({ from: "C", protocol: later, message: { type: "unheard of" } }), 78],
+    [datagram({ from: "Z", protocol: later, leaseMs: 0, message: sync }), 79],
+    [datagram({ cluster: "bank", from: "B", protocol: later, leaseMs: 0, message: sync }), 79],
+    [from("B", sync), 2],
+  ]);
+  assertEquals(await fixture.run(), [{ kind: "message", from: "B", message: sync }]);
+  assertEquals(fixture.protocols, [["B", null], ["C", later], ["C", later], ["B", "same"]]);
+  assertEquals(fixture.dropped, { "a node with another protocol": 4, "a datagram of another cluster": 1 });
+  assertEquals(fixture.socket.sent, []);
+  fixture.messenger.send("C", sync);
+  assertEquals(fixture.socket.sent.map(([, port]) => port), [3], "a dropped message does not change the route");
+});
+
 Deno.test("a message that precedes the first heartbeat of a peer in the other mode is only a routine drop", async () => {
   const fixture = new Fixture([[from("B", sync, "shop", 2000), 2]], null, { allowsMixedMode: () => false });
   assertEquals(await fixture.run(), []);
@@ -142,7 +165,10 @@ Deno.test("requests and snapshots replayed from a cluster with a different name 
   const propose = '{"operation":"propose","requestId":"r","update":{"value":"x","session":[0,"s",1]},"timeoutMs":9}';
   const snapshot: PeerMessage = {
     ...{ type: "snapshot", instanceNumber: 1000, lease: "none", answers: null },
-    snapshot: { members: { members: [], removed: [] }, sessions: [], watermark: -1, machine: [["", "old", 9]] },
+    snapshot: {
+      ...{ version: PROTOCOL_VERSION, quota: 10_000, members: { members: [], removed: [] } },
+      ...{ sessions: [], watermark: -1, machine: [["", "old", 9]] },
+    },
   };
   const recorded: Datagram[] = [[`{"cluster":"shop-1","requests":[${propose}]}`, 99], [
     from("B", snapshot, "shop-1"),
@@ -160,6 +186,8 @@ Deno.test("requests and snapshots replayed from a cluster with a different name 
     responses: [{
       result: "refused",
       reason: 'node A belongs to cluster "shop", and the request is for "shop-1": check the configuration',
+      code: "other_cluster_name",
+      cause: "invalid",
       requestId: "r",
       node: "A",
     }],

@@ -1,5 +1,6 @@
 import { PaxosClient, type StatusOptions, type StatusResult } from "../../../src/client/client.ts";
 import type { Diagnostic } from "../../../src/node/protocol/diagnostic.ts";
+import { PROTOCOL_VERSION } from "../../../src/node/protocol/version.ts";
 import { Health } from "../../../src/server/http/health.ts";
 import { Monitoring, type MonitoringOptions } from "../../../src/server/http/monitoring.ts";
 import type { Shares } from "../../../src/server/http/shares.ts";
@@ -139,6 +140,60 @@ Deno.test("a misconfigured peer does not fail this node's /healthz", async () =>
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "C", text: 'node C belongs to cluster "bank"' }]);
   assertEquals((await health.healthz()).status, 200);
 });
+
+Deno.test("without a quorum, /readyz passes only if the members that await their upgrade would give it one", async () => {
+  const checks = async (size: number, ...toUpgrade: string[]) => {
+    const [own, ...peers] = [..."ABCDE".slice(0, size)].map((name) => ({ name, answers: false }));
+    const troubles = toUpgrade.map((about) => ({ code: "other_protocol", about, text: "another protocol" }));
+    const status = { members: [own, ...peers], peers, votes: true, voters: ["A"], troubles };
+    const health = new Health({ status: () => Promise.resolve(status) } as unknown as PaxosClient, "A");
+    return statuses(await Promise.all([health.readyz(false), health.readyz(false, "serving"), health.healthz()]));
+  };
+  const [ready, notReady] = [[200, 503, 503], [503, 503, 503]];
+  assertEquals(await checks(3, "B"), ready);
+  assertEquals(await checks(5, "B", "C"), ready);
+  assertEquals(await checks(5, "B"), notReady);
+  assertEquals(await checks(4, "B"), notReady, "half of the members are no quorum");
+  assertEquals(await checks(3, "Z"), notReady, "Z is no longer a member");
+  assertEquals(await checks(3, "A", "A"), notReady, "its peers have a later protocol");
+});
+
+systemTest(
+  "a node is ready but does not serve beside a member with an earlier protocol, until its upgrade",
+  async () => {
+    await using cluster = await HttpCluster.start({ config: { syncIntervalMs: 200 } });
+    const { servers } = cluster;
+    await Promise.all(["B", "C"].map((name) => servers.stop(name)));
+    using undo = new DisposableStack();
+    const socket = undo.adopt(openSocket({ hostname: "127.0.0.1", port: 0 }), (socket) => socket.close());
+    const sendAsB = (fields: object) => {
+      const text = JSON.stringify({
+        cluster: "test",
+        from: "B",
+        ...fields,
+        message: { type: "sync", instanceNumber: 0 },
+      });
+      const { host: hostname, port } = servers.nodes.A!;
+      return socket.send(new TextEncoder().encode(text), { transport: "udp", hostname, port });
+    };
+    const checks = () =>
+      Promise.all(["/readyz", "/serving", "/healthz"].map(async (path) => (await cluster.ask("GET", path))[0]));
+    const toUpgrade = async () => {
+      const { troubles }: StatusResult = JSON.parse((await cluster.ask("GET", "/status"))[2]);
+      return troubles.filter(({ code }) => code === "other_protocol").map(({ about }) => about);
+    };
+
+    await sendAsB({ protocol: PROTOCOL_VERSION + 1, leaseMs: 0 });
+    await until("A must be upgraded", async () => `${await toUpgrade()}` === "A");
+    await until("A is not ready", async () => `${await checks()}` === "503,503,503");
+    await sendAsB({ leaseWindowMs: 0 });
+    await until("B must be upgraded", async () => `${await toUpgrade()}` === "B");
+    assertEquals(await checks(), [200, 503, 503]);
+    await servers.start("B", { config: { syncIntervalMs: 200 } });
+    await until("A serves", async () => `${await checks()}` === "200,200,200");
+    assertEquals(await toUpgrade(), []);
+  },
+);
 
 /** Asserts that node A is still healthy after receiving what `send` sends. */
 async function assertStaysHealthy(cluster: HttpCluster, send: () => Promise<unknown>): Promise<void> {
