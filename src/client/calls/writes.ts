@@ -17,7 +17,7 @@ const MAY_BE_CHOSEN = "the value may still be chosen";
 const MAY_BE_REMOVED = "the member may still be removed";
 
 /**
- * The option that lets a transaction write a keyed machine's items. It is a symbol, because it is not part of the API.
+ * The option that lets a transaction write a machine's items. It is a symbol, because it is not part of the API.
  */
 export const RESTORES: unique symbol = Symbol("restores");
 

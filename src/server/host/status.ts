@@ -20,8 +20,7 @@ export function withHostStatus(parts: ServerParts, status: ClientResponse & Stat
   const capacity = parts.capacity.report(status);
   const { volatileFileSystem } = parts.capacity;
   const tcp = { listens: transport.isListening, links: status.tcp ? transport.tcpCheck.report(parts.node.peers) : [] };
-  // Report `tcp` after a poll too. Its presence tells `doctor` that this release understands the request for a TCP
-  // test.
+  // Report `tcp` after a poll too. `doctor` does not test a node that it knows not to listen.
   const hasTcp = status.tcp !== undefined || status.peers.some(({ answers }) => answers !== null);
   const credentials = parts.credentials?.();
   const own = {

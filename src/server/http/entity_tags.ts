@@ -40,7 +40,7 @@ const LIST = new RegExp(String.raw`^[ \t,]*${TAG}(?:[ \t]*,[ \t,]*${TAG})*[ \t,]
 /**
  * Parses `If-Match` or `If-None-Match`. Returns `null` if the header is absent and `undefined` if it is malformed.
  */
-export function parseTags(header: string | null): Tags | null | undefined {
+function parseTags(header: string | null): Tags | null | undefined {
   if (header === null) return null;
   if (header.trim() === "*") return "*";
   if (!LIST.test(header)) return undefined;
