@@ -45,7 +45,7 @@ function complexityOf(picture: string): number {
 const PREVIEW_SIZE = [1200, 630] as const;
 
 /** Captures the lab's start page, link preview, a lesson and a solved puzzle. */
-export async function screenshotLab(folder: URL, page: URL): Promise<void> {
+async function screenshotLab(folder: URL, page: URL): Promise<void> {
   await withLab(async ({ open }) => {
     const capture = async (page: Page, file: URL) => {
       await page.evaluate(() => Promise.all(document.getAnimations().map(({ finished }) => finished)));
@@ -80,7 +80,7 @@ export async function screenshotLab(folder: URL, page: URL): Promise<void> {
 }
 
 /** The SVG generators, by file name. */
-export const DRAWINGS: Readonly<Record<string, () => string>> = {
+const DRAWINGS: Readonly<Record<string, () => string>> = {
   "own-value-wins.svg": () => drawBug("own-value-wins"),
   "one-proposal.svg": () => drawProposal(recordProposal()),
   "outcomes.svg": () => drawOutcomes(runScenarios()),

@@ -2,7 +2,7 @@
 import { Random } from "../../machine/random.ts";
 import type { ClaimAnswer } from "../../node/machine/actions/replicated/worker_protocol.ts";
 import { fromJson } from "../../node/state/json.ts";
-import type { Replicable } from "../../sim/world/replicable.ts";
+import type { Replicable } from "../../node/machine/replicated/program.ts";
 import { actionSamples } from "../../sim/storms/action_samples.ts";
 import type { Diagnosis } from "./diagnosis.ts";
 

@@ -1,6 +1,6 @@
 // Compares the two files of a deploy on the same data, to find what breaks although no command and no `check` fails.
 import { Random } from "../../machine/random.ts";
-import { type IndexFunction, programOf } from "../../node/machine/replicated/program.ts";
+import { type IndexFunction, programOf, type Replicable } from "../../node/machine/replicated/program.ts";
 import { excerpt } from "../../node/protocol/describe_messages.ts";
 import { Call } from "../../node/state/calls.ts";
 import { fromJson } from "../../node/state/json.ts";
@@ -10,7 +10,6 @@ import type { CommandPlace } from "../../node/state/state_machine.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { bulkLimitMs, describeItems, machineView } from "../../sim/storms/machine_view.ts";
-import type { Replicable } from "../../sim/world/replicable.ts";
 import { boundSampleOf } from "./bound_samples.ts";
 import type { Diagnosis } from "./diagnosis.ts";
 import { type DroppedField, droppedFromCall, droppedFromItems } from "./dropped_fields.ts";

@@ -5,7 +5,7 @@ import { standaloneOf } from "../../machine/keyed/standalone.ts";
 import { callAfter, CallConversions } from "../../machine/migrations/call_conversions.ts";
 import { schemaOf, type StandardSchema, validate } from "../../machine/schema.ts";
 import { fromJson } from "../../node/state/json.ts";
-import type { Replicable } from "../../sim/world/replicable.ts";
+import type { Replicable } from "../../node/machine/replicated/program.ts";
 import { itemsByCollection } from "./old_data.ts";
 
 /** The stored name of a collection or the old name of a command, and a path in its values such as `lines[].price`. */

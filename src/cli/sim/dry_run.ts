@@ -2,7 +2,7 @@
 import { formatCommand } from "../../node/state/entry_text.ts";
 import { Random } from "../../machine/random.ts";
 import { excerpt } from "../../node/protocol/describe_messages.ts";
-import type { Replicable } from "../../sim/world/replicable.ts";
+import type { Replicable } from "../../node/machine/replicated/program.ts";
 import { actionSamples } from "../../sim/storms/action_samples.ts";
 import { WORKERS } from "./action_steps.ts";
 import type { AlteredResults } from "./altered_results.ts";

@@ -1,4 +1,4 @@
-import type { Replicable } from "../../sim/world/replicable.ts";
+import type { Replicable } from "../../node/machine/replicated/program.ts";
 import { excerpt } from "../../node/protocol/describe_messages.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";

@@ -1,7 +1,6 @@
-import { type IndexFunction, programOf } from "../../node/machine/replicated/program.ts";
+import { type IndexFunction, programOf, type Replicable } from "../../node/machine/replicated/program.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import { fromJson } from "../../node/state/json.ts";
-import type { Replicable } from "../../sim/world/replicable.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { bulkLimitMs, describeItems, isMigrated } from "../../sim/storms/machine_view.ts";

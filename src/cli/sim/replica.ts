@@ -7,7 +7,7 @@ import { type Outcome, refused } from "../../node/state/refusals.ts";
 import { type CommandPlace, PLACE } from "../../node/state/state_machine.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { timeLimitOf } from "../../sim/storms/machine_view.ts";
-import type { Replicable } from "../../sim/world/replicable.ts";
+import type { Replicable } from "../../node/machine/replicated/program.ts";
 
 /** A command, or a timer that is due. */
 export type Step = Pick<Update, "value" | "timer">;

@@ -1,6 +1,6 @@
 import { formatCommand } from "../../node/state/entry_text.ts";
 import { bulkLimitMs, describeItems, type MachineView, machineView } from "../../sim/storms/machine_view.ts";
-import type { Replicable } from "../../sim/world/replicable.ts";
+import type { Replicable } from "../../node/machine/replicated/program.ts";
 import { type Outcome, runWorker, WORKERS } from "./action_steps.ts";
 import { markOf, OVERLONG_ADVICE } from "../../node/state/refusals.ts";
 import { utf8Bytes } from "../../node/state/limits.ts";

@@ -38,7 +38,7 @@ class SharedRevisionState extends UncheckedState {
 class UnconditionalExpiryState extends ChainState {
   override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
     const results = super.apply(entry, instanceNumber);
-    const renewed = (entry.expired ?? []).flatMap(([id]) => this.store?.lease(id) ?? []);
+    const renewed = (entry.expired ?? []).flatMap(([id]) => this.store.lease(id) ?? []);
     const expired = renewed.map(({ id, revision }) => [id, revision] as const);
     if (expired.length > 0) super.apply({ expired }, instanceNumber);
     return results;

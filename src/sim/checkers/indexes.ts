@@ -29,7 +29,7 @@ export class IndexChecker implements Checker {
     const { earlierBuilds = [], endsInTime = (_, call) => (call(), true) } = this.subject;
     for (const { name, node } of hosts) {
       const build = earlierBuilds.find(({ createMachine }) => createMachine === node?.options.createMachine);
-      if (!node?.state.store || build?.mayHaveBugs) continue;
+      if (node === null || build?.mayHaveBugs) continue;
       const changed = (node.state.indexes?.all ?? []).filter((index) => {
         const { failure, backlog, isBuilding, awaitsMigration } = index;
         const stage = `${node.instanceNumber} ${backlog} ${isBuilding} ${!failure}`;

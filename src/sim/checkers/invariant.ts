@@ -1,7 +1,6 @@
 import type { Effect } from "../../node/replica/ports.ts";
 import { isMigration } from "../../node/machine/replicated/maintenance_updates.ts";
 import { causeOfCode } from "../../node/state/refusals.ts";
-import type { Row } from "../../node/state/store/steps.ts";
 import { describeItems, type MachineView } from "../storms/machine_view.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
@@ -24,12 +23,12 @@ export class InvariantChecker implements Checker {
       return { kind: "error", message: result, rule: "every migration succeeds" };
     }
     try {
-      const collections = this.view(machine as Row[]);
+      const collections = this.view(machine);
       if (collections !== null) this.check(collections);
       return null;
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      const message = `${why}; before instance ${instanceNumber} node ${name} has ${describeItems(machine as Row[])}`;
+      const message = `${why}; before instance ${instanceNumber} node ${name} has ${describeItems(machine)}`;
       return { kind: "error", message, rule: "the check of the state machine holds after every instance" };
     }
   }

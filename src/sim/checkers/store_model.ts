@@ -2,7 +2,7 @@
 import type { Update } from "../../node/state/entry.ts";
 import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
 import type { SessionsState } from "../../node/state/sessions.ts";
-import { instanceOf, type KeyValue, type Row, type Step } from "../../node/state/store/steps.ts";
+import { instanceOf, type KeyValue, type Step } from "../../node/state/store/steps.ts";
 import type { StoredLease } from "../../node/state/store/store.ts";
 import { keyValueOf } from "../../node/state/store/row.ts";
 
@@ -16,7 +16,7 @@ export interface Model {
 
 /** Leaves out a state machine's items and long results, which only its own code can predict. */
 export function modelOf({ machine, store }: Pick<SessionsState, "machine" | "store">): Model {
-  const keys = (machine as Row[]).filter(([key]) => !key.startsWith(MACHINE_PREFIX)).map(keyValueOf);
+  const keys = machine.filter(([key]) => !key.startsWith(MACHINE_PREFIX)).map(keyValueOf);
   return { keys, leases: store?.leases.filter(({ result }) => result === undefined) ?? [] };
 }
 

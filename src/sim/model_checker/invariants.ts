@@ -102,7 +102,7 @@ export function checkAgreement([first, ...others]: readonly Ballot[]): Violation
 }
 
 /** Exactly once: no update is chosen by two instances. Each value is proposed for one instance only. */
-export function checkExactlyOnce(
+function checkExactlyOnce(
   { instanceNumber, entry }: Ballot,
   decisions: ReadonlyMap<number, Ballot>,
 ): Violation | null {
@@ -114,7 +114,7 @@ export function checkExactlyOnce(
 }
 
 /** A member never reverts to the storage ID of a lost disk, which could not vote. IDs in models sort by age. */
-export function checkStorageIds(before: readonly Member[], after: readonly Member[]): Violation | null {
+function checkStorageIds(before: readonly Member[], after: readonly Member[]): Violation | null {
   const isDead = ({ name, memory }: Member) =>
     before.some((one) => one.name === name && one.memory !== null && memory !== null && one.memory > memory);
   const dead = after.find(isDead);
@@ -123,7 +123,7 @@ export function checkStorageIds(before: readonly Member[], after: readonly Membe
 }
 
 /** Validity: only a value that was proposed for an instance is chosen there. */
-export function checkValidity({ instanceNumber, entry }: Ballot, { numbers }: Bounds): Violation | null {
+function checkValidity({ instanceNumber, entry }: Ballot, { numbers }: Bounds): Violation | null {
   const { lease, updates }: Entry = JSON.parse(entry);
   const wasProposed = updates === undefined
     ? lease !== undefined && lease.node in numbers
@@ -134,7 +134,7 @@ export function checkValidity({ instanceNumber, entry }: Ballot, { numbers }: Bo
 }
 
 /** A proposal ID is never used for two values in one instance. */
-export function checkUniqueProposals(nodes: readonly Facts[]): Violation | null {
+function checkUniqueProposals(nodes: readonly Facts[]): Violation | null {
   const accepts = nodes.flatMap(({ accepts }) => accepts);
   for (const [index, { instanceNumber, id, entry }] of accepts.entries()) {
     const other = accepts.slice(0, index).find((one) => isSameProposal(one, accepts[index]!) && one.entry !== entry);
@@ -147,7 +147,7 @@ export function checkUniqueProposals(nodes: readonly Facts[]): Violation | null 
 }
 
 /** A node's state equals the result of the chosen entries, and its instance number never decreases. */
-export function checkChain(facts: Facts, chain: ReadonlyMap<number, string>): Violation | null {
+function checkChain(facts: Facts, chain: ReadonlyMap<number, string>): Violation | null {
   const { name, instanceNumber, snapshot, highestSentInstance, crashes } = facts;
   const violation = (message: string): Violation => ({ kind: "chain", message: `node ${name} ${message}` });
   if (instanceNumber < highestSentInstance) {
@@ -168,7 +168,7 @@ export function checkChain(facts: Facts, chain: ReadonlyMap<number, string>): Vi
 }
 
 /** There is only one master at a time. */
-export function checkSingleMaster(nodes: readonly Facts[]): Violation | null {
+function checkSingleMaster(nodes: readonly Facts[]): Violation | null {
   const [first, second] = nodes.filter(({ isMaster }) => isMaster);
   if (first === undefined || second === undefined) return null;
   return { kind: "mastership", message: `nodes ${first.name} and ${second.name} are master at one moment` };

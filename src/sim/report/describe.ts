@@ -18,7 +18,6 @@ import {
   describeWrite,
   isCustomCommand,
 } from "../../node/protocol/describe_messages.ts";
-import type { Row } from "../../node/state/store/steps.ts";
 
 /** Example: `promise 2.C @0, accepted 1.A "x"`, where `@0` is instance 0. */
 export function describeDatagram(text: string): string {
@@ -115,7 +114,7 @@ export function describeChange(name: string, before: NodeState, after: NodeState
   if (instanceNumber !== before.instanceNumber) {
     const verb = instanceNumber > before.instanceNumber ? "moves" : "goes back";
     changes.push(
-      `${name} ${verb} to @${instanceNumber}, ${describeMachine(withoutBookkeeping(snapshot.machine as Row[]))}`,
+      `${name} ${verb} to @${instanceNumber}, ${describeMachine(withoutBookkeeping(snapshot.machine))}`,
     );
   }
   const [then, now] = [before, after].map((state) => state.snapshot.members.members.map(({ name }) => name).join(", "));

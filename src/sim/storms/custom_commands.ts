@@ -1,6 +1,5 @@
 // Workload for a user-defined state machine.
 import { Random } from "../../machine/random.ts";
-import type { Row } from "../../node/state/store/steps.ts";
 import type { ClientOperation } from "../checkers/history.ts";
 import { type MachineView, machineView } from "./machine_view.ts";
 import type { Subject } from "./subject.ts";
@@ -36,6 +35,6 @@ export class CustomCommands {
     const nodes = [...this.world.hosts.values()].flatMap(({ node }) => node ?? []);
     const newest = nodes.toSorted((a, b) => b.instanceNumber - a.instanceNumber)[0];
     const view = getOrInsert(this.#views, build, () => machineView(build));
-    return view(newest?.state.save().machine as Row[] | undefined) ?? view()!;
+    return view(newest?.state.save().machine) ?? view()!;
   }
 }

@@ -16,7 +16,7 @@ const PREFIXES = ["x/", "y/", "x/1"];
 const TTLS_MS = [30, 300, 2000];
 
 /** Draws an update when it is due, so that it can refer to the state at that time. `null` stands for a prefix read. */
-type Draw = (store: Store | null) => Omit<Update, "session"> | null;
+type Draw = (store: Store) => Omit<Update, "session"> | null;
 
 /**
  * Sends transactions, prefix reads, watches and lease operations without waiting for answers. The checkers judge them.
@@ -90,7 +90,7 @@ export class StoreWorkload {
     this.schedule(atMs, { kind: "request", node: random.pick(nodes).name, request });
   }
 
-  #command(store: Store | null, atMs: number): Omit<Update, "session"> | null {
+  #command(store: Store, atMs: number): Omit<Update, "session"> | null {
     const random = this.#random;
     if (random.chance(0.25)) return null;
     if (random.chance(0.15)) return this.#plainWrite(KEYS);
@@ -119,12 +119,12 @@ export class StoreWorkload {
     return { key: this.#random.pick(keys), value: this.#random.chance(0.8) ? `w${this.#requests}` : null };
   }
 
-  #step(store: Store | null): Step {
+  #step(store: Store): Step {
     const random = this.#random;
     const key = random.pick(KEYS);
     const value = `t${this.#requests}`;
-    const row = store?.rows.get(key);
-    const lease = random.pick([...store?.leases.list.flatMap(({ id, result }) => result ? [] : id) ?? [], "none"]);
+    const row = store.rows.get(key);
+    const lease = random.pick([...store.leases.list.flatMap(({ id, result }) => result ? [] : id), "none"]);
     const conditions = random.pick<KeyConditions>([
       ...[{}, {}, { ifRevision: row ? revisionOf(row) : 0 }, { ifValue: row?.[1] ?? "" }],
       ...[{ ifExists: random.chance(0.5) }, { ifLease: attributesOf(row).lease ?? lease }],
@@ -140,8 +140,8 @@ export class StoreWorkload {
   }
 
   /** Every second request writes the current value again. The step may still change the flags or the lease. */
-  #maybeRewrite(step: SetStep, store: Store | null): SetStep {
-    const row = this.#requests % 2 === 0 ? store?.rows.get(step.key) : undefined;
+  #maybeRewrite(step: SetStep, store: Store): SetStep {
+    const row = this.#requests % 2 === 0 ? store.rows.get(step.key) : undefined;
     return row === undefined ? step : { ...step, value: row[1], keepRevision: true };
   }
 

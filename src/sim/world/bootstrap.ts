@@ -2,7 +2,7 @@
 import { Members } from "../../node/state/members.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import { ChainState } from "../../node/apply/chain_state.ts";
-import type { Replicable } from "./replicable.ts";
+import type { Replicable } from "../../node/machine/replicated/program.ts";
 
 /** Returns each initial member's state after instance 0 has admitted them all and chosen the cluster ID. */
 export function bootstrappedStates(names: readonly string[], createMachine?: () => Replicable): Map<string, NodeState> {

@@ -223,7 +223,7 @@ export class Host {
     this.node = new nodeClass({
       ...this.options,
       ...(createMachine && { createMachine, servedBuilds }),
-      ...(createMachine && sizes && { sizes: growingSizes(sizes, () => this.node?.state.contents?.weight ?? 0) }),
+      ...(createMachine && sizes && { sizes: growingSizes(sizes, () => this.node?.state.contents.weight ?? 0) }),
       ...(runWithin && { runWithin: (limitMs, run) => this.#runMachine(limitMs, run) }),
       ...(this.options.sharedUntilMs !== undefined && finiteDisk(this)),
       ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: ++this.#starts },

@@ -8,7 +8,7 @@ import { SLOW_MS } from "../../../src/node/machine/calls/time_limit.ts";
 import { STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import { Storm, type Subject } from "../../../src/sim/storms/storm.ts";
 import { CALL_MS, type NodeClass } from "../../../src/sim/world/host.ts";
-import type { Replicable } from "../../../src/sim/world/replicable.ts";
+import type { Replicable } from "../../../src/node/machine/replicated/program.ts";
 import { withParts } from "../../../src/sim/world/with_parts.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { MODES } from "../../machine/machine_cluster.ts";

@@ -117,7 +117,7 @@ export class BankChecker implements Checker {
         const violation = answer === null ? null : compare(`${query} at node ${name}`, answer, expected);
         if (violation !== null) return violation;
       }
-      const violation = this.#checkRows(node.state.store!.rows.list, balances);
+      const violation = this.#checkRows(node.state.store.rows.list, balances);
       if (violation !== null) return violation;
     }
     return null;

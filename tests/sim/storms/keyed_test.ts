@@ -20,7 +20,7 @@ for (const [name, subject] of Object.entries(KEYED_SUBJECTS)) {
       const storm: Storm = shortStorm(seed, { ...subject, createChecker: () => checker }, ({ kind }) => {
         const { node, disk } = storm.world.hosts.get("C")!;
         if (!node?.state.contents) return;
-        const { rows, leases, contents } = node.state.store!;
+        const { rows, leases, contents } = node.state.store;
         missing.delete(kind);
         if (missing.has("change log") && disk.durable?.includes('"log"')) missing.delete("change log");
         if (rows.list.some(([key]) => /^_machine\/sold\/\d/.test(key))) missing.delete("command");

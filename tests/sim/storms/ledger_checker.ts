@@ -81,7 +81,7 @@ export class LedgerChecker implements Checker {
       const { version, layout: { steps } } = node.state.dataVersion!;
       this.#data.set(node.instanceNumber, { version, isWalking: steps[0]?.kind === "walk" });
       if (steps[0]?.kind === "eachTimer" && model.timers > 0) this.seen.add("timers in eachTimer");
-      const timers = node.state.store!.rows.list.filter(([key]) => key.startsWith(TIMER_PREFIX));
+      const timers = node.state.store.rows.list.filter(([key]) => key.startsWith(TIMER_PREFIX));
       const violation = compare(`the number of timers at node ${name}`, `${timers.length}`, model.timers) ??
         this.#checkQueries(name, node.state, model);
       if (violation !== null) return violation;

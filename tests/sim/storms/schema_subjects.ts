@@ -101,7 +101,7 @@ export class ClubChecker implements Checker {
     this.#hasRun = false;
     this.#heardServingPeer = Boolean(node && hearsServingPeer(node));
     if (!node) return null;
-    const hasMisfit = node.state.store?.rows.get(`_machine/members/${FOUNDER}`) !== undefined;
+    const hasMisfit = node.state.store.rows.get(`_machine/members/${FOUNDER}`) !== undefined;
     const hearsAll = node.peers.every((peer) => node.heartbeats.of(peer) !== null);
     this.#mayServe ||= node.hasVote && (!hasMisfit || (hearsAll && !this.#heardServingPeer));
     if (this.#mayServe || !hadServingPeer || !this.#heardServingPeer) return null;

@@ -5,7 +5,6 @@ import { COMMAND_BUGS } from "../../../../src/sim/bugs/commands.ts";
 import { MIGRATION_BUGS } from "../../../../src/sim/bugs/migrations.ts";
 import { unbatched } from "../../../../src/sim/checkers/batches.ts";
 import { callOf } from "../../../../src/node/state/calls.ts";
-import type { Row } from "../../../../src/node/state/store/steps.ts";
 import type { Checker } from "../../../../src/sim/checkers/checker.ts";
 import { Search } from "../../../../src/sim/storms/search.ts";
 import { runStorm, type Subject } from "../../../../src/sim/storms/storm.ts";
@@ -26,7 +25,7 @@ function reportingCalls(report: (situation: string) => void): Checker {
   return {
     announced({ snapshot }, effect) {
       if (effect.kind !== "chosen") return null;
-      const rows = new Map((snapshot.machine as Row[]).map(([key, value]) => [key, value]));
+      const rows = new Map(snapshot.machine.map(([key, value]) => [key, value]));
       const { version } = JSON.parse(rows.get("_machine/") ?? "{}");
       const { steps: [step] = [] } = JSON.parse(rows.get("_machine/.layout") ?? "{}");
       for (const { update, applied } of unbatched(effect.results)) {

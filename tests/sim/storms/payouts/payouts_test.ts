@@ -14,7 +14,6 @@ import { keyedRuntimeOf } from "../../../../src/node/machine/keyed/keyed_runtime
 import type { Input } from "../../../../src/node/replica/ports.ts";
 import { nodeFinishingWith, nodeReplacing } from "../../../../src/sim/bugs/actions.ts";
 import { findBug } from "../../../../src/sim/bugs/index.ts";
-import type { Row } from "../../../../src/node/state/store/steps.ts";
 import type { Checker } from "../../../../src/sim/checkers/checker.ts";
 import { runStorm, type Subject } from "../../../../src/sim/storms/storm.ts";
 import type { NodeClass } from "../../../../src/sim/world/host.ts";
@@ -55,7 +54,7 @@ for (const master of [false, true]) {
       announced({ snapshot }, effect) {
         for (const { update, result } of effect.kind === "chosen" ? effect.results : []) {
           const { version } = JSON.parse(
-            new Map((snapshot.machine as Row[]).map(([key, value]) => [key, value])).get("_machine/") ?? "{}",
+            new Map(snapshot.machine.map(([key, value]) => [key, value])).get("_machine/") ?? "{}",
           );
           missing = missing.filter((pattern) => !pattern.test(`${version} ${update.value} ${result}`));
         }
