@@ -56,7 +56,7 @@ export const COVERED: Readonly<Record<string, Covered>> = {
   "lease show": { by: ["[lease list](#lease-list)"], sentences: ["The remaining time", "It can be too high"] },
   "elect": {
     by: ["[Guide](../guides/elect.md)", "[Elections](elections.md)"],
-    paragraphs: ["Run the same", "A service runs", "A host that resumes", "If a job succeeds quickly", "Times are"],
+    paragraphs: ["Run the same", "A service runs", "A host that resumes", "Times are"],
     sentences: ["Your storage should"],
   },
   "jobs": {
@@ -98,8 +98,8 @@ export const COVERED: Readonly<Record<string, Covered>> = {
     paragraphs: ["A state machine's keys"],
   },
   "recover": {
-    by: ["[Recovery](../guides/recovery.md#disaster-recovery)"],
-    paragraphs: ["Stop all nodes", "Writes that are newer"],
+    by: ["[Recovery](../guides/recovery.md#disaster-recovery)", "[Conversion](upgrading.md#convert-stored-data)"],
+    paragraphs: ["Stop all nodes", "With the state files"],
   },
   "secret": {
     by: ["[Security](../guides/security.md#rotate-the-secret)"],

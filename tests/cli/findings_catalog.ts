@@ -332,6 +332,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: NOT_READY,
     next: "Start it with the same `--node` file as the others.",
   },
+  other_protocol: {
+    meaning: "Two members have different protocols, and do not cooperate. The finding is about the one to upgrade.",
+    fails: PROBLEM,
+    next: "Finish the [upgrade](upgrading.md). The nodes of one release serve whenever they are a majority.",
+  },
   other_schema: {
     meaning: "Stored items fail this node's schema or unique index, but not another node's.",
     fails: [],

@@ -164,7 +164,7 @@ systemTest(
       await client.kv.txn([{ op: "set", key: "y", value: "mine", lease: granted.lease!, acquire: true }]);
       await using _ = await client.acquire("c", { value: "holder" });
       const actions: Record<string, string> = {};
-      await new Loader(client, options, { settled: ([action, { key }]) => actions[key] = action, failed() {} }).run(
+      await new Loader(client, options, { settled: ([action, { key }]) => actions[key] = action }).run(
         plan,
       );
       assertEquals(actions, { a: overwrite ? "shrink" : "conflict", b: "create", c: "held", y: "held", z: "delete" });
@@ -182,7 +182,7 @@ systemTest("--overwrite replaces a key that another client writes before every a
   });
   const { txn } = client.kv;
   client.kv.txn = async (...given) => (await client.propose("again", { key: "busy" }), await txn(...given));
-  assertEquals(await new Loader(client, { overwrite: true }, { settled() {}, failed() {} }).run(plan), null);
+  assertEquals(await new Loader(client, { overwrite: true }, { settled() {} }).run(plan), null);
   assertEquals(await values(client), { busy: "mine" });
 });
 

@@ -10,6 +10,7 @@ import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { until } from "../support/until.ts";
+import { signedProtectionOf } from "../system/security/secrets.ts";
 import { paxos } from "./fake_terminal.ts";
 
 const NAMES = ["A", "B", "C"];
@@ -190,7 +191,7 @@ systemTest("a client that only signs gets signed replies, except under forbid-si
   const request = new TextEncoder().encode('{"cluster":"test","requests":[{"operation":"open","requestId":"r"}]}');
   const ask = async () => {
     const connection = await Deno.connect({ hostname: "127.0.0.1", port: site.nodes.A!.port });
-    await connection.write(Uint8Array.of(...seal.seal("A", request, seal.signedProtection)!, 0x0a));
+    await connection.write(Uint8Array.of(...seal.seal("A", request, signedProtectionOf(seal))!, 0x0a));
     for await (const line of linesOf(connection.readable)) return line;
     return "";
   };
@@ -255,7 +256,7 @@ systemTest("the log tells a node that asks to join without encryption to upgrade
   const message = { type: "join", memory: "d", address: "", instead: null };
   const join = new TextEncoder().encode(JSON.stringify({ cluster: "test", from: "D", leaseWindowMs: 0, message }));
   using connection = await Deno.connect({ hostname: "127.0.0.1", port: site.nodes.A!.port });
-  await connection.write(Uint8Array.of(...seal.seal("A", join, seal.signedProtection)!, 0x0a));
+  await connection.write(Uint8Array.of(...seal.seal("A", join, signedProtectionOf(seal))!, 0x0a));
   await site.until(
     "A logs it",
     () => site.events.some(([, event]) => event.kind === "trouble" && event.text.includes("upgrade node D")),

@@ -86,7 +86,7 @@ Deno.test("no node is blamed when nothing shows which of two clusters is the rig
 Deno.test("a removed member is not said to wait for admission", () => {
   const cluster = new VirtualCluster();
   cluster.crash("C");
-  const { memory } = cluster.node("B").voter;
+  const memory = cluster.node("B").voter.storageId;
   cluster.request("A", { operation: "remove", requestId: "+r", member: "B", memory, force: true, timeoutMs: 2000 });
   cluster.run(5000);
   const finding = findingsOf(ask(cluster), {}).find(({ node }) => node === "B");
