@@ -87,9 +87,7 @@ export const status: Command = command({
     }
     for (const { text, next } of noticesOf(reports)) print(`notice: ${text}; ${next}`);
     if (names === undefined) { for (const advice of adviceOf(reports, configuration)) print(advice); }
-    // For these findings, give their own advice instead of suggesting `doctor`, which has nothing to add.
-    const next = findings.find(({ kind }) => ["majority_lost", "separate_clusters", "diverged"].includes(kind))?.next ??
-      commandLine("doctor", { config: given.config });
+    const next = findings.find(needsNoDoctor)?.next ?? commandLine("doctor", { config: given.config });
     if (!isHealthy) print(`what to do: ${configuration.http ? "run paxos doctor on the host of a node" : next}`);
     return isHealthy ? EXIT.done : EXIT.no;
   });
@@ -147,6 +145,11 @@ function cells(answer: Answer, isTerminal: boolean): string[] {
     `${Math.round(uptimeMs / 1000)} s`,
     shown.length > MAX_VALUE_LENGTH ? `${shown.slice(0, MAX_VALUE_LENGTH)}...` : shown,
   ];
+}
+
+/** For these findings, `doctor` has nothing to add to their own advice. */
+function needsNoDoctor({ kind, code }: Finding): boolean {
+  return ["majority_lost", "separate_clusters", "diverged"].includes(kind) || code === "other_protocol";
 }
 
 /** These findings leave the cluster healthy, so no advice follows at the end. */

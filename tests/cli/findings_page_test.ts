@@ -133,6 +133,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   other_configuration: about("C"),
   other_file: refused,
   other_machine: about("A", NO_VOTE),
+  other_protocol: about("C"),
   other_schema: noticed,
   other_source: refused,
   outvoted: about("A", { ...NO_VOTE, outvoted: true }),
@@ -222,6 +223,15 @@ Deno.test("doctor labels a diagnostic with its code and gives its advice once", 
     "newer copy: writes may be lost",
     "  next: keep the file",
     `  code: newer_copy (see ${FINDINGS_PAGE})`,
+  ]);
+});
+
+Deno.test("doctor advises an upgrade, and blames no link, between nodes of different protocols", () => {
+  const troubles = [diagnostic("other_protocol", "C", "what", "upgrade node C")];
+  const reports = reportsOf({ ...cut("AC", "CA", "BC", "CB")(""), status: { troubles } });
+  assertEquals(findingsOf(reports, {}).map((one) => [codeOf(one), one.text]), [
+    ["other_protocol", "what: upgrade node C"],
+    ["cut_connection", "B and C do not reach each other"],
   ]);
 });
 

@@ -267,7 +267,10 @@ function nextStep(
 }
 
 function linkFindings(reports: readonly NodeReport[]): Finding[] {
-  const broken = brokenLinks(reports);
+  // Nodes of different protocols ignore each other's probes, although the network delivers them.
+  const mismatches = diagnosticsOf(reports).filter(({ code }) => code === "other_protocol");
+  const ignores = (node: string, peer: string) => mismatches.some(({ by, about }) => by === node && about === peer);
+  const broken = brokenLinks(reports).filter(({ from, to }) => !ignores(from, to) && !ignores(to, from));
   const isBroken = (from: string, to: string) => broken.some((link) => link.from === from && link.to === to);
   const portOf = (name: string) => membersOf(reports).find((member) => member.name === name)?.address.split(":").at(-1);
   return broken.flatMap(({ from, to }): Finding[] => {
