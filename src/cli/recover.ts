@@ -4,9 +4,10 @@ import { nodeAddress } from "../system/config/configuration.ts";
 import { ENVIRONMENT_SOURCE } from "../system/config/environment.ts";
 import { writeAddress } from "../system/net/addresses.ts";
 import { instanceAfterRecovery, MAX_SKIP_TO } from "../node/protocol/instance_numbers.ts";
-import { ConfigurationError, UsageError } from "../system/platform/errors.ts";
+import { ConfigurationError, ignoreErrors, UsageError } from "../system/platform/errors.ts";
+import { exists } from "../system/storage/atomic_file.ts";
 import { installState, recoveredState, type Survivor } from "../system/storage/recovery.ts";
-import { statePath } from "../system/storage/state_store.ts";
+import { REAL_HOST, statePath } from "../system/storage/state_store.ts";
 import { loadNextMachine } from "./recovery/machines.ts";
 import { readSource } from "./recovery/source.ts";
 import { localFiles } from "./recovery/survivors.ts";
@@ -71,6 +72,13 @@ export const recover: Command = command(
       }
       if (from.includes("-") && !isFile("-")) {
         throw new UsageError("--from cannot read standard input: save the backup to a file, and name that");
+      }
+      // A mistyped name is reported before the operator stops the nodes for it.
+      const absent = from.find((path) => ignoreErrors(() => exists(REAL_HOST, path)) === false);
+      if (absent !== undefined) {
+        throw new ConfigurationError(
+          `Cannot recover from ${absent}: it does not exist. Name a state file or a backup.`,
+        );
       }
       const { at, "hold-actions": holdActions, "keep-vote": keepsVote } = given;
       if (at !== undefined && from.length === 0) throw new UsageError("--at needs --from with an archive");

@@ -6,8 +6,8 @@ import { type Cursor, OVERHEAD_BYTES } from "../../node/state/store/changes.ts";
 import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../../node/state/limits.ts";
 import { Members } from "../../node/state/members.ts";
 import { revisionAt, type Row } from "../../node/state/store/steps.ts";
-import { withoutStoredIndexes } from "../../system/storage/legacy/stored_indexes.ts";
 import { segmentOfPage, type Survivor } from "../../system/storage/recovery.ts";
+import { withoutIndexRows } from "../../client/backup/index_rows.ts";
 import { type Backup, type Item, quotaFor, type ReadOptions } from "../../client/backup/item.ts";
 import { firstOfMachine, headerProblem, machineOf } from "../../client/backup/machine_header.ts";
 import { createRow, pickContent, rowBytes, rowHash } from "../../node/state/store/row.ts";
@@ -36,7 +36,8 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
   // prefix gets instance 0, because it is not a complete copy of any instance.
   const predecessors = /^\w{1,32}$/.test(id) ? [[id, prefix ? 0 : instanceNumber] as const] : [];
   const origin = { instanceNumber, predecessors };
-  const segments = () => segmentsOf(machine ? itemsOfMachine(backup) : backup.items(), writtenAt);
+  const source = machine ? withoutIndexRows(backup) : backup;
+  const segments = () => segmentsOf(source.items(), writtenAt);
   let sum = 0;
   let keys = 0;
   let bytes = 0;
@@ -49,7 +50,7 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
       bytes += rowBytes(row);
     }
     next++;
-    onProgress?.("measuring", keys += page.rows.length, backup.count);
+    onProgress?.("measuring", keys += page.rows.length, source.count);
   }
   if (bytes > MAX_QUOTA_BYTES) refuse(REFUSALS.valuesFull(bytes, MAX_QUOTA_BYTES).text);
   if (keys > MAX_KEYS) refuse(`it has ${keys} keys, and ${MAX_KEYS} is the limit`);
@@ -62,13 +63,6 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
   }
   const snapshot = { ...new ChainState(new Members([])).head(), ...machine, quota, digest: { sum, keys, bytes } };
   return { ...origin, snapshot, log: { generation: 1, first: 0, next, tail: [] }, segments };
-}
-
-function* itemsOfMachine(backup: Backup): Generator<Item, void> {
-  for (const item of backup.items()) {
-    const value = withoutStoredIndexes(item.key, item.value);
-    if (value !== null) yield { ...item, value };
-  }
 }
 
 /** Yields one sweep of pages, without changes. */
