@@ -10,8 +10,7 @@ import {
   sameProposalId,
 } from "../../paxos/instance/proposal_id.ts";
 import { tryParse } from "../../node/state/json.ts";
-import { decodeDatagram } from "../../node/wire/datagram.ts";
-import { name as isName, proposalId as isProposalId } from "../../node/wire/peer_shapes.ts";
+import { name as isName, peerMessage, proposalId as isProposalId } from "../../node/wire/peer_shapes.ts";
 import { anything, listOf, orNull, record, text, typed, whole } from "../../node/wire/shapes.ts";
 import { TRACE_FORMAT } from "./trace.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
@@ -181,8 +180,9 @@ class Reader {
 function deliveryOf({ kind, datagram }: Json) {
   if ((kind !== "deliver" && kind !== "duplicate") || isDatagram(datagram) !== null) return null;
   const { from, to, text } = datagram as Readonly<Record<"from" | "to" | "text", string>>;
-  const decoded = decodeDatagram(text);
-  return decoded.kind === "peer" ? { from, to, message: decoded.message } : null;
+  // The header is not checked, because it only decides whether a running node takes the message.
+  const message = parse(text)?.message;
+  return peerMessage(message) === null ? { from, to, message: message as PeerMessage } : null;
 }
 
 function initialMembersOf({ trace, nodes }: Json): string[] | null {
