@@ -16,8 +16,8 @@ export const BASE: NodeState = {
     watermark: -1,
     machine: [],
     version: PROTOCOL_VERSION,
-    clusterId: "first",
     quota: DEFAULT_QUOTA_BYTES,
+    clusterId: "first",
   },
   acceptor: { promisedId: null, acceptedId: null, acceptedValue: null },
 };
