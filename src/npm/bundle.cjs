@@ -34,7 +34,7 @@ async function build(imports) {
   fs.accessSync(__dirname, fs.constants.W_OK);
   const esbuild = require("esbuild");
   const setup = ({ onResolve }) => {
-    onResolve({ filter: /^(@std\/|js-yaml$)/ }, ({ path }) => ({ path: join(__dirname, imports[path]) }));
+    onResolve({ filter: /^(@std\/|npm:)/ }, ({ path }) => ({ path: join(__dirname, imports[path]) }));
     // The other commands would split the shared code into more files.
     onResolve({ filter: /^\.\// }, ({ path, importer, kind }) => {
       const isCommand = kind === "dynamic-import" && importer === join(root, "src/cli/commands.ts");

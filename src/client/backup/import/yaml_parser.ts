@@ -1,10 +1,14 @@
 // The only file that uses js-yaml. It builds a tree from the parser's events, because the values that `load` returns
 // have neither line numbers nor the spelling of `1.10` and `007`.
-import type { AliasEvent, Event, MappingEvent, ScalarEvent, SequenceEvent } from "js-yaml";
+//
+// The specifier is written out, because an npm package among the `imports` of deno.json makes `deno task` undo `nohup`,
+// and a project that links this checkout ignores its `scopes`.
+// deno-lint-ignore-file no-import-prefix
+import type * as Yaml from "npm:js-yaml@5.6.1";
 import type { Collector } from "./collector.ts";
 
 // Deno installs no npm package by itself in a project that has a package.json. All other formats must still work there.
-const library: typeof import("js-yaml") | Error = await import("js-yaml").catch((error: Error) => error);
+const library: typeof Yaml | Error = await import("npm:js-yaml@5.6.1").catch((error: Error) => error);
 
 /** The size of a file, and roughly that of all its aliases' values together. */
 export const MAX_YAML_UNITS = 4_000_000;
@@ -68,7 +72,7 @@ interface Anchor {
 }
 
 class TreeBuilder {
-  readonly #events: readonly Event[];
+  readonly #events: readonly Yaml.Event[];
   #next = 0;
   readonly #anchors = new Map<string, Anchor>();
   /** The size of all nodes so far with their aliases expanded, and the part of it that comes from aliases. */
@@ -79,7 +83,7 @@ class TreeBuilder {
   #line = 1;
 
   constructor(
-    private readonly yaml: typeof import("js-yaml"),
+    private readonly yaml: typeof Yaml,
     private readonly text: string,
     private readonly keys: Collector,
   ) {
@@ -104,7 +108,11 @@ class TreeBuilder {
   }
 
   #node(): YamlNode {
-    const event = this.#events[this.#next++] as AliasEvent | MappingEvent | ScalarEvent | SequenceEvent;
+    const event = this.#events[this.#next++] as
+      | Yaml.AliasEvent
+      | Yaml.MappingEvent
+      | Yaml.ScalarEvent
+      | Yaml.SequenceEvent;
     const anchorName = this.text.slice(event.anchorStart, event.anchorEnd);
     this.#advanceTo(event.anchorStart);
     if (event.type === this.yaml.EVENT_ID.ALIAS) return this.#resolve(anchorName);
@@ -117,7 +125,7 @@ class TreeBuilder {
     return anchor.node;
   }
 
-  #content(event: MappingEvent | ScalarEvent | SequenceEvent): YamlNode {
+  #content(event: Yaml.MappingEvent | Yaml.ScalarEvent | Yaml.SequenceEvent): YamlNode {
     const { EVENT_ID, getScalarValue, SCALAR_STYLE } = this.yaml;
     const kind = event.type === EVENT_ID.SCALAR ? "scalar" : event.type === EVENT_ID.SEQUENCE ? "list" : "map";
     const tag = this.text.slice(event.tagStart, event.tagEnd);
