@@ -4,7 +4,7 @@ import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS, SecretFile } from "../../..
 import { type Crypto, decodeEncryptedHeader, DecryptionKey } from "../../../src/system/security/encrypted.ts";
 import { assert, assertEquals, assertNotEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
-import { ring } from "./secrets.ts";
+import { ring, signedProtectionOf } from "./secrets.ts";
 
 const encode = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -12,12 +12,28 @@ const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const SECRET = encode("0123456789abcdef0123456789abcdef");
 const NEXT = encode("f".repeat(32));
 
+/** The recorded first datagram from a client with `SECRET` to A: a signed wrapper around the encrypted `{}`. */
+const WRAPPED = "sealed @client 81c9f9ff6002fab4ef3c8c036efd01ec " +
+  '{"sealed":"Y2hhY2hhIEBjbGllbnQg2cm7owk6VitKTMUoeX2Ufo1+ehcAAAAAAAAAABevZRWHDEbNAep1ln6N0HBE7A==",' +
+  '"requests":[{"requestId":"966ad149-0a51-40c7-b3f3-e3417a2a2181"}]}';
+
 function describe(opened: Opened): string {
   return "refused" in opened ? `refused: ${opened.refused}` : `${opened.sender}: ${decode(opened.payload)}`;
 }
 
-/** Returns the protection of each cipher. */
-const protections = (seal: MessageSecurity): string[] => [seal.protection, seal.protection.replace("chacha", "aesgcm")];
+/** Returns every authenticated format: both ciphers, and signed. */
+const protections = (
+  seal: MessageSecurity,
+): string[] => [seal.protection, seal.protection.replace("chacha", "aesgcm"), signedProtectionOf(seal)];
+
+Deno.test("the signature is the first half of the HMAC-SHA256 of sender, receiver and payload", async () => {
+  const a = await MessageSecurity.create("A", encode("k".repeat(32)));
+  const key = await crypto.subtle.importKey("raw", encode("k".repeat(32)), { name: "HMAC", hash: "SHA-256" }, false, [
+    "sign",
+  ]);
+  const tag = new Uint8Array(await crypto.subtle.sign("HMAC", key, encode("A B propose hello"))).toHex().slice(0, 32);
+  assertEquals(decode(a.seal("B", encode("propose hello"), signedProtectionOf(a))!), `sealed A ${tag} propose hello`);
+});
 
 Deno.test("a protected message authenticates its sender and is accepted only by its receiver", async () => {
   const [a, b, c] = await Promise.all(["A", "B", "C"].map((name) => MessageSecurity.create(name, SECRET)));
@@ -32,6 +48,8 @@ Deno.test("a protected message authenticates its sender and is accepted only by 
   }
   assertEquals(describe(b!.open(encode("nack {}"))), "refused: no tag of the secret");
   assertEquals(describe(b!.open(outsider.seal("B", encode("nack {}"))!)), "refused: another secret");
+  const [, , signed] = protections(outsider);
+  assertEquals(describe(b!.open(outsider.seal("B", encode("nack {}"), signed)!)), "refused: a wrong tag of the secret");
 });
 
 Deno.test("a protected message is rejected if any byte is changed or it is truncated", async () => {
@@ -49,6 +67,13 @@ Deno.test("a protected message is rejected if any byte is changed or it is trunc
     }
     assertEquals(describe(b.open(message)), 'A: {"cluster":"c"}');
   }
+});
+
+Deno.test("a signed message is rejected if its sender's name is shortened", async () => {
+  const b = await MessageSecurity.create("B", SECRET);
+  const aa = await MessageSecurity.create("AA", SECRET);
+  const message = decode(aa.seal("B", encode("x"), signedProtectionOf(aa))!);
+  assertEquals(describe(b.open(encode(message.replace("AA", "A")))), "refused: a wrong tag of the secret");
 });
 
 Deno.test("ciphertexts hide the payload and never repeat, even across processes with the same name", async () => {
@@ -90,27 +115,52 @@ Deno.test("the primary secret encrypts, all secrets decrypt, and a response uses
   assertEquals(node.seal("@client", encode("!"), old.protection), null, "the secret was retired before the response");
 });
 
-Deno.test("a key ring can allow unauthenticated messages, and forbid them again", async () => {
+Deno.test("a key ring can allow unauthenticated messages or forbid signed-only ones", async () => {
   const a = await MessageSecurity.create("A", ring(null, SECRET));
   const b = await MessageSecurity.create("B", ring(SECRET, null));
   assertEquals([a.protection, a.isOpen, b.isOpen], [PLAIN, true, true]);
   assertEquals(describe(b.open(a.seal("B", encode("{}"))!)), "null: {}");
   assertEquals(describe(a.open(b.seal("A", encode("{}"))!)), "B: {}");
-  a.use(ring(SECRET));
+  a.use({ ring: [SECRET], allowsSigned: false });
   assertEquals(describe(a.open(encode("{}"))), "refused: no tag of the secret");
+  assertEquals(describe(a.open(b.seal("A", encode("{}"), signedProtectionOf(b))!)), "refused: only a signature");
 });
 
 Deno.test("a pending response is not sent if its protection has since been forbidden", async () => {
   const a = await MessageSecurity.create("A", ring(SECRET, null));
-  a.use(ring(SECRET));
-  assertEquals(a.seal("@client", encode("!"), PLAIN), null);
+  a.use({ ring: [SECRET], allowsSigned: false });
+  assertEquals([PLAIN, signedProtectionOf(a)].map((protection) => a.seal("@client", encode("!"), protection)), [
+    null,
+    null,
+  ]);
+});
+
+Deno.test("a wrapped message counts as encrypted, even where signed messages are forbidden", async () => {
+  for (const allowsSigned of [true, false]) {
+    const a = await MessageSecurity.create("A", { ring: [SECRET], allowsSigned });
+    const opened = a.open(encode(WRAPPED));
+    assertEquals(describe(opened), "@client: {}");
+    assert(!("refused" in opened) && opened.protection === a.protection);
+  }
+});
+
+Deno.test("a wrapped message is rejected unless its content is encrypted for the receiver", async () => {
+  const a = await MessageSecurity.create("A", ring(SECRET, null));
+  const b = await MessageSecurity.create("B", SECRET);
+  const withContent = (base64: string) => encode(WRAPPED.replace(/(?<="sealed":")[^"]*/, base64));
+  assertEquals(describe(b.open(encode(WRAPPED))), "refused: a wrong tag of the secret");
+  assertEquals(describe(a.open(encode(WRAPPED.replace("6N0HB", "6N1HB")))), "refused: a wrong tag of the secret");
+  for (const content of ["", btoa("{}")]) {
+    assertEquals(describe(a.open(withContent(content))), "refused: a malformed question");
+  }
 });
 
 Deno.test("a message with an unknown secret is rejected with that secret's fingerprint", async () => {
   const a = await MessageSecurity.create("A", SECRET);
   const b = await MessageSecurity.create("B", NEXT);
-  const message = b.seal("A", encode("?"))!;
-  assertEquals(a.open(message), { refused: "another secret", sender: "B", fingerprint: b.fingerprints[0]! });
+  const refusal = { refused: "another secret", fingerprint: a.fingerprints[0]! } as const;
+  assertEquals(b.open(a.seal("B", encode("?"))!), { ...refusal, sender: "A" });
+  assertEquals(b.open(encode(WRAPPED)), { ...refusal, sender: "@client" });
 });
 
 Deno.test("decrypting with a cipher that the runtime lacks fails without throwing", async () => {

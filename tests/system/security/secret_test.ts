@@ -11,7 +11,6 @@ import {
   secretWarnings,
 } from "../../../src/system/security/secret.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
-import { ring } from "./secrets.ts";
 
 const readSecret = (...args: Parameters<typeof readSecrets>): Uint8Array => readSecrets(...args).ring[0]!;
 const encode = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
@@ -63,12 +62,11 @@ const ONE = "1".repeat(32);
 const TWO = "2".repeat(32);
 
 Deno.test("a file that begins with paxos-secrets has a secret on each line, and any other file is one secret", () => {
-  assertEquals(readSecrets("s", file(`paxos-secrets\r\n${ONE}\r\n\r\nnone\nsealed-only\n ${TWO}`)).ring, [
-    encode(ONE),
-    null,
-    encode(TWO),
-  ]);
-  assertEquals(readSecrets("s", file(`${ONE}\n${TWO}\n`)).ring, [encode(`${ONE}\n${TWO}`)]);
+  assertEquals(readSecrets("s", file(`paxos-secrets\r\n${ONE}\r\n\r\nnone\nsealed-only\n ${TWO}`)), {
+    ring: [encode(ONE), null, encode(TWO)],
+    allowsSigned: false,
+  });
+  assertEquals(readSecrets("s", file(`${ONE}\n${TWO}\n`)), { ring: [encode(`${ONE}\n${TWO}`)], allowsSigned: true });
   const refusals = {
     "none": "no secret follows",
     [`${ONE}\n${ONE}`]: "the same secret twice",
@@ -85,12 +83,12 @@ Deno.test("a file that begins with paxos-secrets has a secret on each line, and 
 Deno.test("arbitrary secrets round-trip, and a corrupt file never yields a short secret", () => {
   const odd = [`${ONE}\n${TWO}`, `base64:${ONE}`, `# ${ONE}`, `\u00a0${ONE}`].map(encode);
   for (const secret of [...odd, Uint8Array.from({ length: MAX_SECRET_BYTES }, (_, at) => at + 200)]) {
-    for (const secrets of [ring(secret), ring(null, secret)]) {
+    for (const secrets of [{ ring: [secret], allowsSigned: true }, { ring: [null, secret], allowsSigned: false }]) {
       assertEquals(readSecrets("s", file(decode(encodeSecrets(secrets)))), secrets);
     }
   }
-  assertEquals(decode(encodeSecrets(ring(encode(ONE)))), `${ONE}\n`);
-  const text = decode(encodeSecrets(ring(encode(ONE), ...odd)));
+  assertEquals(decode(encodeSecrets({ ring: [encode(ONE)], allowsSigned: true })), `${ONE}\n`);
+  const text = decode(encodeSecrets({ ring: [encode(ONE), ...odd], allowsSigned: false }));
   for (let at = 0; at < text.length; at++) {
     for (const rest of ["", ...[..."\n \0=#ä"].map((char) => char + text.slice(at + 1))]) {
       try {

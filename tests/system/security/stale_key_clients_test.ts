@@ -1,7 +1,7 @@
 import { MessageSecurity, PLAIN } from "../../../src/system/security/message_security.ts";
 import { STALE_CLIENT_TTL_MS, StaleKeyClients } from "../../../src/system/security/stale_key_clients.ts";
 import { assertEquals } from "../../assert.ts";
-import { ring } from "./secrets.ts";
+import { ring, signedProtectionOf } from "./secrets.ts";
 
 Deno.test("a host is reported until all its stale clients use the primary secret, are locked out or expire", async () => {
   const old = new Uint8Array(32).fill(1);
@@ -17,14 +17,13 @@ Deno.test("a host is reported until all its stale clients use the primary secret
   for (const port of [1, 2, 3]) receive("old", port, oldProtection);
   receive("old", 1, security.protection);
   nowMs = 5;
-  const reported = clients.report().map(({ host, fingerprint, heardMs }) => [host, fingerprint, heardMs]);
-  assertEquals(reported, [["old", fingerprint!, 5]]);
+  assertEquals(clients.report(), [{ host: "old", fingerprint: fingerprint!, signs: false, heardMs: 5 }]);
   for (const port of [2, 3]) receive("old", port, security.protection);
   receive("plain", 1, PLAIN);
-  receive("late", 1, oldProtection);
-  assertEquals(hosts(), ["late", "plain"]);
-  security.use(ring(next, old));
-  assertEquals(hosts(), ["late"]);
+  receive("signing", 1, signedProtectionOf(security));
+  assertEquals(hosts(), ["signing", "plain"]);
+  security.use(ring(next));
+  assertEquals(hosts(), ["signing"]);
   nowMs += STALE_CLIENT_TTL_MS + 1;
   assertEquals(hosts(), []);
 });
