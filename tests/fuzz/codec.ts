@@ -32,6 +32,8 @@ export function fuzzCodec(
       decodeEncryptedHeader(bytes);
       const decoded = decode(text);
       if (decoded.kind === "bad") continue;
+      // Only the header of such a datagram is read, so there is nothing to encode again.
+      if (decoded.kind === "other_protocol") continue;
       valid++;
       const again = encode(decoded).map((one) => decode(one));
       if (contentOf(again) !== contentOf([decoded])) violations.push(`${number}: does not round-trip: ${text}`);
@@ -42,7 +44,7 @@ export function fuzzCodec(
   return { datagrams: count, valid, violations };
 }
 
-function encode(decoded: Exclude<Decoded, { kind: "bad" }>): string[] {
+function encode(decoded: Exclude<Decoded, { kind: "bad" | "other_protocol" }>): string[] {
   if (decoded.kind === "peer") return [encodePeerMessage(decoded.message, decoded)];
   return decoded.kind === "requests"
     ? encodeRequests(decoded.requests, decoded.cluster)

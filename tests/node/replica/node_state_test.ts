@@ -1,4 +1,5 @@
 import { decodeState, encodeState, type NodeState, StateDamage } from "../../../src/node/replica/node_state.ts";
+import { PROTOCOL_VERSION } from "../../../src/node/protocol/version.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";
 import { accept, id } from "../../paxos/instance/ids.ts";
@@ -38,4 +39,12 @@ Deno.test("a state file from another node, cluster or newer program is refused, 
   assertEquals(kindOf(text, { ...OWNER, name: "B" }), "foreign");
   assertEquals(kindOf(text, { ...OWNER, cluster: "other" }), "foreign");
   assertEquals(kindOf(text.replace(/"format":\d+/, '"format":99')), "newer");
+});
+
+Deno.test("a state whose snapshot has a newer protocol number is refused, with both numbers", () => {
+  const saved = state();
+  const version = PROTOCOL_VERSION + 1;
+  const text = encodeState({ ...saved, snapshot: { ...saved.snapshot, version } }, OWNER);
+  const message = `it has protocol ${version}, and this program has ${PROTOCOL_VERSION}`;
+  assertEquals(assertThrows(() => decodeState(text, OWNER), StateDamage, message).kind, "newer");
 });

@@ -5,8 +5,9 @@ import {
   encodeResponses,
   MAX_PACKED_UNITS,
 } from "../../../src/node/wire/datagram.ts";
+import { PROTOCOL_VERSION } from "../../../src/node/protocol/version.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
-import { MESSAGES, REQUESTS, RESPONSES } from "./samples.ts";
+import { MESSAGES, REQUESTS, RESPONSES, UNNUMBERED_DATAGRAMS } from "./samples.ts";
 
 const SENDER = { cluster: "test", from: "A", leaseWindowMs: 2000 };
 
@@ -33,6 +34,35 @@ Deno.test("every message, request and response round-trips through the codec", (
   assertEquals(encodeResponses(responses, "test").map(decodeDatagram), [
     { kind: "responses", cluster: "test", responses },
   ]);
+});
+
+Deno.test("a peer datagram has the cluster, the sender, the protocol, the lease duration and the message", () => {
+  const message = MESSAGES.accepted;
+  const envelope = { cluster: "test", from: "A", protocol: PROTOCOL_VERSION, leaseMs: 2000, message };
+  assertEquals(encodePeerMessage(message, SENDER), JSON.stringify(envelope));
+  for (const field of ["cluster", "from", "leaseMs"]) {
+    assertEquals(decodeError(JSON.stringify({ ...envelope, [field]: undefined })), `the datagram.${field} is missing`);
+  }
+});
+
+Deno.test("a peer datagram of another protocol yields only its sender and number, whatever its message", () => {
+  const header = { cluster: "test", from: "A" };
+  for (const protocol of [PROTOCOL_VERSION - 1, PROTOCOL_VERSION + 1]) {
+    for (const message of [MESSAGES.accept, { type: "unknown" }, null]) {
+      const text = JSON.stringify({ ...header, protocol, leaseMs: 0, message });
+      assertEquals(decodeDatagram(text), { kind: "other_protocol", ...header, protocol });
+    }
+  }
+  for (const protocol of [0, null, String(PROTOCOL_VERSION)]) {
+    const text = JSON.stringify({ ...header, protocol, leaseMs: 0, message: MESSAGES.accept });
+    assertStringIncludes(decodeError(text), "the datagram.protocol must be a whole number");
+  }
+});
+
+Deno.test("a peer datagram without a protocol number is of another protocol, even if its message is valid", () => {
+  for (const text of UNNUMBERED_DATAGRAMS) {
+    assertEquals(decodeDatagram(text), { kind: "other_protocol", cluster: "example", from: "B", protocol: null });
+  }
 });
 
 Deno.test("requests are batched in order up to the size limit, and an oversized one is sent alone", () => {

@@ -143,3 +143,16 @@ export const RESPONSES: { readonly [Result in ClientResponse["result"]]: ClientR
   refused: { result: "refused", ...from, reason: "too large" },
   redirected: { result: "redirected", ...from, master: "A", address: "a:1" },
 };
+
+/** Recorded datagrams of a node whose envelope has no `protocol`. */
+export const UNNUMBERED_DATAGRAMS: readonly string[] = [
+  '{"cluster":"example","from":"B","leaseWindowMs":0,"message":' +
+  '{"type":"prepare","instanceNumber":8,"proposalId":{"number":2,"node":"B"},"clusterId":"x7"}}',
+  '{"cluster":"example","from":"B","leaseWindowMs":2000,"message":' +
+  '{"type":"accept","instanceNumber":7,"proposalId":{"number":6,"node":"B"},' +
+  '"value":{"lease":{"node":"B","memory":"b1","windowMs":2000}},"clusterId":"x7"}}',
+  '{"cluster":"example","from":"B","leaseWindowMs":0,"message":' +
+  '{"type":"join","memory":"b1","address":"127.0.0.1:1235","instead":null,"clusterId":"x7"}}',
+  '{"cluster":"example","from":"B","leaseWindowMs":0,"message":' +
+  '{"type":"sync","instanceNumber":8,"hello":{"version":8,"memory":"b1","asks":true},"clusterId":"x7"}}',
+];
