@@ -62,10 +62,7 @@ export interface HostLimits {
   readonly spare?: Readonly<Record<string, number>>;
 }
 
-/**
- * Returns a report for each known limit of the host; none without a quota, because the store is then too small to reach
- * any.
- */
+/** Returns a report for each known limit of the host. */
 export function capacityOf(
   usage: StoreUsage,
   transfer: TransferReport | undefined,
