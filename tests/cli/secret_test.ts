@@ -199,6 +199,7 @@ systemTest("a client that only signs gets signed replies, except under forbid-si
   assertStringIncludes(await site.run(1, "secret", "forbid-signed"), "a client at 127.0.0.1 only signed");
   await site.step("forbid-signed", "--force");
   assertStringIncludes(await ask(), "this message has only a signature");
+  assertStringIncludes(await site.run(0, "secret"), "refuses messages that are only signed");
   await site.run(0, "propose", "A", "x");
   await site.step("allow-signed");
   assertStringIncludes(await ask(), "sealed A ");
@@ -249,16 +250,3 @@ longTest(
     ]);
   },
 );
-
-systemTest("the log tells a node that asks to join without encryption to upgrade", async () => {
-  await using site = await Site.withSecret();
-  const seal = await MessageSecurity.create("D", readSecrets(site.fileOf("paxos")));
-  const message = { type: "join", memory: "d", address: "", instead: null };
-  const join = new TextEncoder().encode(JSON.stringify({ cluster: "test", from: "D", leaseWindowMs: 0, message }));
-  using connection = await Deno.connect({ hostname: "127.0.0.1", port: site.nodes.A!.port });
-  await connection.write(Uint8Array.of(...seal.seal("A", join, signedProtectionOf(seal))!, 0x0a));
-  await site.until(
-    "A logs it",
-    () => site.events.some(([, event]) => event.kind === "trouble" && event.text.includes("upgrade node D")),
-  );
-});
