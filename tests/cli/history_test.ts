@@ -4,6 +4,7 @@ import { ELECTION_FLAGS } from "../../src/node/state/store/row.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
+import { fileOf, start } from "./backup_cluster.ts";
 import { paxos } from "./fake_terminal.ts";
 
 systemTest("kv history lists versions, which kv get prints and kv rollback puts back", async (t) => {
@@ -51,8 +52,7 @@ systemTest("kv history lists versions, which kv get prints and kv rollback puts 
   await t.step("only a revision that wrote the key has a value", async () => {
     assertEquals((await run(`get k --revision ${second}`)).printed, [text]);
     await assertRefused(`get k --revision ${third}`, /deleted the key/);
-    for (const other of [first + 1, 2 ** 50]) await assertRefused(`rollback k ${other}`, /did not write this key/);
-    await assertRefused("get k --revision 1", /can be read after revision \d+/);
+    for (const other of [1, first + 1, 2 ** 50]) await assertRefused(`rollback k ${other}`, /did not write this key/);
   });
 
   await t.step("a rollback restores bytes and flags exactly", async () => {
@@ -91,4 +91,9 @@ systemTest("kv history lists versions, which kv get prints and kv rollback puts 
     await client.kv.delete("lock");
     await assertRefused(`rollback lock ${holder}`, /belongs to a lock/);
   });
+});
+
+systemTest("kv get says where the history begins if a revision is from before a recovery", async () => {
+  await using cluster = await start(undefined, fileOf({ k: "v" }), 2);
+  assertMatch(await cluster.run(1, ["kv", "get", "k", "--revision", "1"]), /can be read after revision \d+/);
 });

@@ -6,6 +6,7 @@ import type { NodeReport } from "../../src/client/diagnosis/reports.ts";
 import { adviceOf, summaryOf } from "../../src/client/diagnosis/summary.ts";
 import { parseConfiguration } from "../../src/system/config/configuration.ts";
 import { FollowingNode } from "../../src/mod.ts";
+import { diagnostic } from "../../src/node/protocol/diagnostic.ts";
 import { Succession } from "../../src/node/replica/membership/succession.ts";
 import { decodeState, encodeState } from "../../src/node/replica/node_state.ts";
 import { withParts } from "../../src/sim/world/with_parts.ts";
@@ -97,13 +98,13 @@ Deno.test("a removed member is not said to wait for admission", () => {
 Deno.test("a clone logs once why it has no vote, and doctor says which process to stop", () => {
   const cluster = new VirtualCluster();
   const node = cluster.node("A");
-  const text = "a copy of the state file of node A runs at X, and has no vote: stop the copy at X";
-  Object.defineProperty(node.copies, "troubles", { value: [{ kind: "other", about: "A", text }] });
+  const found = diagnostic("duplicate_node", "A", "a copy of the state file of node A runs at X", "stop the copy at X");
+  Object.defineProperty(node.copies, "troubles", { value: [found] });
   const lines: string[] = [];
   const log = new ClusterLog(node, (change, text) => change === "trouble" && lines.push(text));
   log.check();
   log.check();
-  assertEquals(lines, [text]);
+  assertEquals(lines, [found.text]);
   assertEquals(findingsOf(ask(cluster), {}).map(({ next }) => next), ["stop the copy at X"]);
 });
 
