@@ -1,4 +1,4 @@
-// Measures a keyed machine's transfers in both modes, on the disk of TMPDIR: among ten accounts beside etcd, and among
+// Measures a state machine's transfers in both modes, on the disk of TMPDIR: among ten accounts beside etcd, and among
 // many beside plain puts. It runs in a network that has only loopback, which needs root on Linux.
 //
 //   deno task bench commands [--keys 1000000] [--rounds 3] [--seconds 2] [--only hot|many] [--etcd PATH]

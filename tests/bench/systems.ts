@@ -5,6 +5,7 @@ import { join } from "../../src/system/platform/paths.ts";
 import { succeeds } from "../permissions.ts";
 import { Cluster, type ClusterOptions } from "../support/cluster.ts";
 import type { Program } from "../support/paxos_process.ts";
+import { awaitBootstrap } from "./versions.ts";
 
 export interface PaxosSystem extends AsyncDisposable {
   readonly cluster: Cluster;
@@ -55,14 +56,7 @@ export async function startPaxos(options: PaxosOptions): Promise<PaxosSystem> {
   try {
     if (token) Deno.writeTextFileSync(tokenFile(), token, { mode: 0o600 });
     await cluster.start();
-    for (const name of names) {
-      await cluster.until(
-        name,
-        "all members are admitted and the store has a quota",
-        ({ members, usage }) => members.every(({ memory }) => memory !== null) && Boolean(usage?.quota),
-        60_000,
-      );
-    }
+    await awaitBootstrap(cluster);
     await Promise.all(Array.from({ length: machine ? 0 : keys + 1 }, async (_, i) => {
       const result = await cluster.client.propose(VALUE, { key: i === 0 ? "" : `${i}`, timeoutMs: 60_000 });
       if (result.outcome !== "chosen") throw new Error(`Value ${i} could not be written: ${result.reason}`);

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { resolve, toFileUrl } from "@std/path";
 import { selfCommand } from "../../src/cli/shared/self.ts";
+import type { Cluster } from "../support/cluster.ts";
 import { checkOut } from "../support/releases.ts";
 import { median, printTable } from "./table.ts";
 
@@ -38,6 +39,12 @@ export async function serverOf(version: string, stack: AsyncDisposableStack): Pr
   // The import map decides which version's library a machine gets.
   const map = new URL("src/npm_import_map.json", main);
   return args.map((arg) => arg.startsWith("--import-map=") ? `--import-map=${map}` : arg);
+}
+
+/** Waits until all members are admitted. Another version may choose its quota only afterwards. */
+export async function awaitBootstrap(cluster: Cluster): Promise<void> {
+  await cluster.founded();
+  for (const name of cluster.names) await cluster.until(name, "it has a quota", ({ usage }) => Boolean(usage?.quota));
 }
 
 /** Ratios are taken round by round, so that a change in the host's speed affects both sides. */

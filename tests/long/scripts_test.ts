@@ -8,7 +8,7 @@ const ROOT = new URL("../../", import.meta.url);
 systemTest("the benchmarks, fault tests and other scripts in tests/ type-check", async () => {
   const scripts = readdirSync(new URL("tests/", ROOT), { recursive: true, encoding: "utf8" })
     .map((path) => `tests/${path}`)
-    // The programs of releases are frozen, and have a check of their own.
+    // The recorded programs are frozen, and have a check of their own.
     .filter((path) => path.endsWith(".ts") && !path.endsWith("_test.ts") && !/^tests\/promises\/.*\//.test(path));
   const args = ["check", "--quiet", "--import-map=tests/std/import_map.json", ...scripts];
   const { success, stderr } = await new Deno.Command(Deno.execPath(), { args, cwd: ROOT }).output();

@@ -8,6 +8,7 @@ import { serversOf } from "../apps/paxos.ts";
 import { PATIENT } from "../apps/paxos_operations.ts";
 import Mail from "./machine.ts";
 import { type Queue, WORKERS } from "./queue.ts";
+import { awaitBootstrap } from "../versions.ts";
 
 export interface Version {
   readonly heading: string;
@@ -28,7 +29,7 @@ export async function startPaxos(stack: AsyncDisposableStack, version: Version =
   const serveArgs = ["--quiet", "--node", machineFile];
   const cluster = stack.use(await Cluster.create({ serveArgs, ...program && { program } }));
   await cluster.start();
-  await cluster.until("A", "the store has a quota", ({ usage }) => Boolean(usage?.quota));
+  await awaitBootstrap(cluster);
   const connect = async () => stack.use(await Client.fromConfig(cluster.configFile)).connect(Mail);
   const workers = await Promise.all(range(0, WORKERS).map(connect));
   const mail = cluster.client.connect(Mail, PATIENT);

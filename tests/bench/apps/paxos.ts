@@ -6,6 +6,7 @@ import { until } from "../../support/until.ts";
 import type { App, Database, System } from "./database.ts";
 import type Shop from "./machines/shop.ts";
 import { operationsOf, PATIENT } from "./paxos_operations.ts";
+import { awaitBootstrap } from "../versions.ts";
 
 const POLLING = { intervalMs: 50, timeoutMs: 600_000 };
 
@@ -40,8 +41,8 @@ async function start(
   const serveArgs = () => ["--quiet", "--node", fromFileUrl(new URL(`machines/${file}.ts`, import.meta.url))];
   const cluster = stack.use(await Cluster.create({ program, serveArgs }));
   await cluster.start();
+  await awaitBootstrap(cluster);
   const status = () => cluster.client.status("A", { timeoutMs: 200 });
-  await until("the store has a quota", async () => (await status())?.usage?.quota);
   const client = stack.adopt(await PaxosClient.fromConfig(cluster.configFile), (opened) => opened.close());
   const machine = client.connect<typeof Shop>({ ...PATIENT, version: 1 });
   return {

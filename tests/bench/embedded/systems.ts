@@ -11,6 +11,7 @@ import { versionOf } from "../apps/processes.ts";
 import type { Callers } from "./callers.ts";
 import type { Project } from "./projects.ts";
 import type { CallRow } from "./rows.ts";
+import { awaitBootstrap } from "../versions.ts";
 
 export interface Servers extends Pick<Database, "pids" | "settle"> {
   /** For PostgreSQL, it is the same as `remote`. */
@@ -66,7 +67,7 @@ export function paxosSystem(project: Project, nodeJs: string): System {
       if (isUnguarded) serveArgs.push("--unguarded");
       const cluster = stack.use(await Cluster.create({ program, serveArgs }));
       await cluster.start();
-      await cluster.until("A", "the store has a quota", ({ usage }) => Boolean(usage?.quota));
+      await awaitBootstrap(cluster);
       const master = async () => (await cluster.client.status("A"))?.master;
       return {
         ...serversOf(cluster),
