@@ -5,6 +5,7 @@ import { collection, each, eachTimer, machine, walk } from "../../../src/machine
 import { MasterNode } from "../../../src/mod.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import { CALL_UNITS, LedgerChecker } from "./ledger_checker.ts";
+import { IDEMPOTENCY_TTL_MS } from "./repeated_keys.ts";
 
 type Payment = Readonly<{ names: string[]; amount: number }>;
 type Pairs = [string, number][];
@@ -60,6 +61,7 @@ function ledger(version: number, buildId: keyof typeof CONVERSIONS = "correct"):
   const accounts: typeof numbers = buildId === "halting" ? numbers : numbers.index("byBalance", (balance) => [balance]);
   const { definition } = machine({
     name: "ledger",
+    idempotencyTtlMs: IDEMPOTENCY_TTL_MS,
     collections: { accounts, copies: numbers, visits: numbers },
     commands: {
       pay({ accounts, copies }, payment: Payment) {

@@ -10,7 +10,7 @@ import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import type { ChainState } from "../../../src/node/apply/chain_state.ts";
-import { RepeatedKeys } from "./repeated_keys.ts";
+import { IDEMPOTENCY_TTL_MS, RepeatedKeys } from "./repeated_keys.ts";
 
 type Balances = ReadonlyMap<string, number>;
 type Options = Partial<Record<"isFixed" | "canClose" | "reindexed", boolean>>;
@@ -40,6 +40,7 @@ function bank(version: number, options: Options = {}): Build & Subject {
   const both = sorted.index("odd", (amount) => amount / unit % 2 === 1 ? [1] : undefined);
   const { definition } = machine({
     name: "bank",
+    idempotencyTtlMs: IDEMPOTENCY_TTL_MS,
     versions: Object.fromEntries(MIGRATIONS.slice(0, version - 1).map((data, at) => [at + 2, { data, calls: {} }])),
     collections: { accounts: (hasOdd ? both : version === 1 ? plain : sorted) as typeof both },
     commands: {

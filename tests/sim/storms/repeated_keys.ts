@@ -1,6 +1,9 @@
 import type { UpdateResult } from "../../../src/node/state/sessions.ts";
 import { unbatched } from "../../../src/sim/checkers/batches.ts";
 
+/** Outlasts the days by which the hosts' clocks differ, because `RepeatedKeys` does not model the expiry of answers. */
+export const IDEMPOTENCY_TTL_MS = 365 * 24 * 3_600_000;
+
 /** Recognizes the commands that only get the kept answer of an earlier one with the same idempotency key. */
 export class RepeatedKeys {
   /** By key: the instance and position of its first applied command. Every node announces the same ones. */
