@@ -32,7 +32,7 @@ export class ResumptionChecker implements Checker {
       const { name, node } = host;
       if (!this.#hosts.has(name)) this.#hosts.set(name, host);
       if (this.#hosts.get(name) !== host) continue;
-      if (!node?.options.logsChanges || !node.state.store) {
+      if (!node?.options.logsChanges) {
         this.#observed.delete(name);
         continue;
       }
