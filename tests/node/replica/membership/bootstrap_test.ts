@@ -183,3 +183,22 @@ Deno.test("a node that abandons a bootstrap is not admitted under its former sto
   cluster.heal();
   assert(cluster.runUntil(() => cluster.node("A").voter.isMember, 10_000));
 });
+
+Deno.test("a node whose initial members have changed asks only verified peers for votes or a seat (M12)", () => {
+  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
+  cluster.start("A", THREE);
+  cluster.run(1000);
+  cluster.crash("A");
+  // Nobody hears B, which still bootstraps the former cluster, and so has no cluster ID to check A's messages against.
+  const asked = new Set<string>();
+  cluster.isLost = (from, to, message) => {
+    const isProposal = "proposalId" in message && message.proposalId.node !== to;
+    const wantsSeat = message.type === "join" && message.instead !== null;
+    if (from === "A" && message.clusterId === undefined && (isProposal || wantsSeat)) asked.add(to);
+    return from === "B" || (from !== "A" && message.type === "prepare" && message.clusterId === undefined);
+  };
+  cluster.start("B", THREE);
+  for (const name of "ADE") cluster.start(name);
+  choose(cluster, "A", "x");
+  assertEquals([...asked].sort(), ["D", "E"]);
+});
