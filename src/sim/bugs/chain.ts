@@ -1,5 +1,6 @@
 // Planted bugs in proposing and in advancing to the next instance.
 import type { Entry } from "../../node/state/entry.ts";
+import { type Head, MISSING } from "../../node/state/snapshot.ts";
 import type { Decision } from "../../node/protocol/decision.ts";
 import { Decisions } from "../../node/replica/decisions.ts";
 import type { PeerMessage, SnapshotMessage } from "../../node/protocol/messages.ts";
@@ -8,11 +9,14 @@ import { FollowingNode, MasterNode, PlainNode, PlainNodeBase } from "../../mod.t
 import { SingleRoundTrip } from "../../paxos/strategies/single_round_trip.ts";
 import { type BugDefinition, causing, PLAIN, type Slip, SOURCES, WITH_MASTER, withChange, withMixin } from "./bug.ts";
 
+/** No transfer fetches the keys of an old snapshot, so the node takes only its head and keeps its own keys. */
 const installsOldSnapshot: Slip = (Base) =>
   class SnapshotRollbackNode extends Base {
     override catchUp(from: string, message: SnapshotMessage): void {
-      if (message.instanceNumber < this.instanceNumber) this.instanceNumber = message.instanceNumber - 1;
-      super.catchUp(from, message);
+      if (message.instanceNumber >= this.instanceNumber) return super.catchUp(from, message);
+      this.instanceNumber = message.instanceNumber - 1;
+      const snapshot: Head = { ...message.snapshot, [MISSING]: [] };
+      super.catchUp(from, { ...message, snapshot });
     }
   };
 
