@@ -67,7 +67,7 @@ async function askAfterLookup(client: PaxosClient, name: string, options: AskOpt
 }
 
 function isUnresolved(client: PaxosClient, name: string): boolean {
-  return routerOf(client)?.nodes.book.isUnresolved(name);
+  return routerOf(client).nodes.book.isUnresolved(name);
 }
 
 /** Returns whether some nodes report on this one, and none of them has heard from it lately. */

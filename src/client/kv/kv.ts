@@ -11,6 +11,7 @@ import { encodeValue } from "./encoding.ts";
 import { LeaseLists } from "./lease_lists.ts";
 import { Lists } from "./lists.ts";
 import { deleteInBatches } from "./prefix_deletion.ts";
+import { withoutFailedStep } from "../../node/protocol/result_text.ts";
 import { BUSY_PAUSE_MS } from "../transport/retry_timing.ts";
 import type { Transport } from "./transport.ts";
 import { KvWatch } from "./watch.ts";
@@ -18,9 +19,6 @@ import type * as Kv from "./types.ts";
 
 /** How long to wait for the other nodes before asking a busy one again. */
 const FIRST_GRACE_MS = 250;
-
-/** The start of the reason for a failed transaction. */
-const FAILED_STEP = /^steps\[\d+\] failed \(\w+\): /;
 
 const CONDITIONS = ["ifRevision", "ifValue", "ifExists", "ifLease"];
 const USE_CONDITIONS = `the conditions are ${CONDITIONS.join(", ")}`;
@@ -269,7 +267,7 @@ export function createKvClient(transport: Transport): KvClient {
     const outcome = await txn(steps, options);
     if (outcome.outcome !== "not_chosen") return outcome;
     const { failedStep, reason, ...rest } = outcome;
-    return { ...rest, reason: failedStep === undefined ? reason : reason.replace(FAILED_STEP, "") };
+    return { ...rest, reason: failedStep === undefined ? reason : withoutFailedStep(reason) };
   }
 
   async function withNewLease(settings: KeyLeaseOptions, steps: (lease: string) => Kv.KvStep[], options?: CallOptions) {

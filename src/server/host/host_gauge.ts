@@ -122,7 +122,7 @@ export class HostGauge {
   room(): { readonly resource: string; readonly spareWeight: number; readonly entryBytes?: number } {
     const [resource, spareWeight] = Object.entries(this.limits().spare).sort((a, b) => a[1] - b[1])[0]!;
     const disk = this.#disk;
-    const weight = this.state.contents?.weight ?? 0;
+    const { weight } = this.state.contents;
     if (disk === null || !this.store.savesSpace) return { resource, spareWeight };
     return { resource, spareWeight, entryBytes: largestEntry(disk, weight, this.segments.deletingBytes()) };
   }
@@ -139,9 +139,9 @@ export class HostGauge {
   }
 
   limits(): Required<HostLimits> {
-    const { bytes = 0, longestValue = 0, rows, leases } = this.state.contents ?? {};
+    const { bytes, longestValue, rows, leases } = this.state.contents;
     const { heapBytes, heap, memory } = this.#measureMemory();
-    rows?.cache?.resize(cacheBytesFor(Math.min(heap, memory)));
+    rows.cache.resize(cacheBytesFor(Math.min(heap, memory)));
     const disk = this.#freeBytes > AMPLE_BYTES && !this.store.savesSpace ? this.#disk : this.#measureDisk();
     return {
       heapBytes: heapBytes || null,
@@ -149,7 +149,7 @@ export class HostGauge {
       diskBytes: disk && this.#freeBytes + disk.ownBytes,
       freeDiskBytes: disk && this.#freeBytes,
       spare: {
-        disk: disk ? spareOnDisk(disk, bytes + (leases?.bytes ?? 0), rows?.size ?? 0, longestValue) : Infinity,
+        disk: disk ? spareOnDisk(disk, bytes + leases.bytes, rows.size, longestValue) : Infinity,
         heap,
         memory,
       },
@@ -157,12 +157,12 @@ export class HostGauge {
   }
 
   get #weightInMemory(): number {
-    return (this.state.contents?.weight ?? 0) + indexWeight(this.state.indexes?.bytes ?? 0);
+    return this.state.contents.weight + indexWeight(this.state.indexes?.bytes ?? 0);
   }
 
   /** The cache gives its room back when the store needs it. It usually takes half of its own estimate. */
   #sampleOf(usedBytes: number): HeapSample {
-    const cacheBytes = this.state.contents?.rows.cache?.bytes ?? 0;
+    const cacheBytes = this.state.contents.rows.cache.bytes;
     return { liveBytes: usedBytes - cacheBytes / 2, weight: this.#weightInMemory };
   }
 
@@ -196,7 +196,7 @@ export class HostGauge {
     // is shortened too.
     store.savesSpace = sizes.savesSpace = disk.freeBytes < WORKING_BYTES;
     sizes.tail = store.savesSpace ? sizes.segment : DEFAULT_SIZES.tail;
-    sizes.kept = keptWeight(disk, state.contents?.bytes ?? 0);
+    sizes.kept = keptWeight(disk, state.contents.bytes);
     this.segments.missingBytes = Math.max(WANTED_FREE_BYTES - disk.freeBytes, 0);
     return this.#disk = disk;
   }

@@ -30,7 +30,7 @@ export interface InboundOptions extends TransportOptions {
     "onAuthFailure" | "onMismatch" | "onMatch" | "onOtherProtocol" | "onSameProtocol"
   >;
   /** Returns whether a name is that of a member. */
-  readonly isMember?: (peer: string) => boolean;
+  readonly isMember: (peer: string) => boolean;
   /** Returns whether to accept a peer's message although its `--master` or `leaseWindowMs` differs. */
   readonly allowsMixedMode?: (peer: string, message: PeerMessage) => boolean;
   readonly clusterId?: () => string | undefined;
@@ -163,7 +163,7 @@ export class InboundFilter {
       }
       case "other_protocol":
         if (verifiedName !== null && verifiedName !== decoded.from) break;
-        if (this.options.isMember?.(decoded.from)) this.options.monitor.onOtherProtocol(decoded.from, decoded.protocol);
+        if (this.options.isMember(decoded.from)) this.options.monitor.onOtherProtocol(decoded.from, decoded.protocol);
         drops.count("a node with another protocol", true);
         connection?.close();
         return [];

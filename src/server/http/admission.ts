@@ -80,6 +80,7 @@ function pace(user: string): Promise<void> | null {
 
 /** Assumed for a body of unknown length. Most are small, and at the maximum size two would hold up all others. */
 const USUAL_BODY_BYTES = 300_000;
+
 function expectedBytes({ headers, body }: HttpRequest): number {
   if (body === null) return 0;
   return Math.min(parseInt(headers.get("content-length") ?? `${USUAL_BODY_BYTES}`), MAX_UPDATE_BYTES);

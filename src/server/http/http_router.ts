@@ -3,7 +3,7 @@ import type { LocalNode } from "../../client/api/local_node.ts";
 import { isLoopback } from "../../system/net/addresses.ts";
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";
 import { DirectReads } from "./direct_reads.ts";
-import { awaitRetry, type NodeView, refusalsOf } from "./node_view.ts";
+import { awaitRetry, type NodeView } from "./node_view.ts";
 import { HttpResponse, text } from "./responses.ts";
 import { openOwnClient } from "./own_client.ts";
 import { PauseDetector } from "./pause_detector.ts";
@@ -103,7 +103,7 @@ export class HttpRouter {
     this.#hosts = [...addresses.map(({ host }) => host), ...options.hosts ?? []];
     const stopping = this.#stopping.signal;
     const quorum = new QuorumMonitor(node, client, stopping);
-    const refusals = refusalsOf(observed.node);
+    const { refusals } = observed.node;
     const shares = this.shares = createShares(name, refusals, () => this.isBoundByMemory());
     const limits = tokens ? new TokenLimits(node, tokens, refusals) : null;
     this.#store = {

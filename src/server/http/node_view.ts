@@ -41,11 +41,6 @@ export interface ServerView extends Pick<LocalNode, "connect"> {
   readonly traffic: Readonly<Traffic>;
 }
 
-/** Returns where to record refusals for the node's status. */
-export function refusalsOf(node: Node): RecentRefusals {
-  return node.refusals;
-}
-
 /** Returns how many bytes HTTP connections may take now. */
 export function connectionMemory({ node }: ServerView): number {
   return connectionMemoryOf(node.health.size.usage!, knownMemory()).bytes;

@@ -131,7 +131,7 @@ export class Access {
   may(right: Right, target: Target): boolean {
     const token = this.authenticate();
     if (this.#gate.closedBecause !== null) return false;
-    return covers(token, right, EVERY_KEY) || covers(token, right, target);
+    return covers(token, right, target);
   }
 
   /** Returns a filter for the names of calls. It refuses nobody, because the metrics need no token. */

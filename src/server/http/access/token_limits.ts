@@ -9,7 +9,7 @@ import { attributesOf, isElectionFlags, pickAttributes, rowBytes, storedBytes } 
 import type { KeyAttributes, Step } from "../../../node/state/store/steps.ts";
 import type { Store } from "../../../node/state/store/store.ts";
 import { RESERVED_KEYS, usesLease } from "../../../node/state/store/transactions.ts";
-import type { NodeView, RecentRefusals } from "../node_view.ts";
+import { hasMachine, type NodeView, type RecentRefusals } from "../node_view.ts";
 import type { Release } from "../pool.ts";
 import { RequestError } from "../requests.ts";
 import { type Amounts, Ledger, type Measure, MEASURES, zeroAmounts } from "./ledger.ts";
@@ -73,7 +73,7 @@ export class TokenLimits {
     const { name, maxBytes = Infinity, maxLeases = Infinity } = token;
     const { store } = this.node.state;
     const mayUseReserve = this.#hasSeveralWriters && steps.some((step) => step.op === "grant" || usesLease(step));
-    if (name === null || store === null || (!mayUseReserve && maxBytes === Infinity && maxLeases === Infinity)) {
+    if (name === null || (!mayUseReserve && maxBytes === Infinity && maxLeases === Infinity)) {
       return null;
     }
     const ledger = this.#ledger?.contents === store.contents ? this.#ledger : this.review();
@@ -87,7 +87,7 @@ export class TokenLimits {
     const set = (option: string) =>
       `or raise its limit in every node's token file: paxos token set ${name} --${option}`;
     if (account.stored.bytes <= maxBytes) account.lockReserveFrom = undefined;
-    const lockLimit = () => ledger!.limitForLocks(account, maxBytes, this.node.state.runner.program !== null);
+    const lockLimit = () => ledger!.limitForLocks(account, maxBytes, hasMachine(this.node));
     if (exceeds("bytes", maxBytes) && (!steps.some(isLock) || exceeds("bytes", lockLimit()))) {
       const stored = formatBytes(account.stored.bytes);
       const reserve = steps.some(isLock) ? "; its reserve for locks has too little left" : "";
