@@ -63,7 +63,8 @@ systemTest(
     assertEquals((await ask({ operation: "status", reach: false })).value, `${"x".repeat(100)}...`);
     assertEquals((await ask({ operation: "get", local: true, ...LONG_TIMEOUT })).reason, ASK_OVER_TCP);
     await (await servers.client()).propose("€".repeat(30_000), { node: "A", ...LONG_TIMEOUT });
-    assertEquals((await ask({ operation: "status", reach: false })).value, `${"€".repeat(100)}...`);
+    // This value has too few characters to be cut, and too many bytes for a datagram.
+    assertEquals((await ask({ operation: "status", reach: false })).cause, "use_tcp");
     clearTimeout(timeout);
     socket.close();
   },

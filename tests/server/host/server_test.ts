@@ -36,11 +36,11 @@ systemTest(
     assertEquals((await client.propose("precious")).outcome, "chosen");
     await servers.admitted("A", "B", "C");
     for (const name of ["A", "B", "C"]) {
-      const { memory } = servers.running.get(name)!.node.voter;
+      const { storageId } = servers.running.get(name)!.node.voter;
       await servers.stop(name);
       Deno.removeSync(servers.stateFile(name));
       const { node } = await servers.start(name);
-      assert(node.voter.storageId !== memory);
+      assert(node.voter.storageId !== storageId);
       await servers.until(`${name} has a vote`, () => node.voter.hasVote);
       assertEquals(node.state.read(""), "precious");
     }
@@ -102,7 +102,7 @@ systemTest(
         [() => Deno.writeFileSync(path, backup), "was changed or replaced while the node was running"],
       ] as const
     ) {
-      const { finished, node: { voter: { storageId: memory } } } = servers.running.get("C")!;
+      const { finished, node: { voter: { storageId } } } = servers.running.get("C")!;
       assertEquals((await client.propose("x")).outcome, "chosen");
       injectFault();
       const error = await finished;
@@ -110,7 +110,7 @@ systemTest(
       assertStringIncludes(error.message, message);
       if (message.includes("replaced")) Deno.removeSync(path);
       const { node } = await servers.start("C");
-      assert(node.voter.storageId !== memory);
+      assert(node.voter.storageId !== storageId);
       await servers.until("C has a vote", () => node.voter.hasVote);
     }
   },

@@ -149,7 +149,8 @@ Deno.test("without a quorum, /readyz passes only if the members that await their
     const health = new Health({ status: () => Promise.resolve(status) } as unknown as PaxosClient, "A");
     return statuses(await Promise.all([health.readyz(false), health.readyz(false, "serving"), health.healthz()]));
   };
-  const [ready, notReady] = [[200, 503, 503], [503, 503, 503]];
+  const ready = [200, 503, 503];
+  const notReady = [503, 503, 503];
   assertEquals(await checks(3, "B"), ready);
   assertEquals(await checks(5, "B", "C"), ready);
   assertEquals(await checks(5, "B"), notReady);

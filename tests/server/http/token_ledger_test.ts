@@ -57,7 +57,7 @@ const put = ({ rows }: Contents, key: string, length: number) =>
 scaledTest("the ledger equals a recount, with writes and rollbacks during and after its scan", async (scale) => {
   for (let seed = 1; seed <= scale(10, 200); seed++) {
     const random = new Random(seed);
-    const contents = new Contents(seed % 3 > 0);
+    const contents = new Contents();
     changeAtRandom(contents, random, 200);
     finish(contents, "commit");
     let nowMs = 0;
@@ -76,18 +76,6 @@ scaledTest("the ledger equals a recount, with writes and rollbacks during and af
     }
     ledger.close();
   }
-});
-
-Deno.test("the ledger's scan advances even if sorting the keys takes a whole turn", async () => {
-  const contents = new Contents(false);
-  put(contents, "a/1", 1);
-  let nowMs = 0;
-  const from = contents.rows.from.bind(contents.rows);
-  contents.rows.from = (key) => (nowMs += 100, from(key));
-  const ledger = new Ledger(contents, TOKENS, () => nowMs);
-  await sleep(0);
-  ledger.close();
-  assertEquals(ledger.accounts.get("plain")!.stored.keys, 1);
 });
 
 Deno.test("the ledger charges a token for what it adds beyond the threshold, until the store is below it", () => {

@@ -163,7 +163,7 @@ systemTest("a leak gets no new part of the reserve when a node counts its store 
     it.tokens.replace({ a: TOKEN_A, b: { write: ["b/", `c${round}/`] } });
     await it.ask("a", "GET /status");
   }
-  assert(it.states()[0]!.stateBytes < QUOTA + LEASED_RESERVE_BYTES / 2);
+  assert(it.states()[0]!.store.bytes < QUOTA + LEASED_RESERVE_BYTES / 2);
   assertEquals((await it.ask("b", "PUT /values/b/lock?ttl=1m", "held")).status, 200);
 });
 
@@ -172,7 +172,7 @@ systemTest("a token far beyond its limit can fail over, but cannot leak through 
   const statuses = statusesOf(it, "a");
   await it.ask("a", "PUT /values/a/leak", LARGE.repeat(20));
   it.tokens.replace({ a: { ...TOKEN_A, maxBytes: 5000, maxLeases: 2 }, b: TOKEN_B });
-  const before = it.states()[0]!.stateBytes;
+  const before = it.states()[0]!.store.bytes;
   assertEquals(await statuses({ "PUT /values/a/1": "v", "PUT /values/a/1?ttl=1h": "v" }), [507, 507]);
   const session = JSON.parse((await it.ask("a", "PUT /v1/session/create", "{}")).text).ID;
   const client = await it.library("a");
@@ -189,7 +189,7 @@ systemTest("a token far beyond its limit can fail over, but cannot leak through 
   while (taken < 10 && await lock("acquire", taken)) assert(await lock("release", taken++));
   assertEquals(taken, 6);
   assertMatch((await it.ask("a", `PUT /v1/kv/a/6?acquire=${session}`, LARGE)).text, /its reserve for locks/);
-  assert(it.states()[0]!.stateBytes <= before + LEASED_RESERVE_BYTES);
+  assert(it.states()[0]!.store.bytes <= before + LEASED_RESERVE_BYTES);
 });
 
 systemTest("neither commands nor writes under a lifted limit use up a token's reserve for locks", async () => {

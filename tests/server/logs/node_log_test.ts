@@ -214,7 +214,7 @@ Deno.test("an idle node logs readiness, unreachable peers, and the loss and retu
   assertEquals(run(), ["peer_unreachable", "peer_unreachable", "quorum_lost"]);
   cluster.heal();
   assertEquals(run(), ["peer_back", "peer_back", "quorum_regained"]);
-  const { memory } = cluster.node("C").voter;
+  const memory = cluster.node("C").voter.storageId;
   cluster.request("A", { operation: "remove", requestId: "r", member: "C", memory, timeoutMs: 5000 });
   assertEquals(run(), ["members"]);
 });
