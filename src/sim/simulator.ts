@@ -106,6 +106,7 @@ export { type SentMessage, TestCluster } from "./world/test_cluster.ts";
 export type { Genes, StormResult, Subject } from "./storms/storm.ts";
 export type { ExtraFault } from "./faults/extra_faults.ts";
 export type { Clocks } from "../node/replica/clock.ts";
+export type { Owner } from "../node/replica/node_state.ts";
 export type { Shortcut } from "./world/world_options.ts";
 export type { Violation, WorldEvent } from "./world/events.ts";
 export type { Cluster, Machine } from "./world/cluster.ts";

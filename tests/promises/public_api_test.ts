@@ -10,9 +10,6 @@ const root = fromFileUrl(new URL("../../", import.meta.url));
 
 systemTest("the entry points export exactly the names in public_api.json", async () => {
   const actual = await exportNamesOf(root);
-  // The server's entry point repeats the types of the root, which the list names only once.
-  const server = "@paxos/paxos/server";
-  actual[server] = actual[server]!.filter((name) => !actual["@paxos/paxos"]!.includes(name));
   const [now, before] = [actual, listed].map((api) =>
     new Set(Object.entries(api).flatMap(([entry, names]) => names.map((name) => `${entry}: ${name}`)))
   );
