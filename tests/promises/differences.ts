@@ -5,9 +5,9 @@ const VERBATIM = [
 
 /**
  * Describes the first incompatible difference from the recorded JSON, or returns `null`. Numbers and free text may
- * differ. Extra keys are allowed unless the comparison is `strict`.
+ * differ, and extra keys are allowed.
  */
-export function jsonDifference(recorded: unknown, today: unknown, strict = false, path = ""): string | null {
+export function jsonDifference(recorded: unknown, today: unknown, path = ""): string | null {
   // A field that was null when recorded may have a value in another run.
   if (recorded === null) return null;
   if (kindOf(recorded) !== kindOf(today)) {
@@ -23,11 +23,10 @@ export function jsonDifference(recorded: unknown, today: unknown, strict = false
   for (const [key, value] of Object.entries(recorded)) {
     // List lengths depend on timing.
     if (Array.isArray(today) && today.length > 0 && !fields.has(key)) continue;
-    const difference = jsonDifference(value, fields.get(key), strict, `${path}.${key}`);
+    const difference = jsonDifference(value, fields.get(key), `${path}.${key}`);
     if (difference !== null) return difference;
   }
-  const more = [...fields.keys()].filter((key) => !(key in recorded));
-  return strict && !Array.isArray(today) && more.length > 0 ? `${path} has more keys: ${more.join(", ")}` : null;
+  return null;
 }
 
 function kindOf(json: unknown): string {

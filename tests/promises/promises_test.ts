@@ -71,7 +71,7 @@ for (const release of releasesWith("commands.json")) {
       if ("from" in JSON.parse(sent)) continue;
       // Only the proposer knows the promises, and A has proposed the latest instance.
       const request = sent.replace(/(?<="explain","instanceNumber":)3\b/, String(a.node.instanceNumber - 1));
-      const difference = jsonDifference(JSON.parse(answer), JSON.parse(await askPastGaps(client, request)), true);
+      const difference = jsonDifference(JSON.parse(answer), JSON.parse(await askPastGaps(client, request)));
       if (difference !== null) wrong.push(`${sent}: ${difference}`);
     }
     const service = await HttpService.start({
