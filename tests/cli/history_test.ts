@@ -93,7 +93,11 @@ systemTest("kv history lists versions, which kv get prints and kv rollback puts 
   });
 });
 
-systemTest("kv get says where the history begins if a revision is from before a recovery", async () => {
+systemTest("kv get and kv watch say where the history begins if a revision is from before a recovery", async () => {
   await using cluster = await start(undefined, fileOf({ k: "v" }), 2);
   assertMatch(await cluster.run(1, ["kv", "get", "k", "--revision", "1"]), /can be read after revision \d+/);
+  assertMatch(
+    await cluster.run(4, ["kv", "watch", "k", "--from", "1"]),
+    /^The changes after revision 1 are not available.* read after revision \d+\./,
+  );
 });

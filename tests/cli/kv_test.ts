@@ -121,15 +121,13 @@ longTest("the kv commands work while the first node is down", async (t) => {
     assertEquals([(await run("kv del f/ --prefix")).code, (await run("kv list f/")).code], [1, 1]);
   });
 
-  await t.step("watch --from prints each transaction with its revision, and exits with 4 on a gap", async () => {
+  await t.step("watch --from prints each transaction with its revision", async () => {
     const put = async (value: number) => JSON.parse((await run(`kv put g ${value} --json`)).printed[0]!).revision;
     const revisions = [await put(1), await put(2), await put(3)];
     const terminal = terminalFor(servers);
     terminal.print = (line) => terminal.printed.push(line) < 4;
     const { printed } = await paxos(["kv", "watch", "g", "--from", `${revisions[0]}`], terminal);
     assertEquals(printed, ["put g 2", `rev ${revisions[1]}`, "put g 3", `rev ${revisions[2]}`]);
-    const { code, noted } = await run("kv watch g --from 1");
-    assertMatch(`${code} ${noted}`, /^4 The changes after revision 1 are not available.* read after revision \d+\./);
   });
 
   await t.step("watch runs its command only for a different value, and exits with the command's code", async () => {

@@ -128,12 +128,14 @@ systemTest("recover holds the actions of a backup, and refuses to hold those of 
   assertEquals(await cluster.claim(), 0);
   await cluster.send(".timers.retry", { state: "held" });
   assertEquals(await cluster.claim(), 3);
-  await Promise.all([...cluster.servers.running.keys()].map((name) => cluster.servers.stop(name)));
+  const { servers } = cluster;
+  await servers.until("B has a vote", () => servers.running.get("B")!.node.voter.hasVote);
+  await Promise.all([...servers.running.keys()].map((name) => servers.stop(name)));
   assertStringIncludes(await cluster.run(2, ["recover", "A", HOLD]), "needs --from with a backup");
   const warns = async (...args: string[]) =>
     (await cluster.run(0, ["recover", "A", "--dry-run", ...args])).includes("workers will run those in this copy");
   // The files of a majority have the result of every action.
-  assertEquals([await warns("--from", `${cluster.servers.directory}/test/A.json`), await warns()], [true, false]);
+  assertEquals([await warns("--from", `${servers.directory}/test/A.json`), await warns()], [true, false]);
 });
 
 systemTest("load holds actions, and a released one keeps its date", () => {
