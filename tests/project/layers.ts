@@ -9,7 +9,7 @@ type Imports = Map<string, readonly string[]>;
 
 /** The folders of `src`, each of which imports only from those before it. `mod.ts` composes the shipped nodes. */
 export const GROUPS: readonly string[] = [
-  ...["version.ts", "paxos", "node", "deprecated.ts", "mod.ts", "machine", "system", "client", "server", "embed"],
+  ...["version.ts", "paxos", "node", "mod.ts", "machine", "system", "client", "server", "embed"],
   ...["sim", "learn", "cli", "release", "main.ts"],
 ];
 
@@ -60,8 +60,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "node/strategies": [INSTANCE, STRATEGIES, ...NODE],
   [WIRE]: [INSTANCE, STATE, PROTOCOL],
   "node/flow": [...NODE, WIRE],
-  "deprecated.ts": NODE,
-  "mod.ts": [...COMPOSED, "paxos/core.ts", "deprecated.ts"],
+  "mod.ts": [...COMPOSED, "paxos/core.ts"],
   "machine": NODE,
   [PLATFORM]: NODE,
   [NET]: [PLATFORM],
@@ -69,12 +68,12 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   [CONFIG]: [...NODE, PLATFORM, NET],
   [STORAGE]: [INSTANCE, ...NODE, PLATFORM],
   "system/processes": [PLATFORM],
-  "client": [INSTANCE, STATE, REPLICATED, PROTOCOL, WIRE, "machine", "deprecated.ts", ...SYSTEM],
+  "client": [INSTANCE, STATE, REPLICATED, PROTOCOL, WIRE, "machine", ...SYSTEM],
   [JOBS]: [PLATFORM, "client"],
   "client/backup": [...NODE, WIRE, PLATFORM, CONFIG, STORAGE, "machine", "client", JOBS],
   "client/diagnosis": [STATE, PROTOCOL, "node/service", ...SYSTEM, "client"],
   [HOST]: [...CONSENSUS, ...SYSTEM, STORAGE, "version.ts"],
-  "server/user_code": [STATE, "mod.ts", "machine", PLATFORM, CONFIG, HOST],
+  "server/user_code": [STATE, REPLICATED, "mod.ts", "machine", PLATFORM, CONFIG, HOST],
   [HTTP]: [INSTANCE, ...STORED, PROTOCOL, REPLICA, "node/service", WIRE, ...SYSTEM, HOST, "client", JOBS, "version.ts"],
   "server/credentials": [PROTOCOL, ...SYSTEM, HTTP],
   "server/consul": [STATE, PROTOCOL, WIRE, NET, SECURITY, "client", HTTP, "version.ts"],
@@ -102,9 +101,6 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   // Build scripts, which are not shipped.
   "release": [PLATFORM, HTTP, "cli", "learn/lab", "version.ts"],
 };
-
-/** Paths that exported files had in earlier releases. They forward to today's, and belong to no layer. */
-const FORMER_PATHS: readonly string[] = ["src/node.ts", "src/runtime/run_node.ts", "src/server/run_node.ts"];
 
 /** The deterministic layers: no I/O, clock, randomness or await. */
 export const PURE: readonly string[] = [
@@ -203,7 +199,6 @@ export function violations(files: Files): string[] {
     const tokens = tokensOf(source);
     const specifiers = importsOf(tokens);
     imports.set(path, targetsOf(path, specifiers));
-    if (FORMER_PATHS.includes(path)) continue;
     const report = (line: number, what: string): number => found.push(`${path}:${line}: ${what}`);
     const layer = layerOf(path);
     if (!(layer in LAYERS)) report(1, `unknown layer ${layer}: add it to LAYERS`);

@@ -13,8 +13,9 @@ const ALLOWED = [
   /^src\/(cli|client(?!\/(backup|diagnosis|jobs)\/)|system\/(config|net|platform|security)|node\/wire)\//,
   // Constants and small functions that clients share with nodes.
   /^src\/node\/replica\/ports\.ts$/,
-  /^src\/node\/protocol\/(instance_numbers|legacy_wording|requests)\.ts$/,
-  /^src\/node\/state\/(calls|entry|in_flight_map|json|limits|refusals|sizes)\.ts$/,
+  /^src\/machine\/migrations\/call_changes\.ts$/,
+  /^src\/node\/protocol\/(instance_numbers|requests)\.ts$/,
+  /^src\/node\/state\/(calls|entry|in_flight_map|json|limits|protocol_version|refusals|sizes)\.ts$/,
   /^src\/node\/state\/store\/(digest|key_order|listing|row|steps)\.ts$/,
   /^src\/server\/http\/\w*json\.ts$/,
   /^@std\/(cli\/parse-args|path\/posix\/.+)$/,

@@ -1,9 +1,11 @@
 // Checks the arguments of `work`. The client loads this module with its first worker.
 import type { WorkOptions } from "./types.ts";
 import { ActionWorker, type Calls } from "./worker.ts";
-import type { MachineOutline } from "../calls/machine_connection.ts";
 import type { Handler } from "./attempt.ts";
 import { isActionName } from "../../node/machine/actions/replicated/rows.ts";
+
+/** What a worker reads of a machine's definition. */
+type Outline = Readonly<{ version?: number; commands: object; actions?: unknown }>;
 
 const OPTIONS: Readonly<Record<string, readonly [expected: string, isValid: (value: never) => boolean]>> = {
   concurrency: [
@@ -18,7 +20,7 @@ const OPTIONS: Readonly<Record<string, readonly [expected: string, isValid: (val
 
 /** `definition` is absent if the connection has only the machine's type. */
 export function work(
-  { calls, definition, version }: Readonly<{ calls: Calls; definition: MachineOutline | undefined; version: number }>,
+  { calls, definition, version }: Readonly<{ calls: Calls; definition: Outline | undefined; version: number }>,
   name: string,
   handler: Handler,
   options: WorkOptions = {},

@@ -1,17 +1,11 @@
 // Sends the encoded calls of a state machine: alone, or in batches once calls overlap.
 import { queryTooLong } from "../../node/state/limits.ts";
-import type { CallOptions, GetOptions, WatchOptions } from "../api/options.ts";
-import type { GetOutcome, ProposeOutcome } from "../api/outcomes.ts";
-import type { Batching } from "../batching/batching.ts";
+import type { CallOptions, WatchOptions } from "../api/options.ts";
+import type { ProposeOutcome } from "../api/outcomes.ts";
+import type { Batching, SingleCalls } from "../batching/batching.ts";
 import type { Found } from "../batching/query_batches.ts";
 import type { Router } from "../routing/router.ts";
 import type { OutageMonitor } from "./outages.ts";
-
-/** The client's methods that send one request. */
-export interface SingleCalls {
-  propose(value: string, options: CallOptions): Promise<ProposeOutcome>;
-  get(options: GetOptions): Promise<GetOutcome>;
-}
 
 let batchingModule: typeof import("../batching/batching.ts") | undefined;
 let loading: Promise<unknown> | undefined;

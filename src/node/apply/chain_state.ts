@@ -37,7 +37,11 @@ export class ChainState {
    * @internal
    */
   readonly store: Store = new Store();
-  /** Removes duplicate updates. */
+  /**
+   * Removes duplicate updates.
+   *
+   * @internal
+   */
   readonly sessions: Sessions;
   /**
    * Holds the state machine, if there is one.
@@ -89,6 +93,11 @@ export class ChainState {
 
   get #commands(): CommandWriter | null {
     return this.#writer instanceof CommandWriter ? this.#writer : null;
+  }
+
+  /** Whether a state machine runs beside the key-value store. */
+  get hasMachine(): boolean {
+    return this.runner.program !== null;
   }
 
   /**

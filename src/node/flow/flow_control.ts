@@ -266,7 +266,7 @@ export class FlowControl implements Links {
     const { id, kind, length, offset, sentAtMs, tcp } = chunk;
     const { upTo, text } = this.#large.withId(id) ? { upTo: length } : this.#reassembly.add(chunk, this.node.env.now());
     this.host.send(from, this.#wrap({ ack: { id, offset, upTo, sentAtMs, tcp } }));
-    if (kind === "proposal" && length > MAX_DATAGRAM_BYTES && this.node.state.runner.program !== null) {
+    if (kind === "proposal" && length > MAX_DATAGRAM_BYTES && this.node.state.hasMachine) {
       this.#outputsAtMs = upTo < length ? this.node.env.now() : null;
     }
     if (text === undefined) return undefined;

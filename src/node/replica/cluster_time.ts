@@ -25,8 +25,8 @@ export class ClusterTime {
 
   /** Timestamps an entry that has updates, if there is a state machine. */
   addTo(entry: Entry | null): Entry | null {
-    const { runner, now: last } = this.node.state;
-    if (entry?.updates === undefined || runner.program === null) return entry;
+    const { hasMachine, now: last } = this.node.state;
+    if (entry?.updates === undefined || !hasMachine) return entry;
     const now = this.#estimate();
     if (now !== null) return now <= last ? entry : { ...entry, now };
     const { name: self, env, peers, instanceNumber, state: { members } } = this.node;
@@ -40,8 +40,8 @@ export class ClusterTime {
 
   /** The time that a query sees. It advances even without writes. */
   get forQuery(): number {
-    const { now, runner } = this.node.state;
-    return runner.program !== null ? Math.max(now, this.#estimate() ?? now) : now;
+    const { now, hasMachine } = this.node.state;
+    return hasMachine ? Math.max(now, this.#estimate() ?? now) : now;
   }
 
   /** Call this whenever the state has changed, and periodically. */

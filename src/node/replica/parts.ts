@@ -73,9 +73,17 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       this.stateChecksums.allows(message) && this.transfer.allows(message) && this.bootstrap.maySend(to, message),
     this,
   );
-  /** Updates and membership changes waiting to be chosen. */
+  /**
+   * Updates and membership changes waiting to be chosen.
+   *
+   * @internal
+   */
   readonly proposals: PendingUpdates = new PendingUpdates();
-  /** Answers clients. */
+  /**
+   * Answers clients.
+   *
+   * @internal
+   */
   readonly clients: Service = NO_SERVICE;
   /**
    * The thresholds of the change log and of transfers.
@@ -92,9 +100,17 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     address: this.#node.options.address ?? this.#node.options.founders.get(this.name) ?? "",
   };
 
-  /** Records recent decisions for `paxos explain`. */
+  /**
+   * Records recent decisions for `paxos explain`.
+   *
+   * @internal
+   */
   readonly decisions: Decisions = new Decisions(this.#node);
-  /** Marks idle sessions for eviction in proposed entries. */
+  /**
+   * Marks idle sessions for eviction in proposed entries.
+   *
+   * @internal
+   */
   readonly idleSessions: IdleSessions = new IdleSessions(this.#node);
   /**
    * Moves the instance number forward on request.
@@ -105,7 +121,11 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
 
   // Peers.
 
-  /** Tracks each peer's configuration, and carries the fields of later parts. */
+  /**
+   * Tracks each peer's configuration, and carries the fields of later parts.
+   *
+   * @internal
+   */
   readonly heartbeats: Heartbeats = new this.#classes.Heartbeats(this.#node, this.#own, {
     tell: (to, known) => ({
       ...this.stateChecksums.tell(),
@@ -124,13 +144,29 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       this.runtime.hear(from);
     },
   });
-  /** Tracks whether a majority is reachable. */
+  /**
+   * Tracks whether a majority is reachable.
+   *
+   * @internal
+   */
   readonly quorumCheck: QuorumCheck = new this.#classes.QuorumCheck(this.#node, this.heartbeats);
-  /** Asks peers for their position. */
+  /**
+   * Asks peers for their position.
+   *
+   * @internal
+   */
   readonly polls: Polls = new this.#classes.Polls(this.#node, this.#own, this.heartbeats, this.quorumCheck);
-  /** Detects diverged replicas. */
+  /**
+   * Detects diverged replicas.
+   *
+   * @internal
+   */
   readonly stateChecksums: StateChecksums = new this.#classes.StateChecksums(this.#node, this.heartbeats);
-  /** Adds the cluster timestamp to proposed entries. */
+  /**
+   * Adds the cluster timestamp to proposed entries.
+   *
+   * @internal
+   */
   readonly time: ClusterTime = new this.#classes.ClusterTime(this.#node, this.heartbeats);
   /**
    * Picks the peer for each periodic sync request.
@@ -139,12 +175,20 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   readonly syncSchedule: SyncSchedule = new SyncSchedule(this.#node, this.heartbeats);
 
-  /** Keeps nodes with different state machines apart. */
+  /**
+   * Keeps nodes with different state machines apart.
+   *
+   * @internal
+   */
   readonly machines: MachineCheck = new this.#classes.MachineCheck(this.#node, this.heartbeats);
 
   // Membership and catching up.
 
-  /** Rejects peers from a separately bootstrapped cluster. */
+  /**
+   * Rejects peers from a separately bootstrapped cluster.
+   *
+   * @internal
+   */
   readonly bootstrap: Bootstrap = new this.#classes.Bootstrap(this.#node, this.#own, this.heartbeats);
   /**
    * Chooses and checks the cluster ID.
@@ -181,7 +225,11 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    * @internal
    */
   readonly copies: CopyDetector = new this.#classes.CopyDetector(this.#node, this.#own, this.heartbeats);
-  /** Detects a restart from an outdated state file. */
+  /**
+   * Detects a restart from an outdated state file.
+   *
+   * @internal
+   */
   readonly rollbackDetector: RollbackDetector = new this.#classes.RollbackDetector(
     this.#node,
     this.#own,
@@ -194,7 +242,11 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    * @internal
    */
   readonly memberChanges: MemberChanges = new this.#classes.MemberChanges(this.#node, this.heartbeats, this.polls);
-  /** Decides whether this node has a vote. */
+  /**
+   * Decides whether this node has a vote.
+   *
+   * @internal
+   */
   readonly voter: Voter = new this.#classes.Voter(
     this.#node,
     this.#own,

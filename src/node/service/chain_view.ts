@@ -1,8 +1,16 @@
-import type { ReplicatedValue } from "./replicated_value.ts";
+import type { Chain } from "../replica/chain.ts";
+import type { AnswerBudget } from "./answer_budget.ts";
+import type { Progress } from "./progress.ts";
+import type { RecentRefusals } from "./recent_refusals.ts";
 
 /** The part of a node that the client request handlers use. */
-export type ChainView = Pick<
-  ReplicatedValue,
+export interface ChainView extends Pick<Chain, ChainMember> {
+  readonly budget: AnswerBudget;
+  readonly progress: Progress;
+  readonly refusals: RecentRefusals;
+}
+
+type ChainMember =
   | "name"
   | "options"
   | "settings"
@@ -32,9 +40,4 @@ export type ChainView = Pick<
   | "time"
   | "promisedEarlier"
   | "runtime"
-  | "room"
-  | "budget"
-  | "progress"
-  | "refusals"
-  | "leaseExpiry"
->;
+  | "room";

@@ -5,7 +5,10 @@ import { MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../state/store/lis
 import type { KeyLease, KeyLeaseDetails } from "../state/store/steps.ts";
 import type { Store, StoredLease } from "../state/store/store.ts";
 import type { ChainView } from "./chain_view.ts";
+import type { LeaseExpiry } from "./lease_expiry.ts";
 import { refuse, refuseOverBudget, respond } from "./replies.ts";
+
+export type ListingNode = ChainView & { readonly leaseExpiry: LeaseExpiry };
 
 /** Sends the client to another node if this one has only an empty store. Returns whether it did. */
 export function refuseUntilReceived(node: ChainView, asker: Asker): boolean {
@@ -18,7 +21,7 @@ export function refuseUntilReceived(node: ChainView, asker: Asker): boolean {
 
 /** Answers a read of keys or leases from the local state. */
 export function respondList(
-  node: ChainView,
+  node: ListingNode,
   asker: Asker,
   request: ListRequest | LeasesRequest,
   read: ListedResult["read"],
@@ -50,7 +53,7 @@ export function respondList(
 const TOO_LARGE = `the list takes more than ${MAX_LIST_BYTES} bytes, which is the limit of one answer: ` +
   "use a longer prefix, or give a limit to read in pages";
 
-function* selectLeases(node: ChainView, store: Store, request: LeasesRequest): Generator<KeyLease, void> {
+function* selectLeases(node: ListingNode, store: Store, request: LeasesRequest): Generator<KeyLease, void> {
   const { leases } = store;
   const { lease, limit, after = "", maxKeys } = request;
   const candidates = lease !== undefined
@@ -68,7 +71,7 @@ function* selectLeases(node: ChainView, store: Store, request: LeasesRequest): G
  * All keys of a lease fit in one answer, because their names count twice towards `MAX_CHANGE_BYTES`. The client sorts
  * them.
  */
-function detailsOf(node: ChainView, { contents }: Store, lease: StoredLease, maxKeys: number): KeyLeaseDetails {
+function detailsOf(node: ListingNode, { contents }: Store, lease: StoredLease, maxKeys: number): KeyLeaseDetails {
   const keys = contents.keysByLease.get(lease.id) ?? new Set<string>();
   const remainingMs = node.leaseExpiry.remainingMsOf(lease);
   return {

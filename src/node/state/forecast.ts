@@ -8,7 +8,7 @@ import { revisionOf, type Step } from "./store/steps.ts";
 import type { Store } from "./store/store.ts";
 
 /** The part of `ChainState` that a forecast needs. */
-type ForecastState = Readonly<{ store: Store; runner: { program: object | null } }>;
+type ForecastState = Readonly<{ store: Store; hasMachine: boolean }>;
 
 /**
  * Tells a proposer which conditional updates of its entry are sure to fail (C5 in safety.md). The replicas still check
@@ -28,8 +28,8 @@ export class Forecast {
 
   constructor(private readonly store: Store, private readonly hasCommands: boolean) {}
 
-  static of({ store, runner }: ForecastState): Forecast {
-    return new this(store, runner.program !== null);
+  static of({ store, hasMachine }: ForecastState): Forecast {
+    return new this(store, hasMachine);
   }
 
   /** Call this for each update of the entry that may succeed. */

@@ -31,7 +31,7 @@ export interface SessionLimits {
 }
 
 /** What `Sessions` needs from the `ChainState` that owns it. */
-export type SessionOwner = Readonly<{ store: Store; runner: Readonly<{ program: object | null }> }>;
+export type SessionOwner = Readonly<{ store: Store; hasMachine: boolean }>;
 
 /** Remembers the last update of each client, so that an update is applied once even if several instances contain it. */
 export class Sessions {
@@ -120,7 +120,7 @@ export class Sessions {
     const [, , , appliedAt, applied, result] = known;
     const cached = { update, instanceNumber: appliedAt, applied, expired: false, isNew: false };
     if (typeof result === "number") return { ...cached, revision: revisionAt(appliedAt, result) };
-    if (applied && result === LONG_RESULT && this.state.runner.program !== null) {
+    if (applied && result === LONG_RESULT && this.state.hasMachine) {
       const kept = keptResult(this.state.store, id);
       return kept === undefined ? expired(update, instanceNumber) : { ...cached, result: kept };
     }

@@ -90,7 +90,7 @@ export class Heartbeats {
   helloTo(name: string): Hello {
     const { options, env, leaseGuard, state } = this.node;
     const { founders, join = false, program } = options;
-    const timeMs = state.runner.program !== null ? env.wallNow?.() : undefined;
+    const timeMs = state.hasMachine ? env.wallNow?.() : undefined;
     const { mode } = this.node.leaseStatus();
     const known = this.of(name);
     const saveMs = this.saveTimes.ownMs;
