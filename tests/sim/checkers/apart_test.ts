@@ -42,10 +42,10 @@ Deno.test("a member never turns to another cluster", () => {
 });
 
 longTest("a storm lets a node return from a cluster that is further ahead and never admitted it", () => {
-  const forks = [{ atEvent: 509, seed: 15008517 }, { atEvent: 511, seed: 15008522 }];
+  const forks = [{ atEvent: 598, seed: 15008513 }, { atEvent: 1570, seed: 15008548 }];
   const storm = new Storm({ seed: 15008500, forks }, { faults: ["files"] });
   assertEquals(storm.run().violation, null);
-  const { voter, state } = storm.world.hosts.get("A")!.node!;
+  const { voter, state } = storm.world.hosts.get("F")!.node!;
   assertEquals([storm.world.options.apart?.founded.size, voter.hasLeftFounding, state.members.names.length], [
     2,
     true,
