@@ -129,9 +129,9 @@ export const STANDARD: readonly Plan[] = [
 ];
 
 /**
- * The models of `--large`, meant to run overnight. These have completed with an earlier form of the node:
- * `decision-unheard` (981 states), `lease-handover-half` (1,167,032), `lease-handover-restart` (2,050,390),
- * `lease-skipped` (2,601,153), `round-trip-votes` (2,754,052) and `lease-takeover` (7,003,383, in 828 MB).
+ * The models of `--large`, meant to run overnight. These complete without a violation: `decision-unheard` (981 states),
+ * `lease-handover-half` (1,015,096), `lease-handover-restart` (1,167,436), `lease-skipped` (2,571,915),
+ * `round-trip-votes` (3,437,641) and `lease-takeover` (5,848,947).
  */
 export const LARGE: readonly Plan[] = [
   {
