@@ -9,7 +9,7 @@ const OPTIONS = [
   ...["name", "collections", "commands", "queries", "actions", "recurring", "versions"],
   ...["buildId", "timeLimitMs", "idempotencyTtlMs", "cutsLongArguments", "sample", "check"],
 ];
-/** The options of the kinds of machine that have to be ported. */
+/** The options that show that a file has to be ported. */
 const REMOVED_OPTIONS = ["version", "migrations", "calls", "initial", "previous", "upgrade", "everyNode", "class"];
 const EXAMPLE = "versions: { 2: { data: each(...), calls: {} } }";
 
@@ -51,7 +51,10 @@ function checkOptions(given: MachineDefinition<Schema, object, object>): void {
     for (const [call, run] of Object.entries(table ?? {})) {
       if (typeof run !== "function") throw new Error(`the ${kind} ${call} is not a function: check its import`);
       if (kind === "query" || parametersOf(run) <= 3) continue;
-      throw new Error(`the command ${call} has four parameters: take the timers from the third, as in { timers }`);
+      throw new Error(
+        `the command ${call} has four parameters: take the timers from the third, as in { timers }. ` +
+          `If the file was written for defineMachine, ${PORTING_ADVICE}`,
+      );
     }
   }
   for (const [action, declaration] of Object.entries(actions ?? {})) {

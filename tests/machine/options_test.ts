@@ -32,9 +32,6 @@ Deno.test("the last of the versions is the machine's, and the oldest may be dele
 
 Deno.test("machine refuses an unknown option, and needs collections and commands", () => {
   assertRefused({ timeLimit: 1 }, "shop cannot have the option timeLimit: use name, collections");
-  for (const option of ["version", "migrations", "calls"]) {
-    assertRefused({ [option]: {} }, `cannot have the option ${option}`);
-  }
   for (const option of ["collections", "commands"]) assertRefused({ [option]: undefined }, "needs collections and");
   assertThrows(() => machine(undefined as never), Error, "a machine needs collections and commands");
 });

@@ -1,3 +1,4 @@
+import { PROTOCOL_VERSION } from "../protocol/version.ts";
 import { Chain } from "../replica/chain.ts";
 import type { Entry } from "../state/entry.ts";
 import { Clients } from "./clients.ts";
@@ -11,6 +12,12 @@ import { RecentRefusals } from "./recent_refusals.ts";
 
 /** A chain that answers clients: the base class of every node. */
 export class ReplicatedValue extends Chain {
+  /**
+   * Lets a host refuse a class that was bundled with another release of the library.
+   *
+   * @internal
+   */
+  static readonly protocolVersion: number = PROTOCOL_VERSION;
   /**
    * Limits the rate of large answers.
    *

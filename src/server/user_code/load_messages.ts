@@ -23,8 +23,11 @@ const HOW_TO_INSTALL = "A package needs an import statement, not import(), and m
 /** A string in the format of Rust's `Debug`, which the executable uses for syntax errors. */
 const RUST_STRING = String.raw`"((?:[^"\\]|\\.)*)"`;
 
-/** V8's message for an import of one of the names from which other kinds of machine were made. */
-const REMOVED_EXPORT = /does not provide an export named '(defineMachine|Values)'/;
+/** V8's messages for a name that has to be ported: in an import, and in a call through a namespace or `require`. */
+const REMOVED_EXPORT = [
+  /does not provide an export named '(defineMachine|Values)'/,
+  /\b(defineMachine)\)? is not a function/,
+];
 
 const NOT_DOWNLOADED = [/^Module not found: (?:jsr|npm):\/?(@?[^@\s]+)/, /^Could not find constraint '(@?[^@']+)/];
 const MISSING_PACKAGE = [...NOT_DOWNLOADED, /^(?:Error: )?Import "([^"]+)" not a dependency/];
@@ -36,7 +39,11 @@ export function needsDownload(message: string): boolean {
 
 /** Returns the name of the package that a message reports as missing, if any. */
 export function missingPackage(message: string): string | undefined {
-  return MISSING_PACKAGE.map((pattern) => pattern.exec(message)?.[1]).find((name) => name !== undefined);
+  return firstCapture(MISSING_PACKAGE, message);
+}
+
+function firstCapture(patterns: readonly RegExp[], text: string): string | undefined {
+  return patterns.map((pattern) => pattern.exec(text)?.[1]).find((name) => name !== undefined);
 }
 
 /** Returns the command that bundles a file with all its imports, except those that the executable provides. */
@@ -59,7 +66,7 @@ export function readLoadMessage(message: string, isExecutable: boolean = Deno.bu
 
 function explain(text: string, isExecutable: boolean): Omit<LoadMessage, "place"> {
   if (text.startsWith("SyntaxError: ")) return { reason: syntaxError(text.split("\n")[0]!.slice(13)) };
-  const [, removed] = REMOVED_EXPORT.exec(text) ?? [];
+  const removed = firstCapture(REMOVED_EXPORT, text);
   if (removed !== undefined) {
     return {
       reason: `${removed} is not part of the library: ${PORTING_ADVICE}.`,

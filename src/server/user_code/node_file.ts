@@ -13,6 +13,13 @@ export async function loadComposition(path: string | undefined, master: boolean)
   const { importUserFile, userFileError } = await import("./user_file.ts");
   const { default: exported } = await importUserFile(path);
   if (hasMethods(exported, ["step", "takeEffects", "save", "restore"])) {
+    // `instanceof` would also refuse a bundle that has its own copy of this release.
+    if (Object(exported).protocolVersion !== nodeClass.protocolVersion) {
+      throw new ConfigurationError(
+        `The node class of ${path} does not extend ReplicatedValue of this release, so it cannot run here: ` +
+          "compose it from the classes of @paxos/paxos, and if the file is a bundle, make it again.",
+      );
+    }
     return { nodeClass: exported as Composition["nodeClass"] };
   }
   if (isDefinition(exported) || isMachineClass(exported)) {
