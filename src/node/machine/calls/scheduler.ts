@@ -12,12 +12,12 @@
 //
 // Nothing here affects safety, and nothing is saved.
 import { setBounded } from "../../replica/bounded_map.ts";
-import type { Context } from "../../replica/context.ts";
 import type { Call } from "../../state/calls.ts";
 import { nameHashOf } from "./call_names.ts";
 import { CallCounts } from "./call_counts.ts";
 import { TimeUsage } from "./time_usage.ts";
 import type { Pacing } from "../runtime.ts";
+import type { KeyedNode } from "../runtime_node.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
 
 /** No further call starts in a slice after this time. */
@@ -66,9 +66,9 @@ export class Scheduler implements Pacing {
   #expectsUntilMs = -Infinity;
   #awaitsRetryUntilMs = -Infinity;
 
-  constructor(private readonly node: Context) {
+  constructor(private readonly node: KeyedNode) {
     this.usage = new TimeUsage(node);
-    this.counts = new CallCounts(node);
+    this.counts = new CallCounts(node.state.runner.program.names);
   }
 
   /**

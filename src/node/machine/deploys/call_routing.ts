@@ -1,6 +1,6 @@
-// With `migrations`, members may have different files. Their heartbeats say what each can run, so that calls, the
-// leadership and the lease can move to a node that can run them. Heartbeats are only hints: a proposer checks its own
-// file, and if it cannot run a command, puts the refusal in its entry.
+// During a deploy, members have different files. Their heartbeats say what each can run, so that calls, the leadership
+// and the lease can move to a node that can run them. Heartbeats are only hints: a proposer checks its own file, and
+// if it cannot run a command, puts the refusal in its entry.
 import type { Hello } from "../../protocol/messages.ts";
 import type { Update } from "../../state/entry.ts";
 import { fnv1a } from "../../state/hash.ts";

@@ -12,7 +12,7 @@ type Finding = ShortageReport<ShortageCode>;
 export function editFindings({ name, state }: KeyedNode): Finding[] {
   const { build } = state.runner.program;
   const { layout, isRestoring } = state.dataVersion;
-  const edited = build === undefined || isRestoring ? [] : editedVersions(build, layout);
+  const edited = isRestoring ? [] : editedVersions(build, layout);
   if (edited.length === 0) return [];
   return [{
     code: "edited_migration",

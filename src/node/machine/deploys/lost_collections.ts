@@ -13,7 +13,7 @@ type PeerBuild = Hello["build"];
 function storedCollections({ state: { store } }: KeyedNode): string[] {
   const names: string[] = [];
   // The library's own rows start with a dot, which sorts before all letters.
-  let [row] = store.rows.from(`${MACHINE_PREFIX}A`) ?? [];
+  let [row] = store.rows.from(`${MACHINE_PREFIX}A`);
   while (row?.[0].startsWith(MACHINE_PREFIX)) {
     const [start, name] = /^[^/]*\/([^/]*)\//.exec(row[0]) ?? [];
     if (name !== undefined) names.push(name);
@@ -31,7 +31,6 @@ export function tellCollections(
   { state: { runner: { program: { collections } } } }: KeyedNode,
   known: Hello | null,
 ): Pick<NonNullable<PeerBuild>, "collections" | "collectionsHash"> {
-  if (collections === undefined) return {};
   const collectionsHash = hashOf(collections);
   const isNeeded = (known?.build?.collectionsHash ?? collectionsHash) !== collectionsHash;
   return { collectionsHash, ...(isNeeded && { collections: collections.map(fnv1a) }) };
@@ -39,7 +38,7 @@ export function tellCollections(
 
 /** Returns whether the peer has other collections, and will list them once it has heard this node's current hash. */
 export function awaitsCollections(node: KeyedNode, peer: PeerBuild): boolean {
-  const own = hashOf(node.state.runner.program.collections ?? []);
+  const own = hashOf(node.state.runner.program.collections);
   return (peer?.collectionsHash ?? own) !== own && peer?.collections === undefined;
 }
 
@@ -54,7 +53,7 @@ function declares(peer: PeerBuild, name: string, own: readonly string[]): boolea
  */
 export function seemingRename(node: KeyedNode, peer?: PeerBuild): string | undefined {
   const stored = storedCollections(node);
-  const { collections: own = stored } = node.state.runner.program;
+  const { collections: own } = node.state.runner.program;
   if (!own.some((name) => !stored.includes(name) && declares(peer, name, own) !== true)) return undefined;
   return stored.find((name) => !own.includes(name) && declares(peer, name, own) !== false);
 }
@@ -67,7 +66,7 @@ export function lostCollectionAdvice(name: string): string {
 
 export function lostCollectionFindings(node: KeyedNode, awaited: readonly string[]): ShortageReport<ShortageCode>[] {
   const { name, heartbeats, peers, state: { runner: { program: { collections } }, dataVersion: data } } = node;
-  if (collections === undefined || data.isRestoring || data.blocker?.kind === "older" || awaited.length > 0) return [];
+  if (data.isRestoring || data.blocker?.kind === "older" || awaited.length > 0) return [];
   const builds = peers.map((peer) => heartbeats.last(peer)?.build);
   if (peers.some((peer) => awaitsCollections(node, heartbeats.of(peer)?.build))) return [];
   // During a deploy that adds a collection, the old nodes lack it.

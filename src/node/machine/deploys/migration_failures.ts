@@ -51,7 +51,6 @@ export class MigrationFailures {
   applied(results: readonly UpdateResult[]): void {
     const { env, out, state } = this.node;
     const { build } = state.runner.program;
-    if (build === undefined) return;
     for (const { update, applied, code, result = "" } of results) {
       if (applied) {
         if (this.#failure !== null && isRepair(update)) this.#failure = null;

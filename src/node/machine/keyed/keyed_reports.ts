@@ -5,7 +5,7 @@ import type { KeyedNode } from "../runtime_node.ts";
 import type { Reports } from "../runtime.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 import { bytesByToken } from "../replicated/command_bytes.ts";
-import { callReports } from "../calls/call_reports.ts";
+import { OVERLONG_ADVICE } from "../../state/refusals.ts";
 import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "../deploys/rollout_report.ts";
 import { reclaimableIn } from "../timers/replicated/failed_timers.ts";
 import { TIMERS } from "../replicated/program.ts";
@@ -23,9 +23,12 @@ import {
 import { lostCollectionFindings } from "../deploys/lost_collections.ts";
 import { otherSchemaFindings, trialTroubles } from "../deploys/trial_report.ts";
 
+/** Maximum number of suspended calls in a status, which must fit in a datagram. */
+const MAX_SUSPENDED = 8;
+
 export function keyedReports(
   node: KeyedNode,
-  calls: CallParts,
+  { scheduler, timeLimit }: CallParts,
   rollout: Rollout,
   routing: CallRouting,
   background: BackgroundWork,
@@ -34,19 +37,22 @@ export function keyedReports(
   const isAction = (name: string): boolean => audit.actions.has(name);
   // `timerReport` already lists the missing commands whose timers are due, so the findings leave them out.
   const isDue = (name: string): boolean => background.waiting.get(name) === "missing";
-  const deployFindings: Reports["findings"] = (
-    awaited,
-  ) => [
-    ...fileFindings(node, rollout, awaited),
-    ...sourceFindings(node, routing),
-    ...buildFindings(node, rollout),
-    ...editFindings(node),
-    ...strandedTimerFindings(node, [...audit.commands].filter((name) => !isAction(name) && !isDue(name))),
-    ...strandedActionFindings(node, [...audit.commands].filter(isAction)),
-  ];
-  const common = callReports(node, calls, deployFindings);
   return {
-    ...common,
+    findings: (awaited) => [
+      ...scheduler.usage.findings,
+      ...fileFindings(node, rollout, awaited),
+      ...sourceFindings(node, routing),
+      ...buildFindings(node, rollout),
+      ...editFindings(node),
+      ...strandedTimerFindings(node, [...audit.commands].filter((name) => !isAction(name) && !isDue(name))),
+      ...strandedActionFindings(node, [...audit.commands].filter(isAction)),
+      ...timeLimit.suspended.slice(0, MAX_SUSPENDED).map((name) => ({
+        code: "call_suspended" as const,
+        text: `node ${node.name} has suspended ${name}, which keeps exceeding its time limit`,
+        next: OVERLONG_ADVICE,
+      })),
+      ...(node.options.callGuard?.findings.slice(0, MAX_SUSPENDED) ?? []),
+    ],
     notices: (awaited) => [
       ...buildIdFindings(node, rollout),
       ...unversionedTimerFindings(node, [...audit.unversioned]),
@@ -75,11 +81,14 @@ export function keyedReports(
     },
     activity(isVisible, hasQuorum) {
       const { env, state: { store, runner }, time } = node;
-      const activity = common.activity(isVisible, hasQuorum);
       // Without a quorum the cluster time stands still, but the timers are late all the same.
       const now = hasQuorum ? time.forQuery : env.wallNow?.() ?? time.forQuery;
-      const timers = timerActivity(store, now, runner.program, isVisible("queries", TIMERS));
-      return activity && { ...activity, ...timers };
+      return {
+        commands: scheduler.counts.report("commands", isVisible),
+        queries: scheduler.counts.report("queries", isVisible),
+        ...timerActivity(store, now, runner.program, isVisible("queries", TIMERS)),
+      };
     },
+    takeCauseOf: (pausedMs) => timeLimit.takeCauseOf(pausedMs),
   };
 }

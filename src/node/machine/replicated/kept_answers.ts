@@ -80,12 +80,12 @@ export class KeptAnswers {
     if (binding === null || (binding.since <= other && other <= binding.version)) return true;
     if (!call.isSingle) return false;
     const since = this.program.calls.unchangedSince("commands", name, Math.max(other, binding.version));
-    return (since ?? Infinity) <= Math.min(other, binding.version);
+    return since <= Math.min(other, binding.version);
   }
 
   /** Returns the writes that keep a result or a deliberate refusal. After any other failure, a repeat runs again. */
   writesFor(update: Update, { result, refusal, code, data }: Output, now: number): Write[] {
-    if (this.ttlMs === 0 || (refusal !== undefined && kindOfCode(code) !== "refusal")) return [];
+    if (refusal !== undefined && kindOfCode(code) !== "refusal") return [];
     const id = idOf(callOf(update));
     const { build } = this.program;
     const version = build && Math.min(callOf(update).binding?.version ?? Infinity, build.version);

@@ -11,7 +11,7 @@ export interface MachineContents {
 }
 
 export function countWithPrefix(keys: Keys, start: string): number {
-  return keys.count!({ start, end: endOfPrefix(start), limit: Infinity, reverse: false });
+  return keys.count({ start, end: endOfPrefix(start), limit: Infinity, reverse: false });
 }
 
 /** Yields the names between this prefix and the next slash, in the order of their keys. */
@@ -32,7 +32,7 @@ export function listCollections(keys: Keys, argument: unknown, _now: number, pro
   if (Object.keys(others).length > 0 || rightToCollection({ name }) === MACHINE_PREFIX && name !== undefined) {
     throw invalidArgument('the argument can have only the "name" of a collection');
   }
-  const names = name === undefined ? [...foldersIn(keys, MACHINE_PREFIX), ...program.collections ?? []] : [name];
+  const names = name === undefined ? [...foldersIn(keys, MACHINE_PREFIX), ...program.collections] : [name];
   const collections = [...new Set(names)].filter((name) => !name.startsWith(".")).sort()
     .map((name) => ({ name, count: countWithPrefix(keys, `${MACHINE_PREFIX}${name}/`) }));
   const { commands = [], queries = [] } = name === undefined ? program.code : {};

@@ -37,8 +37,3 @@ export class MachineRunner {
     return this.#mistakes.splice(0);
   }
 }
-
-/** Returns whether the node has a machine. The plain store would mistake a call for a value or a key. */
-export function takesCalls({ state }: { state: { runner: MachineRunner } }): boolean {
-  return state.runner.program !== null;
-}

@@ -54,7 +54,7 @@ export class TimerQueue {
    * not starve the others, they go last if the previous timer was deferred.
    */
   *due(now: number): Generator<Update, void> {
-    const { contents } = this.node.state.store!;
+    const { contents } = this.node.state.store;
     // A state transfer replaces `contents`. The new ones lack the hook, and may have timers behind the cursor.
     if (contents.onTimerAdded !== this.#rewindFor) this.#cursor = TIMER_PREFIX;
     contents.onTimerAdded = this.#rewindFor;

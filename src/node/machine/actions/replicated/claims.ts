@@ -62,7 +62,7 @@ export function takeActions(keys: Keys, request: Request, now: number, { actions
     for (const claim of lapsed) if (due.length < maxCount) due.push(...prune(keys, claim));
   }
   // Due actions are handed out even if the file does not declare their name, as during a deploy or after a rollback.
-  if (actions === undefined || (due.length + lapsed.length === 0 && !actions.names.includes(name))) {
+  if (due.length + lapsed.length === 0 && !actions.names.includes(name)) {
     throw new RefusalError({ code: "unknown_name", text: `${name} is no action of this machine: add it to actions` });
   }
   const argumentOf = actions.open(keys, name, version);

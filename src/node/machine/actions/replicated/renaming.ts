@@ -14,10 +14,8 @@ export function rename(keys: Keys, action: Action, now: number, name: string, pr
   const [oldName, argument, stated] = action.call;
   // A file that lacks the old name has the conversions under the new one, including any `eachTimer` that has passed
   // this action by.
-  const source = actions!.names.includes(oldName)
-    ? action.call
-    : [name, argument, { ...Object(stated), renamed: true }];
-  const argumentOf = actions!.open(keys, source[0], build.version);
+  const source = actions.names.includes(oldName) ? action.call : [name, argument, { ...Object(stated), renamed: true }];
+  const argumentOf = actions.open(keys, source[0], build.version);
   let call: Action["call"];
   try {
     const converted = argumentOf(source);

@@ -44,7 +44,7 @@ export function endOfDue(prefix: string, now: number): string {
 }
 
 function measure(keys: Keys, prefix: string, now: number): { later: number; due: number; oldest: number } {
-  const count = (start: string, end: string): number => keys.count!({ start, end, limit: Infinity, reverse: false });
+  const count = (start: string, end: string): number => keys.count({ start, end, limit: Infinity, reverse: false });
   const end = endOfDue(prefix, now);
   const [first] = keys.scan(prefix, (key) => key < end, 1, endOfPrefix(prefix));
   const oldest = first === undefined ? now : timeOf(first[0].slice(prefix.length));

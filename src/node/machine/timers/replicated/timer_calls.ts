@@ -138,8 +138,8 @@ function resume(keys: Keys, action: Action, now: number, { id, state }: Options)
 }
 
 function deleteFailure(keys: Keys, { id }: Timer): void {
-  // A failed result of an action is normally under `KEPT_PREFIX`. One that was restored and has failed before protocol
-  // version 7 is under `FAILED_PREFIX`, like any other timer.
+  // A failed result of an action is normally under `KEPT_PREFIX`. Stored data and backups may also have one under
+  // `FAILED_PREFIX`, like any other timer.
   keys.set(keys.peek(KEPT_PREFIX + id) === null ? FAILED_PREFIX + id : KEPT_PREFIX + id, null);
 }
 
