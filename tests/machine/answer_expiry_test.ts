@@ -7,7 +7,7 @@ import { MachineCluster, NAMES, START_MS } from "./machine_cluster.ts";
 import { till } from "./till.ts";
 
 const add = (name: string, idempotencyKey: string) => ({ value: JSON.stringify(["add", name]), idempotencyKey });
-const count = ({ nodes }: MachineCluster, prefix: string) => [...nodes[0]!.state.store!.rows.withPrefix(prefix)].length;
+const count = ({ nodes }: MachineCluster, prefix: string) => [...nodes[0]!.state.store.rows.withPrefix(prefix)].length;
 
 Deno.test("followers leave the expiry of answers to the leader, unless that is down", () => {
   const cluster = new MachineCluster(till({ idempotencyTtlMs: 1000 }));

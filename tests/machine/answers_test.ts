@@ -7,6 +7,7 @@ import { collection, machine, Refusal, withSchema } from "../../src/machine/mach
 import type { ClientResponse } from "../../src/node/protocol/requests.ts";
 import { jsonBytes, MAX_CACHED_REFUSAL_BYTES, MAX_REFUSAL_DATA_BYTES } from "../../src/node/state/limits.ts";
 import { refusalOf } from "../../src/node/state/machine_errors.ts";
+import { refusedOutput } from "../../src/node/state/refusals.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
 import { withoutStackTraces } from "../support/stack_traces.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
@@ -112,6 +113,7 @@ Deno.test("sessions drop the data of the oldest refusals instead of filling thei
       value: JSON.stringify(["refuse", data]),
       session: [0, `t${at}`, sequence] as const,
     })),
+    outputs: Array(count).fill(refusedOutput(refusalOf(new Refusal(data, "taken")))),
   });
   state.apply(refusals(300, 1), 100);
   reworded.apply(refusals(300, 1, ""), 100);

@@ -21,7 +21,7 @@ for (const call of [["set", ["milk", 2]], ["set", ["tea", 2]], ["delete", "tea"]
     const shop = new KeyedReplica(new Shop()).migrate();
     shop.do("set", ["tea", 1]);
     const { program, store: { rows } } = shop;
-    const { steps } = program.build!;
+    const { steps } = program.build;
     rows.put(LAYOUT_KEY, [LAYOUT_KEY, JSON.stringify({ indexes: {}, unfilled: [], steps }), 1]);
     const place = { instanceNumber: 9, position: 0, now: 0 };
     const run = (keys: Workspace) => program.command(keys, { value: JSON.stringify(call) }, place);

@@ -49,7 +49,7 @@ Deno.test("a fatal command, timer or query is refused without running, and the s
   assertStringIncludes(cluster.command("add", "bad").text!, "crashed twice");
   cluster.command("later", ["bad", "bad", "good"]);
   assertEquals(cluster.everywhere("keys"), ["good"]);
-  assertEquals([...cluster.node("A").state.store!.keys("_machine/.timers/")], []);
+  assertEquals([...cluster.node("A").state.store.keys("_machine/.timers/")], []);
   // A refused timer ends its entry, because the next one may end the process.
   assertEquals([...cluster.chain.values()].filter(({ outputs }) => outputs?.[1]), []);
   const answers = ['["keys","bad"]', '["keys"]'].map((key) => cluster.get("A", { key, local: true }));

@@ -20,7 +20,7 @@ function scripted() {
       surround: ({ item, items2 }) => [item.set("a", 1), items2.set("", 1)],
       keep: ({ items }, value: object) => (items.set("constructor", value), items.get("constructor")),
     },
-    queries: { run: ({ items }) => body(items as Items) },
+    queries: { run: ({ items }) => body(items as unknown as Items) },
   });
   const instance = new Machine();
   instance.do("surround");

@@ -90,7 +90,7 @@ Deno.test("the oldest failed timers are dropped and counted above a tenth of the
   const cluster = new MachineCluster(Mail);
   const expectKept = (maxBytes: number, total: number) => {
     cluster.run(3000);
-    const { bytes } = cluster.node("B").state.store!.contents.failedTimers;
+    const { bytes } = cluster.node("B").state.store.contents.failedTimers;
     const { failed, dropped } = statusOf(cluster).timers!;
     assert(bytes <= maxBytes && bytes > maxBytes - 200, `${bytes} bytes`);
     assertEquals(failed + dropped, total);

@@ -1,6 +1,7 @@
 import { runNode } from "../../src/embed/run_node.ts";
 import type { ProposedResult } from "../../src/node/protocol/requests.ts";
 import { IDEMPOTENCY_PREFIX, KeptAnswers } from "../../src/node/machine/replicated/kept_answers.ts";
+import { programOf } from "../../src/node/machine/replicated/program.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 import { repeatedTest, scaledTest, systemTest } from "../permissions.ts";
@@ -9,7 +10,7 @@ import { CallError } from "../../src/client/client.ts";
 
 const add = (name: string, idempotencyKey = name) => ({ value: JSON.stringify(["add", name]), idempotencyKey });
 const answerOf = ({ outcome, text, code, data }: ProposedResult) => JSON.stringify({ outcome, text, code, data });
-const keptRows = ({ nodes }: MachineCluster) => [...nodes[0]!.state.store!.rows.withPrefix(IDEMPOTENCY_PREFIX)];
+const keptRows = ({ nodes }: MachineCluster) => [...nodes[0]!.state.store.rows.withPrefix(IDEMPOTENCY_PREFIX)];
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   const test = mode === "with a master" ? repeatedTest : Deno.test;
@@ -175,7 +176,8 @@ Deno.test("a key tells apart whole numbers that parse alike, however they are sp
 
 Deno.test("a kept answer without a hash of the exact digits matches every number that parses alike", () => {
   const kept = JSON.stringify({ call: "1i05czn.gf5v8q", result: "1" });
-  const answers = new KeptAnswers({ get: (key: string) => [key, kept] } as never, 1_000_000, TTL_MS);
+  const rows = { get: (key: string) => [key, kept] } as never;
+  const answers = new KeptAnswers(rows, 1_000_000, TTL_MS, programOf(new (till())())!);
   const screen = (digits: string) => answers.screen({ value: `["tick",${digits}]`, session: [0, "s", 1] });
   assertEquals(screen("9007199254740993")?.result, "1");
   assertEquals(screen("9007199254740992")?.result, "1");

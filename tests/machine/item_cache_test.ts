@@ -110,7 +110,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
     const put = () => replica.run(["put", [pick(["items", "items", "other"]), below(size), pick([null, ...TEXTS])]]);
     const compare = (count: number) => {
       replica.indexes.finish();
-      const cache = replica.store.rows.cache!;
+      const cache = replica.store.rows.cache;
       const find = Object.getPrototypeOf(cache).find.bind(cache);
       cache.find = (name) => {
         const found = find(name);
@@ -137,7 +137,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
         backup = replica.rows;
       } else if (step % 80 === 20) backup = replica.rows;
       else if (step % 80 === 40) rows.load(backup);
-      else if (step % 80 === 60) rows.cache!.resize(pick([0, 20_000, Infinity]));
+      else if (step % 80 === 60) rows.cache.resize(pick([0, 20_000, Infinity]));
       else if (below(4) === 0) {
         for (const [key, value] of put()) replica.store.write({ key, value }, 1);
         ask(replica, rows, { from: "items", range: {} });
@@ -162,7 +162,7 @@ Deno.test("repeated scans stop parsing, except for an item that has changed", ()
 
 Deno.test("the cache stays within its limit, and is emptied before the heap is too full for a write", () => {
   const replica = filled(300);
-  const cache = replica.store.rows.cache!;
+  const cache = replica.store.rows.cache;
   cache.resize(50_000);
   for (let count = 0; count < 60; count++) {
     parsedBy(replica);
@@ -175,5 +175,5 @@ Deno.test("the cache stays within its limit, and is emptied before the heap is t
 Deno.test("a command's scans leave the cache alone, because it lacks the command's writes", () => {
   const replica = filled(10);
   replica.ask(["scan", { from: "items", range: {} }]);
-  assertEquals(replica.store.rows.cache!.bytes, 0);
+  assertEquals(replica.store.rows.cache.bytes, 0);
 });

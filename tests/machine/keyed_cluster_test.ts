@@ -36,7 +36,7 @@ function start(Machine: AnyMachineClass, ceiling?: number) {
   const cluster = new VirtualCluster({ founded: false, wallMs: () => 1.8e12 });
   const restart = (names: string[], Next = Machine) => {
     for (const name of names) {
-      const weight = () => cluster.isUp(name) ? cluster.node(name).state.contents?.weight ?? 0 : 0;
+      const weight = () => cluster.isUp(name) ? cluster.node(name).state.contents.weight : 0;
       const measureRoom = () => ({ resource: "disk", spareWeight: ceiling! - weight() } as const);
       cluster.crash(name);
       cluster.start(name, { createMachine: () => new Next(), ...(ceiling && { measureRoom }) });
@@ -91,7 +91,7 @@ Deno.test("a retry gets the whole long result from a restarted or wiped node, an
   restart(["C"]);
   assertEquals(NAMES.map((name) => send(name).text), [text, text, text]);
   cluster.run(100_000);
-  assertEquals([send("B").outcome, cluster.node("B").state.store!.leases.size], ["unknown", 0]);
+  assertEquals([send("B").outcome, cluster.node("B").state.store.leases.size], ["unknown", 0]);
 });
 
 longTest("long results fill neither the session table nor the room for leases", () => {

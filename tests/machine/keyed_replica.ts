@@ -61,7 +61,7 @@ export class KeyedReplica {
   page(endsPage?: () => boolean): Write[] {
     const keys = this.workspace();
     keys.endsPage = endsPage;
-    this.program.migrate!(keys, PLACE);
+    this.program.migrate(keys, PLACE);
     return keys.writes;
   }
 

@@ -5,6 +5,7 @@ import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/node/st
 import { Bandwidth } from "../../src/sim/world/bandwidth.ts";
 import { recoveredState } from "../../src/system/storage/recovery.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { settled } from "../system/storage/legacy/settled.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 import { observe } from "./operator_view.ts";
 import { machineOptions } from "./machines.ts";
@@ -66,11 +67,12 @@ Deno.test("a vote keeps its output through a takeover and through a recovery", (
   const node = cluster.node("B");
   const owner = { name: "B", cluster: "test" };
   const survivor = decodeState(encodeState({ ...node.save(), snapshot: node.state.save() }, owner), owner);
-  const { instanceNumber, acceptor } = recoveredState(survivor, { name: "B", address: "B", nowMs: 1.8e12 });
-  const { state } = new MachineCluster(Dice).node("A");
-  const [recovered] = state.apply(acceptor.acceptedValue!, instanceNumber);
+  const { snapshot } = recoveredState(settled(survivor), { name: "B", address: "B", nowMs: 1.8e12 });
+  const recovered = new Dice();
+  recovered.restore(snapshot.machine);
+  assertEquals(Object.keys(recovered.ask("all")), ["a"]);
   cluster.run(5000);
-  assertEquals([cluster.everywhere("all"), runs], [{ a: Number(recovered!.result) }, 1]);
+  assertEquals([cluster.everywhere("all"), runs], [recovered.ask("all"), 1]);
 });
 
 Deno.test("commands that have read writes which the store refuses stay pending, and run again (C11)", () => {

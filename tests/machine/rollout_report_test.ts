@@ -159,9 +159,9 @@ Deno.test("pages count neither towards a busy machine nor towards a suspension",
   const node = nodeOf(cluster, "A");
   const { scheduler, timeLimit } = keyedRuntimeOf(node)!.calls;
   const { value, timer } = migrationUpdate(1);
-  scheduler.usage.add("pages", new Call("maintenance", value!), 9000);
+  scheduler.usage.add("pages", new Call("maintenance", value), 9000);
   for (const laterMs of [0, 60_000, 180_000]) {
-    timeLimit.remember({ id: timer!, name: "the command .migrate", text: "stopped" }, node.env.now() + laterMs);
+    timeLimit.remember({ id: timer, name: "the command .migrate", text: "stopped" }, node.env.now() + laterMs);
   }
   assertEquals(node.health.size.refusals, undefined);
 });

@@ -39,9 +39,9 @@ const repair = (cluster: MachineCluster, id: string, order: object) =>
 Deno.test("a switch that fails changes nothing, and goes on after a repair", () => {
   const cluster = new MachineCluster(Euros);
   cluster.command("put", [0, "ann", -100]);
-  const before = cluster.nodes[0]!.state.store!.rows.list;
+  const before = cluster.nodes[0]!.state.store.rows.list;
   deploy(cluster, Cents, ...NAMES);
-  assertEquals(cluster.nodes[0]!.state.store!.rows.list, before);
+  assertEquals(cluster.nodes[0]!.state.store.rows.list, before);
   assertEquals(repair(cluster, "#a0", { email: "bob", euros: 3 }), "chosen");
   assertEquals([cluster.everywhere("cents"), cluster.everywhere("of", "bob"), cluster.everywhere("of", "ann")], [300, [
     0,

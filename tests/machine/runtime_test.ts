@@ -4,7 +4,7 @@ import { assertComplete, assertCurrent, assertNoEffect } from "../../src/node/ma
 import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
 import { PLAIN_RUNTIME } from "../../src/node/machine/plain_runtime.ts";
 import { migrationUpdate } from "../../src/node/machine/replicated/maintenance_updates.ts";
-import type { Update } from "../../src/node/state/entry.ts";
+import type { Entry, Update } from "../../src/node/state/entry.ts";
 import { InvariantViolation } from "../../src/paxos/chain/invariant.ts";
 import { withParts } from "../../src/sim/world/with_parts.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
@@ -44,16 +44,18 @@ Deno.test("an output stays current after a plain write, but not after a command"
 
 Deno.test("a run that changes the state of a machine violates an invariant", () => {
   const { state, instanceNumber } = new MachineCluster(Counter).node("A");
+  const entry: Entry = { updates: [ADD], outputs: [{ writes: [["_machine/counts/all", "1"]] }] };
   assertThrows(
-    () => assertNoEffect(state, () => state.apply({ updates: [ADD] }, instanceNumber)),
+    () => assertNoEffect(state, () => state.apply(entry, instanceNumber)),
     InvariantViolation,
+    "a run leaves the replicated state as it was",
   );
 });
 
 Deno.test("a page that runs although no migration is due violates an invariant", () => {
   class Eager extends Rollout {
     override get work(): Rollout["work"] {
-      return this.node.state.dataVersion?.isEmpty ? super.work : super.work ?? "page";
+      return this.node.state.dataVersion.isEmpty ? super.work : super.work ?? "page";
     }
   }
   const nodeClass = withParts(FollowingNode, { Rollout: Eager });

@@ -168,7 +168,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.write({ value: null, steps: [], quota: 10_000_000 });
     cluster.run(7000);
     assertEquals(waiting(), []);
-    assertEquals([...cluster.node("A").state.store!.keys("_machine/notes/")].length, 300);
+    assertEquals([...cluster.node("A").state.store.keys("_machine/notes/")].length, 300);
   });
 }
 

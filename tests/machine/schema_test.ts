@@ -82,7 +82,7 @@ Deno.test("withSchema accepts a schema that is a function, and throws at once wi
 
 Deno.test("the source text that nodes compare shows a command's function, and whether it has a schema", () => {
   const sourceOf = (add: (collections: unknown, argument: never) => unknown) =>
-    programOf(new (machine({ name: "m", collections: {}, commands: { add } }))())!.code!.source;
+    programOf(new (machine({ name: "m", collections: {}, commands: { add } }))())!.code.source;
   assertEquals(sourceOf(withSchema(length, () => 1)), sourceOf(withSchema(length, () => 1)));
   assertNotEquals(sourceOf(withSchema(length, () => 1)), sourceOf(withSchema(length, () => 2)));
   assertNotEquals(sourceOf(withSchema(length, () => 1)), sourceOf(() => 1));

@@ -68,7 +68,7 @@ scaledTest("mutated calls of workers are refused without effect, or leave each a
         outcomes.add(`${name} runs`);
       } catch (error) {
         const { code } = refusalOf(error);
-        assert(["argument", "unknown_name", "awaits_upgrade"].includes(code!), `${where}: ${code}, ${error}`);
+        assert(["argument", "unknown_name", "awaits_upgrade"].includes(code), `${where}: ${code}, ${error}`);
         assertEquals(rows(), before, where);
         outcomes.add(`${name} is refused`);
       }

@@ -66,7 +66,7 @@ function run(post: ClusterPost, commands: readonly unknown[]): Output[] {
 const records = (...texts: string[]): unknown[] => texts.map((text) => ["record", text]);
 
 const keysOf = ({ cluster }: ClusterPost, prefix: string): string[] =>
-  [...cluster.node("A").state.store!.rows.withPrefix(`_machine/${prefix}`)].map(([key]) => key);
+  [...cluster.node("A").state.store.rows.withPrefix(`_machine/${prefix}`)].map(([key]) => key);
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`an action takes three writes, and its batch two more, ${mode}`, () => {
@@ -105,7 +105,7 @@ Deno.test("the late response to a shared claim has only the actions that it stil
   const post = jobs();
   const ids = post.order({ count: 4 });
   const [{ result } = {}] = outputsOf(post, () => post.claim({ limit: 4 }));
-  const { rows } = post.cluster.node("A").state.store!;
+  const { rows } = post.cluster.node("A").state.store;
   const idsIn = (rows: Rows): string[] => JSON.parse(withActions(rows, result!)).actions.map(({ id }: Claim) => id);
   assertEquals(idsIn(rows), ids);
   const migrated = new Overlay(rows);
@@ -200,7 +200,7 @@ Deno.test("an action of a shared claim counts as running until the claim lapses"
   const post = jobs();
   const backlog = () => {
     const { state: { store }, time } = post.cluster.node("A");
-    const { pending, overdue, overdue_ms: overdueMs } = timerActivity(store!, time.forQuery, null, true).timers!;
+    const { pending, overdue, overdue_ms: overdueMs } = timerActivity(store, time.forQuery, null, true).timers!;
     return [pending, overdue, Math.round(overdueMs / 1000)];
   };
   const [cancelled] = post.order({ count: 3 });
@@ -257,7 +257,7 @@ Deno.test("a restore that holds actions gives shared claims rows of their own", 
   const post = jobs();
   post.begin({ count: 2 });
   const { store, now } = post.cluster.node("A").state;
-  const items = store!.rows.list.map(([key, value]) => ({ key, value }));
+  const items = store.rows.list.map(([key, value]) => ({ key, value }));
   using work = restoredWork({ count: items.length, items: () => items }, { now, warn() {}, holdActions: true });
   const rows = [...work.items()];
   assert(!rows.some(({ key }) => key.includes(".claims/")));

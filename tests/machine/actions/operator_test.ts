@@ -100,7 +100,7 @@ Deno.test("the metrics of timers and failed_timers include actions, without argu
   const { shown } = await observe(post.cluster);
   for (const secret of ["private", FINAL.error!]) assert(!shown.includes(secret), shown);
   const now = post.listed({ id: waiting })[0]!.at + 700;
-  const { timers, backlogs } = timerActivity(post.cluster.node("B").state.store!, now, null, true);
+  const { timers, backlogs } = timerActivity(post.cluster.node("B").state.store, now, null, true);
   assertEquals(timers, { pending: 2, overdue: 1, overdue_ms: 700, failed: 1 });
   const counts = { pending: 1, waiting: 1, running: 1, failed: 1, waiting_ms: 700, failed_attempts: 0 };
   assertEquals(backlogs!.actions, [{ name: "mail", ...counts }]);

@@ -34,7 +34,7 @@ Deno.test("a machine without a cluster finishes the migration in a backup of ano
   cluster.command(...EUROS.map((euros) => ["pay", euros]));
   cluster.deploy(build("broken", halting), "AB");
   const machine = new (build("fix"))();
-  machine.restore(cluster.node("A").state.store!.rows.list);
+  machine.restore(cluster.node("A").state.store.rows.list);
   setTime(machine, START_MS + cluster.nowMs);
   assertEquals(machine.ask("balance"), 21_000);
 });

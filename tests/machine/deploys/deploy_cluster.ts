@@ -25,7 +25,7 @@ export class DeployCluster extends MachineCluster {
   /** Returns the stored values of a collection, which no read has converted. */
   stored(collection: string): unknown[] {
     this.run(200);
-    const rows = this.nodes[0]!.state.store!.rows.list.filter(([key]) => key.startsWith(`_machine/${collection}/`));
+    const rows = this.nodes[0]!.state.store.rows.list.filter(([key]) => key.startsWith(`_machine/${collection}/`));
     return rows.map(([, value]) => JSON.parse(value));
   }
 
@@ -45,7 +45,7 @@ export class DeployCluster extends MachineCluster {
 
   backUp(): Record<string, string> {
     this.run(200);
-    return Object.fromEntries(this.node("A").state.store!.rows.list.filter(([key]) => key.startsWith("_machine/")));
+    return Object.fromEntries(this.node("A").state.store.rows.list.filter(([key]) => key.startsWith("_machine/")));
   }
 
   /** Returns the answer of a command, or the code of its refusal. */

@@ -117,10 +117,10 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   for (const migration of lossySteps) {
     Deno.test(`a switch changes nothing if ${migration.kind} loses an indexed field, ${mode}`, () => {
       const cluster = before(boardWith({ migration }));
-      const rows = cluster.node("A").state.store!.rows.list;
+      const rows = cluster.node("A").state.store.rows.list;
       cluster.restart(NAMES);
       assert(troublesOf(cluster, "A").includes("switch_failed"));
-      assertEquals(cluster.node("A").state.store!.rows.list, rows);
+      assertEquals(cluster.node("A").state.store.rows.list, rows);
     });
   }
 
@@ -157,7 +157,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.Machine = onBadCard(() => spend(Infinity));
     cluster.restart([name]);
     cluster.propose(old, '["move",[2,"bad"]]');
-    assert(cluster.runUntil(() => cluster.node(name).state.store!.rows.get(BAD_KEY) !== undefined));
+    assert(cluster.runUntil(() => cluster.node(name).state.store.rows.get(BAD_KEY) !== undefined));
     cluster.isArmed = true;
     const answers = cluster.get(name, { key: '["count","bad"]', local: true });
     cluster.run(5000);

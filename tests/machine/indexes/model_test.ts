@@ -140,7 +140,7 @@ class Model {
     const { indexes, indexes: { outage }, program, rows } = this.#serving;
     let proposer = this.#serving;
     if (this.random.chance(0.3)) {
-      proposer = new KeyedReplica(machineWith(this.#versions.slice(0, program.build!.version - 1), false), rows);
+      proposer = new KeyedReplica(machineWith(this.#versions.slice(0, program.build.version - 1), false), rows);
       this.seen.add("page of another file");
     }
     this.#apply(proposer.page(() => this.random.chance(0.2)));

@@ -15,7 +15,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.restart([follower]);
     const { state } = cluster.node(follower);
     cluster.propose(cluster.masters[0] ?? "A", '["fill",5]');
-    assert(cluster.runUntil(() => state.store!.rows.get("_machine/cards/#a4") !== undefined));
+    assert(cluster.runUntil(() => state.store.rows.get("_machine/cards/#a4") !== undefined));
     assertEquals(calls, 0);
     assert(cluster.runUntil(() => state.indexes!.all.every(({ backlog }) => backlog === 0), 100));
     assertEquals(cluster.everywhere("count", "todo"), 5);
