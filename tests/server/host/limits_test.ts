@@ -22,7 +22,7 @@ Deno.test("beyond the budget, large reads are refused and watchers are told to a
   const watch = cluster.request("A", { operation: "watch", requestId: "w", from: 1, timeoutMs: 1000 });
   cluster.run(2 * WINDOW_MS);
   assertEquals(reads.filter(([answer]) => Object(answer).cause === "busy").length, 180);
-  const { clusterId } = cluster.node("A").state;
+  const clusterId = cluster.node("A").state.clusterId!;
   assertEquals(watch, [{ result: "updates", from: 1, next: 1, updates: [], requestId: "w", node: "A", clusterId }]);
   assertEquals([small[0]?.result, get()[0]?.result], ["value", "value"]);
 });

@@ -4,6 +4,7 @@ import { HttpCluster } from "./service.ts";
 
 systemTest("/history lists versions in pages, and a 410 of /changes names the same start", async () => {
   await using http = await HttpCluster.start();
+  await http.trimHistory();
   const ask = async (...request: Parameters<HttpCluster["ask"]>) => JSON.parse((await http.ask(...request))[2]);
   const { revision: written } = await ask("PUT", "/values/k", { body: "old" });
   const { revision } = await ask("DELETE", "/values/k");

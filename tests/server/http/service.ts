@@ -10,6 +10,7 @@ import type { StoreOptions } from "../../../src/server/http/store.ts";
 import type { ReplicatedValue } from "../../../src/node/service/replicated_value.ts";
 import { parseConfiguration } from "../../../src/system/config/configuration.ts";
 import { Servers, type StartOptions } from "../../support/servers.ts";
+import { until } from "../../support/until.ts";
 import { TestTokens } from "./access.ts";
 
 /** Options applied to every node and its HTTP service. */
@@ -103,6 +104,14 @@ export class HttpCluster implements AsyncDisposable {
   ): Promise<[status: number, etag: string | null, body: string]> {
     const response = await fetch(this.url(path, name), { method, headers, ...(body !== undefined && { body }) });
     return [response.status, response.headers.get("etag"), await response.text()];
+  }
+
+  /** Makes all nodes forget the changes so far, so that their history no longer begins with the cluster. */
+  async trimHistory(): Promise<void> {
+    for (const body of ["forgotten", "kept"]) await this.ask("PUT", "/values/trimmed", { body });
+    const states = [...this.servers.running.values()].map(({ node }) => node.state);
+    await until("all nodes have the write", () => states.every((state) => state.read("trimmed") === "kept"));
+    for (const { contents } of states) contents.history.trim(0);
   }
 
   async closeServices(): Promise<void> {

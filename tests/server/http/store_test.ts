@@ -237,6 +237,8 @@ systemTest("/changes waits for whole transactions, resumes on another node, and 
   assertEquals(first.changes, [{ revision, written, deleted: [] }]);
   await call(http, "DELETE", "/values/p/a");
   assertEquals((await changes(`key=p/a&after=${first.revision}`, "C")).json.changes[0].deleted, ["p/a"]);
+  assertEquals((await changes("key=p/a&after=0")).json.changes.length, 2, "the history begins with the cluster");
+  await http.trimHistory();
   const bad = [
     "key=p/a&after=0",
     `key=k&after=${2 ** 50}`,
