@@ -167,3 +167,100 @@ export type { Followed } from "./node/strategies/lease/following.ts";
 export type { Leasing } from "./node/strategies/lease/master_lease.ts";
 export type { Constructor } from "./paxos/strategies/constructor.ts";
 export type { Resolving } from "./paxos/strategies/resolution.ts";
+
+// The types that the ones above mention.
+export type { Hello, PeerProgress, Progress, StateChecksum } from "./node/protocol/heartbeat.ts";
+export type {
+  Applicant,
+  ChainMessage,
+  JoinMessage,
+  LeaseView,
+  Place,
+  SnapshotMessage,
+  SyncMessage,
+} from "./node/protocol/messages.ts";
+export type { Position, PositionMessage, PositionRequestMessage } from "./node/protocol/positions.ts";
+export type {
+  AdvanceRequest,
+  ChangesRequest,
+  ExplainRequest,
+  GetRequest,
+  LeasesRequest,
+  ListRequest,
+  OpenRequest,
+  ProposeRequest,
+  RemoveRequest,
+  Request,
+  StatusRequest,
+  WatchRequest,
+} from "./node/protocol/requests.ts";
+export type {
+  ChangesResult,
+  ClientResult,
+  ExplainedResult,
+  GapResult,
+  LeasesResult,
+  ListedResult,
+  OpenedResult,
+  ProposedResult,
+  RedirectedResult,
+  RefusedResult,
+  Result,
+  StatusResult,
+  UpdatesResult,
+  ValueResult,
+} from "./node/protocol/responses.ts";
+export type { Steppable } from "./node/replica/effect_loop.ts";
+export type { LeaseGuard } from "./node/replica/lease_guard.ts";
+export type { Outbox } from "./node/replica/outbox.ts";
+export type { Parts } from "./node/replica/parts.ts";
+export type { ClientAddress, LeaseEvent } from "./node/replica/ports.ts";
+export type { Holder, SessionTag } from "./node/state/entry.ts";
+export type { Member, MemberChange, MemberList, Members } from "./node/state/members.ts";
+export type { SessionsState, SessionState, UpdateResult } from "./node/state/session_records.ts";
+export type { Applied, Command, RunningMachine } from "./node/state/state_machine.ts";
+export type {
+  CheckStep,
+  DeleteStep,
+  GrantStep,
+  KeyAttributes,
+  KeyConditions,
+  KeyLease,
+  KeyLeaseDetails,
+  KeyLeaseOptions,
+  RenewStep,
+  RevokeStep,
+  Row,
+  SetStep,
+  Step,
+  StepFailure,
+  Tombstone,
+} from "./node/state/store/steps.ts";
+export type { Lease, LeaseState } from "./node/strategies/lease/lease.ts";
+export type { ReplicatedState } from "./paxos/chain/chain.ts";
+export type { BaseEffectLoop } from "./paxos/chain/effect_loop.ts";
+export type { BaseHooks } from "./paxos/chain/hooks.ts";
+export type { BasePosition, InstanceMessage, Typed } from "./paxos/chain/messages.ts";
+export type { BaseOutbox } from "./paxos/chain/outbox.ts";
+export type {
+  BaseEffect,
+  BaseEnv,
+  BaseInput,
+  BaseOptions,
+  BaseOutside,
+  BaseSettings,
+  BaseStore,
+  DurableState,
+} from "./paxos/chain/ports.ts";
+export type { Questions } from "./paxos/chain/questions.ts";
+export type {
+  CapacityReport,
+  PeerReport,
+  SecretsReport,
+  StaleKeyClient,
+  StoreUsage,
+  TransferReport,
+  VersionReport,
+} from "./node/protocol/status_reports.ts";
+export type { Decision, PromiseRecord } from "./node/protocol/decision.ts";
+export type { Diagnostic, DiagnosticKind } from "./node/protocol/diagnostic.ts";

@@ -110,8 +110,7 @@ export type * from "./actions/definition.ts";
 export type * from "./option_types.ts";
 export { action } from "./actions/declaration.ts";
 export { claimActions } from "./actions/testing.ts";
-export { collectionsOf } from "./keyed/standalone.ts";
-export { enforceLimits } from "./node_limits.ts";
+export { collectionsOf, enforceLimits } from "./keyed/standalone.ts";
 export { migrate, type OldData } from "./migrations/migrate.ts";
 export { each, eachTimer, walk } from "./migrations/steps.ts";
 export { Refusal } from "./refusal.ts";
@@ -161,7 +160,7 @@ export function machine<
   QueryName extends PropertyKey = never,
 >(
   definition: types.MachineDefinition<S, Calls, Asks, Actions, CommandName, QueryName>,
-): keyed.KeyedMachineClass<
+): types.KeyedMachineClass<
   S,
   types.CallSignatures<types.InferredCalls<Calls, CommandName>>,
   types.CallSignatures<types.InferredCalls<Asks, QueryName>>,

@@ -1,8 +1,9 @@
 // The types that `machine` infers from its options.
-import type { Arguments, Moment, Queries } from "./definition.ts";
+import type { Arguments, Commands, Moment, Queries } from "./definition.ts";
 import type {
   CallConversion,
   Collections,
+  KeyedInstance,
   MigrationStep,
   ReadonlyCollections,
   Schema,
@@ -114,4 +115,38 @@ export interface MachineDefinition<
     random: () => number,
     collections: ReadonlyCollections<NoInfer<S>>,
   ): readonly [name: string, argument?: unknown];
+}
+
+/** The options of `machine` with their defaults, and with `versions` taken apart. */
+export interface KeyedDefinition<S extends Schema, Calls, Asks, Actions = unknown>
+  extends Omit<MachineDefinition<S, Calls, Asks, Actions>, "versions" | "commands" | "queries" | "recurring"> {
+  /** The last of the `versions`, or 1. */
+  readonly version: number;
+  /** The `data` of each version. */
+  readonly migrations: Readonly<Record<number, MigrationStep<never> | readonly MigrationStep<never>[]>>;
+  /** The `calls` of each version. */
+  readonly calls: Readonly<Record<number, MachineVersion["calls"]>>;
+  /** The functions that change the collections. */
+  readonly commands: Calls;
+  /** The functions that read the collections. */
+  readonly queries?: Asks;
+  /** The commands that the cluster runs periodically. */
+  readonly recurring?: Readonly<Record<string, { readonly everyMs: number } | undefined>>;
+  /** How long a call may run, in milliseconds. */
+  readonly timeLimitMs: number;
+  /** How long a repeat with the same idempotency key gets the first answer, in milliseconds. */
+  readonly idempotencyTtlMs: number;
+}
+
+/** The class that `machine` returns. */
+export interface KeyedMachineClass<
+  S extends Schema,
+  Calls extends Commands,
+  Asks extends Queries,
+  Actions = unknown,
+> {
+  /** Creates a machine with an empty store of its own. */
+  new (): KeyedInstance<S, Calls, Asks, Actions>;
+  /** The definition, from which clients take the version and the types of the calls. */
+  readonly definition: KeyedDefinition<S, Calls, Asks, Actions>;
 }

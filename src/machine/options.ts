@@ -1,9 +1,9 @@
 // Validates the options of `machine`, and fills in their defaults.
 import { PORTING_ADVICE } from "../node/machine/replicated/program.ts";
 import { isAction } from "./actions/declaration.ts";
-import type { KeyedDefinition, Schema } from "./keyed/definition.ts";
+import type { Schema } from "./keyed/definition.ts";
 import { parametersOf } from "./schema.ts";
-import type { MachineDefinition, MachineVersion } from "./option_types.ts";
+import type { KeyedDefinition, MachineDefinition, MachineVersion } from "./option_types.ts";
 
 const OPTIONS = [
   ...["name", "collections", "commands", "queries", "actions", "recurring", "versions"],

@@ -41,8 +41,9 @@ Deno.test("each import map resolves itself, the package's exports and the import
 Deno.test("every installation gets the same version of js-yaml", () => {
   // The alias keeps npm from resolving the name to a project's own js-yaml, which may have another version.
   const pinned = [map.imports["js-yaml"], typedMap.imports["js-yaml"], npm.peerDependencies["paxos-js-yaml"]];
-  assertEquals(new Set(pinned), new Set([deno.imports["js-yaml"]]));
-  for (const { imports } of [globalMap, localMap]) assert(imports["js-yaml"].includes("/paxos-js-yaml/"));
+  const specifier = "npm:js-yaml@5.6.1";
+  assertEquals(new Set([...pinned, deno.scopes["./tests/"]["js-yaml"]]), new Set([specifier]));
+  for (const { imports } of [globalMap, localMap]) assert(imports[specifier].includes("/paxos-js-yaml/"));
 });
 
 Deno.test("the typed import map leads each standard module through tests/std to the npm copy", () => {

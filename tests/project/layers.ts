@@ -122,7 +122,7 @@ const USES_NODE_MODULES = [
 
 /** Each package is imported by one typed wrapper, because the npm copy of the standard library has no types. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
-  "src/client/backup/import/yaml_parser.ts": ["js-yaml"],
+  "src/client/backup/import/yaml_parser.ts": ["npm:js-yaml@5.6.1"],
   "src/cli/shared/arguments.ts": ["@std/cli/parse-args"],
   // The starter files are copied into a user's project.
   "src/learn/exercises/starters/1_acceptor.ts": ["@paxos/paxos/core"],

@@ -14,7 +14,7 @@ const ALLOWED = [
   // Constants and small functions that clients share with nodes.
   /^src\/node\/replica\/ports\.ts$/,
   /^src\/machine\/migrations\/call_changes\.ts$/,
-  /^src\/node\/protocol\/(instance_numbers|requests)\.ts$/,
+  /^src\/node\/protocol\/(instance_numbers|requests|result_text)\.ts$/,
   /^src\/node\/state\/(calls|entry|in_flight_map|json|limits|protocol_version|refusals|sizes)\.ts$/,
   /^src\/node\/state\/store\/(digest|key_order|listing|row|steps)\.ts$/,
   /^src\/server\/http\/\w*json\.ts$/,

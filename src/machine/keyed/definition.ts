@@ -1,6 +1,5 @@
 import type { Arguments, Commands, Machine, Moment, Names, Queries } from "../definition.ts";
 import type { ActionArgument } from "../actions/definition.ts";
-import type { MachineDefinition, MachineVersion } from "../option_types.ts";
 import type { StandardSchema } from "../schema.ts";
 
 /** Text, a whole number, or a list of them. Numbers sort by value, text by code point, and lists part by part. */
@@ -251,27 +250,6 @@ export interface CallConversion {
   readonly answer?: (answer: never) => unknown;
 }
 
-/** The options of `machine` with their defaults, and with `versions` taken apart. */
-export interface KeyedDefinition<S extends Schema, Calls, Asks, Actions = unknown>
-  extends Omit<MachineDefinition<S, Calls, Asks, Actions>, "versions" | "commands" | "queries" | "recurring"> {
-  /** The last of the `versions`, or 1. */
-  readonly version: number;
-  /** The `data` of each version. */
-  readonly migrations: Readonly<Record<number, MigrationStep<never> | readonly MigrationStep<never>[]>>;
-  /** The `calls` of each version. */
-  readonly calls: Readonly<Record<number, MachineVersion["calls"]>>;
-  /** The functions that change the collections. */
-  readonly commands: Calls;
-  /** The functions that read the collections. */
-  readonly queries?: Asks;
-  /** The commands that the cluster runs periodically. */
-  readonly recurring?: Readonly<Record<string, { readonly everyMs: number } | undefined>>;
-  /** How long a call may run, in milliseconds. */
-  readonly timeLimitMs: number;
-  /** How long a repeat with the same idempotency key gets the first answer, in milliseconds. */
-  readonly idempotencyTtlMs: number;
-}
-
 /** A machine without a cluster. Functions such as `claimActions` take their types from it. */
 export interface KeyedInstance<
   _S extends Schema,
@@ -279,16 +257,3 @@ export interface KeyedInstance<
   Asks extends Queries,
   _Actions = unknown,
 > extends Machine<Calls, Asks> {}
-
-/** The class that `machine` returns. */
-export interface KeyedMachineClass<
-  S extends Schema,
-  Calls extends Commands,
-  Asks extends Queries,
-  Actions = unknown,
-> {
-  /** Creates a machine with an empty store of its own. */
-  new (): KeyedInstance<S, Calls, Asks, Actions>;
-  /** The definition, from which clients take the version and the types of the calls. */
-  readonly definition: KeyedDefinition<S, Calls, Asks, Actions>;
-}

@@ -49,3 +49,27 @@ function reopening(open: () => object, methods: readonly string[]): object {
   type Reader = Record<string, (argument: unknown) => unknown>;
   return Object.fromEntries(methods.map((name) => [name, (argument: unknown) => (open() as Reader)[name]!(argument)]));
 }
+
+/**
+ * Makes `do` and `ask` of a machine without a cluster throw if a node would refuse the size of a command, query or
+ * answer. Returns the machine. It does not limit the time of a call.
+ *
+ * ```ts
+ * import { collection, enforceLimits, machine } from "@paxos/paxos/machine";
+ *
+ * const Notes = machine({
+ *   name: "notes",
+ *   collections: { notes: collection<string, string>() },
+ *   commands: { add: ({ notes }, text: string, { id }) => notes.set(id, text) },
+ * });
+ * try {
+ *   enforceLimits(new Notes()).do("add", "x".repeat(3_000_000));
+ * } catch (error) {
+ *   console.log(String(error).includes("split its argument")); // true
+ * }
+ * ```
+ */
+export function enforceLimits<M extends Replicable>(machine: M): M {
+  standaloneOf(machine).hasNodeLimits = true;
+  return machine;
+}

@@ -1,6 +1,7 @@
 // Validates the steps in the `versions` of a definition.
 import { type Build, type PlannedStep, TIMERS } from "../../node/machine/replicated/program.ts";
-import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
+import type { Schema } from "../keyed/definition.ts";
+import type { KeyedDefinition } from "../option_types.ts";
 import { type DeclaredCollection, storedNameOf } from "../keyed/declaration.ts";
 import { changeIn, isNewName } from "./call_changes.ts";
 

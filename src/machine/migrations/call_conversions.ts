@@ -1,5 +1,6 @@
 import { type Call, parseCommands, parseQuery } from "../calls.ts";
-import type { CallConversion, KeyedDefinition, Schema } from "../keyed/definition.ts";
+import type { CallConversion, Schema } from "../keyed/definition.ts";
+import type { KeyedDefinition } from "../option_types.ts";
 import { type CallChanges, changeIn, isNewName, parseCallName } from "./call_changes.ts";
 import type { CallHistory, CallTable } from "../../node/machine/replicated/program.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";

@@ -19,7 +19,7 @@ import type { DerivedIndexes } from "../machine/indexes/derived/derived_indexes.
 import { DirectWriter } from "../state/store/direct_writer.ts";
 import { checkedProgramOf, headerOf, type Replicable } from "../machine/replicated/program.ts";
 import type { ReadSet } from "../machine/replicated/read_set.ts";
-import { PROTOCOL_VERSION } from "../protocol/version.ts";
+import { PROTOCOL_VERSION } from "../state/protocol_version.ts";
 
 export type { Snapshot };
 
@@ -193,6 +193,8 @@ export class ChainState {
   /**
    * Returns the value for a key before this instance, or the answer to a query. Throws if it cannot be read. `now` is
    * the time of a query, and `reads` records the rows that it reads. A node passes the query as `parsed` too.
+   *
+   * @internal
    */
   read(key: string, instanceNumber = 0, now: number = this.now, reads?: ReadSet, parsed?: Call): string | null {
     if (this.#commands === null || !isQuery(key)) return this.store.read(key);

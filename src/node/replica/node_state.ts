@@ -4,7 +4,7 @@ import type { Entry } from "../state/entry.ts";
 import type { LogState } from "./log/segment.ts";
 import type { PeerProgress } from "../protocol/messages.ts";
 import type { Predecessor } from "../protocol/successor.ts";
-import { PROTOCOL_VERSION } from "../protocol/version.ts";
+import { PROTOCOL_VERSION } from "../state/protocol_version.ts";
 import { sameDurableState } from "../../paxos/chain/effect_loop.ts";
 import type { DurableState } from "../../paxos/chain/ports.ts";
 import { fromJson } from "../state/json.ts";

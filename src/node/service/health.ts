@@ -4,7 +4,7 @@ import { STATUS_POLLS } from "../protocol/positions.ts";
 import type { Poll } from "../replica/peers/polls.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import { BRIEF_ID, type PeerReport, type StatusResult, type StoreUsage } from "../protocol/requests.ts";
-import { PROTOCOL_VERSION } from "../protocol/version.ts";
+import { PROTOCOL_VERSION } from "../state/protocol_version.ts";
 import { type Diagnostic, diagnostic } from "../protocol/diagnostic.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";

@@ -1,4 +1,4 @@
-import { PROTOCOL_VERSION } from "../protocol/version.ts";
+import { PROTOCOL_VERSION } from "../state/protocol_version.ts";
 import { Chain } from "../replica/chain.ts";
 import type { Entry } from "../state/entry.ts";
 import { Clients } from "./clients.ts";
@@ -36,11 +36,23 @@ export class ReplicatedValue extends Chain {
    * @internal
    */
   readonly refusals: RecentRefusals = new RecentRefusals(() => this.env.now());
-  /** Answers linearizable reads. */
+  /**
+   * Answers linearizable reads.
+   *
+   * @internal
+   */
   readonly reads: Reads = new Reads(this);
-  /** Notifies watching clients of updates. */
+  /**
+   * Notifies watching clients of updates.
+   *
+   * @internal
+   */
   readonly watchers: Watchers = new Watchers(this);
-  /** Reports the status of this node. */
+  /**
+   * Reports the status of this node.
+   *
+   * @internal
+   */
   readonly health: Health = new Health(this);
   /**
    * Ends overdue key leases.
@@ -48,7 +60,11 @@ export class ReplicatedValue extends Chain {
    * @internal
    */
   readonly leaseExpiry: LeaseExpiry = new LeaseExpiry(this);
-  /** Routes client requests to their handlers. */
+  /**
+   * Routes client requests to their handlers.
+   *
+   * @internal
+   */
   override readonly clients: Clients = new Clients(this);
 
   /** Adds overdue key leases to the next entry. */

@@ -4,7 +4,7 @@ import type { PeerMessage } from "../protocol/messages.ts";
 import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 import { clientRequest, clientResponse } from "./client_shapes.ts";
 import { peerMessage } from "./peer_shapes.ts";
-import { PROTOCOL_VERSION } from "../protocol/version.ts";
+import { PROTOCOL_VERSION } from "../state/protocol_version.ts";
 import { anything, listOf, openRecord, record, type Shape, text, whole } from "./shapes.ts";
 
 /** The first fields of every datagram from a node. */

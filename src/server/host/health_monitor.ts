@@ -4,7 +4,7 @@ import {
   type DiagnosticCode,
   type DiagnosticKind,
 } from "../../node/protocol/diagnostic.ts";
-import { PROTOCOL_VERSION } from "../../node/protocol/version.ts";
+import { PROTOCOL_VERSION } from "../../node/state/protocol_version.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../../system/platform/clock.ts";
 import type { Refused } from "../../system/security/message_security.ts";
 import { isClientName } from "../../system/security/secret.ts";

@@ -4,7 +4,7 @@ import { randomId } from "../../node/replica/storage_id.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import { type LogState, type Segment, segmentName } from "../../node/replica/log/segment.ts";
 import type { Predecessor } from "../../node/protocol/successor.ts";
-import { PROTOCOL_VERSION } from "../../node/protocol/version.ts";
+import { PROTOCOL_VERSION } from "../../node/state/protocol_version.ts";
 import type { Page } from "../../node/state/store/changes.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import {

@@ -1,5 +1,5 @@
 import { decodeState, encodeState, type NodeState, StateDamage } from "../../../src/node/replica/node_state.ts";
-import { PROTOCOL_VERSION } from "../../../src/node/protocol/version.ts";
+import { PROTOCOL_VERSION } from "../../../src/node/state/protocol_version.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";
 import { accept, id } from "../../paxos/instance/ids.ts";

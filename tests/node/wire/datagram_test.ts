@@ -5,7 +5,7 @@ import {
   encodeResponses,
   MAX_PACKED_UNITS,
 } from "../../../src/node/wire/datagram.ts";
-import { PROTOCOL_VERSION } from "../../../src/node/protocol/version.ts";
+import { PROTOCOL_VERSION } from "../../../src/node/state/protocol_version.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { MESSAGES, REQUESTS, RESPONSES, UNNUMBERED_DATAGRAMS } from "./samples.ts";
 

@@ -1,6 +1,6 @@
 // Inbound filtering, response batching and TCP fallback, over a fake socket.
 import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
-import { PROTOCOL_VERSION } from "../../../src/node/protocol/version.ts";
+import { PROTOCOL_VERSION } from "../../../src/node/state/protocol_version.ts";
 import type { Input } from "../../../src/node/replica/ports.ts";
 import { AddressBook } from "../../../src/system/net/address_book.ts";
 import { type DatagramSocket, maxDatagramBytes } from "../../../src/system/net/datagram_socket.ts";

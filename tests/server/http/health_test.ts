@@ -1,6 +1,6 @@
 import { PaxosClient, type StatusOptions, type StatusResult } from "../../../src/client/client.ts";
 import type { Diagnostic } from "../../../src/node/protocol/diagnostic.ts";
-import { PROTOCOL_VERSION } from "../../../src/node/protocol/version.ts";
+import { PROTOCOL_VERSION } from "../../../src/node/state/protocol_version.ts";
 import { Health } from "../../../src/server/http/health.ts";
 import { Monitoring, type MonitoringOptions } from "../../../src/server/http/monitoring.ts";
 import type { Shares } from "../../../src/server/http/shares.ts";

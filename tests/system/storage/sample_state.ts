@@ -1,4 +1,4 @@
-import { PROTOCOL_VERSION } from "../../../src/node/protocol/version.ts";
+import { PROTOCOL_VERSION } from "../../../src/node/state/protocol_version.ts";
 import type { NodeState, Owner } from "../../../src/node/replica/node_state.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../../src/node/state/limits.ts";
 

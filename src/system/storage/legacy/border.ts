@@ -2,7 +2,7 @@
 //
 // Nodes must not convert their own files: one may have applied an entry under the old rules that the others still hold
 // as a vote, and would apply under today's. A file of 0.9 opens because its vote has the same effect here as there.
-import { PROTOCOL_VERSION } from "../../../node/protocol/version.ts";
+import { PROTOCOL_VERSION } from "../../../node/state/protocol_version.ts";
 import type { SegmentFiles } from "../../../node/replica/log/segment.ts";
 import { type Owner, StateDamage } from "../../../node/replica/node_state.ts";
 import { ConfigurationError } from "../../platform/errors.ts";

@@ -2,7 +2,7 @@
 // and the other nodes copy the result, so the replicas cannot diverge.
 import { ChainState } from "../../../node/apply/chain_state.ts";
 import { instanceAfter } from "../../../node/protocol/instance_numbers.ts";
-import { PROTOCOL_VERSION } from "../../../node/protocol/version.ts";
+import { PROTOCOL_VERSION } from "../../../node/state/protocol_version.ts";
 import { withContents } from "../../../node/replica/log/change_log.ts";
 import { type Segment, type SegmentFiles, segmentNames } from "../../../node/replica/log/segment.ts";
 import type { NodeState } from "../../../node/replica/node_state.ts";

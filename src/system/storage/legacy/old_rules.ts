@@ -1,5 +1,5 @@
 // Tells whether today's code gives a stored vote the effect that it had under the protocol version of its file.
-import { PROTOCOL_VERSION } from "../../../node/protocol/version.ts";
+import { PROTOCOL_VERSION } from "../../../node/state/protocol_version.ts";
 import { jsonBytes, MAX_KEYS } from "../../../node/state/limits.ts";
 import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
 import type { Contents } from "../../../node/state/store/contents.ts";

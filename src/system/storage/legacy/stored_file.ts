@@ -1,6 +1,6 @@
 // Reads a state file of any release, without locking or changing it.
 import { Buffer } from "node:buffer";
-import { PROTOCOL_VERSION } from "../../../node/protocol/version.ts";
+import { PROTOCOL_VERSION } from "../../../node/state/protocol_version.ts";
 import { checkInvariants, type NodeState, type Owner, StateDamage } from "../../../node/replica/node_state.ts";
 import { tryParse } from "../../../node/state/json.ts";
 import { absentAsNull, type Machine } from "../atomic_file.ts";

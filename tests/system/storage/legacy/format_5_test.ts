@@ -1,7 +1,7 @@
 // The directory ../format_5 has the files of a node of commit d26cd3b that was killed. Never write them again.
 import { withContents } from "../../../../src/node/replica/log/change_log.ts";
 import { ChainState } from "../../../../src/node/apply/chain_state.ts";
-import { PROTOCOL_VERSION } from "../../../../src/node/protocol/version.ts";
+import { PROTOCOL_VERSION } from "../../../../src/node/state/protocol_version.ts";
 import { Members } from "../../../../src/node/state/members.ts";
 import type { NodeState } from "../../../../src/node/replica/node_state.ts";
 import { readStoredFile } from "../../../../src/system/storage/legacy/stored_file.ts";
