@@ -49,7 +49,7 @@ longTest("a transfer survives kill -9 of its receiver and of its donor, and leav
     if (await startReceiving() === undefined) return false;
     await cluster.kill(["C"]);
     const { state } = readState(path)!;
-    if (state.log !== undefined) {
+    if (state.snapshot.digest?.keys !== 0) {
       assertEquals(withContents(state, new SegmentStore(path)).snapshot.digest?.keys, KEYS, "a part was saved");
       return false;
     }
@@ -69,7 +69,9 @@ longTest("a transfer survives kill -9 of its receiver and of its donor, and leav
   }
   await cluster.until("C", "it has the store", hasStore, WAIT_MS);
   // A shutdown skips its save while segments are being written, so the store must be saved before.
-  await until("C has saved the store", () => readState(path)!.state.log !== undefined, { timeoutMs: WAIT_MS });
+  await until("C has saved the store", () => readState(path)!.state.snapshot.digest?.keys === KEYS, {
+    timeoutMs: WAIT_MS,
+  });
   await cluster.kill(["C"], "SIGTERM");
   const { state } = readState(path)!;
   assertEquals(withContents(state, new SegmentStore(path)).snapshot.digest?.keys, KEYS);
