@@ -54,13 +54,6 @@ function onPath(name: string): Requirement {
 }
 
 /** Not met in a source archive, even one that was unpacked inside another repository. */
-export const RELEASE_HISTORY: Requirement = succeeds(
-  "the commits of the releases",
-  "git",
-  "cat-file",
-  "-e",
-  "cce799d8",
-);
 export const GIT_CHECKOUT: Requirement = succeeds("a Git checkout", "git", "--git-dir=.git", "rev-parse", "HEAD");
 
 /** Runs a command on a pseudo-terminal. The `script` of macOS takes other arguments. */

@@ -76,7 +76,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     ]],
     "pictures": ["tests/pictures/make.ts", "The pictures in the documents"],
     "pin": ["tests/sim/bugs/pin.ts", "New seeds for the planted bugs whose pins no longer hold"],
-    "record": ["tests/promises/record.ts", "A recording of a release, for the compatibility tests"],
+    "record": ["tests/promises/record.ts", "A recording of a release, for the tests of stored data"],
   },
 };
 

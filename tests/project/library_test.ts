@@ -64,8 +64,7 @@ longTest(
       const imported = new Set(importedFrom(name, read(path).text));
       // Base classes are exported only to give a composition an explicit type.
       const expected = names.filter((value) => !value.endsWith("Base"));
-      // The examples teach only `machine`.
-      const unused = expected.filter((value) => !imported.has(value) && value !== "defineMachine");
+      const unused = expected.filter((value) => !imported.has(value));
       assertEquals(unused, [], `${name} has no example of these`);
     }
   },

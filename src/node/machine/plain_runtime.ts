@@ -2,7 +2,6 @@ import type { Runtime } from "./runtime.ts";
 
 /** The runtime of the built-in store, which has no code to run. */
 export const PLAIN_RUNTIME: Runtime = {
-  isKeyed: false,
   pacing: { busyUntilMs: -Infinity, holdsEntries: false, expectMessages() {}, awaitRetry() {} },
   routing: {
     isMixed: false,

@@ -53,10 +53,7 @@ export interface Hello {
   readonly recurring?: number;
   /** The `idempotencyTtlMs` of its file. */
   readonly idempotencyTtlMs?: number;
-  /**
-   * The weight of the sender's store, the most that its host can hold, and the largest entry it can save. Sent only
-   * with `echoMs`.
-   */
+  /** The weight of the sender's store, the most that its host can hold, and the largest entry it can save. */
   readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
   /** @internal */
   readonly predecessors?: readonly Predecessor[];

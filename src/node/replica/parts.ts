@@ -132,7 +132,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       ...(this.rollbackDetector.asks(to) && { asks: true }),
       ...this.rollbackDetector.tell(to, known?.memory),
       ...this.copies.tell(to),
-      ...this.room.tell(to),
+      ...this.room.tell(),
       ...this.runtime.tell(known),
       ...this.identity.tell(),
     }),

@@ -52,7 +52,7 @@ export const OVERLONG_ADVICE = "check it for an endless loop, or raise the machi
 
 export type RefusalCode = keyof typeof CODES;
 
-/** Returns the cause that clients get. A proposer with a later release may have sent a code that is unknown here. */
+/** Returns the cause that clients get. A node with a later release may have sent a code that is unknown here. */
 export function causeOfCode(code: string | undefined): typeof CODES[RefusalCode][0] {
   return isRefusalCode(code) ? CODES[code][0] : "refused";
 }

@@ -27,8 +27,8 @@ export async function dropsLargePackets(address: Deno.NetAddr, signal: AbortSign
 }
 
 /**
- * Sends empty lines, and ends the stream. A node of any release with TCP ignores them without asking for a secret, and
- * closes the connection once it has read them all.
+ * Sends empty lines, and ends the stream. A node ignores them without asking for a secret, and closes the connection
+ * once it has read them all.
  */
 async function probe(
   address: Deno.NetAddr,

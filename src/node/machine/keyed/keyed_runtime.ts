@@ -27,7 +27,6 @@ import { mayCut } from "../calls/long_arguments.ts";
  * @internal
  */
 export class KeyedRuntime implements Runtime {
-  readonly isKeyed = true;
   readonly isCommand = isCommand;
   readonly pacing: Pacing;
   readonly queries: QueryService;

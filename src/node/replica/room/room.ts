@@ -67,14 +67,9 @@ export class Room {
 
   constructor(private readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
-  /**
-   * Returns the heartbeat field. The first heartbeat to a peer, which has no echo, omits it and so keeps its released
-   * format.
-   */
-  tell(to: string): Pick<Hello, "room"> {
-    return this.#own === null || this.heartbeats.roundTrips.stampsFor(to).echoMs === undefined
-      ? {}
-      : { room: this.#own };
+  /** Returns the heartbeat field. */
+  tell(): Pick<Hello, "room"> {
+    return this.#own === null ? {} : { room: this.#own };
   }
 
   /** Measures the host's room, and reports a large change to the peers. Call it at startup and periodically. */
@@ -150,7 +145,7 @@ export class Room {
       saved += bytes;
       return update;
     });
-    const lacks = runtime.isKeyed ? this.lacksFor(1) : [];
+    const lacks = this.node.state.hasMachine ? this.lacksFor(1) : [];
     if (lacks.length === 0) return { ...entry, updates };
     this.#commandLimit = Math.min(this.#commandLimit, contents.rows.bytes + COMMAND_RESERVE_BYTES);
     this.#resultLimit = Math.min(this.#resultLimit, contents.leases.bytes + 3 * MAX_KEYED_RESULT_BYTES);
