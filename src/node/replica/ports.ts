@@ -130,6 +130,12 @@ export interface NodeOptions {
    */
   readonly hasRoomForIndexes?: () => boolean;
   /**
+   * Returns whether a member was last heard with another protocol. The host drops its messages.
+   *
+   * @internal
+   */
+  readonly hasHeardOtherProtocol?: () => boolean;
+  /**
    * Whether the node runs inside an application, whose files the host cannot turn into a build ID.
    *
    * @internal

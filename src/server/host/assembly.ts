@@ -133,6 +133,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const timeLimit = createMachine && await import("../../system/platform/run_within.ts");
   const runtimeWarning = timeLimit?.interruptionWarning();
   if (runtimeWarning) warn(runtimeWarning);
+  const withOtherProtocol = new Set<string>();
   const node = new composition.nodeClass({
     name,
     founders,
@@ -150,6 +151,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     sizes,
     measureRoom: () => gauge.room(),
     hasRoomForIndexes: () => gauge.hasRoomForIndexes(),
+    hasHeardOtherProtocol: () => withOtherProtocol.size > 0,
     isEmbedded: options.isEmbedded === true,
     ...(callGuard && { callGuard }),
     ...(servedBuilds && { servedBuilds }),
@@ -179,6 +181,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   for (const text of saver.notices()) log.event({ kind: "notice", text });
   const monitor = new HealthMonitor(name, warn);
   monitor.isEmbedded = options.isEmbedded === true;
+  monitor.withOtherProtocol = withOtherProtocol;
   const gauge: HostGauge = new HostGauge(node.state, sizes, store, saver.changeLog, saver.segments);
   const capacity = new CapacityMonitor(name, () => gauge.limits(), (event) => log.event(event));
   capacity.volatileFileSystem = options.isTemporary ? undefined : volatileFileSystemOf(path);

@@ -46,6 +46,8 @@ type Occurrence = Diagnostic & { readonly atMs: number };
 export class HealthMonitor {
   /** Whether the node shares its process with an application. */
   isEmbedded = false;
+  /** The members that were last heard with another protocol, however long ago. */
+  withOtherProtocol: Set<string> = new Set();
   /** Keyed by code and subject. */
   readonly #seen = new Map<string, Occurrence>();
   /** The latest reason for dropping each sender's messages, keyed by name or address. */
@@ -125,14 +127,16 @@ export class HealthMonitor {
   /** Call this only for a member. `protocol` is `null` if its datagrams name none. */
   onOtherProtocol(peer: string, protocol: number | null): void {
     const theirs = protocol === null ? "an earlier protocol" : `protocol ${protocol}`;
-    const text = `node ${peer} has ${theirs}, and cannot work with node ${this.name}, which has ${PROTOCOL_VERSION}`;
+    const ours = `protocol ${PROTOCOL_VERSION}`;
+    const text = `node ${peer} has ${theirs}, and cannot work with node ${this.name}, which has ${ours}`;
     const toUpgrade = (protocol ?? 0) < PROTOCOL_VERSION ? peer : this.name;
     const next = `upgrade node ${toUpgrade}: the nodes of one release serve whenever they are a majority`;
     this.#record("other_protocol", toUpgrade, text, next, peer);
+    this.withOtherProtocol.add(peer);
   }
 
   onSameProtocol(peer: string): void {
-    this.#seen.delete(`other_protocol ${peer}`);
+    if (this.withOtherProtocol.delete(peer)) this.#seen.delete(`other_protocol ${peer}`);
   }
 
   onMatch(peer: string): void {

@@ -97,7 +97,8 @@ export class Health {
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) {
       const awaitsUpgrade = check === "readyz" && awaitsUpgradeOfPeers(status, this.name);
-      return awaitsUpgrade ? text(200, "ok") : text(503, noQuorum(status), TRY_AGAIN);
+      const obstacle = awaitsUpgrade ? obstacleToUpgrade(status, this.name) : noQuorum(status);
+      return obstacle === null ? text(200, "ok") : text(503, obstacle, TRY_AGAIN);
     }
     const isReady = status.votes && !status.troubles.some((trouble) => isStall(trouble) || stopsRollout(trouble));
     const unusable = isReady && check === "serving" && noUsableFile(status);
@@ -147,10 +148,29 @@ export class Health {
  * Returns whether the node would have a quorum with the running members that have an earlier protocol. Only their
  * upgrade can give it one, so a rolling restart must go on.
  */
-function awaitsUpgradeOfPeers({ members, troubles }: StatusResult, self: string): boolean {
+function awaitsUpgradeOfPeers({ members, peers, troubles }: StatusResult, self: string): boolean {
   const toUpgrade = troubles.filter(({ code, about }) => code === "other_protocol" && about !== self);
-  const running = members.filter(({ name }) => name === self || toUpgrade.some(({ about }) => about === name));
-  return toUpgrade.length > 0 && 2 * running.length > members.length;
+  const answering = peers.filter(({ answers }) => answers).map(({ name }) => name);
+  const running = [self, ...answering, ...toUpgrade.map(({ about }) => about)];
+  return toUpgrade.length > 0 && 2 * members.filter(({ name }) => running.includes(name)).length > members.length;
+}
+
+/**
+ * Returns why the node could not serve once it has a quorum, if so. The upgrade of a majority cannot be undone, and the
+ * node cannot compare its file with those of its peers, so any doubt stops the rolling restart here.
+ */
+function obstacleToUpgrade(status: StatusResult, self: string): string | null {
+  const { members, memory, machine } = status;
+  const goBack = "restart it on the release of its peers";
+  if (!members.some((member) => member.name === self && member.memory === memory)) {
+    return `node ${self} does not have the cluster's state: check its state directory, and ${goBack}`;
+  }
+  if (machine?.file !== undefined && machine.file.version !== machine.version) {
+    return `the file has version ${machine.file.version}, and the data version ${machine.version}: ` +
+      "give the file that version, and deploy another one after the upgrade";
+  }
+  const doubts = publicStatus(status).troubles.filter(stopsRollout);
+  return doubts.length === 0 ? null : doubts.map(({ text }) => text).join("\n");
 }
 
 function noUsableFile({ refusals }: StatusResult): ShortageReport | undefined {

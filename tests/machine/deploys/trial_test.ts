@@ -98,6 +98,25 @@ class Shop extends DeployCluster {
   }
 }
 
+Deno.test("a node whose peers have another protocol reports a file that may not fit the data", () => {
+  const cases = [
+    [release("renamed", { name: "sales" }), "does not declare orders"],
+    [release("stricter", { checks: WITH_TAX }), "orders rejects 6 items"],
+    [release("fitting"), null],
+  ] as const;
+  for (const [Machine, reason] of cases) {
+    const cluster = Shop.with(release("first"));
+    cluster.run(2000);
+    for (const name of "BC") cluster.crash(name);
+    cluster.Machine = Machine;
+    cluster.restart(["A"], { hasHeardOtherProtocol: () => true });
+    cluster.run(10_000);
+    const { troubles } = cluster.node("A").runtime.reports.status([]);
+    assertEquals(troubles.map(({ code }) => code), reason === null ? [] : ["unfit_file"]);
+    if (reason !== null) assert(troubles[0]!.text.includes(reason), troubles[0]!.text);
+  }
+});
+
 const STOPPED = "BC ready, status fails: unfit_file";
 const addTax = (order: Order) => ({ ...order, tax: 0 });
 

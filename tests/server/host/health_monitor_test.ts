@@ -119,7 +119,7 @@ Deno.test("a member with another protocol is logged once with the node to upgrad
       fixture.monitor.onOtherProtocol("B", protocol);
       fixture.monitor.onSameProtocol("C");
     }
-    const text = `node B has ${theirs}, and cannot work with node A, which has ${PROTOCOL_VERSION}`;
+    const text = `node B has ${theirs}, and cannot work with node A, which has protocol ${PROTOCOL_VERSION}`;
     const next = `upgrade node ${toUpgrade}: the nodes of one release serve whenever they are a majority`;
     assertEquals(fixture.warnings, [`${text}: ${next}`]);
     assertEquals(fixture.monitor.diagnostics([]), [

@@ -1,5 +1,6 @@
 // Startup, shutdown and recovery of complete nodes on real sockets and files.
 import { PlainNode } from "../../../src/mod.ts";
+import { openSocket } from "../../../src/system/net/datagram_socket.ts";
 import type { Machine } from "../../../src/system/storage/atomic_file.ts";
 import { ConfigurationError, NetworkError, StateError } from "../../../src/system/platform/errors.ts";
 import { REAL_HOST } from "../../../src/system/storage/state_store.ts";
@@ -289,3 +290,24 @@ systemTest("a node that fails in its first step leaves no timer behind", async (
   const { finished } = await servers.start("A", { nodeClass: Failing });
   assertStringIncludes(String(await finished), "planted");
 }, { sanitizeOps: true });
+
+systemTest("empty nodes create no cluster beside a member with another protocol, until its upgrade", async () => {
+  await using servers = new Servers();
+  using undo = new DisposableStack();
+  const socket = undo.adopt(openSocket({ hostname: "127.0.0.1", port: 0 }), (socket) => socket.close());
+  const sync = { cluster: servers.cluster, from: "A", leaseWindowMs: 0, message: { type: "sync", instanceNumber: 3 } };
+  const config = { foundingMs: 1 };
+  const b = await servers.start("B", { config });
+  const { host: hostname, port } = servers.nodes.B!;
+  await socket.send(new TextEncoder().encode(JSON.stringify(sync)), { transport: "udp", hostname, port });
+  await until("B has heard A", () => b.node.options.hasHeardOtherProtocol!());
+
+  const c = await servers.start("C", { config });
+  await until("C is ready to create a cluster", () => c.node.voter.hasVote);
+  const client = await servers.client();
+  assert((await client.propose("x", { timeoutMs: 500 })).outcome !== "chosen");
+  assertEquals([b.node.voter.hasVote, b.node.instanceNumber], [false, 0]);
+
+  await servers.start("A", { config });
+  await servers.admitted("A", "B", "C");
+});

@@ -7,7 +7,7 @@ import type { Shares } from "../../../src/server/http/shares.ts";
 import { openSocket } from "../../../src/system/net/datagram_socket.ts";
 import { newSecret } from "../../../src/system/security/secret.ts";
 import { encodePeerMessage } from "../../../src/node/wire/datagram.ts";
-import { assert, assertEquals } from "../../assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { until } from "../consul/programs.ts";
 import { systemTest } from "../../permissions.ts";
 import { HttpCluster } from "./service.ts";
@@ -143,9 +143,9 @@ Deno.test("a misconfigured peer does not fail this node's /healthz", async () =>
 
 Deno.test("without a quorum, /readyz passes only if the members that await their upgrade would give it one", async () => {
   const checks = async (size: number, ...toUpgrade: string[]) => {
-    const [own, ...peers] = [..."ABCDE".slice(0, size)].map((name) => ({ name, answers: false }));
+    const [own, ...peers] = [..."ABCDE".slice(0, size)].map((name) => ({ name, memory: `${name}1`, answers: false }));
     const troubles = toUpgrade.map((about) => ({ code: "other_protocol", about, text: "another protocol" }));
-    const status = { members: [own, ...peers], peers, votes: true, voters: ["A"], troubles };
+    const status = { members: [own, ...peers], peers, votes: true, voters: ["A"], troubles, memory: "A1" };
     const health = new Health({ status: () => Promise.resolve(status) } as unknown as PaxosClient, "A");
     return statuses(await Promise.all([health.readyz(false), health.readyz(false, "serving"), health.healthz()]));
   };
@@ -157,6 +157,26 @@ Deno.test("without a quorum, /readyz passes only if the members that await their
   assertEquals(await checks(4, "B"), notReady, "half of the members are no quorum");
   assertEquals(await checks(3, "Z"), notReady, "Z is no longer a member");
   assertEquals(await checks(3, "A", "A"), notReady, "its peers have a later protocol");
+});
+
+Deno.test("a node that awaits the upgrade of its peers is ready only if it could serve their data", async () => {
+  const awaitsB = { code: "other_protocol", about: "B", text: "another protocol" };
+  const readyz = async (fields: object) => {
+    const members = [..."ABCDE"].map((name) => ({ name, memory: `${name}1` }));
+    const peers = [..."BCDE"].map((name) => ({ name, answers: name === "C" }));
+    const status = { members, peers, votes: false, voters: [], troubles: [awaitsB], memory: "A1", ...fields };
+    const health = new Health({ status: () => Promise.resolve(status) } as unknown as PaxosClient, "A");
+    const { status: code, body } = await health.readyz(false);
+    return `${code} ${body}`;
+  };
+  assertEquals(await readyz({}), "200 ok\n", "an upgraded peer counts too");
+  assertEquals(await readyz({ machine: { version: 3, file: { version: 3 } } }), "200 ok\n");
+  assertStringIncludes(await readyz({ memory: "A2" }), "503 node A does not have the cluster's state");
+  for (const version of [1, 4]) {
+    assertStringIncludes(await readyz({ machine: { version: 3, file: { version } } }), "503 the file has version");
+  }
+  const unfit = { code: "unfit_file", about: "A", text: "its file does not fit" };
+  assertEquals(await readyz({ troubles: [awaitsB, unfit] }), "503 its file does not fit\n");
 });
 
 systemTest(

@@ -61,6 +61,14 @@ export class BuildTrial {
     return null;
   }
 
+  /** What a peer with a better file would object to. A node without a quorum cannot find out whether there is one. */
+  get doubt(): Objection | null {
+    if (this.#hearsQuorum || this.isChecking) return null;
+    const renamed = this.#renameBeside(undefined);
+    const [misfits] = this.misfits;
+    return renamed !== undefined ? { renamed } : misfits === undefined ? null : { misfits };
+  }
+
   /** Returns whether a serving peer's file fits more of these items. */
   fitsPeerBetter(misfits: Misfits): boolean {
     return this.#servingPeers.some((peer) => !peer?.isChecking && exceeds(misfits, peer));

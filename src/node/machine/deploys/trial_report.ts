@@ -11,10 +11,12 @@ const MAX_EXAMPLE_LENGTH = 400;
 /** How often one kind of problem is logged at most. Its text changes with the items. */
 const LOG_INTERVAL_MS = 60_000;
 
-export function trialTroubles({ name }: KeyedNode, trial: BuildTrial): Diagnostic[] {
+export function trialTroubles({ name, options }: KeyedNode, trial: BuildTrial): Diagnostic[] {
   const describe = ({ summary, example }: Misfits): string =>
     `${summary} (${example.slice(0, MAX_EXAMPLE_LENGTH).toWellFormed()})`;
-  const objection = trial.holdsCalls ? trial.objection : null;
+  const objection = trial.holdsCalls
+    ? trial.objection ?? (options.hasHeardOtherProtocol?.() ? trial.doubt : null)
+    : null;
   if (objection !== null) {
     const [reason, next] = "renamed" in objection
       ? [`it does not declare ${objection.renamed}, which has items`, lostCollectionAdvice(objection.renamed)]

@@ -136,11 +136,13 @@ export class Voter {
 
   /**
    * Whether this node must not vote in an open seat: it has turned away from this cluster before, or another cluster
-   * forbids a bootstrap. Two wiped members must not create one while they receive the store from the third.
+   * forbids a bootstrap. Two wiped members must not create one while they receive the store from the third, nor while
+   * the third has another protocol, and so cannot say whether it has a store.
    */
   get #isBarred(): boolean {
-    if (this.identity.mayHaveForgottenVotes) return true;
-    return this.bootstrap.rivals.length > 0 || (this.node.state.members.isFounding && this.transfer.knowsCluster);
+    if (this.identity.mayHaveForgottenVotes || this.bootstrap.rivals.length > 0) return true;
+    const { state, options } = this.node;
+    return state.members.isFounding && (this.transfer.knowsCluster || options.hasHeardOtherProtocol?.() === true);
   }
 
   /**
