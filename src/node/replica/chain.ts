@@ -252,6 +252,10 @@ export class Chain extends Parts {
 
   /** Restores what `save` returned. Call it before the node starts. */
   override restore(saved: NodeState): void {
+    // The server converts its own files before this. A state from any other store arrives unchecked.
+    if (typeof saved.snapshot.quota !== "number") {
+      throw new Error('the saved state has no quota: see "On a host of your own" in src/docs/reference/upgrading.md');
+    }
     const state = lifecycle.reconcileBootstrap(this, saved);
     this.voter.restore(state);
     super.restore(state);
