@@ -14,8 +14,5 @@ systemTest("the table of versions lists the releases that the tests run, and thi
   const released = rows.at(-1)![2] === "this one" ? rows.slice(0, -1) : rows;
   assertEquals(released.map(([, version, commit]) => [version, commit!.replaceAll("`", "")]), Object.entries(RELEASES));
   const [, version, , protocol] = rows.at(-1)!;
-  const [major, minor] = VERSION.split(".").map(Number) as [number, number];
-  // The program keeps the number of the last release until the next one is made.
-  const isAhead = released.length < rows.length && `${major}.${minor}` in RELEASES;
-  assertEquals([version, Number(protocol)], [`${major}.${isAhead ? minor + 1 : minor}`, PROTOCOL_VERSION]);
+  assertEquals([version, Number(protocol)], [VERSION.split(".", 2).join("."), PROTOCOL_VERSION]);
 });

@@ -47,7 +47,7 @@ export class Registry implements AsyncDisposable {
   }
 
   async #answer(path: string): Promise<Response> {
-    const [, name, version, rest] = /^\/(@\w+\/\w+)\/(?:([\d.]+))?(.*)$/.exec(path) ?? [];
+    const [, name, version, rest] = /^\/(@\w+\/\w+)\/(?:([\d.]+(?:-dev)?))?(.*)$/.exec(path) ?? [];
     if (rest === "meta.json") {
       const versions = [...this.#packages.keys()].filter((id) => id.startsWith(`${name}@`));
       return Response.json({ versions: Object.fromEntries(versions.map((id) => [id.split("@")[2], {}])) });
