@@ -82,7 +82,7 @@ for (const [what, source, cause] of TO_PORT) {
 
 systemTest("the manual has the heading that the porting advice names", () => {
   const [, heading, page] = /"(.+)" in (\S+)/.exec(PORTING_ADVICE)!;
-  assertStringIncludes(Deno.readTextFileSync(new URL(`../../../src/${page}`, import.meta.url)), `\n## ${heading}\n`);
+  assertStringIncludes(Deno.readTextFileSync(new URL(`../../../${page}`, import.meta.url)), `\n## ${heading}\n`);
 });
 
 systemTest("an exported object is checked and built by machine()", async () => {
