@@ -1,4 +1,5 @@
 import { awaitRestoredIndexes } from "../../src/cli/backup/restored_indexes.ts";
+import { ROUTER } from "../../src/client/api/on_behalf.ts";
 import { assertEquals } from "../assert.ts";
 
 /** The findings of each status in turn; `null` is silence. */
@@ -13,6 +14,7 @@ for (const [title, [statuses, isConfirmed]] of Object.entries(CASES)) {
   Deno.test(`restore ${isConfirmed ? "confirms" : "doubts"} the indexes after ${title}`, async () => {
     const client = {
       nodes: Object.keys(statuses),
+      [ROUTER]: { nodes: { book: { isUnresolved: () => false } } },
       objectionOf: () => null,
       status(name: string) {
         const codes = statuses[name]!.shift()!;

@@ -16,7 +16,7 @@ import { replay } from "../../src/sim/shrink/replay.ts";
 import { record } from "../../src/sim/shrink/schedule.ts";
 import { shrink } from "../../src/sim/shrink/shrink.ts";
 import { runStorm, Storm, type Subject } from "../../src/sim/storms/storm.ts";
-import type { Replicable } from "../../src/sim/world/replicable.ts";
+import type { Replicable } from "../../src/node/machine/replicated/program.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { addBallast } from "./ballast.ts";

@@ -11,8 +11,7 @@ import {
   hintOf,
   MAX_KEYS,
 } from "./encrypted.ts";
-import { decodeSigned, encodeSigned, type SignedMessage, TAG_DIGITS } from "./signed.ts";
-import { unwrap } from "./wrapped.ts";
+import { decodeSigned, encodeSigned, type SignedMessage, TAG_DIGITS, unwrap } from "./signed.ts";
 
 /**
  * A message's format and secret fingerprint, such as `chacha-3f2a9c01`. A response uses the protection of its request,

@@ -31,3 +31,15 @@ export function decodeSigned(bytes: Uint8Array): SignedMessage | null {
   const sender = new TextDecoder().decode(bytes.subarray(PREFIX.length, senderEnd));
   return { sender, tag: bytes.subarray(senderEnd + 1, tagEnd), payload: bytes.subarray(tagEnd + 1) };
 }
+
+const WRAPPED_PREFIX = new TextEncoder().encode('{"sealed":"');
+const QUOTE = '"'.charCodeAt(0);
+
+/**
+ * A client may wrap an encrypted message in a signed one, as the base64 text of the field `sealed`. Returns that text;
+ * `null` if the payload has none.
+ */
+export function unwrap(payload: Uint8Array): Uint8Array | null {
+  if (!WRAPPED_PREFIX.every((byte, at) => byte === payload[at])) return null;
+  return payload.subarray(WRAPPED_PREFIX.length, payload.indexOf(QUOTE, WRAPPED_PREFIX.length));
+}

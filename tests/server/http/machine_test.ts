@@ -175,6 +175,8 @@ systemTest("HTTP beside a state machine", async (test) => {
 systemTest("each route charges a call to the caller's token, whichever one the request names", async () => {
   const tokens = new TestTokens({ app: { write: [""] } });
   await using cluster = await HttpCluster.start({ createMachine: () => new Notes(), tokens });
+  // The machine's own first call has no token.
+  await cluster.ask("GET", "/queries/echo", { authorization: "Bearer app" });
   const charged = new Set<string>();
   for (const { node } of cluster.servers.running.values()) {
     keyedRuntimeOf(node)!.calls.scheduler.usage.add = (_, { text, token }) =>

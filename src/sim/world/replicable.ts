@@ -1,1 +1,0 @@
-export type { Replicable } from "../../node/machine/replicated/program.ts";
