@@ -1,4 +1,6 @@
 import { BRIEF_ID, type ClientResponse, type PeerReport, type StatusResult } from "../../node/protocol/requests.ts";
+import type { Diagnostic } from "../../node/protocol/diagnostic.ts";
+import { obstacleToUpgrade } from "../../node/protocol/upgrade_obstacle.ts";
 import { formatAddress } from "../../system/net/addresses.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../../system/security/secret_file.ts";
 import { SILENT_INTERVALS } from "../../node/service/health.ts";
@@ -14,7 +16,9 @@ export function withHostStatus(parts: ServerParts, status: ClientResponse & Stat
   reloadSecrets(parts);
   const troubles = [
     ...status.troubles,
-    ...monitor.diagnostics(silentPeers(parts, status)),
+    ...monitor.diagnostics(silentPeers(parts, status)).map((trouble) =>
+      withSafeAdvice(trouble, status, parts.owner.name)
+    ),
     ...keptStateTroubles(parts.owner.name, parts.store),
   ];
   const capacity = parts.capacity.report(status);
@@ -35,6 +39,13 @@ export function withHostStatus(parts: ServerParts, status: ClientResponse & Stat
   if (staleClients === null) return own;
   const { fingerprints, allowsSigned } = staleClients.security;
   return { ...own, secrets: { fingerprints, allowsSigned, stragglers: staleClients.report() } };
+}
+
+/** The monitor cannot see whether this node is fit for the upgrade of a peer. */
+function withSafeAdvice(trouble: Diagnostic, status: StatusResult, self: string): Diagnostic {
+  if (trouble.code !== "other_protocol" || trouble.about === self) return trouble;
+  const obstacle = obstacleToUpgrade(status, self);
+  return obstacle === null ? trouble : { ...trouble, next: `upgrade no other node yet: ${obstacle.next ?? "wait"}` };
 }
 
 export function reloadSecrets({ messenger: { options: { security } }, monitor }: ServerParts): void {

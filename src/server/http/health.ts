@@ -9,6 +9,7 @@ import {
   type ShortageReport,
   stopsRollout,
 } from "../../node/protocol/diagnostic.ts";
+import { obstacleToUpgrade } from "../../node/protocol/upgrade_obstacle.ts";
 import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
 import { hasQuorum, publicStatus } from "./findings.ts";
 
@@ -97,8 +98,10 @@ export class Health {
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) {
       const awaitsUpgrade = check === "readyz" && awaitsUpgradeOfPeers(status, this.name);
-      const obstacle = awaitsUpgrade ? obstacleToUpgrade(status, this.name) : noQuorum(status);
-      return obstacle === null ? text(200, "ok") : text(503, obstacle, TRY_AGAIN);
+      if (!awaitsUpgrade) return text(503, noQuorum(status), TRY_AGAIN);
+      const obstacle = obstacleToUpgrade(publicStatus(status), this.name);
+      if (obstacle === null) return text(200, "ok");
+      return text(503, [obstacle.text, obstacle.next ?? []].flat().join(": "), TRY_AGAIN);
     }
     const isReady = status.votes && !status.troubles.some((trouble) => isStall(trouble) || stopsRollout(trouble));
     const unusable = isReady && check === "serving" && noUsableFile(status);
@@ -153,24 +156,6 @@ function awaitsUpgradeOfPeers({ members, peers, troubles }: StatusResult, self: 
   const answering = peers.filter(({ answers }) => answers).map(({ name }) => name);
   const running = [self, ...answering, ...toUpgrade.map(({ about }) => about)];
   return toUpgrade.length > 0 && 2 * members.filter(({ name }) => running.includes(name)).length > members.length;
-}
-
-/**
- * Returns why the node could not serve once it has a quorum, if so. The upgrade of a majority cannot be undone, and the
- * node cannot compare its file with those of its peers, so any doubt stops the rolling restart here.
- */
-function obstacleToUpgrade(status: StatusResult, self: string): string | null {
-  const { members, memory, machine } = status;
-  const goBack = "restart it on the release of its peers";
-  if (!members.some((member) => member.name === self && member.memory === memory)) {
-    return `node ${self} does not have the cluster's state: check its state directory, and ${goBack}`;
-  }
-  if (machine?.file !== undefined && machine.file.version !== machine.version) {
-    return `the file has version ${machine.file.version}, and the data version ${machine.version}: ` +
-      "give the file that version, and deploy another one after the upgrade";
-  }
-  const doubts = publicStatus(status).troubles.filter(stopsRollout);
-  return doubts.length === 0 ? null : doubts.map(({ text }) => text).join("\n");
 }
 
 function noUsableFile({ refusals }: StatusResult): ShortageReport | undefined {

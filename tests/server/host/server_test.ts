@@ -307,6 +307,8 @@ systemTest("empty nodes create no cluster beside a member with another protocol,
   const client = await servers.client();
   assert((await client.propose("x", { timeoutMs: 500 })).outcome !== "chosen");
   assertEquals([b.node.voter.hasVote, b.node.instanceNumber], [false, 0]);
+  const { next } = (await client.status("B"))!.troubles.find(({ code }) => code === "other_protocol")!;
+  assertStringIncludes(next!, "upgrade no other node yet: check the state directory of node B");
 
   await servers.start("A", { config });
   await servers.admitted("A", "B", "C");

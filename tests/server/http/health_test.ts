@@ -173,7 +173,7 @@ Deno.test("a node that awaits the upgrade of its peers is ready only if it could
   assertEquals(await readyz({ machine: { version: 3, file: { version: 3 } } }), "200 ok\n");
   assertStringIncludes(await readyz({ memory: "A2" }), "503 node A does not have the cluster's state");
   for (const version of [1, 4]) {
-    assertStringIncludes(await readyz({ machine: { version: 3, file: { version } } }), "503 the file has version");
+    assertStringIncludes(await readyz({ machine: { version: 3, file: { version } } }), "503 node A has version");
   }
   const unfit = { code: "unfit_file", about: "A", text: "its file does not fit" };
   assertEquals(await readyz({ troubles: [awaitsB, unfit] }), "503 its file does not fit\n");
