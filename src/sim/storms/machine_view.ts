@@ -37,7 +37,7 @@ export function bulkLimitMs(machine: Replicable): number {
 export type MachineView = (rows?: readonly Row[]) => object | null;
 
 export function machineView({ createMachine }: Subject): MachineView {
-  if (createMachine === undefined) return (rows = []) => structuredClone(rows);
+  if (createMachine === undefined) return (rows = []) => JSON.parse(JSON.stringify(rows));
   const machine = createMachine();
   const program = programOf(machine)!;
   const emptyRows = standaloneOf(machine).save();

@@ -6,7 +6,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "../..
 import { systemTest } from "../../../permissions.ts";
 import { storedIn } from "../../../promises/expected.ts";
 import { Servers } from "../../../support/servers.ts";
-import { filesOf, pathOf } from "./recorded.ts";
+import { pathOf } from "./recorded.ts";
 import { namesIn, run, succeed } from "../../../cli/backup_commands.ts";
 
 function serversOn(recording: string): Servers {
@@ -15,8 +15,16 @@ function serversOn(recording: string): Servers {
   return servers;
 }
 
-function from(recording: string, names: string): string {
-  return [...names].map((name) => `--from ${filesOf(recording).files.get(name)}`).join(" ");
+/** Copies a recording or a backup, because `run` would split a path of the checkout at its spaces. */
+function copyOf({ directory }: Servers, recording: string): string {
+  const copy = `${directory}/sources/${recording}`;
+  if (!existsSync(copy)) cpSync(pathOf(recording), copy, { recursive: true });
+  return copy;
+}
+
+function from(servers: Servers, recording: string, names: string): string {
+  const copy = copyOf(servers, recording);
+  return [...names].map((name) => `--from ${copy}/recorded/${name}.json`).join(" ");
 }
 
 /** Writes a machine that takes over the old counts, and returns its path. */
@@ -41,7 +49,7 @@ function portedFile({ directory }: Servers, file: string, { name = "tally", walk
 systemTest("recover says whether its files are from a majority", async () => {
   await using servers = new Servers("recorded");
   const [one, two] = await Promise.all(
-    ["B", "BC"].map((names) => succeed(servers, `recover A --dry-run ${from("cc7f528/killed", names)}`)),
+    ["B", "BC"].map((names) => succeed(servers, `recover A --dry-run ${from(servers, "cc7f528/killed", names)}`)),
   );
   assertStringIncludes(one!.printed[1]!, "disaster recovery, because the files are not from a majority");
   assertStringIncludes(one!.printed[1]!, "the state file of A or C");
@@ -100,13 +108,13 @@ for (const recording of ["0.9.0/class", "0.9.0/initial"]) {
 
 systemTest("recover refuses sources and machines that do not belong together", async () => {
   await using servers = new Servers("recorded");
-  const initial = from("0.9.0/initial", "ABC");
+  const initial = from(servers, "0.9.0/initial", "ABC");
   const cases = {
     "would serve empty collections": `${initial} --node ${portedFile(servers, "1.ts", { walked: "counts" })}`,
     "give it the old name": `${initial} --node ${portedFile(servers, "2.ts", { name: "other" })}`,
-    "leave out --node": `${from("0.9.0/killed", "AB")} --node ${portedFile(servers, "3.ts")}`,
-    "belong to different clusters": `${from("0.9.0/killed", "A")} ${from("0.9.0/full", "B")}`,
-    "goes with no other --from": `${from("0.9.0/full", "A")} --from ${pathOf("0.9.0/backup.json")}`,
+    "leave out --node": `${from(servers, "0.9.0/killed", "AB")} --node ${portedFile(servers, "3.ts")}`,
+    "belong to different clusters": `${from(servers, "0.9.0/killed", "A")} ${from(servers, "0.9.0/full", "B")}`,
+    "goes with no other --from": `${from(servers, "0.9.0/full", "A")} --from ${copyOf(servers, "0.9.0/backup.json")}`,
   };
   await Promise.all(
     Object.entries(cases).map(async ([message, args]) => {
