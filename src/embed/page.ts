@@ -50,7 +50,6 @@ export class Page {
   ) {
     const { http, httpToken, httpTokens, httpCert, httpKey } = options;
     for (const option of Object.keys(options).filter((option) => /^http./.test(option))) {
-      if (![...FILES, "httpHost"].includes(option)) refuse(`There is no option ${option}: check its spelling`);
       // An unset variable must not open the page to everybody.
       if (!options[option as "httpHost"]) refuse(`The option ${option} is empty: give it a value, or leave it out`);
     }

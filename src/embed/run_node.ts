@@ -3,12 +3,12 @@
  * and as `@paxos/client/server` on Node.js. The process stays yours: the node handles no signals or uncaught errors,
  * and never exits.
  *
- * Without a name and a configuration, it runs a temporary one-node cluster, as for a test:
+ * It finds its configuration as `paxos serve` does. A test can ask for a temporary one-node cluster instead:
  *
  * ```ts
  * import { runNode } from "@paxos/paxos/server";
  *
- * await using node = await runNode();
+ * await using node = await runNode({ temporary: true });
  * console.log((await node.client.propose("hello")).outcome); // chosen
  * ```
  *
@@ -34,7 +34,13 @@
 import { FollowingNode, MasterNode } from "../mod.ts";
 import { programOf } from "../node/machine/replicated/program.ts";
 import { type NodeAddress, parseAddress } from "../system/net/addresses.ts";
-import { defaultStateDir, loadConfiguration, parseConfiguration } from "../system/config/configuration.ts";
+import {
+  builtInConfiguration,
+  type ClusterConfiguration,
+  defaultStateDir,
+  loadConfiguration,
+  parseConfiguration,
+} from "../system/config/configuration.ts";
 import { forNode } from "../system/config/environment.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import type { NodeEvent } from "../server/host/log.ts";
@@ -44,6 +50,8 @@ import { platform } from "../system/platform/platform.ts";
 import { Resources } from "../system/platform/resources.ts";
 import { absolutePath } from "../system/platform/runtime.ts";
 import { serverPlatform } from "../system/platform/server_platform.ts";
+import { exists } from "../system/storage/atomic_file.ts";
+import { REAL_HOST, statePath } from "../system/storage/state_store.ts";
 import { temporaryDirectory } from "../system/storage/temporary_directory.ts";
 import { MACHINE_NOTICE } from "../server/host/capacity_monitor.ts";
 import { ClusterLog } from "../server/host/cluster_log.ts";
@@ -53,12 +61,7 @@ import { drain, routerOf } from "../client/calls/drain.ts";
 import { Counts } from "../server/http/counts.ts";
 import { monitoringOf } from "./monitoring.ts";
 import { catchingErrors, openLocalClient, untilIndexed, untilReady } from "./own_node.ts";
-import {
-  type ClusterDescription,
-  type MachineInstance,
-  type RunOptions,
-  unknownOptionWarnings,
-} from "./run_options.ts";
+import { checkOptions, type ClusterDescription, type MachineInstance, type RunOptions } from "./run_options.ts";
 
 export { load } from "./load.ts";
 export type { ClusterDescription, MachineInstance, RunOptions } from "./run_options.ts";
@@ -73,7 +76,7 @@ export type { NodeAddress } from "../system/net/addresses.ts";
  * ```ts
  * import { type EmbeddedNode, runNode } from "@paxos/paxos/server";
  *
- * const node: EmbeddedNode = await runNode();
+ * const node: EmbeddedNode = await runNode({ temporary: true });
  * console.log((await node.health()).status); // 200
  * console.log((await (await node.metrics()).text()).includes("paxos_quorum 1")); // true
  * await node.stop();
@@ -122,18 +125,39 @@ export function runNode(options: RunOptions = {}): Promise<EmbeddedNode> {
   return withoutContext(() => Resources.acquire((resources) => start(options, resources)));
 }
 
+function configurationOf(options: RunOptions): ClusterConfiguration {
+  const { config, stateDir, temporary } = options;
+  const parse = (cluster: ClusterDescription): ClusterConfiguration =>
+    parseConfiguration(JSON.stringify(cluster), "the given configuration", { allowsAnyPort: true });
+  if (temporary) return parse(SINGLE_NODE);
+  if (typeof config === "object") return parse(config);
+  const found = loadConfiguration({ configFile: config, env: forNode(platform.env), allowsAnyPort: true });
+  // A name from an unset environment variable must not turn a member into a cluster of its own.
+  if ("name" in options || "config" in options) return found;
+  if (found === builtInConfiguration) {
+    if (stateDir) return parse(SINGLE_NODE);
+    throw new ConfigurationError(
+      "runNode has found no paxos.json, so it has no place for its data: pass stateDir or config. " +
+        "For a node that deletes its data when it stops, pass temporary: true.",
+    );
+  }
+  // A configuration that appears later must not hide the data of the node that ran without one.
+  const isSame = found.cluster === SINGLE_NODE.cluster && found.nodes.has("A");
+  if (stateDir && !isSame && exists(REAL_HOST, statePath(stateDir, SINGLE_NODE.cluster, "A"))) {
+    throw new ConfigurationError(
+      `${stateDir} has the data of a node that ran without a configuration, but ${found.source} describes another. ` +
+        `To keep using that data, pass config: ${JSON.stringify(SINGLE_NODE)}. Otherwise, pass name.`,
+    );
+  }
+  return found;
+}
+
 async function start(options: RunOptions, resources: Resources): Promise<EmbeddedNode> {
   if (serverPlatform.refusal !== null) throw new ConfigurationError(serverPlatform.refusal);
-  // A name from an unset environment variable must not turn a real node into a temporary one.
-  const isDefault = !("name" in options || "config" in options);
-  const { config = isDefault ? SINGLE_NODE : undefined, master = false, guardQueries = true } = options;
-  if (typeof guardQueries !== "boolean") {
-    throw new ConfigurationError("The option guardQueries is no boolean: pass true or false.");
-  }
+  checkOptions(options);
+  const { temporary: isTemporary = false, master = false, guardQueries = true } = options;
   const log = catchingErrors(options.log);
-  const configuration = typeof config === "object"
-    ? parseConfiguration(JSON.stringify(config), "the given configuration", { allowsAnyPort: true })
-    : loadConfiguration({ configFile: config, env: forNode(platform.env), allowsAnyPort: true });
+  const configuration = configurationOf(options);
   const names = [...configuration.nodes.keys()];
   const name = options.name ?? (names.length === 1 ? names[0] : undefined);
   if (name === undefined) throw new ConfigurationError(`The option name is missing: use one of ${names.join(", ")}.`);
@@ -156,7 +180,7 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
   if (machine !== undefined) resources.adopt(machinesInUse.add(machine), () => machinesInUse.delete(machine));
   const temporary = () => resources.adopt(temporaryDirectory("paxos-node-"), (made) => made[Symbol.dispose]()).path;
   const stateDir = options.stateDir ?? configuration.stateDir ??
-    (isDefault ? temporary() : defaultStateDir(platform.os, platform.env));
+    (isTemporary ? temporary() : defaultStateDir(platform.os, platform.env));
   let removal: string | null = null;
   const counts = new Counts();
   const event = (event: NodeEvent) => {
@@ -173,10 +197,7 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
   };
   const warn = (text: string) =>
     options.log ? log({ kind: "trouble", text }) : console.error(escapeForTerminal(`Node ${name}: ${text}`));
-  const isTemporary = isDefault && options.stateDir === undefined;
-  for (const warning of unknownOptionWarnings(options, isTemporary)) warn(warning);
-  // Options that come from an application's own settings may have a field of that name for something else.
-  const hasPage = typeof options.http === "string" || typeof options.http === "number";
+  const hasPage = options.http !== undefined;
   const page = hasPage ? await (await import("./page.ts")).Page.prepare(name, options, warn, event) : null;
   const ownLog = { showsMessages: false, sent: () => {}, received: () => {}, event };
   const server = await Server.start({

@@ -3,6 +3,7 @@ import type { KeyedInstance, Schema } from "../machine/keyed/definition.ts";
 import type { Settings } from "../node/replica/ports.ts";
 import type { NodeEvent } from "../server/host/log.ts";
 import type { NodeAddress } from "../system/net/addresses.ts";
+import { ConfigurationError } from "../system/platform/errors.ts";
 import { didYouMean } from "../system/platform/spelling.ts";
 
 /** The description of a cluster. It has the same keys as `paxos.json`. */
@@ -24,14 +25,19 @@ export interface ClusterDescription extends Partial<Settings> {
 /** An instance of any class that `machine` returns. */
 export type MachineInstance = KeyedInstance<Schema, Record<never, never>, Record<never, never>>;
 
-/** The options of `runNode`. */
+/** The options of `runNode`. Any other is refused. */
 export interface RunOptions {
   /** The name of the node to run. A one-node cluster needs none. */
   readonly name?: string;
-  /** The cluster, or the path of its file. With a name, the default is the file that `paxos serve` would use. */
+  /** The cluster, or the path of its file. The default is the configuration that `paxos serve` would use. */
   readonly config?: string | ClusterDescription;
-  /** The directory of the state files. The default comes from the configuration or the platform. */
+  /**
+   * The directory of the state files. The default comes from the configuration or the platform. If there is no name
+   * and no configuration, the node forms a one-node cluster there.
+   */
   readonly stateDir?: string;
+  /** Whether to run a new one-node cluster whose state is deleted when it stops. It reads no configuration. */
+  readonly temporary?: boolean;
   /** The state machine, as a class or as an instance that no other node uses. The default is the key-value store. */
   readonly machine?: MachineInstance | (new () => MachineInstance);
   /** Whether the cluster elects a master. It must be the same on all nodes. */
@@ -66,36 +72,43 @@ export interface RunOptions {
   readonly log?: (event: NodeEvent) => void;
 }
 
-const OPTIONS: Readonly<Record<keyof RunOptions, true>> = {
-  name: true,
-  config: true,
-  stateDir: true,
-  machine: true,
-  master: true,
-  join: true,
-  listen: true,
-  insecure: true,
-  guardQueries: true,
-  http: true,
-  httpTokens: true,
-  httpToken: true,
-  httpCert: true,
-  httpKey: true,
-  httpHost: true,
-  log: true,
+/** The types that each option may have, as `typeof` names them. */
+const OPTIONS: Readonly<Record<keyof RunOptions, readonly string[]>> = {
+  name: ["string"],
+  config: ["string", "object"],
+  stateDir: ["string"],
+  temporary: ["boolean"],
+  machine: ["function", "object"],
+  master: ["boolean"],
+  join: ["boolean"],
+  listen: ["string"],
+  insecure: ["boolean"],
+  guardQueries: ["boolean"],
+  http: ["string", "number"],
+  httpTokens: ["string"],
+  httpToken: ["string"],
+  httpCert: ["string"],
+  httpKey: ["string"],
+  httpHost: ["string"],
+  log: ["function"],
 };
 
-/**
- * Returns a warning for each unknown option of `runNode` that may be a mistake. None is refused, because
- * programs pass objects that also hold their own settings. For a temporary node, every one is suspect: it may have been
- * meant to name the state directory or the cluster.
- */
-export function unknownOptionWarnings(options: object, isTemporary: boolean): string[] {
-  // An application's `secure` must not be "corrected" to its opposite.
-  const omitted = Object.keys(OPTIONS).filter((option) => !(option in options) && option !== "insecure");
-  return Object.keys(options).filter((option) => !Object.hasOwn(OPTIONS, option)).flatMap((option) => {
-    const advice = didYouMean(option, omitted) ??
-      (isTemporary ? "without name, config or stateDir, the node deletes its state when it stops" : undefined);
-    return advice === undefined ? [] : [`runNode ignores the unknown option ${option}: ${advice}`];
-  });
+/** Refuses options that the node would ignore or misread, such as `statedir`, or `temporary: "false"`. */
+export function checkOptions(options: RunOptions): void {
+  for (const [option, value] of Object.entries(options)) {
+    if (!Object.hasOwn(OPTIONS, option)) {
+      // An application's `secure` must not be "corrected" to its opposite.
+      const advice = didYouMean(option, Object.keys(OPTIONS).filter((known) => known !== "insecure"));
+      throw new ConfigurationError(`runNode has no option ${option}: ${advice ?? "leave it out."}`);
+    }
+    const types = OPTIONS[option as keyof RunOptions];
+    if (value === undefined || types.includes(typeof value)) continue;
+    throw new ConfigurationError(`The option ${option} has the type ${typeof value}: pass a ${types.join(" or ")}.`);
+  }
+  const lasting = (["name", "config", "stateDir", "join"] as const).find((option) => options[option]);
+  if (options.temporary && lasting !== undefined) {
+    throw new ConfigurationError(
+      `A temporary node starts a new cluster and deletes it: leave out temporary or ${lasting}.`,
+    );
+  }
 }

@@ -36,7 +36,7 @@ longTest(
 );
 
 systemTest("a single node serves at once, and finishes a bound call that precedes stop", async () => {
-  await using node = await runNode({ machine: Wallet2 });
+  await using node = await runNode({ machine: Wallet2, temporary: true });
   assertEquals((await node.health("serving")).status, 200);
   const call = node.client.connect(Wallet1).do("pay", 1);
   await node.stop();

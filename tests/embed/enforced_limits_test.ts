@@ -26,7 +26,7 @@ const LIMITS = [
 
 for (const [what, method, name, longest, margin = 1] of LIMITS) {
   systemTest(`enforceLimits limits ${what} as a node does`, async () => {
-    await using node = await runNode({ machine: Keyed });
+    await using node = await runNode({ machine: Keyed, temporary: true });
     const call = (target: object, length: number) =>
       Reflect.get(target, method).call(target, name, name === "take" ? text(length) : length);
     const standalone = enforceLimits(new Keyed());

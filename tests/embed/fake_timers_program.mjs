@@ -101,7 +101,7 @@ for (const [name, install] of Object.entries(FAKES)) {
 }
 
 console.log("stop with a fake monotonic clock");
-const node = await runNode({ log() {} });
+const node = await runNode({ temporary: true, log() {} });
 clock = nodeMocks();
 performance.now = () => 0;
 await Promise.all([node.client.get(), node.stop()]);

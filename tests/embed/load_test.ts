@@ -124,7 +124,7 @@ systemTest("load warns of a wrong checksum", () => {
 
 systemTest("load and collectionsOf refuse a machine that a node runs", async () => {
   const machine = new Euros();
-  await using _node = await runNode({ machine });
+  await using _node = await runNode({ machine, temporary: true });
   assertThrows(() => loadText(machine, backupOf(1, {})), Error, "a node runs this machine");
   assertThrows(() => collectionsOf(machine), Error, "a node runs this machine");
 });

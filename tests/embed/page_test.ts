@@ -18,7 +18,7 @@ async function ask(url: string | URL, init?: RequestInit): Promise<string> {
 }
 
 systemTest("an embedded node serves its page and reads, refuses writes, and frees its port when it stops", async () => {
-  const node = await runNode({ machine: Hall, http: 0 });
+  const node = await runNode({ temporary: true, machine: Hall, http: 0 });
   const at = (path: string) => new URL(path, node.pageUrl);
   try {
     await node.client.connect(Hall).do("seat", { hall: "a", count: 2 });
@@ -29,14 +29,18 @@ systemTest("an embedded node serves its page and reads, refuses writes, and free
       assertStringIncludes(await ask(at(path), { method: "POST", body: "1" }), "405 ");
     }
     assertStringIncludes(await ask(at("/status"), { headers: { origin: "http://evil.example" } }), "403 ");
-    await assertRejects(() => runNode({ http: at(".").port }), ReportedError, "Give the option http another address");
+    await assertRejects(
+      () => runNode({ temporary: true, http: at(".").port }),
+      ReportedError,
+      "Give the option http another address",
+    );
     // An open stream must not hold up the stop.
     const events = await fetch(at("/events"));
     await Promise.all([node.stop(), events.text().catch(() => {})]);
   } finally {
     await node.stop();
   }
-  await (await runNode({ http: at(".").port })).stop();
+  await (await runNode({ temporary: true, http: at(".").port })).stop();
 });
 
 systemTest("an embedded node refuses options that would leave its page open by mistake", async () => {
@@ -47,12 +51,9 @@ systemTest("an embedded node refuses options that would leave its page open by m
     [{ http: 0, httpTokens: "missing" }, "missing"],
     [{ http: NaN }, "use a port"],
   ];
-  for (const [options, error] of refused) await assertRejects(() => runNode(options), ReportedError, error);
-});
-
-systemTest("options of an application that begin with http start no page", async () => {
-  await using node = await runNode({ httpPort: 3000, http: { port: 3000 } } as object);
-  assertEquals(node.pageUrl, undefined);
+  for (const [options, error] of refused) {
+    await assertRejects(() => runNode({ temporary: true, ...options }), ReportedError, error);
+  }
 });
 
 const PROGRAM = `
@@ -66,7 +67,7 @@ const PROGRAM = `
   import { runNode } from "@paxos/client/server";
   const Hall = machine({ name: "hall", collections: { seats: collection(), notes: collection() }, commands: {} });
   const [httpCert, httpKey] = process.argv.slice(2);
-  const options = { machine: Hall, http: "0.0.0.0:0", log() {} };
+  const options = { machine: Hall, temporary: true, http: "0.0.0.0:0", log() {} };
   const open = await runNode(options);
   const local = (node, path) => new URL(path, node.pageUrl.replace("0.0.0.0", "127.0.0.1"));
   for (const path of ["ui.js", "/status", "/values?prefix="]) console.log((await fetch(local(open, path))).status);

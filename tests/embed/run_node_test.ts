@@ -62,7 +62,7 @@ systemTest("a log callback that throws or rejects is reported once, and the node
     let reports = 0;
     console.error = () => reports++;
     try {
-      const node = await runNode({ log });
+      const node = await runNode({ temporary: true, log });
       assertEquals([(await node.client.propose("x")).outcome, await node.stop(), reports], ["chosen", null, 1]);
     } finally {
       console.error = error;
@@ -168,26 +168,16 @@ console.log((await node.client.status("A")).result, await node.stop());`;
   assertEquals(new TextDecoder().decode(stdout), "status null\n", new TextDecoder().decode(stderr));
 });
 
-async function warningsFor(options: object): Promise<string[]> {
-  const warnings: string[] = [];
-  await using node = await runNode({
-    ...options,
-    log: (event) => void (event.kind === "trouble" && warnings.push(event.text)),
-  });
-  assertEquals((await node.client.propose("hello")).outcome, "chosen");
-  return warnings;
-}
-
-systemTest("runNode warns of a misspelt option, but not of the application's own settings", async () => {
-  const stateDir = Deno.makeTempDirSync({ prefix: "paxos-test-" });
-  const warnings = await warningsFor({ stateDir, mashine: Counter, port: 8080, logs: "on", secure: true });
-  Deno.removeSync(stateDir, { recursive: true });
-  assertEquals(warnings, ["runNode ignores the unknown option mashine: did you mean machine?"]);
-});
-
-systemTest("a temporary node warns of every unknown option, because it may be meant to keep the state", async () => {
-  assertEquals(await warningsFor({ statedir: "data", dataDir: "data" }), [
-    "runNode ignores the unknown option statedir: did you mean stateDir?",
-    "runNode ignores the unknown option dataDir: without name, config or stateDir, the node deletes its state when it stops",
-  ]);
+systemTest("runNode refuses an option that it would ignore or misread", async () => {
+  const refused: [object, string][] = [
+    [{ statedir: "data" }, "no option statedir: did you mean stateDir?"],
+    [{ temporary: true, dataDir: "data" }, "no option dataDir: leave it out"],
+    [{ temporary: true, secure: true }, "no option secure: leave it out"],
+    [{ temporary: "false" }, "temporary has the type string: pass a boolean"],
+    [{ temporary: true, http: { port: 3000 } }, "http has the type object: pass a string or number"],
+    [{ temporary: true, stateDir: "data" }, "leave out temporary or stateDir"],
+    [{ temporary: true, config: "paxos.json" }, "leave out temporary or config"],
+    [{ temporary: true, name: "A" }, "leave out temporary or name"],
+  ];
+  for (const [options, error] of refused) await assertRejects(() => runNode(options), Error, error);
 });

@@ -22,6 +22,7 @@ async function warningsWith(changes: Partial<ServerPlatform>): Promise<string> {
   const warnings: string[] = [];
   await user.run("ann", async () => {
     await using node = await runNode({
+      temporary: true,
       machine: Audit,
       log: (event) => event.kind === "trouble" && warnings.push(event.text),
     });

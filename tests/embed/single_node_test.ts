@@ -36,7 +36,7 @@ const Second = secondWith(each("counts", (count: number) => 10 * count));
 for (const master of [false, true]) {
   systemTest(`a single node's first command has the newest version and the time (master: ${master})`, async () => {
     const before = Date.now();
-    await using node = await runNode({ machine: Second, master });
+    await using node = await runNode({ temporary: true, machine: Second, master });
     const time = await node.client.connect(Second).do("time", null);
     assert(time >= before - 1, `${time}`);
   }, SANITIZED);
@@ -59,7 +59,10 @@ for (const master of [false, true]) {
 systemTest("temporary nodes are independent, serve other clients, and leave nothing behind", async () => {
   await Promise.all(["a", "b", "c", "d"].map(async (letter) => {
     let file = "";
-    await using node = await runNode({ log: (event) => event.kind === "listening" && (file = event.statePath) });
+    await using node = await runNode({
+      temporary: true,
+      log: (event) => event.kind === "listening" && (file = event.statePath),
+    });
     const value = letter.repeat(100_000);
     assertEquals((await node.client.kv.put("key", value)).outcome, "chosen");
     using other = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
@@ -73,7 +76,7 @@ systemTest("temporary nodes are independent, serve other clients, and leave noth
 }, SANITIZED);
 
 systemTest("changing an answer does not change the node", async () => {
-  await using node = await runNode();
+  await using node = await runNode({ temporary: true });
   Object.assign((await node.client.status("A"))!.members[0]!, { name: "Z" });
   assertEquals((await node.client.status("A"))!.members[0]!.name, "A");
 }, SANITIZED);
@@ -108,5 +111,5 @@ systemTest("a single node does not start if the migration throws, and keeps its 
 }, SANITIZED);
 
 systemTest("runNode refuses a machine that is not from machine()", async () => {
-  await assertRejects(() => runNode({ machine: class {} as never }), Error, "is not from machine()");
+  await assertRejects(() => runNode({ machine: class {} as never, temporary: true }), Error, "is not from machine()");
 });

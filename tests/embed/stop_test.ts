@@ -19,7 +19,7 @@ async function assertStopsSoon(node: EmbeddedNode): Promise<void> {
 }
 
 systemTest("stop finishes the calls that have begun, refuses later ones, and fails readiness at once", async () => {
-  const node = await runNode();
+  const node = await runNode({ temporary: true });
   assertEquals((await node.health()).status, 200);
   // More writes than the client has sessions.
   const writes = Array.from({ length: 100 }, (_, index) => node.client.propose(`${index}`));
@@ -45,7 +45,7 @@ systemTest("stop finishes a call of several requests, but begins none", async ()
     [({ client }) => client.quota(), ["value", "refused"]],
   ];
   for (const [call, expected] of calls) {
-    const node = await runNode();
+    const node = await runNode({ temporary: true });
     const [early, , late] = await Promise.all([call(node), node.stop(), call(node)]);
     assertEquals([early.outcome, late.outcome], expected);
   }

@@ -87,7 +87,10 @@ systemTest("a node refuses to start without a working lock, on a taken port, and
   const oldest = `node-${Deno.build.os}-${Deno.build.arch === "x86_64" ? "x64" : "arm64"}`;
   await project.run(`npm install --no-bin-links ${oldest}@20.0.0`);
   for (const load of ['import("@paxos/client/server")', 'Promise.resolve(require("@paxos/client/server"))']) {
-    project.write("old.cjs", `${load}.then(({ runNode }) => runNode()).catch((error) => console.log(error.message));`);
+    project.write(
+      "old.cjs",
+      `${load}.then(({ runNode }) => runNode({ temporary: true })).catch((error) => console.log(error.message));`,
+    );
     assertMatch(
       await project.run(`node_modules/${oldest}/bin/node old.cjs`),
       /^A node cannot run on Node\.js 20\.0\.0: use/,
@@ -112,7 +115,7 @@ systemTest("a node leaves handlers, globals and descriptors as they were, with i
       await assert.rejects(runNode({ stateDir: "/proc/paxos" }), { name: "StateError" });
       const descriptors = [];
       for (const _ of [1, 2, 3]) {
-        const node = await runNode();
+        const node = await runNode({ temporary: true });
         assert(node.client instanceof PaxosClient);
         assert.equal((await node.client.propose("x".repeat(200_000))).outcome, "chosen");
         assert.deepEqual(look(), before);

@@ -35,7 +35,7 @@ import { runNode } from "@paxos/client/server";
 import Shop from "./shop";
 const item = { sizes: [{ eu: 42 }] };
 let node: Awaited<ReturnType<typeof runNode>>;
-beforeAll(async () => { node = await runNode({ machine: Shop, log() {} }); });
+beforeAll(async () => { node = await runNode({ temporary: true, machine: Shop, log() {} }); });
 afterAll(() => node.stop());
 afterEach(() => { ${runner}.useRealTimers(); });
 
@@ -64,7 +64,7 @@ test("a promise of the runtime is noticed", () => {
   expect(() => new Shop().do("wait")).toThrow("must not be async");
 });
 test("bytes arrive over the network", async () => {
-  const store = await runNode();
+  const store = await runNode({ temporary: true });
   const client = await PaxosClient.open({ cluster: "embedded", nodes: { A: store.address } });
   try {
     for (const bytes of [Buffer.from([255]), new TextEncoder().encode("x".repeat(5000))]) {
@@ -82,7 +82,7 @@ test("a system error keeps its reason", async () => {
 });
 test("a node works with fake timers", async () => {
   ${runner}.useFakeTimers();
-  const other = await runNode({ machine: Shop });
+  const other = await runNode({ machine: Shop, temporary: true });
   for (const { client } of [other, node]) expect(await client.connect(Shop).do("put", item)).toStrictEqual(item);
   await ${runner}.advanceTimersByTimeAsync(5000);
   expect(await other.client.connect(Shop).do("put", item)).toStrictEqual(item);
@@ -97,7 +97,7 @@ test("a node works with fake timers", async () => {
 export const SERVICE = `import { PaxosClient } from "@paxos/client";
 import { runNode } from "@paxos/client/server";
 import Shop from "./shop.ts";
-runNode({ machine: Shop }).then(async (node) => {
+runNode({ machine: Shop, temporary: true }).then(async (node) => {
   const client = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
   console.log(await client.connect(Shop).do("count"));
   await runNode({ config: "missing.json" }).catch(({ name }) => console.log(name));
@@ -181,7 +181,7 @@ if (workerData) {
   await mail.work("greet", (name) => void (console.log(name), stop.abort()), { signal: stop.signal });
   client.close();
 } else {
-  const node = await (await import("@paxos/client/server")).runNode({ machine: Mail });
+  const node = await (await import("@paxos/client/server")).runNode({ machine: Mail, temporary: true });
   new Worker(import.meta.filename, { workerData: node.address }).on("exit", () => node.stop());
 }
 `;

@@ -59,7 +59,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 }
 
 systemTest("an embedded node's metrics count queries by outcome, and escape names", async () => {
-  await using node = await runNode({ machine: Shop });
+  await using node = await runNode({ machine: Shop, temporary: true });
   const shop = node.client.connect(Shop);
   await shop.do("buy", 1);
   for (const seat of [1, 1]) await shop.ask("seat", seat);

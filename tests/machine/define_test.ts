@@ -116,7 +116,7 @@ Deno.test("an argument that could overflow the stack is rejected", () => {
 });
 
 systemTest("a connection returns typed results for commands and queries", async () => {
-  await using node = await runNode({ machine: Lottery });
+  await using node = await runNode({ machine: Lottery, temporary: true });
   const lottery = node.client.connect(Lottery);
   const count: number = await lottery.do("join", "ann");
   await assertRejects(() => lottery.do("join", "ann"), CallError, "ann takes part already");

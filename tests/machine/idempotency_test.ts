@@ -136,7 +136,7 @@ Deno.test("the storm of repeats catches a proposer that overlooks the answers of
 
 systemTest("do and ask take the options of a call, and refuse unknown ones", async () => {
   const Till = till();
-  await using node = await runNode({ machine: Till });
+  await using node = await runNode({ machine: Till, temporary: true });
   const connection = node.client.connect(Till);
   for (const idempotencyKey of ["k", "k", null, null]) {
     await connection.do("add", "a", { idempotencyKey, timeoutMs: 15_000 });

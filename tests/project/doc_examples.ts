@@ -15,7 +15,7 @@ const PRINT = /console\.log(\(.*\);) \/\/ (.*)$/gm;
 
 /** Precedes an example that uses `client` without declaring it. Each gets a cluster of its own. */
 const CLIENT =
-  'import { runNode } from "@paxos/paxos/server"; await using _node = await runNode(); const { client } = _node;';
+  'import { runNode } from "@paxos/paxos/server"; await using _node = await runNode({ temporary: true }); const { client } = _node;';
 
 export function examplesIn(files: Files): Example[] {
   return [...files].flatMap(([path, source]) =>

@@ -21,7 +21,7 @@ export default machine({
   "count_test.ts": `import { runNode } from "@paxos/paxos/server";
 import Count from "./count.ts";
 Deno.test("add", { sanitizeOps: true, sanitizeResources: true }, async () => {
-  await using node = await runNode({ machine: Count });
+  await using node = await runNode({ machine: Count, temporary: true });
   const count = node.client.connect(Count);
   // @ts-expect-error: there is no such command
   () => count.do("subtract");

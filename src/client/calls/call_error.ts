@@ -56,7 +56,7 @@ const QUERY_PREAMBLE = /^the state machine cannot read "(?:[^"\\]|\\.)*": /;
  *     },
  *   },
  * });
- * await using node = await runNode({ machine: Seats });
+ * await using node = await runNode({ machine: Seats, temporary: true });
  * const seats = node.client.connect(Seats);
  *
  * await seats.do("buy", "A1");

@@ -42,8 +42,8 @@ for (const seed of [1, 2, 3]) {
       ]][random.below(5)]!;
       return [name as string, argument, options];
     });
-    await using together = await runNode({ machine: Bank });
-    await using alone = await runNode({ machine: Bank });
+    await using together = await runNode({ machine: Bank, temporary: true });
+    await using alone = await runNode({ machine: Bank, temporary: true });
     const sizes = requestSizes(together.client);
     const call = (node: EmbeddedNode, [name, argument, options]: typeof calls[0], more = {}) =>
       essenceOf(Object(node.client.connect(Bank)).do(name, argument, { ...options, ...more }));
@@ -65,7 +65,7 @@ for (const seed of [1, 2, 3]) {
 }
 
 systemTest("a query has the same outcome in a batch and with a token as alone, whatever it returns", async () => {
-  await using node = await runNode({ machine: Bank });
+  await using node = await runNode({ machine: Bank, temporary: true });
   using remote = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
   const token = await tokenOf(node.client);
   const calls = [
@@ -93,7 +93,7 @@ systemTest("a query has the same outcome in a batch and with a token as alone, w
 });
 
 systemTest("a caller who changes an answer does not change the answer of another", async () => {
-  await using node = await runNode({ machine: Bank });
+  await using node = await runNode({ machine: Bank, temporary: true });
   const bank = node.client.connect(Bank);
   const expected = await bank.ask("rows", 0);
   const [, first, second] = await times(3, () => bank.ask("rows", 0));
@@ -112,7 +112,7 @@ const UNUSUAL_COMMANDS: Record<string, (at: number) => object> = {
 };
 for (const [condition, argumentOf] of Object.entries(UNUSUAL_COMMANDS)) {
   systemTest(`the commands of one turn run in their order, although ${condition}`, async () => {
-    await using node = await runNode({ machine: Bank });
+    await using node = await runNode({ machine: Bank, temporary: true });
     const bank = node.client.connect(Bank);
     // With few sessions, the commands that are sent again must open more.
     for (let round = 0; round < 4; round++) await times(3, () => bank.do("next", { ms: 0, length: 0 }));
@@ -126,7 +126,7 @@ for (const [condition, argumentOf] of Object.entries(UNUSUAL_COMMANDS)) {
 systemTest(
   "without batchCommands, each concurrent command has its own revision, and no later write overtakes it",
   async () => {
-    await using node = await runNode({ machine: Bank });
+    await using node = await runNode({ machine: Bank, temporary: true });
     const { client } = node;
     const bank = client.connect(Bank, { batchCommands: false });
     // Batches would start only after a few concurrent calls.
@@ -144,8 +144,8 @@ systemTest(
 
 for (const master of [false, true]) {
   systemTest(`an unguarded query has the same outcome and count as a guarded one (master: ${master})`, async () => {
-    await using guarded = await runNode({ machine: Bank, master });
-    await using node = await runNode({ machine: Bank, master, guardQueries: false });
+    await using guarded = await runNode({ temporary: true, machine: Bank, master });
+    await using node = await runNode({ temporary: true, machine: Bank, master, guardQueries: false });
     const sizes = requestSizes(node.client);
     const calls = [
       ...Object.keys(ODD).flatMap((name) => [["odd", [name, false]], ["odd", [name, true]]]),
@@ -166,7 +166,7 @@ for (const master of [false, true]) {
 }
 
 systemTest("guardQueries: false lifts the time limit only for the node's own client", async () => {
-  await using node = await runNode({ machine: Bank, guardQueries: false, log() {} });
+  await using node = await runNode({ temporary: true, machine: Bank, guardQueries: false, log() {} });
   using remote = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
   const own = node.client.connect(Bank);
   assertEquals([await own.ask("wait", 300), await times(3, (at) => own.ask("wait", 300 * (at % 2)))], [300, [
@@ -178,7 +178,7 @@ systemTest("guardQueries: false lifts the time limit only for the node's own cli
 });
 
 systemTest("a loop of unguarded queries lets a master work", async () => {
-  await using node = await runNode({ machine: Bank, master: true, guardQueries: false });
+  await using node = await runNode({ temporary: true, machine: Bank, master: true, guardQueries: false });
   const bank = node.client.connect(Bank);
   await bank.do("add", ["a", 1]);
   const writing = bank.do("add", ["a", 1]);
@@ -187,7 +187,7 @@ systemTest("a loop of unguarded queries lets a master work", async () => {
 });
 
 systemTest("each command of a batch has its own ID and random numbers", async () => {
-  await using node = await runNode({ machine: Bank });
+  await using node = await runNode({ machine: Bank, temporary: true });
   const bank = node.client.connect(Bank);
   const sizes = requestSizes(node.client);
   await times(4, () => bank.do("ids", null));
@@ -197,7 +197,7 @@ systemTest("each command of a batch has its own ID and random numbers", async ()
 });
 
 systemTest("an endless query among 63 good ones fails alone, and so does an endless command", async () => {
-  await using node = await runNode({ machine: Bank, log() {} });
+  await using node = await runNode({ temporary: true, machine: Bank, log() {} });
   const bank = node.client.connect(Bank);
   const sizes = requestSizes(node.client);
   const failedOf = (outcomes: Settled[]) => outcomes.flatMap((one, at) => "reason" in one ? [[at, one.code]] : []);
@@ -214,7 +214,7 @@ systemTest("an endless query among 63 good ones fails alone, and so does an endl
 });
 
 systemTest("stop finishes the calls that wait for the end of their turn, and refuses later ones", async () => {
-  const node = await runNode({ machine: Bank });
+  const node = await runNode({ machine: Bank, temporary: true });
   const bank = node.client.connect(Bank);
   const token = await tokenOf(node.client);
   await times(4, () => bank.do("report", 1));
@@ -229,7 +229,7 @@ systemTest("stop finishes the calls that wait for the end of their turn, and ref
 systemTest(
   "a query with a token sees its command without a request at an embedded node, and is counted (C21)",
   async () => {
-    await using node = await runNode({ machine: Bank });
+    await using node = await runNode({ machine: Bank, temporary: true });
     const bank = node.client.connect(Bank);
     assertEquals(bank.token, undefined);
     await times(10, () => bank.do("add", ["a", 1]));
@@ -241,7 +241,7 @@ systemTest(
 );
 
 systemTest("a query with a token that throws a refusal runs once, as a function call", async () => {
-  await using node = await runNode({ machine: Bank });
+  await using node = await runNode({ machine: Bank, temporary: true });
   const bank = node.client.connect(Bank);
   const atLeast = await tokenOf(node.client);
   const sizes = requestSizes(node.client);
@@ -251,7 +251,7 @@ systemTest("a query with a token that throws a refusal runs once, as a function 
 });
 
 systemTest("a backlog of slow direct queries shares runs, times out, and outlasts a stop", async () => {
-  const node = await runNode({ machine: Bank, master: true, guardQueries: false });
+  const node = await runNode({ temporary: true, machine: Bank, master: true, guardQueries: false });
   const bank = node.client.connect(Bank);
   await bank.do("add", ["a", 1]);
   await times(64, () => bank.ask("wait", 5));
@@ -268,11 +268,15 @@ systemTest("a backlog of slow direct queries shares runs, times out, and outlast
 });
 
 systemTest("runNode refuses a guardQueries that is no boolean", async () => {
-  await assertRejects(() => runNode({ machine: Bank, guardQueries: "false" as never }), Error, "pass true or false");
+  await assertRejects(
+    () => runNode({ temporary: true, machine: Bank, guardQueries: "false" as never }),
+    Error,
+    "pass a boolean",
+  );
 });
 
 systemTest("a loop of queries with a token lets the node work", async () => {
-  await using node = await runNode({ machine: Bank });
+  await using node = await runNode({ machine: Bank, temporary: true });
   const bank = node.client.connect(Bank);
   await bank.do("add", ["a", 1]);
   const atLeast = bank.token;
@@ -289,7 +293,7 @@ systemTest("a query with a token does not see its caller's context", async () =>
     commands: { touch() {} },
     queries: { store: () => storage.getStore() ?? "none" },
   });
-  await using node = await runNode({ machine: Spy });
+  await using node = await runNode({ machine: Spy, temporary: true });
   const spy = node.client.connect(Spy);
   await spy.do("touch");
   const sizes = requestSizes(node.client);
@@ -298,8 +302,8 @@ systemTest("a query with a token does not see its caller's context", async () =>
 });
 
 systemTest("a token is refused if it is malformed, from another cluster, or from the future", async () => {
-  await using node = await runNode({ machine: Bank });
-  await using other = await runNode({ machine: Bank });
+  await using node = await runNode({ machine: Bank, temporary: true });
+  await using other = await runNode({ machine: Bank, temporary: true });
   const own = await tokenOf(node.client);
   const wrong = [[await tokenOf(other.client), "not from this cluster"], [`${own}000`, "not from this cluster"]];
   for (

@@ -48,7 +48,7 @@ async function failureOf(call: Promise<unknown>): Promise<string> {
 }
 
 systemTest("a connection to an embedded node", async (test) => {
-  await using node = await runNode({ machine: Shop });
+  await using node = await runNode({ machine: Shop, temporary: true });
   const shop = node.client.connect(Shop);
 
   await test.step("do and ask return the answer, and null for none", async () => {

@@ -92,7 +92,7 @@ for (const next of ["query", "stop"]) {
 
 systemTest("a node that is stopped from within its own step ends without an error", async () => {
   let stop = () => {};
-  const node = await runNode({ machine: Bank, log: ({ kind }) => kind === "chosen" && stop() });
+  const node = await runNode({ temporary: true, machine: Bank, log: ({ kind }) => kind === "chosen" && stop() });
   stop = () => void node.stop();
   await node.client.propose("move");
   assertEquals(await node.finished, null);

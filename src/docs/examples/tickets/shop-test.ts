@@ -28,7 +28,7 @@ test("an order is confirmed once its mail is sent", () => {
 });
 
 test("only the holder can buy a seat, and a repeated purchase gets the same order", async (t) => {
-  const node = await runNode({ machine: Shop });
+  const node = await runNode({ machine: Shop, temporary: true });
   t.after(() => node.stop());
   const app = createApp(node, t.signal);
   const post = (path: string, body: object, key = crypto.randomUUID()) =>

@@ -1,7 +1,7 @@
 import { ConfigurationError, PaxosClient } from "@paxos/paxos/client";
 import { runNode } from "@paxos/paxos/server";
 
-await using node = await runNode(); // a temporary one-node cluster
+await using node = await runNode({ temporary: true }); // a temporary one-node cluster
 using client = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
 console.log((await client.kv.put("dark-mode", "on")).outcome); // chosen
 

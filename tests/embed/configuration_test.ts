@@ -1,0 +1,46 @@
+// Where `runNode` finds its cluster and keeps its data. Each start is a process, because the directory matters.
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
+import { assertEquals, assertStringIncludes } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { SHARED_CODE_CACHE } from "../support/paxos_process.ts";
+
+const PROGRAM = `import { runNode } from "@paxos/paxos/server";
+try {
+  await using node = await runNode(JSON.parse(Deno.args[0]));
+  console.log((await node.client.update((count) => String(Number(count) + 1))).value);
+} catch (error) {
+  console.log(error.message);
+}`;
+const NODES = { A: { host: "127.0.0.1", port: 0 } };
+const CONFIGURATION = JSON.stringify({ cluster: "clinic", nodes: NODES, stateDir: "state" });
+
+/** Returns how many starts the node's data has seen, or why it was refused. */
+async function countStart(cwd: string, options: object, variables: Record<string, string> = {}): Promise<string> {
+  Deno.writeTextFileSync(`${cwd}/program.js`, PROGRAM);
+  const map = `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`;
+  const args = ["run", "-A", "--no-config", map, "program.js", JSON.stringify(options)];
+  const env = { ...SHARED_CODE_CACHE, PAXOS_CONFIG: "", PAXOS_NODES: "", ...variables };
+  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args, cwd, env }).output();
+  return new TextDecoder().decode(stdout.length > 0 ? stdout : stderr).trim();
+}
+
+systemTest("runNode without options keeps its data where the configuration says, unless it is temporary", async () => {
+  using directory = temporaryDirectory("paxos test ");
+  const { path } = directory;
+  assertStringIncludes(await countStart(path, {}), "pass stateDir or config");
+  Deno.writeTextFileSync(`${path}/named.json`, CONFIGURATION);
+  assertEquals(await countStart(path, {}, { PAXOS_CONFIG: "named.json" }), "1");
+  Deno.renameSync(`${path}/named.json`, `${path}/paxos.json`);
+  assertEquals(await countStart(path, { temporary: true }), "1");
+  assertEquals(await countStart(path, {}), "2");
+});
+
+systemTest("a new configuration does not hide the data of a node that ran without one", async () => {
+  using directory = temporaryDirectory("paxos test ");
+  const { path } = directory;
+  assertEquals(await countStart(path, { stateDir: "state" }), "1");
+  Deno.writeTextFileSync(`${path}/paxos.json`, CONFIGURATION);
+  const config = { cluster: "embedded", nodes: NODES };
+  assertStringIncludes(await countStart(path, { stateDir: "state" }), `pass config: ${JSON.stringify(config)}`);
+  assertEquals(await countStart(path, { stateDir: "state", config }), "2");
+});
