@@ -183,6 +183,7 @@ export type { Position, PositionMessage, PositionRequestMessage } from "./node/p
 export type {
   AdvanceRequest,
   ChangesRequest,
+  CreateRequest,
   ExplainRequest,
   GetRequest,
   LeasesRequest,

@@ -18,6 +18,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
   },
   "Set up and operate a cluster": {
     init: () => import("./init.ts").then(({ init }) => init),
+    create: () => import("./create.ts").then(({ create }) => create),
     status: () => import("./status.ts").then(({ status }) => status),
     doctor: () => import("./doctor/doctor.ts").then(({ doctor }) => doctor),
     quota: () => import("./quota.ts").then(({ quota }) => quota),

@@ -27,7 +27,7 @@ const KEYS: Readonly<Record<Key, string>> = {
   nodes:
     'the initial members, 1 to 31, each as "NAME": { "host": HOST, "port": PORT }; also used to find a running cluster',
   join: "true: nodes only join a running cluster, and never bootstrap one (default: false)",
-  waitForAll: "true: a new cluster starts only when every initial member has answered (default: false)",
+  waitForAll: "true: the nodes create the cluster without `paxos create`, once all of them run and are empty",
   stateDir: "the state directory (default: a per-user directory, see `paxos help`)",
   secretFile: "the file with the secret of the cluster (default: no secret)",
   node: "the source file of a state machine, for `serve` and `sim` without --node (default: the key-value store)",
@@ -43,7 +43,7 @@ const TIMES: { readonly [K in keyof Settings]: string } = {
   takeoverMs: "delay before another node finishes an instance that its proposer left undecided",
   syncIntervalMs: "how often a node sends its instance number to a peer; also paces heartbeats and copy detection",
   joinIntervalMs: "initial interval between a node's requests to be admitted; doubles up to syncIntervalMs",
-  foundingMs: "how long bootstrap and the rollback check wait for all members before a majority is enough",
+  foundingMs: "how long a starting node waits for all members before a majority is enough",
 };
 
 const TIME_ROWS = Object.entries(TIMES).map(([key, text]) => [
@@ -57,10 +57,9 @@ export const init: Command = command({
   parameters: ["NAME=HOST..."],
   options: {
     secret: `also write ${SECRET_FILE}, the shared secret of all nodes and clients; implied if a HOST is not loopback`,
-    "wait-for-all":
-      "start the cluster only when all nodes run, so that a majority that has lost its disks cannot start an empty one (waitForAll)",
+    "wait-for-all": "let the nodes create the cluster by themselves, once all of them run and are empty (waitForAll)",
     "state-dir DIR": "the directory in which the nodes will keep their state (stateDir)",
-    join: `once the cluster runs: set "join" in the existing ${FILE}, so that no node can start an empty cluster`,
+    join: `once the cluster runs: set "join" in the existing ${FILE}, so that the nodes never create another`,
   },
   help: [
     `Writes ${FILE} for a new cluster into this directory. By default, the cluster has nodes A, B and C on this host. HOST may end in :PORT ` +
@@ -75,7 +74,7 @@ export const init: Command = command({
   },
   examples: {
     "paxos init": "a cluster on this host",
-    "paxos init A=host1 B=host2 C=host3 --wait-for-all": "a cluster on several hosts",
+    "paxos init A=host1 B=host2 C=host3": "a cluster on several hosts",
   },
 }, (given, terminal) => {
   const named = given["NAME=HOST"];
@@ -112,6 +111,10 @@ export const init: Command = command({
   if (hidden) terminal.note(`warning: commands in this directory now use ${FILE} instead of ${hidden}`);
   const [first] = nodes.keys();
   terminal.print(asTyped(`wrote ${FILE}: give it to all nodes, then start each of them: paxos serve ${first}`));
+  const isOneHost = !isReachable || new Set(nodes.values().map(({ host }) => host)).size === 1;
+  if (!isOneHost && !given["wait-for-all"]) {
+    terminal.print(asTyped("when all of them run, create the cluster: paxos create"));
+  }
   return EXIT.done;
 });
 

@@ -1,7 +1,6 @@
 import type { OnProgress } from "../client/backup/item.ts";
 import type { Segment } from "../node/replica/log/segment.ts";
 import { nodeAddress } from "../system/config/configuration.ts";
-import { ENVIRONMENT_SOURCE } from "../system/config/environment.ts";
 import { writeAddress } from "../system/net/addresses.ts";
 import { instanceAfterRecovery, MAX_SKIP_TO } from "../node/protocol/instance_numbers.ts";
 import { ConfigurationError, ignoreErrors, UsageError } from "../system/platform/errors.ts";
@@ -46,9 +45,8 @@ export const recover: Command = command(
     },
     repeatable: ["from"],
     help: [
-      'Stop all nodes, set "join": true on every host (`paxos init --join`, or PAXOS_JOIN=true if you use PAXOS_NODES), ' +
-      "and run this on one host only. It makes NODE " +
-      "the first member of a new cluster with the surviving data. The other nodes then join with empty disks.",
+      "Stop all nodes, and run this on one host only. It makes NODE " +
+      "the first member of a new cluster with the surviving data. Then start the other nodes with --join and empty disks.",
       "A state file from another host needs its directory NODE.ID.log beside it. A cluster that is recovered from a " +
       "backup gets the quota recorded there, or a larger one if the data needs it. If you run this command as root, " +
       "the state directory keeps its owner.",
@@ -125,25 +123,14 @@ export const recover: Command = command(
       warnIfAheadOfClock(state.instanceNumber, nowMs, "pass the highest token with --above", terminal);
 
       const others = [...nodes.keys()].filter((other) => other !== name);
-      const lacksJoin = others.length > 0 && !configuration.join;
-      const setJoin = configuration.source === ENVIRONMENT_SOURCE
-        ? "set PAXOS_JOIN=true on every host"
-        : 'set "join": true in the configuration of every host (`paxos init --join` does that)';
       if (isDryRun) {
         note(
           `node ${name} would become the only member of a new cluster with this data, and old state files would be kept`,
         );
         if (others.length > 0) note(`${others.join(" and ")} would then join with empty disks`);
         if (running.length > 0) note(`first stop the running nodes: ${running.map((node) => node.name).join(", ")}`);
-        if (lacksJoin) note(`first ${setJoin}`);
         note("nothing was changed");
         return EXIT.done;
-      }
-      if (lacksJoin) {
-        throw new ConfigurationError(
-          `Nothing was changed, because ${others.join(" and ")} could start an empty cluster: ` +
-            `${setJoin}, and repeat this command.`,
-        );
       }
       const strays = local.filter(({ path, owner }) => path !== statePath(stateDir, cluster, owner.name));
       const files = { stateDir, cluster, name, others, strays: strays.map(({ path }) => path) };
@@ -158,7 +145,7 @@ export const recover: Command = command(
         print("a client may still hold a lock that was lost: stop such clients, or wait for their leases to end");
       }
       print(`next, with your usual options: ${serve(name)}`);
-      for (const other of others) print(`then, one node at a time, on the host of ${other}: ${serve(other)}`);
+      for (const other of others) print(`then, one node at a time, on the host of ${other}: ${serve(other)} --join`);
       if (others.length === 0) return EXIT.done;
       const file = statePath(stateDir, cluster, "NODE");
       print(`a node that still has its old ${file} cannot join: stop it, unless it exits within five seconds`);

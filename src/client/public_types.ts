@@ -40,7 +40,7 @@ export type {
   StepFailure,
 } from "../node/state/store/steps.ts";
 export type { UpdateOptions } from "./api/options.ts";
-export type { FailureKind, QuotaOutcome, UpdateOutcome } from "./api/outcomes.ts";
+export type { CreateOutcome, FailureKind, QuotaOutcome, UpdateOutcome } from "./api/outcomes.ts";
 export type { ValueChange } from "./calls/update.ts";
 export type { Answer, Arguments, Names } from "../machine/definition.ts";
 export type {

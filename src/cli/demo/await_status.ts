@@ -23,23 +23,16 @@ export function awaitStatus(
   return pollUntil(attempt, timeoutMs, POLL_MS);
 }
 
-/**
- * Waits until every node knows that all are admitted, and returns the next instance; `null` on a timeout. An initial
- * member says that it is ready before its admission is chosen, and that entry would show in the demo's first round.
- */
+/** Waits until every node votes, and returns the next instance; `null` on a timeout. */
 export async function awaitBootstrap(
   client: Pick<PaxosClient, "status">,
   names: readonly string[],
   timeoutMs: number,
 ): Promise<number | null> {
-  const statuses = await awaitStatus(client, names, timeoutMs, (all) => all.every(isBootstrapped));
+  const statuses = await awaitStatus(client, names, timeoutMs, (all) => all.every((status) => status?.votes));
   return statuses === null ? null : newestInstance(statuses);
 }
 
 export function newestInstance(statuses: Statuses): number {
   return Math.max(...statuses.map((status) => status?.nodeInstanceNumber ?? 0));
-}
-
-function isBootstrapped(status: StatusResult | null): boolean {
-  return status !== null && status.members.every(({ memory }) => memory !== null);
 }

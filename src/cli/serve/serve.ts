@@ -48,8 +48,8 @@ const DESCRIPTION = {
     "log text|json": "print text, or one JSON object per line with whole messages (default: text)",
   },
   help: [
-    "Start one node on each host, with the same configuration. The nodes keep the same values. Three nodes keep working when one of them " +
-    "is down, and five when two are. `paxos init` writes a configuration. Without one, nodes A, B and C run on this host.",
+    "Start one node on each host, with the same configuration, and then run `paxos create` once. The nodes keep the same values. Three nodes keep working when one of them " +
+    "is down, and five when two are. `paxos init` writes a configuration. Without one, nodes A, B and C run on this host. Nodes on one host need no `paxos create`.",
     "The node runs until Ctrl+C or SIGTERM, or on a terminal without `nohup` until SIGHUP. It prints messages and " +
     "chosen values. This log is rate-limited. " +
     "After a restart, the node resumes from its saved state. If that is lost, the other nodes readmit it automatically.",

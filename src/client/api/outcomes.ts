@@ -85,6 +85,13 @@ export type UpdateOutcome =
   | Extract<ProposeOutcome, { outcome: "chosen" }> & { readonly value: string | null }
   | Exclude<ProposeOutcome, { outcome: "chosen" }>;
 
+/** The outcome of `create`. */
+export type CreateOutcome =
+  /** The cluster has a quorum. With `exists`, this call has changed nothing. */
+  | { readonly outcome: "created" | "exists"; readonly clusterId: string }
+  /** `refused`: the nodes belong to several clusters. `unknown`: the time has run out, and the call may be repeated. */
+  | { readonly outcome: "refused" | "unknown"; readonly reason: string };
+
 /** The result of a read. */
 export type GetOutcome =
   /** The value was read. */

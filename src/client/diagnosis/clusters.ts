@@ -1,5 +1,4 @@
 // Detects that the nodes of one configuration belong to several clusters, and infers how that came about.
-import { isLaterCluster } from "../../node/protocol/diagnostic.ts";
 import { maySpanRecovery } from "../../node/protocol/instance_numbers.ts";
 import { type Answer, answersOf, type NodeReport } from "./reports.ts";
 
@@ -24,7 +23,7 @@ export function splitOf(reports: readonly NodeReport[]): Split | null {
   if (clusters.length < 2) return null;
   const lines = clusters.map((cluster) => {
     const [{ clusterId, nodeInstanceNumber, members }] = cluster;
-    return `cluster ${clusterId ?? "without an ID"}: ${namesOf(cluster)} at instance ${nodeInstanceNumber}; ` +
+    return `cluster ${clusterId}: ${namesOf(cluster)} at instance ${nodeInstanceNumber}; ` +
       `its members are ${members.map(({ name }) => name).join(", ")}`;
   });
   const [one, other] = clusters as [Cluster, Cluster];
@@ -44,15 +43,6 @@ function causeOf(kept: Cluster, stray: Cluster): Omit<Split, "lines"> | null {
   const bad = namesOf(stray);
   const seat = ([{ members }]: Cluster, { name }: Answer) => members.find((member) => member.name === name);
   const keepFiles = "rename their present state files, which hold the only copy of what was written to that cluster";
-  if (stray.every((node) => seat(kept, node)?.memory) && kept.every((node) => seat(stray, node)?.memory === null)) {
-    const [{ name }] = kept;
-    return {
-      text: `${bad} started empty and bootstrapped a new cluster, while ${good} kept the earlier data`,
-      next: `leave ${good} running; stop ${bad}, ${keepFiles}, and start them with their original volumes. ` +
-        `If those are lost, run \`paxos recover ${name}\` on the host of ${name}, with all nodes stopped. ` +
-        "Keep the new cluster only if you meant to discard the earlier data",
-    };
-  }
   // Recovery admits its first member far above every instance of the old cluster.
   const firstAdmission = ([{ members }]: Cluster) => Math.min(...members.map(({ since }) => since));
   if (maySpanRecovery(stray[0].nodeInstanceNumber, firstAdmission(kept)) && stray.every((node) => !seat(kept, node))) {
@@ -65,30 +55,19 @@ function causeOf(kept: Cluster, stray: Cluster): Omit<Split, "lines"> | null {
       next: `leave ${good} running; stop ${bad}, ${keepFiles}, and start them with --join`,
     };
   }
-  const later = stray.flatMap(({ troubles }) => troubles).find(isLaterCluster);
-  const text = `the cluster of ${bad} seems to have been bootstrapped after that of ${good}, so it is not ready`;
-  return later?.next === undefined ? null : { text, next: later.next };
+  return null;
 }
 
-/** Groups the answers by cluster. Nodes that know of no admitted member belong to none yet, and are left out. */
+/** Groups the answers by cluster. Empty nodes belong to none yet, and are left out. */
 function clustersOf(answers: readonly Cluster[0][]): Cluster[] {
   const clusters: [Cluster[0], ...Cluster[0][]][] = [];
   for (const answer of answers.toSorted((a, b) => b.nodeInstanceNumber - a.nodeInstanceNumber)) {
-    if (answer.members.every(({ memory }) => memory === null)) continue;
-    const cluster = clusters.find((nodes) => nodes.some((node) => areTogether(node, answer)));
+    if (answer.clusterId === undefined) continue;
+    const cluster = clusters.find(([{ clusterId }]) => clusterId === answer.clusterId);
     if (cluster === undefined) clusters.push([answer]);
     else cluster.push(answer);
   }
   return clusters;
-}
-
-/**
- * Returns whether two nodes are in the same cluster. If one has no cluster ID yet, a storage ID that both member
- * lists have shows that.
- */
-function areTogether(a: Cluster[0], b: Cluster[0]): boolean {
-  if (a.clusterId !== undefined && b.clusterId !== undefined) return a.clusterId === b.clusterId;
-  return a.members.some(({ memory }) => memory !== null && b.members.some((member) => member.memory === memory));
 }
 
 function namesOf(cluster: Cluster): string {

@@ -171,7 +171,9 @@ function lostMajority(reports: readonly NodeReport[], options: StartOptions): Fi
     memory !== null && waiting.some((node) => node.name === name && node.memory !== memory)
   ).map(({ name }) => name);
   if (lost.length === 0 || 2 * (members.length - lost.length) > members.length) return [];
-  const text = `${lost.join(" and ")} have lost their state, so this cluster can never choose a value again`;
+  const text = `${
+    lost.join(" and ")
+  } have lost their state, so the other members have no quorum that could admit them again`;
   const recovery = recoverySteps(reports, options);
   const next = `if their state still exists, as on an unmounted volume, restart them with it; otherwise ${recovery}`;
   return [{ kind: "majority_lost", node: null, text, next }];
@@ -185,11 +187,9 @@ export function recoverySteps(reports: readonly NodeReport[], options: StartOpti
   const { name } = answersOf(reports).sort((a, b) =>
     +!b.outvoted - +!a.outvoted || b.nodeInstanceNumber - a.nodeInstanceNumber || +b.votes - +a.votes
   )[0]!;
-  return 'stop all nodes; set "join": true in every configuration ' +
-    "(`paxos init --join`, or PAXOS_JOIN=true if you use PAXOS_NODES); " +
-    `on the host of ${name}, run ` +
+  return `stop all nodes; on the host of ${name}, run ` +
     `\`${commandLine(`recover ${name}`, options)}\` and start ${name}; ` +
-    "then start the other nodes one at a time. A node that still has its old state cannot join, so stop it, " +
+    "then start the other nodes with --join, one at a time. A node that still has its old state cannot join, so stop it, " +
     "check with `paxos status` that its state was not newer, rename its state file, and start it again";
 }
 
@@ -244,7 +244,7 @@ function nextStep(
       if (isReceiving(name, reports)) {
         return `keep the other members running, and look again: ${commandLine("status", { config: options.config })}`;
       }
-      if (code === "waits_for_all") return "start every initial member; a majority is not enough";
+      if (code === "waits_for_all" || code === "not_created") return next!;
       return absent.length > 0
         ? "start the other members; a majority of them admits it"
         : next ?? `fix any other problem first, then look again: ${commandLine("doctor", options)}`;

@@ -160,13 +160,9 @@ export function missingMachineFile(
 export function adviceOf(reports: readonly NodeReport[], configuration: ClusterConfiguration): string[] {
   const { source, nodes, join, http } = configuration;
   if (http) return [];
-  const [list, renew, setJoin] = source === ENVIRONMENT_SOURCE
-    ? ["PAXOS_NODES", "change PAXOS_CLUSTER and unset PAXOS_JOIN", "set PAXOS_JOIN=true on all hosts"]
-    : [
-      source,
-      `give ${source} a new "cluster" and no "join"`,
-      `put "join": true into ${source}, the same file for all hosts`,
-    ];
+  const [list, dropJoin] = source === ENVIRONMENT_SOURCE
+    ? ["PAXOS_NODES", "unset PAXOS_JOIN"]
+    : [source, `remove "join" from ${source}`];
   const answers = answersOf(reports);
   const members = membersOf(reports);
   // A single member is a development cluster, which no configuration can describe.
@@ -178,7 +174,7 @@ export function adviceOf(reports: readonly NodeReport[], configuration: ClusterC
     const noData = `no node has any data: start them with their volumes; ${fromBackup}`;
     // A node that gives its own advice knows more than this configuration, which need not be the one that it runs with.
     const hasAdvice = answers.some(({ troubles }) => troubles.some(({ kind, next }) => kind === "waiting" && next));
-    return hasAdvice ? [noData] : [noData, `all nodes wait to be admitted; to bootstrap a new cluster, ${renew}`];
+    return hasAdvice ? [noData] : [noData, `all nodes wait to be admitted; to create a new cluster, ${dropJoin}`];
   }
   const differences = [
     ...members.filter(({ name }) => !nodes.has(name)).map(({ name, address }) => `${name} (${address}) is missing`),
@@ -189,9 +185,7 @@ export function adviceOf(reports: readonly NodeReport[], configuration: ClusterC
     ...[...nodes.keys()].filter((name) => !members.some((member) => member.name === name))
       .map((name) => `${name} is not a member`),
   ];
-  const outdated = differences.length === 0 ? [] : [`${list} is out of date: ${differences.join(", ")}`];
-  const isBootstrapped = members.every(({ memory }) => memory !== null);
-  return isBootstrapped && !join ? [...outdated, `all members are known: ${setJoin}`] : outdated;
+  return differences.length === 0 ? [] : [`${list} is out of date: ${differences.join(", ")}`];
 }
 
 function seconds(ms: number): string {

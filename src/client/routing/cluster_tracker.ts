@@ -82,10 +82,7 @@ export class ClusterTracker {
     const { nodes, ask, replaced } = this.options;
     const found = await ask(nodes.candidates(node), (response): Verdict<(ClientResponse & StatusResult) | null> => {
       if (response.result !== "status" || !hasQuorum(response)) return { kind: "refusal", value: null };
-      if (this.accepts(response)) return { kind: "final", value: response };
-      // A cluster that is still bootstrapping is about to choose an ID.
-      const isUnfinished = response.clusterId === undefined;
-      return isUnfinished ? { kind: "refusal", value: null } : { kind: "inconclusive", value: response };
+      return { kind: this.accepts(response) ? "final" : "inconclusive", value: response };
     });
     const status = found?.value;
     if (!status) return false;

@@ -104,6 +104,8 @@ export function describeRequest(request: ClientRequest, write = describeWrite): 
       return `request for the changes of ${describeKey(request.key)} above revision ${request.after}`;
     case "remove":
       return `request to remove ${request.member}`;
+    case "create":
+      return "request to create the cluster";
     case "advance":
       return `request to skip to instance ${request.instanceNumber}`;
     default:

@@ -33,13 +33,13 @@ export interface Diagnostic {
     | "index_failed"
     | "index_halted"
     | "kept_state"
-    | "later_cluster"
     | "lookup_failed"
     | "majority_unknown"
     | "migration_halted"
     | "migration_mistake"
     | "misfit_items"
     | "newer_copy"
+    | "not_created"
     | "older_majority"
     | "other_machine"
     | "other_protocol"
@@ -68,6 +68,7 @@ export type DiagnosticCode = NonNullable<Diagnostic["code"]>;
 const KINDS: Readonly<Partial<Record<DiagnosticCode, DiagnosticKind>>> = {
   waiting: "waiting",
   waits_for_all: "waiting",
+  not_created: "waiting",
   not_a_member: "not_a_member",
   other_configuration: "other_configuration",
   separate_clusters: "other_configuration",
@@ -133,11 +134,6 @@ export const DIAGNOSTIC_INTERVALS = 8;
 /** Returns whether the problem is that no majority of the members shares a state. */
 export function isDivergence({ code }: Diagnostic): boolean {
   return code === "diverged";
-}
-
-/** Returns whether the problem is that an earlier cluster of the same name is serving. */
-export function isLaterCluster({ code }: Diagnostic): boolean {
-  return code === "later_cluster";
 }
 
 /** Returns whether a rollout must stop at this problem, before it replaces the nodes that still work. */

@@ -58,11 +58,10 @@ export interface Hello {
   /** @internal */
   readonly predecessors?: readonly Predecessor[];
   /**
-   * A node that the sender hears, and that serves an earlier cluster of the same name.
-   *
-   * @internal
+   * Set if the sender is empty, and ready to become an initial member. `clusterId` is that of the cluster which it
+   * would create with the storage IDs that it has heard.
    */
-  readonly yieldsTo?: string;
+  readonly bootstrap?: { readonly address: string; readonly firstInstance: number; readonly clusterId?: string };
   /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
   readonly timeMs?: number;
   /** The last checksum of its state. */

@@ -62,13 +62,6 @@ export interface SyncMessage extends Typed<"sync">, Place {
    */
   readonly successor?: Successor;
   /**
-   * To a cluster that was bootstrapped later: the sender's has a majority. `admittedAt` is the address at which that
-   * has admitted a member with the receiver's name.
-   *
-   * @internal
-   */
-  readonly senior?: { readonly address: string; readonly admittedAt?: string };
-  /**
    * Asks for a piece of the store.
    *
    * @internal
@@ -127,7 +120,7 @@ export type LeaseView = Holder | "none" | "unknown";
 export interface SnapshotMessage extends Typed<"snapshot"> {
   /** The current instance of the sender. */
   readonly instanceNumber: number;
-  /** The replicated state before that instance. Once there is a cluster ID, a digest stands for the keys. */
+  /** The replicated state before that instance. A digest stands for the keys. */
   readonly snapshot: Snapshot;
   /** What the sender knows of the lease. */
   readonly lease: LeaseView;
@@ -137,11 +130,6 @@ export interface SnapshotMessage extends Typed<"snapshot"> {
   readonly hasVote?: boolean;
   /** The storage ID whose `join` this answers; `null` if this is not an answer. */
   readonly answers: string | null;
-  /**
-   * The sender's storage ID, if it abandoned another bootstrap and awaits admission. Its earlier IDs must not be
-   * admitted.
-   */
-  readonly memory?: string;
   /**
    * What the receiver seems to lack, if `snapshot` has only a digest of the keys.
    *
@@ -177,15 +165,6 @@ export interface Fetch {
   readonly cursor: Cursor | null;
   /** The value that the final snapshot must have as its `answers`. */
   readonly answers: string | null;
-}
-
-/**
- * A snapshot without the sessions and the store, which membership and leases do not need.
- *
- * @internal
- */
-export interface SnapshotHeader extends Omit<SnapshotMessage, "snapshot"> {
-  readonly snapshot: Pick<Snapshot, "members" | "clusterId" | "leaseWindowMs">;
 }
 
 /** A node that requests admission. */

@@ -33,8 +33,6 @@ type OtherField =
   | (keyof ForwardedChange | "relay")
   // Flow control adds it to a `fetch` or a `heartbeat`.
   | "has"
-  // `Seniority` adds it to a `position` or a `successor`.
-  | "senior"
   // `Place` declares these for the messages of Paxos.
   | ("ticket" | "mayLag" | "learners");
 
@@ -91,9 +89,6 @@ export function helloOf(message: PeerMessage): Hello | undefined {
   return isSync(message, "heartbeat") ? message.hello : undefined;
 }
 
-// Constructors. In these, `decidedId: null` reports no decision. The presence of the key makes `Bootstrap` treat the
-// message like a vote, so that only verified members of the cluster exchange it.
-
 /** Tells a peer the sender's instance, so that the one that is behind can catch up. */
 export function positionSync(instanceNumber: number): Sync<"position"> {
   return { type: "sync", instanceNumber };
@@ -115,17 +110,17 @@ export function forwardSync(
   updates: readonly Update[],
   change: ForwardedChange | null,
 ): Sync<"forward"> {
-  return { type: "sync", instanceNumber, decidedId: null, updates, ...change };
+  return { type: "sync", instanceNumber, updates, ...change };
 }
 
 /** Shares the outputs of slow commands. A run without outputs gives up the sender's reservation. */
 export function runSync(instanceNumber: number, run: CommandRun): Sync<"run"> {
-  return { type: "sync", instanceNumber, decidedId: null, run };
+  return { type: "sync", instanceNumber, run };
 }
 
 /** Warns the peers of a call that exceeded the time limit. */
 export function overlongSync(instanceNumber: number, overlong: Overlong): Sync<"overlong"> {
-  return { type: "sync", instanceNumber, decidedId: null, overlong };
+  return { type: "sync", instanceNumber, overlong };
 }
 
 /** Asks a donor for the next slice of its store. */

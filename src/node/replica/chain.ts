@@ -3,7 +3,7 @@ import type { AcceptMessage } from "../../paxos/instance/messages.ts";
 import type { Entry } from "../state/entry.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS, wholeUpdateBytes } from "./whole_updates.ts";
-import { admit, reasonToDrop, route } from "./inbound.ts";
+import { admit, route } from "./inbound.ts";
 import { instanceAfter } from "../protocol/instance_numbers.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
 import { isSync } from "../protocol/sync.ts";
@@ -59,7 +59,6 @@ export class Chain extends Parts {
     // A skip displaces all of the above. What follows may travel with it.
     entry = this.instanceSkip.replace(entry);
     entry = this.idleSessions.addTo(entry);
-    entry = this.identity.addTo(entry);
     return this.time.addTo(entry);
   }
 
@@ -147,10 +146,9 @@ export class Chain extends Parts {
     super.timerFired(name);
   }
 
-  /** Handles a message from a peer or from this node, unless it is for another state machine or cluster. */
+  /** Handles a message from a peer or from this node, unless it is for another state machine. */
   override receive(from: string, message: PeerMessage): void {
-    const reason = reasonToDrop(this, from, message);
-    if (reason !== null) return this.out.drop(`${message.type}: ${reason.text}`, reason.isRoutine);
+    if (!this.machines.understands(from, message)) return this.out.drop(`${message.type}: of another state machine`);
     if ("proposalId" in message) {
       this.runtime.pacing.expectMessages();
       if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
@@ -256,12 +254,13 @@ export class Chain extends Parts {
     if (typeof saved.snapshot.quota !== "number") {
       throw new Error('the saved state has no quota: see "On a host of your own" in src/docs/reference/upgrading.md');
     }
-    const state = lifecycle.reconcileBootstrap(this, saved);
+    const state = lifecycle.withOptions(this, saved);
     this.voter.restore(state);
     super.restore(state);
     this.rollbackDetector.restore(state.peers ?? []);
     this.copies.restore(state);
-    this.identity.restore(state);
+    this.identity.succession.predecessors = state.predecessors ?? [];
+    this.bootstrap.restore(state);
     this.stateChecksums.restore(state);
   }
 }

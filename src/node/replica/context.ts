@@ -1,5 +1,6 @@
 import type { LeaseGuard } from "./lease_guard.ts";
 import type { Slice } from "../protocol/messages.ts";
+import type { Entry } from "../state/entry.ts";
 import type { NodeView } from "./node_view.ts";
 import type { Outbox, TimerName } from "./outbox.ts";
 import type { PendingUpdates } from "./pending_updates.ts";
@@ -15,8 +16,6 @@ import type { Runtime } from "../machine/runtime.ts";
 export type Verdict =
   /** It has lost promises or votes, or a copy of it has started. */
   | "outdated"
-  /** It was never admitted, and another cluster takes precedence. */
-  | "other cluster"
   /** It may vote at its new address. */
   | "moved";
 
@@ -43,6 +42,7 @@ export interface Context extends NodeView {
   readonly otherMaster: string | null;
   leaseStatus(): { readonly mode: string };
   offerSoon(): void;
+  learn(entry: Entry): void;
   sendSnapshot(to: string, answers: string | null): void;
   sendHead(to: string, answers: string | null, slice: Slice | undefined): void;
   peerIsAhead(name: string): void;

@@ -37,35 +37,13 @@ function screen(node: Parts, from: string, message: PeerMessage): PeerMessage | 
   return message.type === "snapshot" ? node.transfer.complete(from, message) : message;
 }
 
-interface DropReason {
-  readonly text: string;
-  readonly isRoutine?: boolean;
-}
-
-/** Returns why the message must be dropped, or `null` if its sender's state machine and cluster match this node's. */
-export function reasonToDrop(node: Parts, from: string, message: PeerMessage): DropReason | null {
-  if (!node.machines.understands(from, message)) return { text: "of another state machine" };
-  const isVote = "proposalId" in message || (message.type === "position" && node.state.members.find(from));
-  if ((isVote || "decidedId" in message) && !node.bootstrap.admits(from, message)) {
-    return { text: "its sender has not shown yet that it belongs to this cluster", isRoutine: true };
-  }
-  return null;
-}
-
 /** Routes a synchronization, membership or poll message to its part. */
 export function route(node: Parts & PollHooks, from: string, message: Exclude<PeerMessage, ChainMessage>): void {
   switch (message.type) {
     case "sync":
-      node.bootstrap.heard(from);
       return routeSync(node, from, message);
-    case "snapshot": {
-      if (!node.bootstrap.hear(from, message)) return node.out.drop("snapshot: of another cluster");
-      node.catchUp(from, message);
-      node.voter.receiveAnswer(from, message);
-      // The snapshot may have verified the sender's cluster, which releases its held message.
-      const held = node.bootstrap.release(from);
-      return held === null ? undefined : node.receive(from, held);
-    }
+    case "snapshot":
+      return node.catchUp(from, message);
     case "join":
       return node.voter.receiveJoin(from, message);
     case "position_request":
@@ -83,7 +61,8 @@ function routeSync(node: Parts, from: string, message: SyncMessage): void {
   const { kind, sync } = classifySync(message);
   switch (kind) {
     case "heartbeat":
-      return node.heartbeats.receive(from, sync.hello);
+      node.heartbeats.receive(from, sync.hello);
+      return node.bootstrap.review();
     case "run":
       return node.runtime.receive({ run: sync.run });
     case "overlong":

@@ -48,7 +48,7 @@ export class InstanceSkip {
    * history.
    */
   replace(entry: Entry | null): Entry | null {
-    const { target, node: { instanceNumber, state: { clusterId } } } = this;
-    return target > instanceNumber && clusterId !== undefined ? { skipTo: target } : entry;
+    const { target, node: { instanceNumber } } = this;
+    return target > instanceNumber ? { skipTo: target } : entry;
   }
 }

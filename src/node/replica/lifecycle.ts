@@ -18,7 +18,8 @@ export function startParts(node: Parts): void {
   node.runtime.review();
   node.copies.start();
   node.rollbackDetector.start();
-  node.voter.start();
+  node.voter.review();
+  node.bootstrap.start();
   // Add a millisecond, so that a timer that fires slightly early still sees the deadline as passed.
   const waitMs = leaseGuard.waitMs(nowMs);
   if (waitMs > 0) node.out.setTimer("lease" satisfies TimerName, waitMs + 1);
@@ -29,7 +30,10 @@ export function startParts(node: Parts): void {
 
 /** Heartbeats are driven from here, so that they work with any set of strategies. */
 export function dispatchTimer(node: Parts, name: TimerName): void {
-  if (name === "join") resumeWaitingWork(node);
+  if (name === "join") {
+    node.bootstrap.askAgain();
+    resumeWaitingWork(node);
+  }
   if (name === "lease") node.offerSoon();
   if (name === "recall") node.rollbackDetector.review();
   if (name === "move") node.copies.askAgain(node.rollbackDetector.isAsking);
@@ -79,22 +83,19 @@ export function auditStateMachine(node: Parts, instanceNumber: number): void {
 
 /** Adds the durable state of the parts to that of the chain. */
 export function saveParts(
-  { voter, rollbackDetector, copies, identity, stateChecksums: { outvotedAt } }: Parts,
+  { voter, rollbackDetector, copies, identity, bootstrap, stateChecksums: { outvotedAt } }: Parts,
   { instanceNumber, snapshot, acceptor }: Pick<NodeState, "instanceNumber" | "snapshot" | "acceptor">,
 ): NodeState {
   const peers = rollbackDetector.save();
   const { memory, wasMember, leaseWindowMs } = voter.save();
   const saved: Draft<NodeState> = { memory, wasMember, leaseWindowMs, instanceNumber, snapshot, acceptor };
   if (peers.length > 0) saved.peers = peers;
-  if (voter.hasLeftFounding) saved.hasLeftFounding = true;
   if (outvotedAt !== undefined) saved.outvotedAt = outvotedAt;
-  return Object.assign(saved, copies.save(), identity.save());
+  return Object.assign(saved, copies.save(), identity.succession.tell(), bootstrap.save());
 }
 
-/** Restarts an unfinished bootstrap if the configured initial members have changed since `state` was saved. */
-export function reconcileBootstrap(node: Parts, state: NodeState): NodeState {
-  if (!node.bootstrap.isOutdated(state)) return state;
-  const snapshot = { ...state.snapshot, members: node.state.members.save() };
-  // The old storage ID may still be admitted to the abandoned cluster, so use a new one.
-  return { ...state, snapshot, memory: node.voter.storageId, hasLeftFounding: true };
+/** An empty node belongs to no cluster, so it takes its members from its present options. */
+export function withOptions({ state }: Parts, saved: NodeState): NodeState {
+  if (saved.instanceNumber > 0) return saved;
+  return { ...saved, snapshot: { ...saved.snapshot, members: state.members.save() } };
 }

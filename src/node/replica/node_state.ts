@@ -1,6 +1,7 @@
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
 import type { Snapshot } from "../apply/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
+import type { InitialMember } from "./membership/bootstrap.ts";
 import type { LogState } from "./log/segment.ts";
 import type { PeerProgress } from "../protocol/messages.ts";
 import type { Predecessor } from "../protocol/successor.ts";
@@ -15,14 +16,13 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   readonly memory: string;
   /** Whether this storage ID has ever been in the list of members. */
   readonly wasMember: boolean;
-  /** Whether the node abandoned the bootstrap of another cluster. */
-  readonly hasLeftFounding?: boolean;
   /**
-   * The IDs of the clusters that the node left after it may have voted there.
+   * What an empty node contributes to a new cluster. `siblings` lists the initial members if their state files were
+   * created together.
    *
    * @internal
    */
-  readonly abandonedClusterIds?: readonly string[];
+  readonly bootstrap?: { readonly firstInstance: number; readonly siblings: readonly InitialMember[] };
   /** The longest lease that may still be valid, in milliseconds; 0 if there is none. */
   readonly leaseWindowMs: number;
   /** The peers' recorded progress, for rollback detection. */

@@ -16,7 +16,7 @@ type HostTimer = "room" | "flow control" | "leave";
 export type TimerName = BaseTimer | PartTimer | MachineTimer | ServiceTimer | StrategyTimer | HostTimer;
 
 /**
- * The outbox of a `Chain`. It adds the cluster ID, and holds back messages to peers that may belong to another cluster.
+ * The outbox of a `Chain`. It adds the cluster ID, and holds back the messages that the node must not send now.
  */
 export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
   /**

@@ -69,8 +69,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   /** Effects waiting for the effect loop. */
   override readonly out: Outbox = new Outbox(
     this.name,
-    (to, message) =>
-      this.stateChecksums.allows(message) && this.transfer.allows(message) && this.bootstrap.maySend(to, message),
+    (to, message) => this.stateChecksums.allows(message) && this.transfer.allows(message),
     this,
   );
   /**
@@ -96,7 +95,6 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   readonly #own: StorageIdentity = {
     storageId: randomId(this.#node.env),
     wasMember: false,
-    hasLeftFounding: false,
     address: this.#node.options.address ?? this.#node.options.founders.get(this.name) ?? "",
   };
 
@@ -134,7 +132,8 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       ...this.copies.tell(to),
       ...this.room.tell(),
       ...this.runtime.tell(known),
-      ...this.identity.tell(),
+      ...this.identity.succession.tell(),
+      ...this.bootstrap.tell(),
     }),
     hear: (from, hello) => {
       this.copies.hear(from, hello);
@@ -185,13 +184,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   // Membership and catching up.
 
   /**
-   * Rejects peers from a separately bootstrapped cluster.
-   *
-   * @internal
-   */
-  readonly bootstrap: Bootstrap = new this.#classes.Bootstrap(this.#node, this.#own, this.heartbeats);
-  /**
-   * Chooses and checks the cluster ID.
+   * Checks the cluster ID.
    *
    * @internal
    */
@@ -199,7 +192,6 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     this.#node,
     this.#own,
     this.heartbeats,
-    this.bootstrap,
     new this.#classes.Succession(this.#node, this.#own, this.heartbeats),
   );
   /**
@@ -216,8 +208,19 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   readonly transfer: Transfer = new this.#classes.Transfer(
     this.#node,
     this.machines,
-    this.bootstrap,
     this.identity,
+  );
+  /**
+   * Creates the cluster.
+   *
+   * @internal
+   */
+  readonly bootstrap: Bootstrap = new this.#classes.Bootstrap(
+    this.#node,
+    this.#own,
+    this.heartbeats,
+    this.machines,
+    this.transfer,
   );
   /**
    * Keeps a copy of the state file from voting beside the original.
@@ -256,7 +259,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     this.transfer,
     this.copies,
     this.rollbackDetector,
-    new Admission(this.#node, this.heartbeats, this.machines, this.bootstrap, this.memberChanges),
+    new Admission(this.#node, this.heartbeats, this.machines, this.memberChanges),
     new Retirement(this.#node, this.#own, this.polls),
   );
 
@@ -329,7 +332,6 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   actOn(verdict: Verdict): void {
     if (verdict === "outdated") this.voter.renew();
-    if (verdict === "other cluster") this.voter.leaveFounding();
     if (verdict === "moved") this.voter.review();
   }
 
@@ -360,13 +362,11 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    * @internal
    */
   sendHead(to: string, answers: string | null, slice: Slice | undefined): void {
-    const { instanceNumber, state, voter: { storageId, hasLeftFounding, wasMember, hasVote } } = this;
-    // A transfer needs the cluster ID. Until the first entry has chosen that, the store is empty.
-    const snapshot = state.clusterId === undefined ? state.save() : state.head();
+    const { instanceNumber, hasVote } = this;
+    const snapshot = this.state.head();
     const lease = this.leaseView();
     const hasExpired = lease === "none" && snapshot.leaseWindowMs !== undefined;
-    const applicant = hasLeftFounding && !wasMember && { memory: storageId };
-    const optional = { ...(hasExpired && { hasVote }), ...(slice && { slice }), ...applicant };
+    const optional = { ...(hasExpired && { hasVote }), ...(slice && { slice }) };
     this.out.send(to, { type: "snapshot", instanceNumber, snapshot, lease, answers, ...optional });
   }
 

@@ -216,11 +216,6 @@ export class PendingUpdates {
     this.#changes.set(change.name, change);
   }
 
-  /** Drops the membership changes that pass the test, by default all. */
-  dropChanges(isVoid: (change: MemberChange) => boolean = () => true): void {
-    for (const [name, change] of this.#changes) if (isVoid(change)) this.#changes.delete(name);
-  }
-
   /** Returns an entry with as many updates as fit in `maxBytes`; `null` if nothing is pending. */
   nextEntry(members: Members, maxBytes: number = MAX_ENTRY_BYTES): Entry | null {
     for (const [name, change] of this.#changes) if (!members.allows(change)) this.#changes.delete(name);

@@ -24,7 +24,7 @@ export interface Env extends BaseEnv {
 export interface Settings extends BaseSettings {
   /** The first delay before a node without a vote asks again. It doubles up to `syncIntervalMs`. */
   readonly joinIntervalMs: number;
-  /** How long bootstrap waits for all initial members before it proceeds with a majority. */
+  /** How long a starting node waits for all members before it proceeds with a majority. */
   readonly foundingMs: number;
   /** How long a lease that this node proposes lasts. */
   readonly leaseWindowMs: number;
@@ -69,8 +69,18 @@ export interface NodeOptions {
    * Whether the node joins an existing cluster. It then never bootstraps, and may request admission under a new name.
    */
   readonly join?: boolean;
-  /** Whether creating a cluster needs an answer from every initial member, instead of a majority after `foundingMs`. */
+  /**
+   * Whether the initial members create the cluster by themselves, once all of them run and are empty. That is the
+   * default. Otherwise they wait for a `create` request.
+   */
   readonly waitForAll?: boolean;
+  /**
+   * Whether a new cluster starts at the instance of the wall clock, so that it repeats no fencing token or revision of
+   * an earlier one.
+   *
+   * @internal
+   */
+  readonly startsAtClock?: boolean;
   /** The injected clock and random source. */
   readonly env: Env;
   /** Timing settings. */

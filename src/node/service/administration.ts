@@ -1,8 +1,8 @@
 import { invariant } from "../../paxos/chain/invariant.ts";
-import { type MemberChange, OPEN_SEAT } from "../state/members.ts";
+import { type MemberChange, UNFILLED_SEAT } from "../state/members.ts";
 import type { Poll } from "../replica/peers/polls.ts";
 import type { Asker } from "../replica/pending_updates.ts";
-import type { AdvanceRequest, ClientResult, RemoveRequest } from "../protocol/requests.ts";
+import type { AdvanceRequest, ClientResult, CreateRequest, RemoveRequest } from "../protocol/requests.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, respond } from "./replies.ts";
 
@@ -86,7 +86,7 @@ export class Administration {
 
   #remove(task: Task, { member, memory, force = false }: RemoveRequest): ClientResult | null {
     const { node, node: { state: { members }, memberChanges } } = this;
-    const change: MemberChange = { kind: "remove", name: member, instead: memory ?? OPEN_SEAT };
+    const change: MemberChange = { kind: "remove", name: member, instead: memory ?? UNFILLED_SEAT };
     const isListed = members.find(member) !== undefined;
     if (!isListed && (task.isProposed || members.seatOf(member) === `removed ${memory}`)) {
       return chosen(members.changedAt(member));
@@ -150,6 +150,15 @@ export class Administration {
     this.#endPoll(task);
     this.#tasks.delete(task.asker.requestId);
   }
+}
+
+/** Creates the cluster if that is possible now. The client repeats the request until it is. */
+export function answerCreate(node: ChainView, { memory }: CreateRequest): ClientResult {
+  // A delayed request must not replace a cluster whose disks were lost since.
+  if (memory === node.voter.storageId) node.bootstrap.create();
+  if (node.state.clusterId !== undefined) return chosen(0);
+  const { text, next } = [...node.bootstrap.troubles, ...node.machines.troubles][0] ?? node.bootstrap.whyWaiting;
+  return refused(next === undefined ? text : `${text}: ${next}`);
 }
 
 function chosen(instanceNumber: number): ClientResult {

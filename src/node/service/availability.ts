@@ -35,7 +35,7 @@ export function redirectToServingPeer(node: ChainView, asker: Asker): void {
 
 /** A local read would report that no key exists, for as long as the transfer takes. */
 function whyEmpty({ name, state, transfer }: ChainView): string | null {
-  return transfer.knowsCluster && state.members.isFounding
+  return transfer.stage !== null && state.clusterId === undefined
     ? `node ${name} is still receiving the store: try again later, or ask another node`
     : null;
 }

@@ -21,6 +21,7 @@ type ChainMember =
   | "state"
   | "peers"
   | "voter"
+  | "bootstrap"
   | "polls"
   | "quorumCheck"
   | "machines"

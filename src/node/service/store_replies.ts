@@ -13,7 +13,7 @@ export type ListingNode = ChainView & { readonly leaseExpiry: LeaseExpiry };
 /** Sends the client to another node if this one has only an empty store. Returns whether it did. */
 export function refuseUntilReceived(node: ChainView, asker: Asker): boolean {
   const { name, transfer, state } = node;
-  if (!state.members.isFounding) return false;
+  if (state.clusterId !== undefined) return false;
   const what = transfer.stage === null ? "has not joined its cluster yet" : "is receiving the store";
   refuse(node, asker, "busy", `node ${name} ${what}: try again later, or ask another node`);
   return true;

@@ -7,7 +7,7 @@ export interface Member {
   readonly name: string;
   /** Where it listened last. This is only a hint. */
   readonly address: string;
-  /** The storage ID that may vote under this name; `null` while the seat is open. */
+  /** The storage ID that may vote under this name; `null` if there is none yet. */
   readonly memory: string | null;
   /** The instance that admitted this storage ID. */
   readonly since: number;
@@ -32,8 +32,8 @@ export type MemberChange =
   }
   | { readonly kind: "remove"; readonly name: string; readonly instead: string };
 
-/** The seat of an initial member before any storage ID has taken it. */
-export const OPEN_SEAT = "open";
+/** The seat of a member without a storage ID. Nobody votes in it. Stored votes contain this text. */
+export const UNFILLED_SEAT = "open";
 /** The seat of a name that was never in the list. */
 export const NO_SEAT = "none";
 
@@ -45,7 +45,7 @@ export class Members {
   #names: readonly string[] = [];
   #byName = new Map<string, Member>();
 
-  /** Starts with the initial members, whose seats are open. */
+  /** Starts with the initial members, whose seats are not filled yet. */
   constructor(founders: Iterable<readonly [name: string, address: string]>) {
     const members = [...founders].map(([name, address]) => ({ name, address, memory: null, since: 0 }));
     this.#list = { members, removed: [] };
@@ -62,23 +62,18 @@ export class Members {
     return Math.floor(this.#names.length / 2) + 1;
   }
 
-  /** Whether the cluster is still bootstrapping: all seats are open. */
-  get isFounding(): boolean {
-    return this.#list.members.every(({ memory }) => memory === null);
-  }
-
   /** The member of that name. */
   find(name: string): Member | undefined {
     return this.#byName.get(name);
   }
 
   /**
-   * Returns the state of a member's seat: a storage ID, `OPEN_SEAT`, `NO_SEAT`, or `removed` followed by the last
+   * Returns the state of a member's seat: a storage ID, `UNFILLED_SEAT`, `NO_SEAT`, or `removed` followed by the last
    * storage ID.
    */
   seatOf(name: string): string {
     const member = this.find(name);
-    if (member !== undefined) return member.memory ?? OPEN_SEAT;
+    if (member !== undefined) return member.memory ?? UNFILLED_SEAT;
     const removed = this.#list.removed.findLast((member) => member.name === name);
     return removed === undefined ? NO_SEAT : `removed ${removed.memory}`;
   }
@@ -89,12 +84,9 @@ export class Members {
     return (this.find(name) ?? tombstone)?.since ?? 0;
   }
 
-  /**
-   * Returns whether this storage ID may vote for the node, according to the list. Any storage ID may take an open seat.
-   */
+  /** Returns whether this storage ID may vote for the node, according to the list. */
   isVoter(name: string, storageId: string | null): boolean {
-    const member = this.find(name);
-    return member !== undefined && storageId !== null && (member.memory === null || member.memory === storageId);
+    return storageId !== null && this.find(name)?.memory === storageId;
   }
 
   /** Returns whether a majority of the members passes the test. */

@@ -21,7 +21,7 @@ export interface Snapshot extends SessionsState {
    * @internal
    */
   readonly changedIn?: number;
-  /** The random ID that distinguishes this cluster from others of the same name. The first entry chooses it. */
+  /** The ID that distinguishes this cluster from others of the same name. Absent on an empty node. */
   readonly clusterId?: string;
   /** The duration of the last master lease, which a node must wait out if it has missed the grant. */
   readonly leaseWindowMs?: number;

@@ -33,7 +33,6 @@ import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
 import type { Chain } from "../replica/chain.ts";
 import type { Outbox, TimerName } from "../replica/outbox.ts";
 import type { Entry, Update } from "../state/entry.ts";
-import { reasonToDrop } from "../replica/inbound.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "../protocol/messages.ts";
 import { type ForwardedChange, forwardSync, isSync, type Sync } from "../protocol/sync.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
@@ -269,7 +268,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     }
 
     override receive(from: string, message: PeerMessage): void {
-      if (from === this.name || reasonToDrop(this, from, message) !== null) return super.receive(from, message);
+      if (from === this.name) return super.receive(from, message);
       if (isSync(message, "forward")) return this.#receiveForwarded(from, message);
       super.receive(from, message);
       const { proposer, acceptor } = this.paxos;

@@ -23,6 +23,7 @@ import { NONE } from "../../system/security/secret.ts";
 import { SecretFile } from "../../system/security/secret_file.ts";
 import { keptStateTroubles } from "../../system/storage/kept_state.ts";
 import { largeStoreOf } from "../../system/storage/saved_state.ts";
+import { createSiblingFiles } from "../../system/storage/sibling_files.ts";
 import { statePath, type StateStore } from "../../system/storage/state_store.ts";
 import type { FatalCalls } from "./fatal_calls.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
@@ -109,10 +110,11 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   let address = nodeAddress(configuration, name);
   const warn = (text: string) => log.event({ kind: "trouble", text });
   const security = secretFile === undefined ? null : await loadSecurity(name, secretFile);
+  const isSingleHost = [...nodes.values()].every(({ host }) => host === address.host);
   const listener = new Listener({
     ...{ name, address, listenOn, open: listen, warn, lookup },
     mayBeExposed: security?.isOpen === false || options.insecure === true,
-    isSingleHost: [...nodes.values()].every(({ host }) => host === address.host),
+    isSingleHost,
   });
   const found = await listener.find();
 
@@ -127,6 +129,8 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const clocks = new StepClocks();
   const sizes = { ...DEFAULT_SIZES };
   const isApart = [...nodes.values()].some(({ host }) => !isLoopbackHost(host));
+  const isLocal = isSingleHost || !isApart;
+  const join = options.join || configuration.join;
   const callGuard = createMachine && new (await import("./fatal_calls.ts")).FatalCalls(name, path);
   const servedBuilds = createMachine && new ServedBuilds(path, options.machine);
   // Imported lazily, so that a node without a state machine spends no memory on it.
@@ -138,8 +142,9 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     name,
     founders,
     address: writeAddress(address),
-    join: options.join || configuration.join,
-    waitForAll: configuration.waitForAll === true,
+    join,
+    waitForAll: configuration.waitForAll ?? isLocal,
+    startsAtClock: isApart,
     env: systemEnv(clocks),
     settings: { ...settings, followersCountVotes: true, keepsLeader: isApart },
     pid: process.pid,
@@ -160,6 +165,10 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const { program } = node.state.runner;
   if (program !== null && options.sourcePath !== undefined) {
     program.buildId ??= sourceBuildId(sourceHash(options.sourcePath));
+  }
+  if (isLocal && nodes.size > 1 && !join && !configuration.waitForAll) {
+    const empty = { ...node.save(), snapshot: node.state.save() };
+    createSiblingFiles({ stateDir: options.stateDir, cluster, founders, empty, machine: options.machine });
   }
   const store = openStateStore(options.stateDir, owner, options.machine);
   const saver = resources.adopt(new StateSaver(node, store, owner), (saver) => saver.close());
@@ -214,8 +223,8 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
       (message.type === "join" || message.type === "snapshot" || isFetch(message) || isSync(message, "piece") ||
         isSync(message, "flow"))) ||
     // Heartbeats always pass: they are how two nodes learn whether their modes are compatible. So does the news of a
-    // recovery, or of an earlier cluster.
-    helloOf(message)?.follows === true || isSync(message, "successor") || "senior" in message;
+    // recovery.
+    helloOf(message)?.follows === true || isSync(message, "successor");
   const disconnected = (client: string) => node.watchers.release(client);
   const messenger = new Messenger({
     socket,
@@ -227,7 +236,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     security,
     allowsMixedMode,
     clusterId: () => node.state.clusterId,
-    foreignReply: (peer, clusterId) => node.identity.replyTo(peer, clusterId),
+    foreignReply: () => node.identity.reply(),
     isMember: (peer) => node.state.members.find(peer) !== undefined,
     disconnected,
   });

@@ -1,10 +1,4 @@
-import {
-  type Diagnostic,
-  isDivergence,
-  isLaterCluster,
-  isStall,
-  stopsRollout,
-} from "../../node/protocol/diagnostic.ts";
+import { type Diagnostic, isDivergence, isStall, stopsRollout } from "../../node/protocol/diagnostic.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { NO_SEAT } from "../../node/state/members.ts";
@@ -16,7 +10,7 @@ const SILENT_INTERVALS = 6;
 const ADMISSION_MS = 5000;
 const CHECK_MS = 250;
 /** The problems that the node does not announce by itself. */
-const LOGGED: readonly Diagnostic["code"][] = ["later_cluster", "migration_mistake", "older_majority"];
+const LOGGED: readonly Diagnostic["code"][] = ["migration_mistake", "older_majority"];
 
 type Change =
   | "waiting"
@@ -66,7 +60,7 @@ export class ClusterLog {
   }
 
   check(): void {
-    const { name: self, health, heartbeats, quorumCheck, settings, state: { members } } = this.node;
+    const { name: self, health, heartbeats, quorumCheck, settings, state: { clusterId, members } } = this.node;
     const { peers, votes, uptimeMs, transfer, troubles, machine } = health.status(null);
     this.#checkMembers(uptimeMs);
     this.#checkTroubles(troubles.filter(({ code }) => LOGGED.includes(code)));
@@ -83,7 +77,7 @@ export class ClusterLog {
     if (stall !== undefined && !this.#isStalled) this.log("stalled", stall.text);
     if (this.#isStalled && !isStalled) this.log("stall_ended", `no update is stuck at node ${self} any more`);
     this.#isStalled = isStalled;
-    if (transfer !== undefined && members.isFounding) this.#refilledAtMs = uptimeMs;
+    if (transfer !== undefined && clusterId === undefined) this.#refilledAtMs = uptimeMs;
     const voters = votes ? [self] : [];
     const unreachable: string[] = [];
     for (const { name, heardMs } of peers) {
@@ -103,8 +97,7 @@ export class ClusterLog {
     const hasQuorum = quorumCheck.hasQuorum &&
       members.hasQuorum((name) => voters.includes(name));
     if (this.#hasQuorum === null) {
-      const isHindered = troubles.some((trouble) => stopsRollout(trouble) || isLaterCluster(trouble));
-      if (!hasQuorum || !votes || members.isFounding || transfer !== undefined || isHindered) return;
+      if (!hasQuorum || !votes || transfer !== undefined || troubles.some(stopsRollout)) return;
       this.log("ready", `node ${self} is ready: it votes and reaches a quorum of ${members.names.join(", ")}`);
     } else if (hasQuorum !== this.#hasQuorum) {
       if (hasQuorum) this.log("quorum_regained", "quorum regained");

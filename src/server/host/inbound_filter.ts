@@ -35,7 +35,7 @@ export interface InboundOptions extends TransportOptions {
   readonly allowsMixedMode?: (peer: string, message: PeerMessage) => boolean;
   readonly clusterId?: () => string | undefined;
   /** Returns the reply to a node of another cluster. */
-  readonly foreignReply?: (peer: string, clusterId: string | undefined) => SyncMessage;
+  readonly foreignReply?: () => SyncMessage;
   readonly log: NodeLog;
 }
 
@@ -191,7 +191,7 @@ export class InboundFilter {
     if (message.type !== "sync" || message.instanceNumber === FOREIGN_REPLY_INSTANCE || origin.connection !== null) {
       return;
     }
-    const reply = this.options.foreignReply?.(peer, message.clusterId) ?? foreignReplySync();
+    const reply = this.options.foreignReply?.() ?? foreignReplySync();
     this.#reply(origin.from, peer, { ...reply, clusterId });
   }
 

@@ -70,7 +70,7 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
   if (found.outcome === "gap") return gapResponse(after, NO_HISTORY, found.oldest);
   if (found.outcome !== "value") return readFailureResponse(found);
   // A node that has not joined cannot wait, and an empty answer would make the client ask again at once.
-  if (found.isEmpty && node.state.members.isFounding) return notJoined(node.name);
+  if (found.isEmpty && node.state.clusterId === undefined) return notJoined(node.name);
   return text(200, found.body, { "content-type": "application/json" });
 };
 

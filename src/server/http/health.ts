@@ -2,13 +2,7 @@
 import type { PaxosClient } from "../../client/client.ts";
 import { within } from "../../system/platform/within.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
-import {
-  isDivergence,
-  isLaterCluster,
-  isStall,
-  type ShortageReport,
-  stopsRollout,
-} from "../../node/protocol/diagnostic.ts";
+import { isDivergence, isStall, type ShortageReport, stopsRollout } from "../../node/protocol/diagnostic.ts";
 import { obstacleToUpgrade } from "../../node/protocol/upgrade_obstacle.ts";
 import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
 import { hasQuorum, publicStatus } from "./findings.ts";
@@ -94,7 +88,7 @@ export class Health {
     const reasons = publicStatus(status).troubles.map(({ text }) => text).join("\n");
     // `majority_unknown` does not fail the check: this node's state may be right, and failing would take every node out
     // of service.
-    const isWrong = status.outvoted || status.troubles.some(isDivergence) || status.troubles.some(isLaterCluster);
+    const isWrong = status.outvoted || status.troubles.some(isDivergence);
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) {
       const awaitsUpgrade = check === "readyz" && awaitsUpgradeOfPeers(status, this.name);

@@ -76,7 +76,7 @@ export function isIntact(state: NodeView["state"]): boolean {
  * values.
  */
 export function hasCopy({ state, stateChecksums }: NodeView): boolean {
-  return isIntact(state) && !state.members.isFounding &&
+  return isIntact(state) && state.clusterId !== undefined &&
     stateChecksums.outvotedAt === undefined;
 }
 

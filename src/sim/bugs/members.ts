@@ -1,6 +1,6 @@
 // Planted bugs in bootstrap, membership changes and recovery from disk loss.
 import { Bootstrap } from "../../node/replica/membership/bootstrap.ts";
-import { OPEN_SEAT } from "../../node/state/members.ts";
+import { UNFILLED_SEAT } from "../../node/state/members.ts";
 import type { Hello, JoinMessage } from "../../node/protocol/messages.ts";
 import { RollbackDetector } from "../../node/replica/membership/rollback_detector.ts";
 import { Voter } from "../../node/replica/membership/voter.ts";
@@ -18,7 +18,7 @@ const MISCONFIGURED: Subject = { ...PLAIN, nodes: 5, founded: false, faults: ["f
 class UnconfirmedBootstrapVoter extends Voter {
   override get hasVote(): boolean {
     const { name, state: { members } } = this.node;
-    return super.hasVote || members.seatOf(name) === OPEN_SEAT;
+    return super.hasVote || members.seatOf(name) === UNFILLED_SEAT;
   }
 }
 

@@ -1,35 +1,23 @@
 import { MachineCheck } from "../../node/machine/deploys/machine_check.ts";
 import type { Chain } from "../../node/replica/chain.ts";
-import { Bootstrap } from "../../node/replica/membership/bootstrap.ts";
 import { MemberChanges } from "../../node/replica/membership/member_changes.ts";
 import type { MemberChange } from "../../node/state/members.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import { withParts } from "../world/with_parts.ts";
 
-/** Assumes that every peer belongs to this cluster. */
-export class SingleClusterBootstrap extends Bootstrap {
-  override includes(): boolean {
-    return true;
-  }
-}
-
 /** Assumes that every peer has this node's state machine, without waiting for its heartbeat. */
 export class SingleMachineCheck extends MachineCheck {
-  override hasHeard(): boolean {
-    return true;
-  }
-
   override knows(): boolean {
     return true;
   }
 }
 
 /**
- * Admits nodes without checking their cluster or state machine, which is safe when there is only one of each. Bugs
+ * Admits nodes without checking their state machine, which is safe when there is only one. Bugs
  * that depend on the timing of an admission are then found sooner, with shorter counterexamples.
  */
 export function SkipAdmissionChecks<B extends Constructor<Chain>>(Base: B): B {
-  return withParts(UnpolledChanges(Base), { Bootstrap: SingleClusterBootstrap, MachineCheck: SingleMachineCheck });
+  return withParts(UnpolledChanges(Base), { MachineCheck: SingleMachineCheck });
 }
 
 /**

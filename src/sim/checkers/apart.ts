@@ -168,7 +168,7 @@ export class ApartChecker implements Checker {
     const members = node?.state.members;
     if (members === undefined || members.save() === this.#lists.get(name)) return;
     this.#lists.set(name, members.save());
-    if (members.isFounding) this.#clusters.set(name, members.names.join());
+    if (node!.state.clusterId === undefined) this.#clusters.set(name, members.names.join());
   }
 
   /** Records a proposal in every cluster, since a client may contact any node. */

@@ -3,7 +3,7 @@ import type { LeaseState } from "../../node/strategies/lease/lease.ts";
 import type { Leasing } from "../../node/strategies/lease/master_lease.ts";
 import { ChainState } from "../../node/apply/chain_state.ts";
 import type { Entry } from "../../node/state/entry.ts";
-import { type MemberChange, Members, OPEN_SEAT } from "../../node/state/members.ts";
+import { type MemberChange, Members } from "../../node/state/members.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import type { InstanceState, PaxosInstance } from "../../paxos/instance/instance.ts";
@@ -17,8 +17,6 @@ export interface HostState {
   readonly paxos: InstanceState<Entry>;
   /** Membership changes waiting to be proposed. */
   readonly changes: readonly MemberChange[];
-  /** Whether the node may vote as an initial member. With up to three of those, one peer's reply decides this. */
-  readonly isCleared: boolean;
   /** The proposal that decided the previous instance, if the node knows it. */
   readonly decidedId: ProposalId | null;
   /** Lease state with times relative to now; `null` in models without leases. */
@@ -33,14 +31,11 @@ export function emptyState(founders: ReadonlyMap<string, string>, storageId: str
 }
 
 export function stateOf(node: ReplicatedValue, disk: string, nowMs: number): HostState {
-  const { name, voter, state: { members } } = node;
   const lease = isMasterNode(node) ? node.lease : null;
   return {
     node: node.save(),
     paxos: normalizeRoles(node.paxos, node.state.members.names),
     changes: node.proposals.nextEntry(node.state.members)?.members?.toSorted((a, b) => a.name < b.name ? -1 : 1) ?? [],
-    // Irrelevant once the member list records the node's storage ID.
-    isCleared: members.seatOf(name) === OPEN_SEAT && voter.isCleared,
     decidedId: node.decidedId,
     lease: lease && normalizeLease(shiftTimes(lease.save(), -nowMs), node.instanceNumber),
     disk,
@@ -50,7 +45,7 @@ export function stateOf(node: ReplicatedValue, disk: string, nowMs: number): Hos
 /** Puts a started node into this state. */
 export function resume(
   node: ReplicatedValue,
-  { node: state, paxos, changes, isCleared, decidedId, lease }: HostState,
+  { node: state, paxos, changes, decidedId, lease }: HostState,
   nowMs: number,
 ): void {
   const saved = node.state.save();
@@ -61,7 +56,6 @@ export function resume(
   node.advance(state.instanceNumber);
   node.paxos.restore(paxos);
   for (const change of changes) node.proposals.addChange(change);
-  node.voter.isCleared = isCleared;
   node.decidedId = decidedId;
   if (isMasterNode(node)) node.lease.restore(shiftTimes(lease!, nowMs));
 }

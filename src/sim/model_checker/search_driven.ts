@@ -6,7 +6,7 @@ import type { Slice } from "../../node/protocol/messages.ts";
 import { Donor } from "../../node/replica/transfer/donor.ts";
 import { PendingUpdates } from "../../node/replica/pending_updates.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
-import { SingleClusterBootstrap, SingleMachineCheck, UnpolledChanges } from "../bugs/skip_admission_checks.ts";
+import { SingleMachineCheck, UnpolledChanges } from "../bugs/skip_admission_checks.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import type { Resolving } from "../../paxos/strategies/resolution.ts";
 import type { Plan } from "./model.ts";
@@ -57,7 +57,6 @@ class StatelessDonor extends Donor {
 const PARTS = {
   Heartbeats: NoHeartbeats,
   QuorumCheck: DisabledQuorumCheck,
-  Bootstrap: SingleClusterBootstrap,
   MachineCheck: SingleMachineCheck,
   Donor: StatelessDonor,
 };

@@ -19,11 +19,6 @@ export class MachineCheck {
     return this.node.state.runner.program?.name;
   }
 
-  /** Returns whether a heartbeat has shown which machine the peer has. */
-  hasHeard(name: string): boolean {
-    return this.heartbeats.of(name) !== null;
-  }
-
   /** Returns whether the peer with this storage ID is known to have this node's machine. */
   knows(name: string, storageId: string): boolean {
     const hello = this.heartbeats.of(name, storageId);
@@ -41,7 +36,7 @@ export class MachineCheck {
 
   /** Returns why this node cannot use a state; `null` if it can. */
   refusalOf(snapshot: Snapshot): string | null {
-    return this.#stateMismatch(snapshot)?.text ?? null;
+    return snapshot.clusterId === undefined ? null : this.#stateMismatch(snapshot)?.text ?? null;
   }
 
   #peerMismatch(peer: string): Diagnostic | null {

@@ -158,7 +158,7 @@ export function fileFindings(
   const { version, layout } = state.dataVersion;
   const isNewer = blocker.kind === "newer";
   const isDue = isNewer && mayHaveMajority(node, rollout, []);
-  if (isDue || !node.hasVote || state.members.isFounding) return [];
+  if (isDue || !node.hasVote) return [];
   const isServed = peers.some((peer) => {
     const hello = heartbeats.of(peer);
     return hello !== null && !hello.build?.hasMistake && mayConvert(layout, hello.build?.id) &&

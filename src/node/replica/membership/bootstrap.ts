@@ -1,278 +1,224 @@
-// Nodes with different lists of initial members have quorums that need not intersect, so they must not count each
-// other's votes. This part compares the member lists in their snapshots.
+// Creates a cluster. An empty node cannot tell whether it is new or has lost its disk, so it never votes. Instance 0 is
+// therefore not decided by Paxos: its entry is a function of what the empty nodes have saved, and fills every seat.
 //
-// It serves only until the chain has a cluster ID. From then on `Identity` has checked every message, and all peers
-// pass.
+// A node applies that entry only if it is empty and listed with its own storage ID, and in one of two cases:
+// - All initial members have reported the entry's cluster ID, and `waitForAll` or a client asks for the cluster. Each
+//   knew all storage IDs while it was still empty, so there was a moment at which all were empty at once.
+// - One process has created the state files of all initial members, and a majority runs from those.
+// The other members then get the state in a snapshot, as after any missed instance.
 //
-// A storage ID belongs to only one cluster, so two member lists that share one describe the same cluster. During
-// bootstrap the lists have no storage IDs yet, and must contain the same names.
-//
-// States of a peer:
-// - Unverified: its latest message that needs verification is held, and its snapshot is requested. `hear` then
-//   classifies it.
-// - Verified: it holds its seat, or its list has matched (`#proofs`). The held message is released. A proof lapses when
-//   the peer's storage ID changes, and one from the bootstrap lapses when that ends.
-// - Foreign: its list did not match (`#foreignPeers`). A later snapshot may clear it.
-// - Rival: it is foreign while both nodes are still bootstrapping. That ends when its heartbeat shows this node's
-//   configuration, or when no snapshot has confirmed it for `DIAGNOSTIC_INTERVALS`.
-//
-// Invariants (M12 in safety.md):
-// - Only the Paxos messages of verified peers count.
-// - A node does not vote in an open seat while it has a rival.
-// - An existing cluster takes precedence over an unfinished bootstrap. A node that has abandoned one sends its
-//   proposals only to peers with a proof.
-import type { Heartbeats } from "../peers/heartbeats.ts";
-import { type MemberList, NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
-import type { PeerMessage, SnapshotHeader } from "../../protocol/messages.ts";
-import type { NodeState } from "../node_state.ts";
-import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
-import { setBounded } from "../bounded_map.ts";
+// Invariants (M4 in safety.md):
+// - The cluster ID is a hash of the rest of the entry, so nodes with one ID have applied the same instance 0.
+// - Once a member has saved that entry, it never reports itself as empty again under its storage ID.
+import type { MachineCheck } from "../../machine/deploys/machine_check.ts";
+import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
+import { clockInstance, MAX_SKIP_TO } from "../../protocol/instance_numbers.ts";
+import type { Hello } from "../../protocol/messages.ts";
+import type { Entry } from "../../state/entry.ts";
+import { fnv1a } from "../../state/hash.ts";
+import { UNFILLED_SEAT } from "../../state/members.ts";
 import type { Context } from "../context.ts";
+import type { NodeState } from "../node_state.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { StorageIdentity } from "../storage_id.ts";
+import type { Transfer } from "../transfer/transfer.ts";
 
-/** Minimum interval between requests for a peer's member list. */
-const ASK_PAUSE_MS = 50;
-/** Maximum number of messages held for unverified senders. */
-const MAX_HELD = 32;
-
-/** A peer that belongs to, or is bootstrapping, another cluster. */
-interface ForeignPeer {
-  /** The members of that cluster. */
-  readonly names: string;
-  /** Whether that cluster is still bootstrapping. */
-  readonly isFounding: boolean;
-  readonly atMs: number;
+/**
+ * An initial member of a cluster that does not exist yet.
+ *
+ * @internal
+ */
+export interface InitialMember {
+  readonly name: string;
+  readonly address: string;
+  readonly memory: string;
+  /** The lowest instance at which it wants the cluster to start. */
+  readonly firstInstance: number;
 }
 
-/** Evidence from a peer's member list that it belongs to this cluster. */
-interface Proof {
-  /** The storage ID in the peer's latest heartbeat at that time. */
-  readonly storageId: string | null;
-  /** The storage ID sent with the member list. */
-  readonly applicant: string | undefined;
-  readonly isFounding: boolean;
+/** Returns the entry of instance 0. */
+export function firstEntry(initial: readonly InitialMember[]): Entry {
+  const members = initial.toSorted((a, b) => a.name < b.name ? -1 : 1)
+    .map(({ name, address, memory }) => ({ kind: "admit", name, address, memory, instead: UNFILLED_SEAT } as const));
+  const skipTo = Math.max(...initial.map(({ firstInstance }) => firstInstance));
+  const entry = { members, ...(skipTo > 1 && { skipTo }) };
+  const text = JSON.stringify(entry);
+  // Two hashes, because 32 bits are too few for an ID.
+  return { ...entry, clusterId: [text, `.${text}`].map((input) => fnv1a(input).toString(36)).join("") };
 }
 
 /**
- * Keeps clusters apart that were bootstrapped under one name with different initial members.
+ * Creates a cluster from its empty initial members.
  *
  * @internal
  */
 export class Bootstrap {
-  #proofs = new Map<string, Proof>();
-  #foreignPeers = new Map<string, ForeignPeer>();
-  #askedAtMs = new Map<string, number>();
-  /** The latest message from each unverified peer. */
-  #held = new Map<string, PeerMessage>();
+  #firstInstance: number;
+  /** The initial members whose state files were created together with this node's; empty otherwise. */
+  #siblings: readonly InitialMember[] = [];
+  #startedAtMs = Infinity;
+  /** The cluster ID in this node's last heartbeats. */
+  #reportedId: string | undefined;
 
   constructor(
     readonly node: Context,
     private readonly own: Readonly<StorageIdentity>,
     private readonly heartbeats: Heartbeats,
-  ) {}
-
-  /**
-   * Returns whether the configured initial members changed before bootstrap finished. A node that has accepted a
-   * proposal keeps its saved list: that vote may have created the cluster, and must not count in another.
-   */
-  isOutdated({ snapshot: { members }, acceptor: { acceptedId } }: NodeState): boolean {
-    return acceptedId === null && areOpen(members) && namesOf(members) !== this.#configured;
+    private readonly machines: MachineCheck,
+    private readonly transfer: Transfer,
+  ) {
+    const wallMs = node.options.startsAtClock ? node.env.wallNow?.() ?? 0 : 0;
+    this.#firstInstance = Math.min(Math.max(clockInstance(wallMs), 1), MAX_SKIP_TO);
   }
 
-  /**
-   * Returns whether the message may be sent. After an abandoned bootstrap, recipients must be verified first: former
-   * peers would count this node's proposals in their own cluster, or admit its new storage ID.
-   */
-  maySend(to: string, message: PeerMessage): boolean {
-    if (!this.own.hasLeftFounding || this.#hasId) return true;
-    const isUnasked = "proposalId" in message ? message.proposalId.node !== to : "decidedId" in message;
-    const wantsFreeSeat = message.type === "join" && (message.instead === OPEN_SEAT || message.instead === NO_SEAT);
-    if (!(isUnasked || wantsFreeSeat) || this.#hasProof(to)) return true;
-    this.requestMembers(to);
-    return false;
+  /** Returns this part's field of the state file. */
+  save(): Pick<NodeState, "bootstrap"> {
+    return this.#isEmpty ? { bootstrap: { firstInstance: this.#firstInstance, siblings: this.#siblings } } : {};
   }
 
-  /**
-   * Returns whether the sender is verified as part of this cluster. If not, holds the message and requests its member
-   * list.
-   */
-  admits(from: string, message: PeerMessage): boolean {
-    if (this.#hasId) return true;
-    if (!this.includes(from)) setBounded(this.#held, from, message, MAX_HELD);
-    else if (message.type !== "join" || this.#isCurrentApplicant(from, message.memory)) return true;
-    this.requestMembers(from);
-    return false;
+  restore({ bootstrap }: NodeState): void {
+    if (bootstrap === undefined) return;
+    const { founders } = this.node.options;
+    const { firstInstance, siblings } = bootstrap;
+    const isAsConfigured = siblings.length === founders.size &&
+      siblings.every(({ name, address }) => founders.get(name) === address);
+    this.#firstInstance = firstInstance;
+    this.#siblings = isAsConfigured ? siblings : [];
   }
 
-  /** A delayed `join` may date from the sender's bootstrap of another cluster. */
-  #isCurrentApplicant(name: string, storageId: string): boolean {
-    return (this.#proofs.get(name)?.applicant ?? storageId) === storageId;
+  start(): void {
+    this.#startedAtMs = this.node.env.now();
+    this.review();
   }
 
-  /** On each sync message, requests the sender's member list unless it is known to be in this cluster. */
-  heard(from: string): void {
-    const { members } = this.node.state;
-    const mayDiffer = this.#foreignPeers.has(from) || !members.find(from)?.memory;
-    if (!members.isFounding && mayDiffer && !this.includes(from)) this.requestMembers(from);
+  /** Returns the heartbeat field of a node that is ready to become an initial member. */
+  tell(): Pick<Hello, "bootstrap"> {
+    if (!this.#takesPart) return {};
+    const clusterId = this.#reportedId;
+    const { address } = this.own;
+    return { bootstrap: { address, firstInstance: this.#firstInstance, ...(clusterId && { clusterId }) } };
   }
 
-  /** Removes and returns the peer's held message once the peer is verified. */
-  release(from: string): PeerMessage | null {
-    const message = this.#held.get(from);
-    if (message === undefined || this.#hasId || !this.includes(from)) return null;
-    this.#held.delete(from);
-    return message;
-  }
-
-  /** Returns whether the peer is known to belong to the cluster of this node. */
-  includes(name: string): boolean {
-    if (name === this.node.name || this.#hasId) return true;
-    return (this.#isSeated(name) && this.#foreignPeers.get(name)?.isFounding !== false) || this.#hasProof(name);
-  }
-
-  get #hasId(): boolean {
-    return this.node.state.clusterId !== undefined;
-  }
-
-  #hasProof(name: string): boolean {
-    const { state: { members } } = this.node;
-    const storageId = this.heartbeats.last(name)?.memory ?? null;
-    const proof = this.#proofs.get(name);
-    return proof !== undefined && proof.isFounding === members.isFounding &&
-      (proof.storageId === null || proof.storageId === storageId);
-  }
-
-  /** Classifies the sender by the member list in its snapshot. Returns whether the snapshot may be applied. */
-  hear(from: string, { snapshot: { members: theirs }, memory: applicant }: SnapshotHeader): boolean {
-    if (this.#hasId) return true;
-    const { options, instanceNumber, state: { members } } = this.node;
-    const storageId = this.heartbeats.last(from)?.memory ?? null;
-    const { isFounding } = members;
-    // Only `startOver` leaves a node with members at instance 0.
-    if (instanceNumber === 0 && !isFounding) return true;
-    const areFounding = areOpen(theirs);
-    const names = namesOf(theirs);
-    const isKnown = storageIdsOf(theirs).includes(this.own.storageId);
-    const isForeign = this.#isForeign(theirs);
-
-    const isNew = isForeign && this.#foreignPeers.get(from)?.names !== names;
-    setBounded(this.#foreignPeers, from, isForeign ? { names, isFounding, atMs: this.node.env.now() } : null);
-    if (isNew && (!isFounding || (!options.join && this.rivals.includes(from)))) {
-      this.node.out.put({ kind: "trouble", text: this.troubles.find(({ about }) => about === from)!.text });
+  /** Creates the cluster if it may, and tells the peers what it has heard of them. Call it after each heartbeat. */
+  review(): void {
+    if (!this.#takesPart) return;
+    const { env, options: { waitForAll = true }, settings } = this.node;
+    if (this.#hasSiblingMajority) {
+      // A member that keeps its state in another directory may have a cluster already, and gets the time to say so.
+      const isLate = env.now() - this.#startedAtMs >= settings.foundingMs;
+      if (this.#missing.length === 0 || isLate) this.#apply(firstEntry(this.#siblings));
+      return;
     }
-    // An existing cluster takes precedence over an unfinished bootstrap.
-    const isOther = !isKnown && names !== members.names.join(", ");
-    if (isFounding && !areFounding && !options.join && isOther) {
-      this.#proofs.clear();
-      this.node.actOn("other cluster");
+    const clusterId = this.#candidate?.clusterId;
+    const isNew = clusterId !== this.#reportedId;
+    this.#reportedId = clusterId;
+    if (isNew) this.heartbeats.renew();
+    if (waitForAll || this.node.peers.length === 0) this.create();
+  }
+
+  /** Asks again for the heartbeats that a bootstrap lacks, because those to a silent peer back off for a minute. */
+  askAgain(): void {
+    if (!this.#takesPart) return;
+    const lacking = this.#missing.length > 0 ? this.#missing : this.#unconfirmed;
+    for (const name of lacking) this.heartbeats.ask(name);
+    this.review();
+  }
+
+  /** Creates the cluster if all initial members are empty and know of each other. */
+  create(): void {
+    const entry = this.#takesPart && !this.#hasSiblingMajority ? this.#candidate : null;
+    if (entry !== null && this.#unconfirmed.length === 0) this.#apply(entry);
+  }
+
+  #apply(entry: Entry): void {
+    this.node.learn(entry);
+    for (const name of this.node.peers) this.node.sendSnapshot(name, null);
+    this.heartbeats.renew();
+  }
+
+  /** The entry for the storage IDs that this node has heard; `null` unless it hears all initial members. */
+  get #candidate(): Entry | null {
+    const heard = this.#names.map((name) => this.heardAs(name));
+    return heard.every((member) => member !== null) ? firstEntry(heard) : null;
+  }
+
+  /** Returns the node as an initial member; `null` unless it is ready to become one of the same cluster. */
+  protected heardAs(name: string): InitialMember | null {
+    const { storageId, address } = this.own;
+    if (name === this.node.name) return { name, address, memory: storageId, firstInstance: this.#firstInstance };
+    const hello = this.heartbeats.of(name);
+    if (hello?.bootstrap === undefined || !this.machines.knows(name, hello.memory)) return null;
+    if (hello.founders?.join() !== this.#names.join()) return null;
+    const { memory, bootstrap } = hello;
+    return { name, address: bootstrap.address, memory, firstInstance: bootstrap.firstInstance };
+  }
+
+  /** Returns whether the peer has heard the same storage IDs as this node. */
+  protected confirms(name: string): boolean {
+    return this.heartbeats.of(name)?.bootstrap?.clusterId === this.#candidate?.clusterId;
+  }
+
+  get #missing(): string[] {
+    return this.#names.filter((name) => this.heardAs(name) === null);
+  }
+
+  get #unconfirmed(): string[] {
+    return this.node.peers.filter((name) => !this.confirms(name));
+  }
+
+  get #hasSiblingMajority(): boolean {
+    const running = this.#siblings.filter(({ name, memory }) => this.heardAs(name)?.memory === memory);
+    return running.some(({ name }) => name === this.node.name) && 2 * running.length > this.#siblings.length;
+  }
+
+  get #takesPart(): boolean {
+    const { name, options: { founders, join } } = this.node;
+    return this.#isEmpty && this.transfer.stage === null && !join && founders.has(name);
+  }
+
+  get #isEmpty(): boolean {
+    return this.node.state.clusterId === undefined;
+  }
+
+  /** The initial members that the configuration names. */
+  get #names(): string[] {
+    return [...this.node.options.founders.keys()].sort();
+  }
+
+  /** Says what an empty node is waiting for. */
+  get whyWaiting(): Diagnostic {
+    const { name, peers, options: { waitForAll = true } } = this.node;
+    const silent = peers.filter((peer) => this.heartbeats.of(peer) === null);
+    const joining = peers.filter((peer) => !silent.includes(peer) && !this.heartbeats.of(peer)!.founders);
+    const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
+    const start = `node ${name} has no state, and waits`;
+    if (!this.#takesPart) return diagnostic("waiting", name, `${start} to be admitted${missing}`);
+    // A silent peer may have the data of an earlier cluster, so removing `join` is not suggested until all have answered.
+    if (joining.length > 0 && silent.length === 0) {
+      const text = `${start}, because the option "join" keeps ${joining.join(", ")} out of a new cluster`;
+      return diagnostic("waiting", name, text, `if the cluster is new, restart ${joining.join(", ")} without "join"`);
     }
-    setBounded(this.#proofs, from, isForeign ? null : { storageId, applicant, isFounding: areFounding });
-    return !isForeign || isFounding;
+    if (this.#siblings.length > 0 && silent.length === peers.length) {
+      return diagnostic("waiting", name, `${start} for the other members${missing}`, "start them");
+    }
+    if (waitForAll) {
+      const next = "start every initial member, because one may have the data of an earlier cluster";
+      return diagnostic("waits_for_all", name, `${start} for all initial members${missing}`, next);
+    }
+    const next = "if the cluster is new, start all its nodes and run `paxos create`; " +
+      "otherwise start the nodes that have its state";
+    return diagnostic("not_created", name, `${start} for a cluster to be created or to admit it${missing}`, next);
   }
 
-  /** Returns what `hear` would, without recording anything. */
-  wouldApply({ snapshot: { members: theirs } }: SnapshotHeader): boolean {
-    const { instanceNumber, state: { members } } = this.node;
-    return this.#hasId || instanceNumber === 0 || members.isFounding || !this.#isForeign(theirs);
-  }
-
-  #isForeign(theirs: MemberList): boolean {
-    const { members } = this.node.state;
-    if (members.isFounding !== areOpen(theirs)) return false;
-    if (members.isFounding) return namesOf(theirs) !== members.names.join(", ");
-    // The sender's own seat proves nothing: it may have joined another cluster since its last heartbeat.
-    const mine = [this.own.storageId, ...storageIdsOf(members.save())];
-    return !storageIdsOf(theirs).some((one) => mine.includes(one)) && !this.#wereAllReplaced(theirs);
-  }
-
-  /** Forgets all peers, and trusts the next snapshot. Call it when this node turns to another cluster. */
-  startOver(): void {
-    this.#proofs.clear();
-    this.#foreignPeers.clear();
-    this.#held.clear();
-    this.node.forgetPosition();
-  }
-
-  /**
-   * Returns whether every member known to this never-admitted node has since been replaced, as after restoring a very
-   * old file.
-   */
-  #wereAllReplaced({ members, removed }: MemberList): boolean {
-    const { instanceNumber, state } = this.node;
-    const isReplaced = (name: string) =>
-      [...members, ...removed].some((member) => member.name === name && member.since >= instanceNumber);
-    return !this.own.wasMember && state.members.save().members.every(({ name, memory }) => memory && isReplaced(name));
-  }
-
-  /** Peers that are bootstrapping with different initial members. Any such peer blocks the bootstrap. */
-  get rivals(): readonly string[] {
-    if (!this.node.state.members.isFounding) return [];
-    // A node started with `join` lists no initial members in its heartbeat.
-    const differs = (name: string) => {
-      const hello = this.heartbeats.last(name);
-      return hello === null || (hello.founders !== undefined && hello.founders.join(", ") !== this.#configured);
-    };
-    return this.#recentForeignPeers.flatMap(([name, { isFounding }]) => isFounding && differs(name) ? [name] : []);
-  }
-
-  /** One diagnostic for each peer of another cluster. */
+  /** Reports each peer that is configured with other initial members. */
   get troubles(): Diagnostic[] {
-    if (this.#hasId) return [];
-    const { name, state: { members } } = this.node;
-    const mine = members.names.join(", ");
-    return this.#recentForeignPeers.flatMap(([peer, { names, isFounding }]): Diagnostic[] => {
-      if (isFounding !== members.isFounding) return [];
-      if (!isFounding) {
-        const text = `node ${peer} belongs to another cluster of the same name, with the members ${names}, ` +
-          `and node ${name} to one with the members ${mine}`;
-        const next = "they were bootstrapped separately, so keep all state files until you know which has your data";
-        return [diagnostic("separate_clusters", peer, text, next)];
-      }
-      if (mine !== this.#configured) {
-        const text = `node ${name} has voted to found a cluster of ${mine} before its file was changed, ` +
-          `and node ${peer} one of ${names}`;
-        const next = `if no value was ever chosen, delete the state of node ${name}`;
-        return [diagnostic("other_configuration", peer, text, next)];
-      }
-      const text = `node ${peer} is configured to found a cluster of ${names}, and node ${name} a cluster of ${mine}`;
-      return [diagnostic("other_configuration", peer, text)];
+    if (!this.#takesPart) return [];
+    const own = this.#names.join(", ");
+    return this.node.peers.flatMap((peer) => {
+      const theirs = this.heartbeats.of(peer)?.founders?.join(", ") ?? own;
+      const text = `node ${peer} is configured with the initial members ${theirs}, ` +
+        `and node ${this.node.name} with ${own}`;
+      return theirs === own ? [] : [diagnostic("other_configuration", peer, text)];
     });
   }
-
-  /** The initial members that the configuration file names. */
-  get #configured(): string {
-    return [...this.node.options.founders.keys()].sort().join(", ");
-  }
-
-  #isSeated(name: string): boolean {
-    const storageId = this.heartbeats.last(name)?.memory ?? null;
-    const seated = this.node.state.members.find(name)?.memory ?? null;
-    return seated !== null && (storageId === null || storageId === seated);
-  }
-
-  get #recentForeignPeers(): [string, ForeignPeer][] {
-    const { env, settings: { syncIntervalMs } } = this.node;
-    return [...this.#foreignPeers].filter(([, { atMs }]) => env.now() - atMs < DIAGNOSTIC_INTERVALS * syncIntervalMs);
-  }
-
-  /** Asks a peer for its snapshot, at a limited rate. */
-  requestMembers(name: string): void {
-    const { env, out } = this.node;
-    if (env.now() - (this.#askedAtMs.get(name) ?? -Infinity) < ASK_PAUSE_MS) return;
-    setBounded(this.#askedAtMs, name, env.now());
-    out.send(name, { type: "join", memory: this.own.storageId, address: "", instead: null });
-  }
-}
-
-function areOpen({ members }: MemberList): boolean {
-  return members.every(({ memory }) => memory === null);
-}
-
-function namesOf({ members }: MemberList): string {
-  return members.map(({ name }) => name).sort().join(", ");
-}
-
-/** Includes removed members, which may be the only ones that a long-absent node knows. */
-function storageIdsOf({ members, removed }: MemberList): string[] {
-  return [...members, ...removed].flatMap(({ memory }) => memory ?? []);
 }

@@ -1,34 +1,28 @@
-// Cluster names and addresses are reused, so a node may hear from an earlier or a separate cluster. Each chain
-// therefore chooses a random ID, which its messages carry. A node with an empty disk takes the ID of the first cluster
+// Cluster names and addresses are reused, so a node may hear from an earlier or a separate cluster. Each cluster
+// therefore has a unique ID, which its messages carry. A node with an empty disk takes the ID of the first cluster
 // that it hears from. That one may be obsolete, so the node can change its mind until it is admitted.
 //
 // States:
-// - Without an ID: `Bootstrap` tells clusters apart. The ID arrives in a chosen entry or in a snapshot.
+// - Empty: the node gets its ID from `Bootstrap`, or in a snapshot.
 // - Settled: the node has been admitted, or hears a majority of its cluster.
 // - Alone: it has a cluster, but is not settled. `#intervalsAlone` counts how long.
-// - Searching: it has been alone for `PATIENCE_INTERVALS`. If another cluster invites it, `#turnTo` restarts it
+// - Searching: it has been alone for `PATIENCE_INTERVALS`. If another cluster invites it, `#turn` restarts it
 //   at instance 0 with that cluster's snapshot. It is settled again as soon as it hears a majority of its own.
 //
 // Invariants (M13 in safety.md):
 // - No promise or vote with another cluster's ID reaches Paxos.
 // - A storage ID that has been a member never turns to another cluster.
-// - A node that turns takes a new storage ID, unless the new cluster already lists its present one.
-// - A node that turns forgets its votes, so it never again claims an open seat in a cluster where it may have voted.
 // - A node that turns proposes nothing that it was asked for before.
 // - `#foreign` serves only reports and readiness, and never decides whether a message counts.
 import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
-import type { Entry } from "../../state/entry.ts";
-import type { Hello, PeerMessage, SnapshotHeader, SyncMessage } from "../../protocol/messages.ts";
+import type { Hello, PeerMessage, SnapshotMessage, SyncMessage } from "../../protocol/messages.ts";
 import type { ClientAddress } from "../ports.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
 import { FOREIGN_REPLY_INSTANCE, helloOf } from "../../protocol/sync.ts";
 import type { Context } from "../context.ts";
-import type { NodeState } from "../node_state.ts";
-import { type StorageIdentity, timedClusterId } from "../storage_id.ts";
+import type { StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
-import type { Bootstrap } from "./bootstrap.ts";
 import type { Succession } from "./succession.ts";
-import { Seniority } from "./seniority.ts";
 
 /** Maximum number of reported peers. Without a secret, senders can invent names. */
 const MAX_FOREIGN = 16;
@@ -37,11 +31,10 @@ const MAX_FOREIGN = 16;
  */
 const PATIENCE_INTERVALS = 2;
 
-/** A peer whose messages have another cluster ID, or none. */
+/** A peer whose messages have another cluster ID. */
 interface ForeignPeer {
-  readonly id: string | undefined;
+  readonly id: string;
   address: string;
-  readonly firstMs: number;
   lastMs: number;
   /**
    * `ended`: the name has since been heard with the right ID. `shared`: and then with the wrong one again, so two hosts
@@ -50,51 +43,18 @@ interface ForeignPeer {
   conflict: "open" | "ended" | "shared";
 }
 
-/** Keeps clusters of the same name apart by a random ID, which the chain chooses in its first entry. */
+/** Keeps clusters of the same name apart by their IDs. */
 export class Identity {
   readonly #foreign = new Map<string, ForeignPeer>();
-  readonly #seniority: Seniority;
   #intervalsAlone = 0;
-  /** The IDs of the clusters that this node has left after it may have voted there. */
-  #abandonedClusterIds: readonly string[] = [];
 
   constructor(
     readonly node: Context,
     private readonly own: Readonly<StorageIdentity>,
     private readonly heartbeats: Heartbeats,
-    private readonly bootstrap: Bootstrap,
     /** @internal */
     readonly succession: Succession,
-  ) {
-    this.#seniority = new Seniority(node, own, heartbeats, () => this.#hearsMajority);
-  }
-
-  /**
-   * Returns this part's fields of the state file.
-   *
-   * @internal
-   */
-  save(): Pick<NodeState, "abandonedClusterIds" | "predecessors"> {
-    const abandonedClusterIds = this.#abandonedClusterIds;
-    return { ...this.succession.tell(), ...(abandonedClusterIds.length > 0 && { abandonedClusterIds }) };
-  }
-
-  /** @internal */
-  restore({ abandonedClusterIds = [], predecessors = [] }: NodeState): void {
-    this.#abandonedClusterIds = abandonedClusterIds;
-    this.succession.predecessors = predecessors;
-  }
-
-  /**
-   * Whether this node may have forgotten votes in its present cluster. If so, it must wait for admission.
-   *
-   * @internal
-   */
-  get mayHaveForgottenVotes(): boolean {
-    const { clusterId } = this.node.state;
-    // A state without an ID may be an earlier one of any of those clusters.
-    return this.#abandonedClusterIds.some((id) => clusterId === undefined || id === clusterId);
-  }
+  ) {}
 
   /**
    * Returns whether the message counts. Unless both sides have the same ID, only snapshots and requests for them get
@@ -103,19 +63,16 @@ export class Identity {
   admits(from: string, message: PeerMessage): boolean {
     const { node, node: { state: { clusterId: own } } } = this;
     const { clusterId: theirs, type } = message;
-    if (type === "snapshot" && this.prefers(message)) return this.#turnTo(message);
+    if (type === "snapshot" && this.prefers(message)) return this.#turn();
     if (own === theirs) {
       const peer = this.#foreign.get(from);
       if (peer?.conflict === "open") peer.conflict = "ended";
       return true;
     }
-    if (own === undefined) {
-      // `Bootstrap` checks the snapshot. A node that has accepted the ID just does not know yet that it was chosen.
-      if (type === "snapshot" || theirs === node.paxos.acceptor.acceptedValue?.clusterId) return true;
-      this.bootstrap.requestMembers(from);
-    } else if (theirs === undefined) {
+    if (own === undefined) return type === "snapshot";
+    if (theirs === undefined) {
       if (type === "join" && message.for === undefined) node.sendSnapshot(from, message.memory);
-      if (type === "sync" || type === "prepare" || type === "accept") node.peerIsBehind(from);
+      if (type === "sync") node.peerIsBehind(from);
     } else {
       // An applicant that switches clusters may give up a seat, so invite it only if it is likely to be admitted here.
       const invites = type === "join" && (this.#hearsMajority || node.state.members.isVoter(from, message.memory));
@@ -123,15 +80,13 @@ export class Identity {
       // A peer that is not a member would never learn of the conflict.
       const isUninformed = type === "sync" && message.instanceNumber !== FOREIGN_REPLY_INSTANCE &&
         !node.peers.includes(from);
-      if (isUninformed) node.out.send(from, this.replyTo(from, theirs));
+      if (isUninformed) node.out.send(from, this.reply());
       if (type === "sync") {
         this.succession.hearForeign(from, theirs, message);
-        this.#seniority.hearForeign(from, theirs, message);
+        this.#record(from, theirs, helloOf(message));
       }
       node.out.drop(`${type}: of a cluster with another ID`);
     }
-    const hasChain = type === "sync" && (theirs !== undefined || message.instanceNumber > 0);
-    if (own !== undefined && hasChain) this.#record(from, theirs, helloOf(message));
     return false;
   }
 
@@ -140,42 +95,23 @@ export class Identity {
    *
    * @internal
    */
-  replyTo(name: string, theirs: string | undefined): SyncMessage {
-    return { ...this.succession.reply(this.#hearsMajority), ...this.#seniority.claimTo(name, theirs) };
-  }
-
-  /**
-   * Returns the fields of a heartbeat that concern other clusters.
-   *
-   * @internal
-   */
-  tell(): Partial<Hello> {
-    return { ...this.succession.tell(), ...this.#seniority.tell() };
+  reply(): SyncMessage {
+    return this.succession.reply(this.#hearsMajority);
   }
 
   /** Returns whether the snapshot makes this node turn to its cluster. */
-  prefers({ answers, snapshot: { clusterId } }: SnapshotHeader): boolean {
+  prefers({ answers, snapshot: { clusterId } }: SnapshotMessage): boolean {
     return this.isSearching && clusterId !== undefined && clusterId !== this.node.state.clusterId &&
       answers === this.own.storageId;
   }
 
-  #turnTo({ snapshot: { members } }: SnapshotHeader): true {
-    this.#recordAbandonedCluster();
+  /** The storage ID stays: it has had no vote in the cluster that it leaves. */
+  #turn(): true {
     this.#intervalsAlone = 0;
     this.#foreign.clear();
     this.succession.predecessors = [];
-    // Keep the storage ID if that cluster lists it: an initial member may have been admitted there just before it met
-    // an obsolete cluster.
-    if (!members.members.some(({ memory }) => memory === this.own.storageId)) this.node.actOn("other cluster");
-    this.bootstrap.startOver();
+    this.node.forgetPosition();
     return true;
-  }
-
-  /** The seat need not be open any more: a peer that lags behind may still list it as open. */
-  #recordAbandonedCluster(): void {
-    const { state: { clusterId }, paxos: { acceptor } } = this.node;
-    if (acceptor.promisedId === null || clusterId === undefined || this.mayHaveForgottenVotes) return;
-    this.#abandonedClusterIds = [...this.#abandonedClusterIds, clusterId];
   }
 
   /**
@@ -187,7 +123,7 @@ export class Identity {
   }
 
   get #isAlone(): boolean {
-    return !this.own.wasMember && !this.node.state.members.isFounding && !this.#hearsMajority;
+    return !this.own.wasMember && this.node.state.clusterId !== undefined && !this.#hearsMajority;
   }
 
   get #hearsMajority(): boolean {
@@ -200,7 +136,6 @@ export class Identity {
   /** Call once per sync interval. */
   timePasses(): void {
     this.#intervalsAlone = this.#isAlone ? this.#intervalsAlone + 1 : 0;
-    for (const [name, peer] of this.#foreign) if (this.#isReported(peer)) this.#seniority.stayInTouch(name, peer.id);
   }
 
   get troubles(): Diagnostic[] {
@@ -211,19 +146,18 @@ export class Identity {
     return [
       ...this.isSearching ? [diagnostic("waiting", name, text, next)] : [],
       ...this.succession.troubles,
-      ...this.#seniority.troubles,
       ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer))
         .map(([about, peer]) => this.#diagnose(about, peer)),
     ];
   }
 
-  #record(from: string, id: string | undefined, hello: Hello | undefined): void {
+  #record(from: string, id: string, hello: Hello | undefined): void {
     const nowMs = this.node.env.now();
     let peer = this.#foreign.get(from);
     const wasReported = peer !== undefined && this.#isReported(peer) && (peer.address !== "" || !hello?.address);
     if (peer === undefined || peer.id !== id || !this.#isRecent(peer)) {
       if (this.#foreign.size >= MAX_FOREIGN) this.#foreign.clear();
-      this.#foreign.set(from, peer = { id, address: "", firstMs: nowMs, lastMs: nowMs, conflict: "open" });
+      this.#foreign.set(from, peer = { id, address: "", lastMs: nowMs, conflict: "open" });
     }
     if (peer.conflict === "ended") peer.conflict = "shared";
     peer.lastMs = nowMs;
@@ -237,11 +171,8 @@ export class Identity {
     return this.node.env.now() - lastMs < DIAGNOSTIC_INTERVALS * this.node.settings.syncIntervalMs;
   }
 
-  /** A peer without an ID may only have missed that entry. It counts as foreign once it has had time to catch up. */
   #isReported(peer: ForeignPeer): boolean {
-    const patienceMs = PATIENCE_INTERVALS * this.node.settings.syncIntervalMs;
-    return peer.conflict !== "ended" && this.#isRecent(peer) &&
-      (peer.id !== undefined || peer.lastMs - peer.firstMs > patienceMs);
+    return peer.conflict !== "ended" && this.#isRecent(peer);
   }
 
   #diagnose(peer: string, { id, address }: ForeignPeer): Diagnostic {
@@ -252,18 +183,12 @@ export class Identity {
       const next = "stop it if it still runs, rename that file, and start it again";
       return diagnostic("replaced_cluster", peer, text, next);
     }
-    const text = `${who} has ${id ? `the cluster ID ${id}` : "no cluster ID"}, and node ${name} has ${clusterId}`;
+    const text = `${who} has the cluster ID ${id}, and node ${name} has ${clusterId}`;
     const next =
-      "they were bootstrapped separately or one was recovered. Keep all state files until you know which has your data";
+      "they were created separately or one was recovered. Keep all state files until you know which has your data";
     const found = diagnostic("separate_clusters", peer, text, next);
     // If a second host has a member's name, nothing is wrong with that member's configuration.
     return this.heartbeats.of(peer) === null ? found : { ...found, kind: "other" };
-  }
-
-  /** Adds a candidate for the cluster ID to an entry, until one is chosen. */
-  addTo(entry: Entry | null): Entry | null {
-    const { env, state: { clusterId } } = this.node;
-    return entry === null || clusterId !== undefined ? entry : { ...entry, clusterId: timedClusterId(env) };
   }
 
   /** Returns whether to serve the request. One that names another cluster is refused. */

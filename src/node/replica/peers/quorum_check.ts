@@ -104,7 +104,7 @@ export class QuorumCheck {
    */
   #hasLostSeat(name: string): boolean {
     const listed = this.node.state.members.find(name)?.memory ?? null;
-    if (listed === null) return false;
+    if (listed === null) return this.node.state.clusterId !== undefined;
     const hello = this.heartbeats.of(name);
     const isUnconfirmed = hello?.recalls !== undefined && hello.progress === undefined;
     return this.#requestedSeats.get(name) === listed || (hello?.memory ?? listed) !== listed || isUnconfirmed;

@@ -28,9 +28,9 @@ export class Donor {
    * unasked.
    */
   sliceFor(name: string): Slice | undefined {
-    const { instanceNumber, sizes, state: { clusterId, contents } } = this.node;
+    const { instanceNumber, sizes, state: { contents } } = this.node;
     const since = this.#reportedInstances.get(name) ?? -1;
-    if (clusterId === undefined || since >= instanceNumber) return undefined;
+    if (since >= instanceNumber) return undefined;
     const hasChanges = since >= contents.history.from(instanceNumber);
     if ((hasChanges ? contents.history.weightSince(since) : contents.weight) > sizes.unasked) return undefined;
     const [slice] = this.cut(contents, since, null);

@@ -3,7 +3,7 @@
 // any member can answer it. The last slice arrives with a new head.
 //
 // This part sees such a head before any other part, and holds it back until it can be installed. Membership assumes
-// that a snapshot takes effect at once: a wiped member that counted the head as an answer would vote in instance 0.
+// that a snapshot takes effect at once.
 //
 // States:
 // - Idle (`#receiving` is null): to receiving when a head arrives that the node would install, but for which it lacks
@@ -25,7 +25,6 @@ import type { MemberList } from "../../state/members.ts";
 import { type Head, MISSING } from "../../state/snapshot.ts";
 import type { Context } from "../context.ts";
 import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
-import type { Bootstrap } from "../membership/bootstrap.ts";
 import type { Identity } from "../membership/identity.ts";
 import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../protocol/messages.ts";
 import type { TransferReport } from "../../protocol/status_reports.ts";
@@ -86,21 +85,12 @@ export class Transfer {
   constructor(
     readonly node: Context,
     private readonly machines: MachineCheck,
-    private readonly bootstrap: Bootstrap,
     private readonly identity: Identity,
   ) {}
 
   /** What has arrived so far; `null` without a transfer. */
   get stage(): Stage | null {
     return this.#receiving?.stage ?? null;
-  }
-
-  /**
-   * Whether the head shows that a majority has finished the bootstrap. After one instance, that may be true only of its
-   * sender.
-   */
-  get knowsCluster(): boolean {
-    return this.#receiving !== null && this.#receiving.target.instanceNumber > 1;
   }
 
   /** Returns a member's address according to the head. A node that joins may know only one member otherwise. */
@@ -191,12 +181,12 @@ export class Transfer {
   endIfObsolete(): void {
     if (this.#receiving === null) return;
     const { stage, target, wantedAtMs } = this.#receiving;
-    const { env, instanceNumber, settings, state: { clusterId, members } } = this.node;
+    const { env, instanceNumber, settings, state: { clusterId } } = this.node;
     if (stage.clusterId === clusterId) {
       if (instanceNumber >= target.instanceNumber) return this.#end();
       if (stage.contents === null && stage.upTo !== null) stage.upTo = Math.max(stage.upTo, instanceNumber);
     } else if (stage.contents === null && stage.upTo !== null) this.#end();
-    else if (!members.isFounding && env.now() - wantedAtMs > DIAGNOSTIC_INTERVALS * settings.syncIntervalMs) {
+    else if (clusterId !== undefined && env.now() - wantedAtMs > DIAGNOSTIC_INTERVALS * settings.syncIntervalMs) {
       if (this.#receiving.timeouts > 0) this.#end();
     }
   }
@@ -207,8 +197,8 @@ export class Transfer {
   #wouldInstall(from: string, message: SnapshotMessage): boolean {
     const { instanceNumber, state: { clusterId } } = this.node;
     const isAhead = message.instanceNumber > instanceNumber;
-    const isWanted = clusterId === message.snapshot.clusterId ? isAhead : this.identity.prefers(message) ||
-      (clusterId === undefined && isAhead && this.bootstrap.wouldApply(message));
+    const isOther = clusterId !== undefined && clusterId !== message.snapshot.clusterId;
+    const isWanted = isOther ? this.identity.prefers(message) : isAhead;
     return isWanted && this.machines.understands(from, message);
   }
 

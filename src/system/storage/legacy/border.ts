@@ -76,6 +76,7 @@ export function whyConversionIsNeeded(state: StoredState, segments: Pick<Segment
   if (snapshot.quota === undefined || log === undefined) {
     return "release 0.9 wrote it without a quota, as for a class or a state machine with initial";
   }
+  if (snapshot.clusterId === undefined) return "release 0.9 wrote it before the cluster had an ID";
   if (2 * members.filter(({ memory }) => memory !== null).length <= members.length) {
     return "release 0.9 wrote it before a majority of the members had been admitted";
   }

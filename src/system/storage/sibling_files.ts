@@ -1,0 +1,55 @@
+// Creates the state files of all nodes on one host, so that a majority of them can start a cluster without the rest.
+import { rmSync } from "node:fs";
+import type { NodeState } from "../../node/replica/node_state.ts";
+import { randomId } from "../../node/replica/storage_id.ts";
+import { dirname, join } from "../platform/paths.ts";
+import { cleanUp, exists, explained, type Machine, syncDirectory, temporaryPath } from "./atomic_file.ts";
+import { findStateFile } from "./legacy/border.ts";
+import { REAL_HOST, statePath, StateStore } from "./state_store.ts";
+
+export interface SiblingOptions {
+  readonly stateDir: string;
+  readonly cluster: string;
+  /** The initial members, with their addresses. */
+  readonly founders: ReadonlyMap<string, string>;
+  /** The state of an empty node. */
+  readonly empty: NodeState;
+  readonly machine?: Machine | undefined;
+}
+
+/**
+ * Does nothing unless the cluster's directory is missing, which shows that none of these nodes has a state here. The
+ * files are still empty: if each node turns out to have a directory of its own, all are needed for a bootstrap.
+ */
+export function createSiblingFiles({ stateDir, cluster, founders, empty, machine = REAL_HOST }: SiblingOptions): void {
+  const directory = join(stateDir, cluster);
+  const hasFile = (name: string) => exists(machine, findStateFile(stateDir, { name, cluster }, machine));
+  if (exists(machine, directory) || [...founders.keys()].some(hasFile)) return;
+  const newId = () => randomId({ random: Math.random });
+  const { firstInstance } = empty.bootstrap!;
+  const siblings = [...founders].map(([name, address]) => ({ name, address, memory: newId(), firstInstance }));
+  const unfinished = temporaryPath(`${cluster}.${newId()}`);
+  try {
+    for (const { name, memory } of siblings) {
+      const store = StateStore.open(statePath(stateDir, unfinished, name), machine);
+      try {
+        store.saveState({ ...empty, memory, bootstrap: { firstInstance, siblings } }, { name, cluster });
+      } finally {
+        store.close();
+      }
+    }
+    moveUnlessPresent(machine, join(stateDir, unfinished), directory);
+  } finally {
+    cleanUp(() => rmSync(join(stateDir, unfinished), { recursive: true, force: true }));
+  }
+}
+
+/** Nodes that start together all get here. The first rename wins, and the others use its files. */
+function moveUnlessPresent(machine: Machine, from: string, to: string): void {
+  try {
+    machine.files.renameSync(from, to);
+  } catch (error) {
+    if (!exists(machine, to)) throw explained("create", to, error);
+  }
+  syncDirectory(machine, dirname(to));
+}
