@@ -139,6 +139,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   "--config": CONNECTION,
   "--url": CONNECTION,
   "--token-file": CONNECTION,
+  "--http-write": [[/^serve$/, "with a secret, HTTP needs a token: run `paxos token add`, and use --http-tokens FILE"]],
   "--ca-file": CONNECTION,
 };
 

@@ -12,8 +12,9 @@ export function monitoringOf(
   client: PaxosClient,
   counts: Counts,
   stopping: AbortSignal,
+  hasSecret: boolean,
 ): { health(check?: string): Promise<Response>; metrics(accept?: string | null): Promise<Response> } {
-  const health = new Health(client, name);
+  const health = new Health(client, name, hasSecret);
   return {
     async health(check: string = "readyz"): Promise<Response> {
       if (check === "readyz" || check === "serving") return toResponse(await health.readiness(stopping, check));

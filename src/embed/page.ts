@@ -30,6 +30,7 @@ export class Page {
   static async prepare(
     name: string,
     given: Options,
+    hasSecret: boolean,
     warn: (text: string) => void,
     log: (event: NodeEvent) => void,
   ): Promise<Page> {
@@ -39,12 +40,13 @@ export class Page {
       const path = given[option];
       if (path && variableAt(path) === undefined) options[option] = await absolutePath(path);
     }
-    return new Page(name, options, warn, log);
+    return new Page(name, options, hasSecret, warn, log);
   }
 
   private constructor(
     private readonly name: string,
     private readonly options: Options,
+    hasSecret: boolean,
     private readonly warn: (text: string) => void,
     log: (event: NodeEvent) => void,
   ) {
@@ -58,7 +60,7 @@ export class Page {
     this.#feed = new EventFeed(name);
     const files = { "http-token": httpToken, "http-tokens": httpTokens, "http-cert": httpCert, "http-key": httpKey };
     const reloaded = (text: string): void => log({ kind: "notice", text });
-    this.#credentials = new Credentials({ http: String(http), ...files }, { warn, reloaded });
+    this.#credentials = new Credentials({ http: String(http), hasSecret, ...files }, { warn, reloaded });
   }
 
   observing(log: NodeLog): NodeLog {
@@ -71,7 +73,7 @@ export class Page {
     const { tokens, certificate } = this.#credentials;
     const hosts = httpHost?.split(",").map((host) => host.trim()) ?? [];
     const address = this.#address;
-    const rules = { address, hosts, tokens, certificate, mayWrite: false };
+    const rules = { address, hosts, tokens, certificate };
     const opened = await HttpRouter.open({ name, configuration, observed, feed: this.#feed, ui: uiFiles, ...rules });
     const router = resources.adopt(opened, (router) => router.close());
     const listening = await listenForReads(address, certificate, (exchange) => router.handle(exchange, false));
@@ -84,10 +86,7 @@ export class Page {
     resources.adopt(setInterval(poll, POLL_MS), clearInterval);
     const url = `${urlOf(server, certificate !== undefined)}/ui/`;
     if (!router.servesValues) {
-      warn(`${url} shows no data, because other hosts can reach it: add the options httpCert, httpKey and httpTokens`);
-    }
-    if (this.options.httpTokens !== undefined && configuration.secretFile === undefined) {
-      warn(`the cluster has no secret, so whoever reaches node ${name}'s own port bypasses the tokens`);
+      warn(`${url} shows no data, because other hosts can reach it: add a secret, httpCert, httpKey and httpTokens`);
     }
     return url;
   }

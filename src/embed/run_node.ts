@@ -58,6 +58,7 @@ import { ClusterLog } from "../server/host/cluster_log.ts";
 import { Server } from "../server/host/server.ts";
 import type { PaxosClient } from "../client/client.ts";
 import { drain, routerOf } from "../client/calls/drain.ts";
+import { withoutValues } from "../server/logs/without_values.ts";
 import { Counts } from "../server/http/counts.ts";
 import { monitoringOf } from "./monitoring.ts";
 import { catchingErrors, openLocalClient, untilIndexed, untilReady } from "./own_node.ts";
@@ -183,9 +184,13 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
     (isTemporary ? temporary() : defaultStateDir(platform.os, platform.env));
   let removal: string | null = null;
   const counts = new Counts();
-  const event = (event: NodeEvent) => {
-    counts.add(event);
-    if (event.kind === "retired") removal = event.text;
+  const hasSecret = configuration.secretFile !== undefined;
+  const event = (original: NodeEvent) => {
+    counts.add(original);
+    if (original.kind === "retired") removal = original.text;
+    if (original.kind === "chosen" && !options.log) return;
+    const event = hasSecret && !options.verbose ? withoutValues(original) : original;
+    if (event === null) return;
     // Copying runs the event's getters now, before the node's state changes.
     if (options.log) log({ ...event });
     else if (event.kind === "notice" && event.change === MACHINE_NOTICE) {
@@ -198,7 +203,7 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
   const warn = (text: string) =>
     options.log ? log({ kind: "trouble", text }) : console.error(escapeForTerminal(`Node ${name}: ${text}`));
   const hasPage = options.http !== undefined;
-  const page = hasPage ? await (await import("./page.ts")).Page.prepare(name, options, warn, event) : null;
+  const page = hasPage ? await (await import("./page.ts")).Page.prepare(name, options, hasSecret, warn, event) : null;
   const ownLog = { showsMessages: false, sent: () => {}, received: () => {}, event };
   const server = await Server.start({
     name,
@@ -257,7 +262,7 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
     get endReason() {
       return endReason;
     },
-    ...monitoringOf(server, client, counts, stopping.signal),
+    ...monitoringOf(server, client, counts, stopping.signal, hasSecret),
     stop,
     [Symbol.asyncDispose]: async () => void await stop(),
   };

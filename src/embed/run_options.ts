@@ -68,6 +68,8 @@ export interface RunOptions {
   readonly httpKey?: string;
   /** Other host names under which browsers reach the page, separated by commas. */
   readonly httpHost?: string;
+  /** With a secret, whether the events of `log` and the printed errors have values, like `paxos serve --verbose`. */
+  readonly verbose?: boolean;
   /** Called for each event of the node. If it fails, the node goes on, and prints the first error. */
   readonly log?: (event: NodeEvent) => void;
 }
@@ -90,6 +92,7 @@ const OPTIONS: Readonly<Record<keyof RunOptions, readonly string[]>> = {
   httpCert: ["string"],
   httpKey: ["string"],
   httpHost: ["string"],
+  verbose: ["boolean"],
   log: ["function"],
 };
 

@@ -4,6 +4,7 @@ import { PaxosClient } from "../../src/client/client.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
 import type { HostProcess, Hosts } from "../network/hosts.ts";
 import { until } from "../support/until.ts";
+import { BEARER, writeTokenFile } from "../support/tokens.ts";
 import { HttpConnection, type HttpRequest } from "../torture/http_connection.ts";
 import { leaderOf, memberArguments } from "./etcd_cluster.ts";
 import { call, EtcdConnection, field } from "./etcd_connection.ts";
@@ -78,7 +79,15 @@ export async function startDistantPaxos(
   const spawn = (node: number) => {
     const name = names[node]!;
     const files = ["--config", config, "--state-dir", `${directory}/${name}`];
-    const options = ["--quiet", "--http", `${httpPort}`, "--http-write", ...files, ...flags];
+    const options = [
+      "--quiet",
+      "--http",
+      `${httpPort}`,
+      "--http-tokens",
+      writeTokenFile(directory),
+      ...files,
+      ...flags,
+    ];
     return hosts.spawn(node + 1, Deno.execPath(), ...program, "serve", name, ...options);
   };
 
@@ -111,7 +120,7 @@ export async function startDistantPaxos(
       const connection = new HttpConnection(httpPort);
       await hosts.openOn(node + 1, () => connection.open());
       const ask = async (request: HttpRequest) => {
-        const result = await connection.ask(request, TIMEOUT_MS);
+        const result = await connection.ask({ ...request, headers: BEARER }, TIMEOUT_MS);
         if (result.status === 200) return;
         const body = "body" in result ? ` ${result.body}` : "";
         throw new Error(`a ${request.method} at node ${names[node]} failed: ${result.status}${body}`);

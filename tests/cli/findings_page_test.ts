@@ -243,7 +243,7 @@ Deno.test("the wording of a migration's error affects neither its code, its advi
   assertEquals(nodeFindings("A", shown), [{
     code: "switch_failed",
     level: "problem",
-    text: "a migration of the state machine cannot go on: the node's log says why",
+    text: "a migration of the state machine cannot go on: see paxos status, with the right to read every key",
     next: "go back",
   }]);
 });

@@ -1,6 +1,6 @@
 import { credentialNotices } from "../../src/client/diagnosis/credentials.ts";
 import { Credentials } from "../../src/server/credentials/credentials.ts";
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 import { serveHere, type Serving } from "../support/serve_here.ts";
@@ -8,7 +8,7 @@ import { until } from "../support/until.ts";
 import { paxos } from "./fake_terminal.ts";
 
 systemTest("serve applies its HTTP flags, and the node that was left without tokens is reported", async () => {
-  await using cluster = await Cluster.create();
+  await using cluster = await Cluster.create({ secret: true });
   const file = `${cluster.directory}/tokens`;
   const token = `${(await paxos(["token", "add", "app", "--write-all", "--file", file])).printed}`.trim();
   const serve = (...args: string[]) => serveHere([...args, "--config", cluster.configFile]);
@@ -30,16 +30,12 @@ systemTest("serve applies its HTTP flags, and the node that was left without tok
   for (const key of ["a", "b"]) await ask(a, `/values/${key}`, { method: "PUT", body: "private" });
   assertMatch((await ask(a, "/values?prefix&limit=1")).headers.get("link")!, /^<[^/]/);
   await until("the write is logged", () => /audit: token app .* set "b": chosen/.test(a.log));
-  assertStringIncludes(a.log, "bypasses the tokens");
   assert(!a.log.includes("private"), a.log);
   for (const command of ["status", "doctor"]) {
     const { printed } = await paxos([command, "--config", cluster.configFile]);
     assertEquals(`${printed}`.match(/node \w(?= serves HTTP without tokens)/g), ["node C"]);
     assertEquals(`${printed}`.includes("nothing is wrong"), false);
   }
-  const refused = await paxos(["serve", "A", "--config", cluster.configFile, "--http=0", "--http-audit", "--verbose"]);
-  assertEquals(refused.code, 2);
-  assertMatch(`${refused.noted}`, /would put values/);
 });
 
 systemTest("nodes are reported while their named tokens or rights differ", async () => {
@@ -47,7 +43,9 @@ systemTest("nodes are reported while their named tokens or rights differ", async
   const file = `${cluster.directory}/tokens`;
   const edit = (words: string) => paxos(["token", ...words.split(" "), "--file", file]);
   await edit("add app --read a/ --read b/");
-  const nodes = [0, 1].map(() => new Credentials({ "http-tokens": file }, { warn() {}, reloaded() {} }));
+  const nodes = [0, 1].map(() =>
+    new Credentials({ hasSecret: true, "http-tokens": file }, { warn() {}, reloaded() {} })
+  );
   const changes = { "set app --read b/ --read a/": 0, "set app --read a/": 1, "rotate app": 1, "remove app": 1 };
   for (const [words, notices] of Object.entries(changes)) {
     await edit(words);

@@ -19,7 +19,10 @@ function setUp() {
   const warnings: string[] = [];
   const log = { reloaded: (text: string) => reloads.push(text), warn: (text: string) => warnings.push(text) };
   const clock = { nowMs: 0 };
-  const node = new Credentials({ "http-tokens": file }, log, { monotonicMs: () => clock.nowMs, wallMs: () => 0 });
+  const node = new Credentials({ hasSecret: true, "http-tokens": file }, log, {
+    monotonicMs: () => clock.nowMs,
+    wallMs: () => 0,
+  });
   return {
     ...{ directory, file, reloads, warnings, log, clock, node },
     find: node.tokens!.find,
@@ -145,15 +148,27 @@ systemTest("--http-token and --http-tokens work together, and each refuses the o
   const single = `${it.directory}/single`;
   const secret = hashOf("single");
   Deno.writeTextFileSync(single, secret, { mode: 0o600 });
-  const { find } = new Credentials({ "http-token": single, "http-tokens": it.file }, it.log).tokens!;
+  const { find } = new Credentials({ hasSecret: true, "http-token": single, "http-tokens": it.file }, it.log).tokens!;
   assertEquals([find(secret), find("secret")?.name], [{ name: null, read: [], write: [""] }, "shop"]);
-  const error = assertThrows(() => new Credentials({ "http-tokens": single }, it.log), Error, "serve --http-token.");
+  const error = assertThrows(
+    () => new Credentials({ hasSecret: true, "http-tokens": single }, it.log),
+    Error,
+    "serve --http-token.",
+  );
   assert(!error.message.includes(secret.slice(0, 8)));
   Deno.writeTextFileSync(single, JSON.stringify({ tokens: [ENTRY] }));
   for (const path of [single, it.file]) {
-    assertThrows(() => new Credentials({ "http-token": path }, it.log), ConfigurationError, "as --http-tokens");
+    assertThrows(
+      () => new Credentials({ hasSecret: true, "http-token": path }, it.log),
+      ConfigurationError,
+      "as --http-tokens",
+    );
   }
-  assertThrows(() => new Credentials({ "http-token": `${single}2` }, it.log), ConfigurationError, "openssl rand");
+  assertThrows(
+    () => new Credentials({ hasSecret: true, "http-token": `${single}2` }, it.log),
+    ConfigurationError,
+    "openssl rand",
+  );
 });
 
 Deno.test("a token file with unknown, repeated or mistyped fields is refused", () => {

@@ -4,6 +4,7 @@ import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes 
 import { Hosts, NAMESPACES, runOrThrow } from "../network/hosts.ts";
 import { longTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
+import { TOKEN } from "../support/tokens.ts";
 import { until } from "../support/until.ts";
 import { Container } from "./container.ts";
 import { ControlPlane } from "./control_plane.ts";
@@ -133,7 +134,8 @@ longTest("the StatefulSet starts, updates one pod at a time, and recovers from t
   await using hosts = await Hosts.create(4);
   const kubelet = new Kubelet(plane, hosts, await builtImage(), newFolder());
   const pod = (ordinal: number) => kubelet.pods.get(`paxos-${ordinal}`)!;
-  await plane.kubectl("create", "secret", "generic", "paxos", `--from-literal=paxos.secret=${SECRET}`);
+  const files = [`--from-literal=paxos.secret=${SECRET}`, `--from-literal=http.token=${TOKEN}`];
+  await plane.kubectl("create", "secret", "generic", "paxos", ...files);
   await plane.kubectl("apply", "--validate=strict", "--warnings-as-errors", "-f", `${FILES}/statefulset.yaml`);
 
   kubelet.delayed.add("paxos-1").add("paxos-2");
@@ -173,6 +175,9 @@ longTest("the StatefulSet starts, updates one pod at a time, and recovers from t
   );
   await restartWith(null);
   await kubelet.runUntil("all pods are ready again", (ready) => ready.length === 3);
-  assertEquals(await pod(2).container.output("curl", "-fsS", "127.0.0.1:8080/values/k"), "second");
+  assertEquals(
+    await pod(2).container.output("curl", "-fsS", "--oauth2-bearer", TOKEN, "127.0.0.1:8080/values/k"),
+    "second",
+  );
   await until("status finds no problem", () => pod(2).container.output("paxos", "status"), { retryErrors: true });
 }, { needs: [...NEEDS, "etcd", "kube-apiserver", "kube-controller-manager", "kubectl", "openssl"] });

@@ -3,6 +3,7 @@ import { runNode } from "../../src/embed/run_node.ts";
 import { encodeTokens, hashOf } from "../../src/server/credentials/token_file.ts";
 import { fromFileUrl } from "../../src/system/platform/paths.ts";
 import { ReportedError } from "../../src/system/platform/errors.ts";
+import { newSecret } from "../../src/system/security/secret.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { Hall } from "../machine/actions/hall.ts";
@@ -48,7 +49,7 @@ systemTest("an embedded node refuses options that would leave its page open by m
     [{ http: 0, httpTokens: undefined }, "httpTokens is empty"],
     [{ http: 0, httpTokenFile: "tokens" }, "no option httpTokenFile"],
     [{ http: 0, httpCert: "cert.pem" }, "go together"],
-    [{ http: 0, httpTokens: "missing" }, "missing"],
+    [{ http: 0, httpTokens: "tokens" }, "Tokens need a cluster with a secret"],
     [{ http: NaN }, "use a port"],
   ];
   for (const [options, error] of refused) {
@@ -72,7 +73,9 @@ const PROGRAM = `
   const local = (node, path) => new URL(path, node.pageUrl.replace("0.0.0.0", "127.0.0.1"));
   for (const path of ["ui.js", "/status", "/values?prefix="]) console.log((await fetch(local(open, path))).status);
   await open.stop();
-  const secured = await runNode({ ...options, httpCert, httpKey, httpTokens: "tokens" });
+  const config = { cluster: "hall", nodes: { A: { host: "127.0.0.1", port: 0 } }, secretFile: "secret" };
+  const files = { config, stateDir: "state", httpCert, httpKey, httpTokens: "tokens" };
+  const secured = await runNode({ ...options, temporary: false, ...files });
   for (const [token, name] of [["wrong", "seats"], ["seats", "notes"], ["seats", "seats"]]) {
     const call = { ca: readFileSync(httpCert), servername: "localhost", headers: { authorization: "Bearer " + token } };
     const url = local(secured, "/queries/.collections?argument=" + JSON.stringify({ name }));
@@ -98,6 +101,7 @@ longTest("on Node.js, other hosts get the page's data only with a certificate an
   installPackage(cwd);
   Deno.writeTextFileSync(`${cwd}/main.mjs`, PROGRAM);
   Deno.writeTextFileSync(`${cwd}/tokens`, TOKENS, { mode: 0o600 });
+  Deno.writeTextFileSync(`${cwd}/secret`, newSecret(), { mode: 0o600 });
   // In a namespace of its own, 0.0.0.0 is only loopback.
   const command = ["-rn", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", findNodeJs()!, "main.mjs"];
   const args = [...command, pathOf("cert.pem"), pathOf("key.pem")];

@@ -10,10 +10,10 @@ import {
   type StandardSchema,
   walk,
 } from "../../src/machine/machine.ts";
-import { refusalOf } from "../../src/node/state/machine_errors.ts";
+import { describeWithoutValues, refusalOf } from "../../src/node/state/machine_errors.ts";
 import { machineFailure } from "../../src/node/state/refusals.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
-import { assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import { fileOf } from "../cli/backup_cluster.ts";
 import { systemTest } from "../permissions.ts";
 import { keyOf, repair, rowsOf, takeOver } from "./rows.ts";
@@ -72,20 +72,14 @@ Deno.test("a default or a transformation does not hide a misfit", () => {
   }
 });
 
-Deno.test("a schema's message is left out if it quotes the value", () => {
-  const quoting = schema((value) => ({ issues: [{ message: `received ${JSON.stringify(value)}` }] }));
-  for (const field of ["hunter2", 'a"b\nc', 123456, { list: ["hunter2"] }]) {
-    assertEquals(misfitOf(object({ field: quoting }), { field }), "field is invalid");
-  }
-});
-
-Deno.test("set does not name a key of a record that looks like data", () => {
-  const failingAt = (...path: string[]): StandardSchema => ({
-    "~standard": { version: 1, validate: () => ({ issues: [{ message: "", path }] }) },
-  });
-  const item = { seats: { "ann@example.com": { line2: null } } };
-  const message = misfitOf(failingAt("seats", "ann@example.com", "line2"), item);
-  assertEquals(message.includes('seats["..."].line2 is invalid'), true, message);
+Deno.test("the redacted text of a misfit has neither the schema's message nor the keys of a record", () => {
+  const issues = [{ message: "received hunter2", path: ["seats", "ann"] }];
+  const error = assertThrows(() => billing(schema(() => ({ issues }))).do("put", ["a", { seats: { ann: 1 } }]), Error);
+  assertMatch(error.message, /seats\.ann is invalid \(received hunter2\)/);
+  assertEquals(
+    describeWithoutValues(error),
+    "the item does not fit the schema of orgs: correct the item or the schema",
+  );
 });
 
 Deno.test("set refuses an async schema, without an unhandled rejection", () => {

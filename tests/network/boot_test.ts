@@ -2,6 +2,7 @@
 import { assertEquals, assertMatch } from "../assert.ts";
 import { until } from "../server/consul/programs.ts";
 import { longTest } from "../permissions.ts";
+import { TOKEN, writeTokenFile } from "../support/tokens.ts";
 import { Hosts, NAMESPACES } from "./hosts.ts";
 import { MultiHostCluster, SERVERS } from "./multi_host_cluster.ts";
 
@@ -9,9 +10,22 @@ longTest("nodes with --listen and --http start before DNS works, and serve once 
   await using hosts = await Hosts.create(3);
   await using cluster = new MultiHostCluster(hosts, "db");
   const curl = async (host: number, path: string, ...flags: string[]) =>
-    (await hosts.run(host, "curl", "-s", "-m", "20", "--noproxy", "*", ...flags, `127.0.0.1:8080${path}`)).stdout;
+    (await hosts.run(
+      host,
+      "curl",
+      "-s",
+      "-m",
+      "20",
+      "--noproxy",
+      "*",
+      "--oauth2-bearer",
+      TOKEN,
+      ...flags,
+      `127.0.0.1:8080${path}`,
+    )).stdout;
   const serve = (host: number, listen: string) =>
-    cluster.serve(host, "--listen", listen, "--http", "8080", "--http-write").waitForLine(/serves HTTP/);
+    cluster.serve(host, "--listen", listen, "--http", "8080", "--http-tokens", writeTokenFile(cluster.directory))
+      .waitForLine(/serves HTTP/);
   await Promise.all([serve(1, "0.0.0.0"), serve(2, "10.77.0.2"), serve(3, "::")]);
   for (const host of SERVERS) {
     await until("the node is live", async () => await curl(host, "/livez") === "ok\n");

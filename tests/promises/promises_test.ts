@@ -76,7 +76,7 @@ for (const release of releasesWith("commands.json")) {
     }
     const service = await HttpService.start({
       ...{ address: { host: "127.0.0.1", port: 0 }, name: "A", configuration: parseConfiguration(text, configFile) },
-      ...{ observed: a, feed: new EventFeed("A"), mayWrite: true },
+      ...{ observed: a, feed: new EventFeed("A") },
     });
     for (const recorded of read<Exchange[]>(release, "http.json")) {
       const difference = httpDifference(recorded, await request(service.url, recorded));
@@ -87,8 +87,8 @@ for (const release of releasesWith("commands.json")) {
   });
 }
 
-/** The manual of the recorded release says that these have no effect. */
-const DROPPED_OPTIONS = ["rejoin"];
+/** The changelog gives the upgrade step for each of these. */
+const DROPPED_OPTIONS = ["rejoin", "http-write"];
 
 systemTest("every command and option of the previous release still exists", async () => {
   for (const release of releasesWith("options.json")) {

@@ -10,8 +10,11 @@ export interface Serving extends AsyncDisposable {
 }
 
 /** Resolves when the node has started, perhaps before its HTTP service. Start one node at a time. */
-export async function serveHere(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Serving> {
-  const terminal = new FakeTerminal(null, env);
+export async function serveHere(
+  args: readonly string[],
+  env: Readonly<Record<string, string>> | FakeTerminal = {},
+): Promise<Serving> {
+  const terminal = env instanceof FakeTerminal ? env : new FakeTerminal(null, env);
   const output = () => [...terminal.printed, ...terminal.noted].join("\n");
   const started = Promise.withResolvers<() => void>();
   // A real signal would stop every node in this process.

@@ -105,8 +105,8 @@ export class Servers implements AsyncDisposable {
   }
 
   /** Opens a client that is closed on disposal. */
-  async client(): Promise<PaxosClient> {
-    const client = await PaxosClient.open({ cluster: this.cluster, nodes: this.nodes });
+  async client(secretFile?: string): Promise<PaxosClient> {
+    const client = await PaxosClient.open({ cluster: this.cluster, nodes: this.nodes, secretFile });
     this.#clients.push(client);
     return client;
   }

@@ -2,8 +2,9 @@
 import type { PaxosClient } from "../../src/client/client.ts";
 import type { Random } from "../../src/machine/random.ts";
 import type { ClientOperation, RecordedOperation } from "../../src/sim/checkers/history.ts";
+import { BEARER } from "../support/tokens.ts";
 import { type HttpApi, outcomeOfRead, outcomeOfWrite, type Version } from "./http_apis.ts";
-import { HttpConnection } from "./http_connection.ts";
+import { HttpConnection, type HttpRequest } from "./http_connection.ts";
 
 /** Short enough that some outcomes are unknown. */
 const TIMEOUT_MS = 700;
@@ -61,6 +62,11 @@ export function libraryClient(client: PaxosClient, random: Random, kind = "libra
   };
 }
 
+/** A cluster without a secret ignores the token. */
+function withToken(request: HttpRequest): HttpRequest {
+  return { ...request, headers: { ...request.headers, ...BEARER } };
+}
+
 /** HTTP compares ETags or indexes. That is the same as comparing values, because no value is written twice. */
 export function httpClient(api: HttpApi, ports: ReadonlyMap<string, number>, random: Random): TortureClient {
   const connections = new Map([...ports].map(([node, port]) => [node, new HttpConnection(port)]));
@@ -74,7 +80,7 @@ export function httpClient(api: HttpApi, ports: ReadonlyMap<string, number>, ran
       // Each compare-and-set needs a new read, or nearly all of them would fail.
       if (type === "read" || (type === "compareAndSet" && !seen.has(key))) {
         const operation = { type: "read", key } as const;
-        const found = outcomeOfRead(api, await connection.ask(api.get(key), timeoutMs));
+        const found = outcomeOfRead(api, await connection.ask(withToken(api.get(key)), timeoutMs));
         if (found === "unknown") return { operation, outcome: { type: found } };
         seen.set(key, found);
         const instanceNumber = found?.instanceNumber ?? null;
@@ -83,7 +89,7 @@ export function httpClient(api: HttpApi, ports: ReadonlyMap<string, number>, ran
       const version = seen.get(key) ?? null;
       seen.delete(key);
       const request = api.put(key, value, type === "write" ? undefined : version);
-      const outcome = outcomeOfWrite(api, await connection.ask(request, timeoutMs));
+      const outcome = outcomeOfWrite(api, await connection.ask(withToken(request), timeoutMs));
       if (outcome === "conflict" && type === "write") throw new Error(`${api.name}: a plain write failed a condition`);
       return {
         // The checker would conclude from a compare-and-set that is not chosen that its condition was false.

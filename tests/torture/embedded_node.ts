@@ -23,6 +23,8 @@ export async function serve(onEvent: (event: NodeEvent) => void = () => {}): Ret
     join: values.join ?? false,
     guardQueries: !values.unguarded,
     ...values.node !== undefined && { machine: (await import(pathToFileURL(values.node).href)).default },
+    // The checker reads the chosen entries, also with a secret.
+    verbose: true,
     log(event) {
       if (event.kind === "listening") console.log(`node ${name} listens on ${event.address}`);
       if ("text" in event) console.log(`${event.kind === "trouble" ? "warning" : event.kind}: ${event.text}`);

@@ -35,6 +35,7 @@ import { Random } from "../../src/machine/random.ts";
 import { enterPrivateNetwork } from "../network/shaping.ts";
 import { Cluster } from "../support/cluster.ts";
 import { HANG_MS } from "../support/until.ts";
+import { TOKEN, writeTokenFile } from "../support/tokens.ts";
 import { Ballast } from "./ballast.ts";
 import { ChainChecker } from "./chain_checker.ts";
 import { httpClient, LARGE_BYTES, libraryClient } from "./clients.ts";
@@ -117,7 +118,7 @@ export async function torture(
     serveArgs: (name) => [
       ...megabits > 0 ? ["--insecure"] : [],
       ...usesHttp ? [`--http=${httpPorts[names.indexOf(name)]}`] : [],
-      ...usesHttp && secret ? ["--http-write"] : [],
+      ...usesHttp && secret ? ["--http-tokens", writeTokenFile(cluster.directory)] : [],
       ...options.master ? ["--master"] : [],
       ...machine === undefined ? [] : ["--node", `${import.meta.dirname}/${machine}`],
     ],
@@ -151,7 +152,7 @@ export async function torture(
   // The second client lacks the first node's URL, so its requests for that node are forwarded.
   for (const ports of usesHttp ? [httpPorts, httpPorts.slice(1)] : []) {
     const urls = ports.map((port) => `http://127.0.0.1:${port}`);
-    clients.push(libraryClient(await PaxosClient.open({ urls }), random, "library over HTTP"));
+    clients.push(libraryClient(await PaxosClient.open({ urls, token: TOKEN }), random, "library over HTTP"));
   }
   const callers = await Promise.all(
     Array.from({ length: machine ? REMOTE_CALLERS : 0 }, () => PaxosClient.open({ cluster: name, nodes, secretFile })),

@@ -48,9 +48,10 @@ export async function prepareHttp(
     const warning = listened && ipv6OnlyWarning(option, listened.host);
     if (warning !== null) warn(warning);
   }
+  const hasSecret = configuration.secretFile !== undefined;
   const credentials = (given["http-token"] ?? given["http-tokens"] ?? given["http-cert"]) === undefined
     ? null
-    : new (await import("../../server/credentials/credentials.ts")).Credentials(given, {
+    : new (await import("../../server/credentials/credentials.ts")).Credentials({ ...given, hasSecret }, {
       warn: (text) => warn(`node ${name} ${text}`),
       reloaded: (text) => print(isJson ? logLine(name, "reloaded", { text }) : escapeForTerminal(text)),
     });
@@ -70,7 +71,6 @@ export async function prepareHttp(
         feed,
         address,
         metricsAddress,
-        mayWrite: configuration.secretFile === undefined || given["http-write"],
         // --insecure alone is not enough: real clusters combine it with a public --http for monitoring, and must not
         // serve values there.
         trustsNetwork: given.dev && given.insecure,
@@ -87,11 +87,6 @@ export async function prepareHttp(
       if (metricsUrl) print(isJson ? logLine(name, "metrics", { url: metricsUrl }) : `serves metrics on ${metricsUrl}`);
       if (given.dev && !service.servesValues) {
         warn(`${url} serves no values, because other hosts can reach it: add --insecure to let them read and write`);
-      }
-      if (given["http-tokens"] !== undefined && configuration.secretFile === undefined) {
-        warn(
-          `the cluster has no secret, so whoever reaches node ${name}'s own port bypasses the tokens: see paxos secret --help`,
-        );
       }
       const reap = orphanReaper(observed.node, service.client, warn);
       polls = setInterval(() => (credentials?.poll(), reap()), POLL_MS);

@@ -51,7 +51,7 @@ const DESCRIPTION = {
     "Start one node on each host, with the same configuration. The nodes keep the same values. Three nodes keep working when one of them " +
     "is down, and five when two are. `paxos init` writes a configuration. Without one, nodes A, B and C run on this host.",
     "The node runs until Ctrl+C or SIGTERM, or on a terminal without `nohup` until SIGHUP. It prints messages and " +
-    "chosen values. This log is rate-limited. " +
+    "chosen values. This log is rate-limited. With a secret, it shows only keys and sizes, except on a terminal or with --verbose. " +
     "After a restart, the node resumes from its saved state. If that is lost, the other nodes readmit it automatically.",
     "Without a file, PAXOS_NODES=A=host1,B=host2,C=host3 makes the environment the configuration. Each key of paxos.json and " +
     "each option then has a variable, such as PAXOS_STATE_DIR, PAXOS_MASTER=true or PAXOS_HTTP_CERT_FILE. PAXOS_NODE_NAME " +
@@ -130,7 +130,8 @@ async function runNode(
   const log = nodeLog({
     name,
     format,
-    quiet: given.quiet || given["http-audit"],
+    quiet: given.quiet || (given["http-audit"] && !given.verbose),
+    hidesValues: configuration.secretFile !== undefined && !terminal.isInteractive && !given.verbose,
     verbose: given.verbose,
     isPersistent: !terminal.isInteractive,
     print,
@@ -140,7 +141,7 @@ async function runNode(
   // Supervisors restart a crashed node, but not one with a configuration error, so the exit code stays that of a crash.
   const crash = async (error: unknown) => Promise.reject(await blameNodeFile(error, nodeFile, EXIT.unknown));
   using cleanup = new DisposableStack();
-  const trouble = (text: string) => log.event({ kind: "trouble", text });
+  const trouble = (text: string, redactedText?: string) => log.event({ kind: "trouble", text, redactedText });
   const server = await Server.start({
     name,
     configuration,

@@ -1,4 +1,5 @@
 // Keeps a node running when its state machine leaves a promise or a callback behind that fails.
+import { describeWithoutValues } from "../../node/state/machine_errors.ts";
 import type { Composition } from "../../server/host/server.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
 
@@ -15,7 +16,7 @@ const PERIOD_MS = 60_000;
 export async function loadGuarded(
   path: string | undefined,
   master: boolean,
-  report: (text: string) => void,
+  report: (text: string, redactedText?: string) => void,
   cleanup: DisposableStack,
 ): Promise<Composition> {
   if (path === undefined) return loadComposition(path, master);
@@ -28,7 +29,8 @@ export async function loadGuarded(
   const log = (error: unknown): void => {
     if (++count > MAX_LOGGED) return;
     const text = describeUserError(error, path).slice(0, MAX_TEXT_LENGTH).toWellFormed();
-    report(`${text} (the state machine did not catch this error; the node goes on)`);
+    const remark = "(the state machine did not catch this error; the node goes on)";
+    report(`${text} ${remark}`, `${path}: ${describeWithoutValues(error)} ${remark}`);
   };
   // The file's top level can fail before it is known what the file exports.
   const early: unknown[] = [];

@@ -42,7 +42,7 @@ export class IndexedItems implements ItemWriter {
 export function checkSchemas({ name, schemas }: DeclaredCollection, id: string, text: string): void {
   const misfit = schemas && misfitOf(schemas, id, text);
   if (misfit === null) return;
-  throw machineFailure(
-    `the item does not fit the schema of ${name}, because ${misfit}: correct the item or the schema`,
-  );
+  const problem = `the item does not fit the schema of ${name}`;
+  const next = "correct the item or the schema";
+  throw machineFailure(`${problem}, because ${misfit}: ${next}`, `${problem}: ${next}`);
 }

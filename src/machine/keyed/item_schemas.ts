@@ -8,12 +8,12 @@ import { decodeKey } from "./key_encoding.ts";
 
 export type ItemSchemas = Readonly<Record<"key" | "value", StandardSchema | undefined>>;
 
-/** A message is withheld if it has the start of a text or number. Shorter ones reveal little, and occur by chance. */
-const QUOTED = { minLength: 3, maxLength: 8 };
 const MAX_MESSAGE_LENGTH = 100;
-const FIELD_NAME = /^[a-z_$-]{1,40}\d{0,3}[a-z_]{0,20}$/i;
 
-/** Says what is wrong with an item, as in "taxPercent is missing"; `null` if it fits. It quotes no value. */
+/**
+ * Says what is wrong with an item, as in "taxPercent is missing"; `null` if it fits. The text is as confidential as the
+ * item: its path can have the keys of a record, and the schema's message can quote any part.
+ */
 export function misfitOf({ key, value }: ItemSchemas, id: string, text: string): string | null {
   return (key && check(key, decodeKey(id), "key")) ?? (value && check(value, fromJson(text), "value")) ?? null;
 }
@@ -22,13 +22,13 @@ function check(schema: StandardSchema, input: unknown, part: "key" | "value"): s
   const { value: output, issues } = validate(schema, input, "a collection's schema");
   const path = issues ? issues[0]?.path ?? [] : firstChange(input, output);
   if (path === null) return null;
-  const field = formatPath(Array.from(path, withoutData));
+  const field = formatPath(path);
   const subject = part === "key" ? `the key${field}` : field || "the value";
   const found = valueAt(input, path);
   if (found === undefined) return `${subject} is missing${issues ? "" : ", and a schema's default is never applied"}`;
   if (!issues) return `the schema would transform ${subject}, and its output is never used`;
   const message = String(issues[0]?.message ?? "");
-  const reason = message === "" || quotes(message, found) ? "" : ` (${message.slice(0, MAX_MESSAGE_LENGTH)})`;
+  const reason = message === "" ? "" : ` (${message.slice(0, MAX_MESSAGE_LENGTH)})`;
   return `${subject} is invalid${reason}`;
 }
 
@@ -56,12 +56,6 @@ function firstChangeInList(input: readonly unknown[], output: readonly unknown[]
   return null;
 }
 
-/** The keys of a record are data, such as addresses or IDs, and the caller of `set` may have no right to read them. */
-function withoutData(segment: Path[number]): PropertyKey {
-  const key = typeof segment === "object" ? segment.key : segment;
-  return typeof key !== "string" || FIELD_NAME.test(key) ? key : "...";
-}
-
 function isContainer(value: unknown): value is Record<PropertyKey, unknown> {
   return typeof value === "object" && value !== null;
 }
@@ -73,15 +67,6 @@ function valueAt(root: unknown, path: Path): unknown {
     value = isContainer(value) && Object.hasOwn(value, key) ? value[key] : undefined;
   }
   return value;
-}
-
-/** Valibot and ArkType put the rejected value into their messages. */
-function quotes(message: string, value: unknown): boolean {
-  if (isContainer(value)) return Object.values(value).some((part) => quotes(message, part));
-  if (typeof value !== "string" && typeof value !== "number") return false;
-  const start = String(value).slice(0, QUOTED.maxLength);
-  return start.length >= QUOTED.minLength &&
-    (message.includes(start) || message.includes(JSON.stringify(start).slice(1, -1)));
 }
 
 /**

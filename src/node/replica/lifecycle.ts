@@ -71,9 +71,9 @@ export function enterCluster(node: Parts): void {
 /** Checksums the state machine and logs its errors after it has applied an instance. */
 export function auditStateMachine(node: Parts, instanceNumber: number): void {
   node.stateChecksums.applied(instanceNumber);
-  for (const mistake of node.state.runner.takeMistakes()) {
-    const text = `the state machine has made a mistake in instance ${instanceNumber}: ${mistake}`;
-    node.out.put({ kind: "trouble", text });
+  for (const { text, redactedText } of node.state.runner.takeMistakes()) {
+    const subject = `the state machine has made a mistake in instance ${instanceNumber}`;
+    node.out.put({ kind: "trouble", text: `${subject}: ${text}`, redactedText: `${subject}: ${redactedText}` });
   }
 }
 

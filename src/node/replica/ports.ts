@@ -107,6 +107,12 @@ export interface NodeOptions {
    */
   readonly showsErrors?: boolean;
   /**
+   * Whether the cluster has a secret, so that a caller may lack the right to read what its command has touched.
+   *
+   * @internal
+   */
+  readonly hasSecret?: boolean;
+  /**
    * Smaller thresholds, for simulations and full disks.
    *
    * @internal
@@ -205,6 +211,8 @@ export type Effect =
   | {
     readonly kind: "trouble";
     readonly text: string;
+    /** Set if `text` can quote a value, an argument or an error of the state machine: the warning without those. */
+    readonly redactedText?: string | undefined;
     /** Identifies the warnings that a host may want to act on. */
     readonly code?: "misfit" | "other_keys" | "overlong_call" | "query_failed";
     /** For `overlong_call`, the refusal that the caller gets. */

@@ -53,6 +53,11 @@ export function describeToCaller(error: unknown): string {
   return describeBuiltInError(error, ({ message }) => message) ?? reasonOf(error);
 }
 
+/** Describes an error without its message, which can quote a value. */
+export function describeWithoutValues(error: unknown): string {
+  return describeBuiltInError(error, () => "...") ?? markOf(error).redactedText ?? "an error";
+}
+
 /**
  * Returns the message and innermost source position of an error of the language or runtime; `null` for a deliberate
  * refusal.

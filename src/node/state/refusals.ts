@@ -92,6 +92,8 @@ const MARK: unique symbol = Symbol.for("paxos.refusal") as never;
 interface Mark extends Omit<Refusal, "text"> {
   /** The value that `data` encodes, for `sim` to check. */
   readonly original?: unknown;
+  /** The text without what it quotes of a stored item. */
+  readonly redactedText?: string;
 }
 
 export function markRefusal(error: Error, mark: Mark): void {
@@ -109,7 +111,7 @@ export function markOf(error: unknown): Mark {
 
 /** Carries one of the library's own refusals through the code of a state machine. */
 export class RefusalError extends Error {
-  constructor({ text, ...mark }: Refusal) {
+  constructor({ text, ...mark }: Refusal & Mark) {
     super(text);
     markRefusal(this, mark);
   }
@@ -121,8 +123,8 @@ export function invalidArgument(text: string): Error {
 }
 
 /** Returns the error for a mistake in the machine's code. */
-export function machineFailure(text: string): Error {
-  return new RefusalError({ code: "machine_failed", text });
+export function machineFailure(text: string, redactedText?: string): Error {
+  return new RefusalError({ code: "machine_failed", text, ...(redactedText && { redactedText }) });
 }
 
 /** The result of an update refused by a full session table. It is short because sessions may cache it. */

@@ -15,11 +15,6 @@ import { transactionRoute } from "./transactions.ts";
  */
 const STATUSES: Readonly<Record<number, number>> = { 401: 403, 503: 500 };
 
-/** These routes need no token, because Consul requires none for them and so health checks send none. */
-function isPublic(path: string): boolean {
-  return path === "/v1/status/leader" || path === "/v1/status/peers";
-}
-
 /** A path with a final slash stands for everything below it, and for itself without the slash. */
 export const CONSUL_ROUTES: ReadonlyMap<string, Route> = new Map([
   ["/v1/kv/", keyRoute],
@@ -27,7 +22,7 @@ export const CONSUL_ROUTES: ReadonlyMap<string, Route> = new Map([
   ...SESSION_ROUTES,
   ...Array.from(CLUSTER_ROUTES, ([path, describe]): [string, Route] => [
     path,
-    (access, { method }) => method === "GET" ? describe(access.cluster(isPublic(path))) : notAllowed("GET"),
+    (access, { method }) => method === "GET" ? describe(access.cluster()) : notAllowed("GET"),
   ]),
 ]);
 
@@ -60,7 +55,6 @@ const route: Route = (access, request, url) => {
 
 export const CONSUL_API: Adapter = {
   route,
-  isPublic,
   tokenOf: (headers, url) => url.searchParams.get("token") || headers.get("x-consul-token") || null,
   translate: (response) => Object.assign(response, { status: STATUSES[response.status] ?? response.status }),
 };

@@ -5,6 +5,7 @@ import { MIN_RELOAD_INTERVAL_MS } from "../../system/security/polled_file.ts";
 import { withRecentTokens } from "../../system/security/recent_tokens.ts";
 import type { NamedToken, Token, TokenSource } from "../../system/security/token.ts";
 import { counted } from "../../system/platform/counted.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
 import { readSingleToken } from "./single_token.ts";
 import { hashOf, parseTokens, readTokensText } from "./token_file.ts";
 import { certificateFormat, type DatedCertificate, expiryWarning } from "./certificate.ts";
@@ -13,7 +14,7 @@ import { parseHttpAddress } from "../http/http_address.ts";
 
 export type CredentialFlags =
   & Readonly<Partial<Record<"http" | `http-${"token" | "tokens" | "cert" | "key"}`, string | undefined>>>
-  & { readonly "http-fixed-cert"?: boolean };
+  & { readonly "http-fixed-cert"?: boolean; readonly hasSecret?: boolean };
 
 type TokensByHash = ReadonlyMap<string, Token>;
 
@@ -28,13 +29,19 @@ export class Credentials {
   #fingerprint: string | null = null;
   #expiry: string | null = null;
 
-  /** Throws a `ConfigurationError` if a file is unusable. */
+  /** Throws a `ConfigurationError` if a file is unusable, or if there are tokens without a secret. */
   constructor(
     given: CredentialFlags,
     private readonly log: ReloadLog,
     private readonly clocks: Clocks = SYSTEM_CLOCKS,
   ) {
     const { "http-tokens": named, "http-token": single, "http-cert": cert, "http-key": key, http = "0" } = given;
+    if ((named ?? single) !== undefined && !given.hasSecret) {
+      throw new ConfigurationError(
+        "Tokens need a cluster with a secret, or whoever reaches a node's own port could bypass them. " +
+          "Leave them out, or add a secret: see paxos secret --help.",
+      );
+    }
     const now = () => clocks.monotonicMs();
     // Named tokens come first, so that a token that is in both files gets the narrower rights.
     const formats = [

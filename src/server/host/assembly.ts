@@ -148,6 +148,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     recalls: true,
     logsChanges: true,
     showsErrors: options.showsErrors === true,
+    hasSecret: secretFile !== undefined,
     sizes,
     measureRoom: () => gauge.room(),
     hasRoomForIndexes: () => gauge.hasRoomForIndexes(),

@@ -24,6 +24,7 @@ const REPORTED_AS_OTHER: readonly DiagnosticCode[] = [
 ];
 
 const RUN_DOCTOR = "paxos doctor";
+const SEE_STATUS = "see paxos status, with the right to read every key";
 
 export function hasQuorum({ members, voters = [] }: StatusResult): boolean {
   return voters.length > members.length / 2;
@@ -74,11 +75,11 @@ export function publicStatus<T extends StatusResult>(status: T): T {
       return {
         ...trouble,
         ...(next && { next }),
-        text: "a migration of the state machine cannot go on: the node's log says why",
+        text: `a migration of the state machine cannot go on: ${SEE_STATUS}`,
       };
     }
     if (NAMES_ITEMS.includes(trouble.code)) {
-      return { ...trouble, text: trouble.text.replace(/\(.*\)/s, "(see the node's log)") };
+      return { ...trouble, text: trouble.text.replace(/\(.*\)/s, `(${SEE_STATUS})`) };
     }
     return trouble;
   });

@@ -41,7 +41,12 @@ const HARMLESS: readonly (string | undefined)[] = ["restoring", "kept_state", "i
 
 /** Answers `/healthz`, `/livez`, `/readyz` and `/serving`. */
 export class Health {
-  constructor(readonly client: PaxosClient, readonly name: string, private readonly clock: Clock = SYSTEM_CLOCK) {}
+  constructor(
+    readonly client: PaxosClient,
+    readonly name: string,
+    private readonly hasSecret: boolean = false,
+    private readonly clock: Clock = SYSTEM_CLOCK,
+  ) {}
 
   /** Returns the node's status after it has probed its peers; `null` on timeout. */
   async status(): Promise<StatusResult | null> {
@@ -61,13 +66,13 @@ export class Health {
   async healthz(): Promise<HttpResponse> {
     const status = await this.#settledStatus();
     if (status === null) return text(503, "the node does not answer");
-    const reasons = publicStatus(status).troubles.map(({ text }) => text);
+    const reasons = publicStatus(status).troubles.map((trouble) => this.#reason(trouble));
     // During a transfer, report that instead of a missing quorum: peers ignore the probes of an empty node until it has
     // the store.
     if (status.transfer !== undefined) return text(503, reasons.join("\n"));
     if (!hasQuorum(status)) return text(503, [noQuorum(status), ...reasons].join("\n"));
     const unusable = noUsableFile(status);
-    if (unusable !== undefined) return text(503, [unusable.text, ...reasons].join("\n"));
+    if (unusable !== undefined) return text(503, [this.#reason(unusable), ...reasons].join("\n"));
     // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
     // Nor does a halted migration that leaves the machine open.
     const isHealthy = status.troubles.every(({ about, code }) =>
@@ -91,7 +96,7 @@ export class Health {
     if (isStopping) return text(503, "the node is stopping");
     const status = await this.#settledStatus();
     if (status === null) return text(503, "the node does not answer", TRY_AGAIN);
-    const reasons = publicStatus(status).troubles.map(({ text }) => text).join("\n");
+    const reasons = publicStatus(status).troubles.map((trouble) => this.#reason(trouble)).join("\n");
     // `majority_unknown` does not fail the check: this node's state may be right, and failing would take every node out
     // of service.
     const isWrong = status.outvoted || status.troubles.some(isDivergence) || status.troubles.some(isLaterCluster);
@@ -101,11 +106,11 @@ export class Health {
       if (!awaitsUpgrade) return text(503, noQuorum(status), TRY_AGAIN);
       const obstacle = obstacleToUpgrade(publicStatus(status), this.name);
       if (obstacle === null) return text(200, "ok");
-      return text(503, [obstacle.text, obstacle.next ?? []].flat().join(": "), TRY_AGAIN);
+      return text(503, this.#reason({ code: "other_protocol", ...obstacle }, obstacle.next), TRY_AGAIN);
     }
     const isReady = status.votes && !status.troubles.some((trouble) => isStall(trouble) || stopsRollout(trouble));
     const unusable = isReady && check === "serving" && noUsableFile(status);
-    if (unusable) return text(503, `${unusable.text}: ${unusable.next}`, TRY_AGAIN);
+    if (unusable) return text(503, this.#reason(unusable, unusable.next), TRY_AGAIN);
     if (isReady && check === "serving" && status.machine?.serving === false) {
       const versions =
         `the file has version ${status.machine.file?.version}, and the data version ${status.machine.version}`;
@@ -118,6 +123,11 @@ export class Health {
   async readiness(stopping: AbortSignal, check?: ReadinessCheck): Promise<HttpResponse> {
     const answer = await this.readyz(stopping.aborted, check);
     return stopping.aborted ? await this.readyz(true) : answer;
+  }
+
+  /** A probe needs no token, and a finding's text can name addresses and calls. With a secret, it gets the code. */
+  #reason({ code, text }: Readonly<{ code?: string; text: string }>, next?: string): string {
+    return this.hasSecret ? `${code ?? "other"}: see paxos status` : [text, next ?? []].flat().join(": ");
   }
 
   /**

@@ -22,7 +22,7 @@ import { type StoreOptions, TIMEOUT_MS } from "./store.ts";
 import type { TokenSource } from "../../system/security/token.ts";
 import { Access, type Route } from "./access/access.ts";
 import type { Audit } from "./access/audit.ts";
-import { bearerOf, Gate } from "./access/gate.ts";
+import { bearerOf, Gate, NO_TOKENS } from "./access/gate.ts";
 import { Monitoring, type MonitoringOptions } from "./monitoring.ts";
 import { type Handlers, pathsFor, type RouteEntry, routeOf } from "./routes.ts";
 import type { UiFiles } from "./ui_route.ts";
@@ -31,8 +31,6 @@ import type { HttpAddress } from "./http_address.ts";
 /** Serves the store in another system's API, under `/v1/`. */
 export interface Adapter {
   readonly route: Route;
-  /** Whether the path needs no token. */
-  readonly isPublic: (pathname: string) => boolean;
   /** Returns the token, if the client has sent it in that API's own way. */
   readonly tokenOf: (headers: RequestHeaders, url: RequestTarget) => string | null;
   /** Rewrites every response, including refusals. */
@@ -45,15 +43,13 @@ export interface HttpOptions extends MonitoringOptions {
   /** Where to serve only metrics and health, without TLS. */
   readonly metricsAddress?: HttpAddress | null;
   readonly configuration: ClusterConfiguration;
-  /** Whether clients without a token may write values. */
-  readonly mayWrite: boolean;
   /** Whether other hosts are served like this one, without TLS or a token. */
   readonly trustsNetwork?: boolean;
   /** Additional names accepted in the Host header. */
   readonly hosts?: readonly string[];
   /** Enables TLS. */
   readonly certificate?: Certificate | undefined;
-  /** If given, values, status and events need one of these tokens. */
+  /** With a secret, everything but the probes and the files of the page needs one of these tokens. */
   readonly tokens?: TokenSource | undefined;
   /** Receives each write and refusal. */
   readonly audit?: Audit | undefined;
@@ -94,8 +90,9 @@ export class HttpRouter {
   }
 
   private constructor(options: HttpOptions, readonly client: PaxosClient, localNode: LocalNode) {
-    const { feed, address, name, configuration, certificate, tokens, mayWrite, audit } = options;
-    const { observed } = options;
+    const { feed, address, name, configuration, certificate, audit, observed } = options;
+    const hasSecret = configuration.secretFile !== undefined;
+    const tokens = options.tokens ?? (hasSecret ? NO_TOKENS : undefined);
     const node: NodeView = observed.node;
     this.#options = options;
     this.#pauseDetector = new PauseDetector(options.clocks);
@@ -105,7 +102,7 @@ export class HttpRouter {
     const quorum = new QuorumMonitor(node, client, stopping);
     const { refusals } = observed.node;
     const shares = this.shares = createShares(name, refusals, () => this.isBoundByMemory());
-    const limits = tokens ? new TokenLimits(node, tokens, refusals) : null;
+    const limits = options.tokens ? new TokenLimits(node, options.tokens, refusals) : null;
     this.#store = {
       client,
       reads: new DirectReads(localNode, client, TIMEOUT_MS),
@@ -119,7 +116,7 @@ export class HttpRouter {
     };
     this.#handlers = {
       values: new ValueService(this.#store),
-      monitoring: new Monitoring(options, client, shares, limits),
+      monitoring: new Monitoring(options, client, shares, limits, hasSecret),
       stopping,
       ui: options.ui,
     };
@@ -129,7 +126,7 @@ export class HttpRouter {
     };
     const isLocal = (): boolean => this.#isLocal;
     this.#gate = new Gate(this.#store, {
-      ...{ isEncrypted: certificate !== undefined, tokens, limits, mayWrite, audit },
+      ...{ isEncrypted: certificate !== undefined, tokens, limits, audit },
       get isLocal() {
         return isLocal();
       },
@@ -175,9 +172,7 @@ export class HttpRouter {
     const from = audit ? request.carrier.link.address.hostname : null;
     // A browser is led from the root to the page. Other clients get the list of routes.
     const path = url.pathname === "/" && headers.get("accept")?.includes("text/html") ? "/ui" : url.pathname;
-    const entry: RouteEntry | undefined = adapter
-      ? { answer: adapter.route, ...(adapter.isPublic(path) && { audience: "public" }) }
-      : routeOf(path);
+    const entry: RouteEntry | undefined = adapter ? { answer: adapter.route } : routeOf(path);
     // The metrics address has no TLS, so it takes no token.
     const secret = tokens && !onlyProbes ? adapter?.tokenOf(headers, url) ?? bearerOf(headers) : null;
     // Health probes count as a separate user. Otherwise one application's leak could starve them, and a load balancer

@@ -23,6 +23,8 @@ export interface MetricSources {
   readonly counts: Counts;
   readonly traffic: Traffic;
   readonly activity?: Activity | null;
+  /** Whether a finding names the token that has caused it. */
+  readonly namesTokens?: boolean;
   /** An embedded node has no HTTP service. */
   readonly requests?: RequestCounts;
   readonly users?: readonly UserReport[];
@@ -45,12 +47,13 @@ export function metricsText(sources: MetricSources, type: string): string {
     : [...families.flatMap(classic), ""].join("\n");
 }
 
-function familiesOf({ name, status, counts, traffic, activity, requests, users = [] }: MetricSources): Family[] {
+function familiesOf(sources: MetricSources): Family[] {
+  const { name, status, counts, traffic, activity, requests, users = [], namesTokens = true } = sources;
   const { learned, updates, snapshots, drops, saves } = counts;
   const { outcomes, sent, received, sentBytes, receivedBytes } = traffic;
   return [
     family("info", "paxos_build", "Program version and node name", [[{ version: VERSION, node: name }, 1]]),
-    ...status === null ? [] : statusGauges(name, status),
+    ...status === null ? [] : statusGauges(name, status, namesTokens),
     counter("paxos_instances_learned", "Instances that this node has learned one by one", learned),
     counter("paxos_updates_learned", "Client writes in those instances, whichever node received them", updates),
     counter("paxos_snapshots", "Snapshots installed from peers", snapshots),
@@ -131,7 +134,7 @@ function httpFamilies(requests: RequestCounts, users: readonly UserReport[]): Fa
   ];
 }
 
-function statusGauges(name: string, status: StatusResult): Family[] {
+function statusGauges(name: string, status: StatusResult, namesTokens: boolean): Family[] {
   const { nodeInstanceNumber, master, leaseRemainingMs, mode, peers, troubles, uptimeMs, votes, usage } = status;
   const { transfer, timers, capacity = [] } = status;
   const findings = nodeFindings(name, status);
@@ -139,7 +142,7 @@ function statusGauges(name: string, status: StatusResult): Family[] {
   const labels = findings.map(({ code, level, token = "", detail }) => ({
     code,
     level,
-    token,
+    token: namesTokens ? token : "",
     ...(detail && { detail }),
   }));
   const findingCounts = [...Map.groupBy(labels, (one) => JSON.stringify(one)).values()]

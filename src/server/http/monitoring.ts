@@ -32,8 +32,9 @@ export class Monitoring {
     client: PaxosClient,
     private readonly shares: Shares,
     private readonly limits: TokenLimits | null,
+    hasSecret: boolean = false,
   ) {
-    this.health = new Health(client, options.name);
+    this.health = new Health(client, options.name, hasSecret);
   }
 
   async metrics(access: Access, headers: RequestHeaders): Promise<HttpResponse> {
@@ -41,8 +42,9 @@ export class Monitoring {
     const type = metricsType(headers.get("accept"));
     const status = await this.health.status();
     const activity = status && activityOf(node, access.visibleCalls);
-    const http = { requests: this.requests, users: this.#users() };
-    const body = metricsText({ name, status, counts, traffic, activity, ...http }, type);
+    const namesTokens = !access.isAnonymous;
+    const http = { requests: this.requests, users: namesTokens ? this.#users() : userReports([], this.shares) };
+    const body = metricsText({ name, status, counts, traffic, activity, namesTokens, ...http }, type);
     return text(200, body, { "content-type": type });
   }
 

@@ -19,12 +19,15 @@ import { HIDDEN_NOTICE, IdleFilter } from "./idle_filter.ts";
 import { START_NOTICE, StartFilter } from "./start_filter.ts";
 import { describeTransfer } from "../../node/service/capacity.ts";
 import { TransferFilter } from "./transfer_filter.ts";
+import { withoutValues } from "./without_values.ts";
 
 export interface LogStyle {
   readonly name: string;
   readonly format: "text" | "json";
   /** Whether to leave out messages and chosen instances. */
   readonly quiet: boolean;
+  /** Whether to leave out messages, and to show only the keys and sizes of chosen instances. */
+  readonly hidesValues?: boolean;
   /** Disables rate limiting, and shows all messages in full. */
   readonly verbose?: boolean;
   /** Whether the output may be written to disk, which tightens the rate limit. */
@@ -36,7 +39,7 @@ const MAX_SUMMARY_LENGTH = 160;
 
 /** Creates the printing log. Saves are omitted, because the next message shows their effect. */
 export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): NodeLog {
-  const { name, format, quiet, verbose = false, isPersistent = false, print } = style;
+  const { name, format, quiet, hidesValues = false, verbose = false, isPersistent = false, print } = style;
   const write = (event: string, fields: () => Record<string, unknown>, text: () => string, budget?: LogBudget) => {
     const line = format === "json" ? logLine(name, event, fields()) : escapeForTerminal(text());
     if (!verbose) budget?.spend(line.length);
@@ -72,7 +75,7 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
       write(direction, fields, () => `${arrow} ${peer} ${messageText(message)}`, messages);
     });
   return {
-    showsMessages: !quiet,
+    showsMessages: !quiet && !hidesValues,
     sent(to, message) {
       start.sent(message);
       if (idle?.hidesSent(to, message)) return;
@@ -102,8 +105,12 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
       const isDecision = event.kind === "chosen" || (event.kind === "caught_up" && !isProgress) || isRenewal;
       if (isDecision && (quiet || !decisions.allows())) return;
       const budget = isDecision && format === "text" ? decisions : undefined;
-      write(event.kind, () => eventFields(event), () => eventText(event), budget);
+      const shown = hidesValues ? withoutValues(event) as typeof event : event;
+      write(event.kind, () => eventFields(shown), () => eventText(shown), budget);
       if (event.kind !== "listening" || idle === null || quiet) return;
+      if (hidesValues) {
+        return print("hidden: messages and values, because the cluster has a secret; --verbose shows them");
+      }
       print(HIDDEN_NOTICE);
       if (event.instanceNumber > 0) return;
       start.begin();

@@ -151,7 +151,7 @@ longTest("bodies with random fields never cause a server error", async () => {
 
 systemTest("the access rules cover every store route, and Consul routes take Consul's tokens", async () => {
   await using guarded = await HttpCluster.start({ token: "right" });
-  await using readOnly = await HttpCluster.start({ mayWrite: false });
+  await using closed = await HttpCluster.start({ secret: true });
   const writes = [
     ["PUT", "/v1/kv/k"],
     ["DELETE", "/v1/kv/?recurse"],
@@ -174,12 +174,12 @@ systemTest("the access rules cover every store route, and Consul routes take Con
       (await http.ask(method, path, { ...(body && { body }), ...more }))[0];
     const statuses = [
       await status(guarded),
-      await status(readOnly),
-      await status(readOnly, { origin: "http://a.test" }),
+      await status(closed),
+      await status(guarded, { origin: "http://a.test", authorization: "Bearer right" }),
     ];
     assertEquals(
       statuses,
-      [path.startsWith("/v1/") ? 403 : 401, reads.includes(request) ? 200 : 403, 403],
+      [path.startsWith("/v1/") ? 403 : 401, 403, 403],
       `${method} ${path}`,
     );
   }

@@ -21,13 +21,15 @@ export async function inBothModes(run: (urls: Urls) => Promise<void>): Promise<v
   }));
 }
 
-async function consulCommand(urls: Urls): Promise<void> {
+/** The token may write `cli/`. */
+export async function consulCommand(urls: Urls, token = ""): Promise<void> {
   await using programs = new Programs();
   let calls = 0;
   const line = (command: string, ...args: string[]) => [
     "consul",
     ...command.split(" "),
     `-http-addr=${urls[calls++ % urls.length]}`,
+    `-token=${token}`,
     ...args,
   ];
   const consul = (command: string, ...args: string[]) => programs.run(...line(command, ...args));
@@ -48,7 +50,7 @@ async function consulCommand(urls: Urls): Promise<void> {
   await consul("kv delete", "-recurse", "cli/");
   await consul("kv import", "@export.json");
   assertEquals(await consul("kv get", "-keys", "cli/"), "cli/a/\ncli/b");
-  assertEquals(await (await fetch(`${urls[0]}/v1/kv/cli/b?raw`)).bytes(), bytes);
+  assertEquals(await (await fetch(`${urls[0]}/v1/kv/cli/b?raw&token=${token}`)).bytes(), bytes);
 
   // `consul lock` can exit with an error when it races with others to clean up, so only the effect counts.
   const maxHolders = async (limit: number, script: string) => {

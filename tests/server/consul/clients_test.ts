@@ -1,16 +1,28 @@
 // Real Consul clients against paxos, and paxos against real Consul.
-import { assertEquals } from "../../assert.ts";
+import { assertEquals, assertMatch } from "../../assert.ts";
 import { TestTokens } from "../http/access.ts";
 import { HttpCluster } from "../http/service.ts";
 import { longTest } from "../../permissions.ts";
 import { firstSoakSeed } from "../../support/soak_seeds.ts";
-import { inBothModes, SCENARIOS, traefik } from "./clients.ts";
+import { TOKEN } from "../../support/tokens.ts";
+import { consulCommand, inBothModes, SCENARIOS, traefik } from "./clients.ts";
 import { clusterFacts, transcript } from "./differential.ts";
+import { Nodes } from "./nodes.ts";
 import { all, ask, Programs, startConsul } from "./programs.ts";
 
 for (const { name, needs, run } of SCENARIOS) {
   if (needs.length > 0) longTest(`${name}, with and without a master`, () => inBothModes(run), { needs });
 }
+
+longTest("with a secret, Consul's command works with a token, and reads nothing without one", async () => {
+  await using nodes = new Nodes("cli/", []);
+  await nodes.startAll();
+  await consulCommand([nodes.url("A"), nodes.url("B"), nodes.url("C")], TOKEN);
+  await using programs = new Programs();
+  const { code, output } = await programs.start(["consul", "kv", "get", `-http-addr=${nodes.url("A")}`, "cli/a/y"]);
+  assertEquals(code, 1);
+  assertMatch(output, /403/);
+}, { needs: ["consul"] });
 
 longTest("random requests get the same answers from paxos and from Consul", async () => {
   const seeds = Number(Deno.env.get("PAXOS_SEEDS") ?? 5);
@@ -38,6 +50,7 @@ longTest(
     const { ID } = (await ask(consul.url, "PUT", "acl/policy?token=root", { Name: "proxy", Rules })).json;
     const token: string = (await ask(consul.url, "PUT", "acl/token?token=root", { Policies: [{ ID }] })).json.SecretID;
     await using http = await HttpCluster.start({
+      secret: true,
       tokens: new TestTokens({ root: { write: [""] }, [token]: { read } }),
     });
     await using programs = new Programs();
@@ -58,7 +71,7 @@ longTest(
         }
       }
       for (
-        const path of ["status/leader", "status/peers", "status/peers?token=gone", "kv/app/c", "kv/app/c?token=gone"]
+        const path of [`status/leader?token=${token}`, `status/peers?token=${token}`, "kv/app/c", "kv/app/c?token=gone"]
       ) {
         seen.push([path, (await ask(url, "GET", path)).status]);
       }

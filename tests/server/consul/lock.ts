@@ -4,6 +4,7 @@ import { parseArgs } from "@std/cli/parse-args";
 import { assert } from "../../assert.ts";
 import { type HostProcess, Hosts } from "../../network/hosts.ts";
 import { MultiHostCluster, SERVERS } from "../../network/multi_host_cluster.ts";
+import { TOKEN, writeTokenFile } from "../../support/tokens.ts";
 import { sleep } from "../../support/until.ts";
 import { range, until } from "./programs.ts";
 
@@ -38,7 +39,7 @@ class Contenders {
     for (const host of hosts.filter((host) => !this.#running.has(host))) {
       const process = this.hosts.spawn(
         host,
-        ...["env", "-i", `PATH=${Deno.env.get("PATH")}`, "CHECKPOINT_DISABLE=1"],
+        ...["env", "-i", `PATH=${Deno.env.get("PATH")}`, "CHECKPOINT_DISABLE=1", `CONSUL_HTTP_TOKEN=${TOKEN}`],
         ...["consul", "lock", "-http-addr=127.0.0.1:8500", "-shell=false", "-name=job", "job"],
         ...["sh", "-c", JOB, `${host}.${this.#started++}`, this.file],
       );
@@ -82,7 +83,13 @@ function assertExclusive(terms: readonly Term[]): void {
 async function run(partitions: number, isMaster: boolean): Promise<void> {
   await using hosts = await Hosts.create(4);
   await using nodes = new MultiHostCluster(hosts);
-  const flags = ["--http", "8500", "--http-write", ...isMaster ? ["--master"] : []];
+  const flags = [
+    "--http",
+    "8500",
+    "--http-tokens",
+    writeTokenFile(nodes.directory, "job/"),
+    ...isMaster ? ["--master"] : [],
+  ];
   await Promise.all(SERVERS.map((host) => nodes.serve(host, ...flags).waitForLine(/serves HTTP/)));
   await nodes.healthy();
   const contenders = new Contenders(hosts, `${nodes.directory}/job.log`);

@@ -4,6 +4,7 @@ import { type HostProcess, Hosts, NAMESPACES } from "../../network/hosts.ts";
 import { MultiHostCluster, SERVERS } from "../../network/multi_host_cluster.ts";
 import { type Requirement, succeeds } from "../../permissions.ts";
 import { read } from "../../support/documents.ts";
+import { TOKEN, writeTokenFile } from "../../support/tokens.ts";
 import { sleep } from "../../support/until.ts";
 import { Postgres } from "./postgres.ts";
 import { until } from "./programs.ts";
@@ -43,8 +44,9 @@ export async function patroniFaults(
   await using hosts = await Hosts.create(4);
   await using nodes = new MultiHostCluster(hosts);
   await using databases = new Databases(hosts);
+  const http = ["--http", "8500", "--http-tokens", writeTokenFile(nodes.directory, "service/pg/")];
   const serve = (host: number) =>
-    nodes.serve(host, "--http", "8500", "--http-write", ...isMaster ? ["--master"] : []).waitForLine(/serves HTTP/);
+    nodes.serve(host, ...http, ...isMaster ? ["--master"] : []).waitForLine(/serves HTTP/);
   const format = ({ lastWrite, firstWrite }: Failover) =>
     `last write on the old primary after ${lastWrite.toFixed(1)} s, first on the new one after ${
       firstWrite.toFixed(1)
@@ -57,7 +59,8 @@ export async function patroniFaults(
     await databases.untilAllAnswer("show work_mem", "5MB");
 
     const lock = async () => {
-      const { stdout } = await hosts.run(1, "curl", "-s", "--noproxy", "*", "127.0.0.1:8500/v1/kv/service/pg/leader");
+      const url = `127.0.0.1:8500/v1/kv/service/pg/leader?token=${TOKEN}`;
+      const { stdout } = await hosts.run(1, "curl", "-s", "--noproxy", "*", url);
       return JSON.parse(stdout)[0];
     };
     const lockBefore = await lock();
@@ -139,7 +142,7 @@ export function patroniConfiguration(name: string, home: string, ip: string, api
   };
   const [, guide] = /^```yaml\n(.*?)^```/ms.exec(read("src/docs/guides/consul.md").text)!;
   const yaml = Object.entries(own).map(([key, value]) => `${key}: ${JSON.stringify(value)}\n`);
-  return guide + yaml.join("");
+  return guide!.replace("PATRONI_TOKEN", TOKEN) + yaml.join("");
 }
 
 /** The three databases, and a probe that keeps trying to write to each. */

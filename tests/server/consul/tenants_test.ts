@@ -2,6 +2,7 @@ import { freePorts, LocalCluster } from "../../../src/cli/shared/local_cluster.t
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { runPaxos } from "../../support/paxos_process.ts";
+import { TOKEN } from "../../support/tokens.ts";
 import { AS_POSTGRES, PATRONI_NEEDS, patroniConfiguration } from "./patroni.ts";
 import { Postgres } from "./postgres.ts";
 import { Programs, until } from "./programs.ts";
@@ -17,7 +18,7 @@ async function startPatroni(url: string, token: string) {
   const [api, database] = freePorts(2);
   const guide = patroniConfiguration("db", programs.directory, "127.0.0.1", api, database);
   assert(guide.includes("http://127.0.0.1:8500"));
-  programs.write("patroni.yml", guide.replace("http://127.0.0.1:8500", `${url}\n  token: ${token}`));
+  programs.write("patroni.yml", guide.replace("http://127.0.0.1:8500", url).replace(TOKEN, token));
   await programs.run("chown", "postgres", ".");
   const ended = programs.start(
     [...AS_POSTGRES, "sh", "-c", "echo $$ >pid; exec patroni patroni.yml >log 2>&1"],
@@ -68,7 +69,7 @@ longTest("Patroni and Vault share a cluster, and neither token reaches the other
   }
 
   await using patroni = await startPatroni(urls[0]!, tokens.patroni!);
-  await using vault = new VaultServer(urls[1]!, tokens.vault);
+  await using vault = new VaultServer(urls[1]!, tokens.vault!);
   await vault.initialize();
   await vault.call("POST", "secret/data/db", { data: { password: "swordfish" } });
   await until("PostgreSQL takes writes", patroni.isPrimary, 120_000);

@@ -68,7 +68,8 @@ systemTest("Consul's listings are filtered by the token's rights, and its status
   assertEquals(await list("two", "app/?keys&separator=/"), "app/a/ app/b/", "a folder spans several pages");
 
   for (const path of ["leader", "peers"]) {
-    assertMatch((await it.http.ask("GET", `/v1/status/${path}`)).join(), /^200,.*127\.0\.0\.1/);
+    assertMatch((await it.ask("two", `GET /v1/status/${path}`)).text, /127\.0\.0\.1/);
+    assertMatch((await it.http.ask("GET", `/v1/status/${path}`)).join(), /^403,,Permission denied: send the token/);
   }
   assertMatch((await it.http.ask("GET", "/v1/agent/members")).join(), /^403,,Permission denied: send the token/);
   assertMatch((await it.ask("gone", "GET /values/a")).text, /^Permission denied: the token is unknown/);

@@ -1,64 +1,16 @@
 // Two Vault servers on three node processes. The active server talks to A, and the standby to B.
-import { freePorts, LocalCluster } from "../../../src/cli/shared/local_cluster.ts";
-import { assert, assertEquals, assertRejects } from "../../assert.ts";
-import { PaxosProcess, runPaxos } from "../../support/paxos_process.ts";
+import { assertEquals, assertRejects } from "../../assert.ts";
+import { TOKEN } from "../../support/tokens.ts";
+import { Nodes } from "./nodes.ts";
 import { all, ask, until } from "./programs.ts";
 import { Secrets } from "./vault_secrets.ts";
 import { VaultServer } from "./vault_server.ts";
 
-const NAMES = ["A", "B", "C"];
-const READY_MS = 180_000;
-
-/** `LocalCluster` would serve HTTP on each node's own port, which leaves the node without TCP for large messages. */
-class Nodes implements AsyncDisposable {
-  readonly #files = new LocalCluster({ count: NAMES.length });
-  readonly #httpPorts = freePorts(NAMES.length);
-  readonly #running = new Map<string, PaxosProcess>();
-
-  constructor(private readonly flags: readonly string[]) {}
-
-  url(name: string): string {
-    return `http://127.0.0.1:${this.#httpPorts[NAMES.indexOf(name)]}`;
-  }
-
-  /** Resolves when the node has the store and votes. */
-  async start(name: string): Promise<void> {
-    const http = ["--http", new URL(this.url(name)).host, "--http-write"];
-    const args = ["serve", name, "--config", this.#files.configFile, "--quiet", ...http, ...this.flags];
-    this.#running.set(name, new PaxosProcess(args));
-    const isReady = async () => (await fetch(`${this.url(name)}/readyz`, { method: "HEAD" })).ok;
-    await until(`${name} is ready`, isReady, READY_MS);
-  }
-
-  async kill(name: string): Promise<void> {
-    await this.#running.get(name)?.kill();
-  }
-
-  /** Kills the node, and deletes its state file and segments. */
-  async wipe(name: string): Promise<void> {
-    await this.kill(name);
-    const directory = `${this.#files.directory}/${this.#files.cluster}`;
-    const own = [...Deno.readDirSync(directory)].filter((entry) => entry.name.startsWith(`${name}.`));
-    assert(own.length > 0, `${name} has no files in ${directory}`);
-    for (const entry of own) Deno.removeSync(`${directory}/${entry.name}`, { recursive: true });
-  }
-
-  async setQuota(size: string): Promise<void> {
-    const { code, stderr } = await runPaxos(["quota", size, "--config", this.#files.configFile, "--timeout", "30s"]);
-    assertEquals(code, 0, stderr);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await all(NAMES.map((name) => this.kill(name)));
-    await this.#files[Symbol.asyncDispose]();
-  }
-}
-
 async function deploy(stack: AsyncDisposableStack, ...flags: string[]): Promise<[Nodes, VaultServer, VaultServer]> {
-  const nodes = stack.use(new Nodes(flags));
-  await all(NAMES.map((name) => nodes.start(name)));
-  const active = stack.use(new VaultServer(nodes.url("A")));
-  const standby = stack.use(new VaultServer(nodes.url("B")));
+  const nodes = stack.use(new Nodes("vault/", flags));
+  await nodes.startAll();
+  const active = stack.use(new VaultServer(nodes.url("A"), TOKEN));
+  const standby = stack.use(new VaultServer(nodes.url("B"), TOKEN));
   await standby.unseal(await active.initialize());
   await standby.becomes("standby");
   return [nodes, active, standby];
@@ -76,8 +28,8 @@ export async function vaultFailover(count: number): Promise<void> {
     until("the writes go on", () => secrets.progress > 0.81).then(() => active.kill()),
   ]);
   // The other scenario waits for a session to expire. This one takes the guide's shortcut.
-  const [{ Session }] = (await ask(nodes.url("C"), "GET", "kv/vault/core/lock")).json;
-  assertEquals((await ask(nodes.url("C"), "PUT", `session/destroy/${Session}`)).json, true);
+  const [{ Session }] = (await ask(nodes.url("C"), "GET", `kv/vault/core/lock?token=${TOKEN}`)).json;
+  assertEquals((await ask(nodes.url("C"), "PUT", `session/destroy/${Session}?token=${TOKEN}`)).json, true);
   await standby.becomes("active");
   await secrets.write(standby);
   await secrets.verify(standby);

@@ -22,13 +22,13 @@ export class VaultServer implements AsyncDisposable {
   #token = "";
 
   /** `storage` is the URL of the node that this server talks to. */
-  constructor(storage: string, token?: string) {
+  constructor(storage: string, token: string) {
     const [api, cluster] = this.#ports;
     const addresses = {
       "127.0.0.1:8500": new URL(storage).host,
       "127.0.0.1:8200": `127.0.0.1:${api}`,
       "127.0.0.1:8201": `127.0.0.1:${cluster}`,
-      ...(token && { 'storage "consul" {': `storage "consul" {\n  token = "${token}"` }),
+      VAULT_STORAGE_TOKEN: token,
     };
     this.#programs.write("vault.hcl", guideConfiguration("Vault", addresses));
     this.#programs.start(["sh", "-c", "exec vault server -config=vault.hcl >log 2>&1"], LIFETIME_MS);

@@ -5,7 +5,7 @@ import type { NamedToken, Token, TokenSource } from "../../../src/system/securit
 
 /** For a test that calls a route directly. */
 export function fullAccess(store: StoreOptions): Access {
-  const gate = new Gate(store, { isLocal: true, isEncrypted: false, mayWrite: true });
+  const gate = new Gate(store, { isLocal: true, isEncrypted: false });
   return new Access(gate, { secret: null, from: null, path: "", mayBeStale: false });
 }
 

@@ -42,7 +42,6 @@ function lagging({ isTooLarge = false } = {}) {
   const gate = new Gate(pollsOf(node as never, { kv }), {
     isLocal: true,
     isEncrypted: false,
-    mayWrite: false,
     tokens,
     audit: (record) => log.push(record),
   });
@@ -132,7 +131,7 @@ Deno.test("the errors of a migration reach neither health checks nor redacted ev
   for (const response of [await health.healthz(), await health.readyz(false)]) {
     assertMatch(
       await received(response).text(),
-      /^a migration of the state machine cannot go on: the node's log says why\n$/,
+      /^a migration of the state machine cannot go on: see paxos status, with the right to read every key\n$/,
     );
   }
   assert(!JSON.stringify(withoutValues("trouble", { text: failure })).includes("swordfish"));
@@ -142,7 +141,7 @@ Deno.test("a write that has waited for its turn is not sent once its token or it
   for (const loss of ["token", "client", "nothing"]) {
     const tokens = new TestTokens({ a: { write: [""] } });
     const store = pollsOf(new VirtualCluster().node("A"));
-    const gate = new Gate(store, { isLocal: true, isEncrypted: false, mayWrite: true, tokens });
+    const gate = new Gate(store, { isLocal: true, isEncrypted: false, tokens });
     const held = Array.from({ length: store.shares.writes.limit }, () => store.shares.writes.take("a")!);
     const client = new AbortController();
     const requester = { user: "a", signal: client.signal };

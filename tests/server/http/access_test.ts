@@ -8,7 +8,7 @@ const TOKEN = "0123456789abcdef0123456789abcdef";
 systemTest("remote access to values requires both TLS and a token", async () => {
   const cert = Deno.readTextFileSync(new URL("cert.pem", folder));
   const key = Deno.readTextFileSync(new URL("key.pem", folder));
-  const secure = { host: "0.0.0.0", mayWrite: false, token: TOKEN };
+  const secure = { host: "0.0.0.0", secret: true, token: TOKEN };
   // First, because this blocks the process, and a node that notices a pause refuses writes for a moment.
   using client = Deno.createHttpClient({ caCerts: [cert] });
   await using http = await HttpCluster.start({ ...secure, certificate: { cert, key } });
@@ -34,6 +34,6 @@ systemTest("remote access to values requires both TLS and a token", async () => 
   const response = await fetch(clear.url("/values/x"), { headers: bearer });
   assertEquals([response.status, await response.text()], [
     403,
-    "values are served on loopback addresses only, or with --http-cert and --http-token\n",
+    "values are served on loopback addresses only, or with a secret, --http-tokens and --http-cert\n",
   ]);
 });

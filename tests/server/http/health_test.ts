@@ -97,7 +97,7 @@ async function fetching(transferMs: number, voters = ["A", "B", "C"], onSleep = 
     const transfer = seen.nowMs < transferMs ? {} : undefined;
     return Promise.resolve({ ...healthy, members: [...members], voters: reach ? voters : ["A"], transfer });
   };
-  return { health: new Health({ status } as unknown as PaxosClient, "A", clock), seen };
+  return { health: new Health({ status } as unknown as PaxosClient, "A", false, clock), seen };
 }
 
 Deno.test("a transfer fails /healthz and /readyz only if it lasts, and the peers are probed once", async () => {

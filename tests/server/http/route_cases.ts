@@ -4,7 +4,6 @@
 export type Need =
   | "nothing"
   | "monitor"
-  | "open address"
   | "token"
   | "read any"
   | "read app"
@@ -47,7 +46,7 @@ export const CASES: Record<string, Case[]> = {
   ...get("nothing", "/metrics", "/healthz", "/livez", "/readyz", "/serving", "/ui", "/ui/"),
   ...get("monitor", "/status", "/events"),
   ...get("token", "/token", "/value/", "/v1/session/", "/v1/catalog/datacenters"),
-  ...get("open address", "/v1/status/leader", "/v1/status/peers"),
+  ...get("token", "/v1/status/leader", "/v1/status/peers"),
   ...get("token", "/v1/agent/members", "/v1/agent/self"),
   "/value": [["read all", "GET /value"], ["write all", "PUT /value?cas=1"], ["write all", "DELETE /value?cas=1"]],
   "/values": [

@@ -2,7 +2,7 @@
 import { CONSUL_ROUTES } from "../../../src/server/consul/api.ts";
 import { ROUTES } from "../../../src/server/http/routes.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { longTest } from "../../permissions.ts";
+import { longTest, systemTest } from "../../permissions.ts";
 import { TestTokens } from "./access.ts";
 import { CASES, FOREIGN_KEY, type Need } from "./route_cases.ts";
 import { HttpCluster } from "./service.ts";
@@ -14,7 +14,7 @@ Deno.test("every route has requests that state its rights", () => {
   }
 });
 
-const VALID: Need[] = ["nothing", "open address", "monitor", "token"];
+const VALID: Need[] = ["nothing", "monitor", "token"];
 const READER: Need[] = [...VALID, "read any", "read app", "read all"];
 const WRITER: Need[] = [...VALID, "read any", "read app", "write any", "write app"];
 const FULL: Need[] = [...READER, ...WRITER, "write all", "own lease"];
@@ -30,8 +30,8 @@ const TOKENS = {
   unnamed: { name: null, write: [""] },
 };
 const CALLERS: Record<string, Need[]> = {
-  "": ["nothing", "open address"],
-  wrong: ["nothing", "open address"],
+  "": ["nothing"],
+  wrong: ["nothing"],
   powerless: VALID,
   elsewhere: [...VALID, "read any", "write any"],
   reader: [...VALID, "read any", "read app"],
@@ -46,7 +46,7 @@ const VALUE = "swordfish";
 
 /** Stores what must not leak: a key's name and value, the empty key's value, and the name of a session. */
 async function plant(http: HttpCluster) {
-  using client = await http.servers.client();
+  using client = await http.servers.client(http.secretFile);
   const grant = (lease: string, owner: string) =>
     ({ op: "grant", lease, note: `token ${owner}\nconsul  A`, name: owner === "app" ? "" : VALUE }) as const;
   const { outcome } = await client.kv.txn([
@@ -90,7 +90,7 @@ async function tryAll(http: HttpCluster, token: string, has: Need[], refusals: n
 }
 
 longTest("every route serves exactly the tokens that have its right, and shows no others a foreign key", async () => {
-  await using http = await HttpCluster.start({ tokens: new TestTokens(TOKENS) });
+  await using http = await HttpCluster.start({ secret: true, tokens: new TestTokens(TOKENS) });
   await plant(http);
   const foreign = () => send(http.url("/values?prefix=other/"), "GET", "other");
   const before = await foreign();
@@ -100,10 +100,13 @@ longTest("every route serves exactly the tokens that have its right, and shows n
   }
 });
 
-longTest("without tokens, every route follows the rights of the address", async () => {
-  await using readOnly = await HttpCluster.start({ mayWrite: false });
-  await plant(readOnly);
-  await tryAll(readOnly, "", READER, [403]);
+systemTest("with a secret and no token file, only the probes and the files of the page are served", async () => {
+  await using http = await HttpCluster.start({ secret: true });
+  await plant(http);
+  for (const token of ["", "guessed"]) await tryAll(http, token, ["nothing"], [403]);
+});
+
+longTest("without a secret, an address that other hosts can reach serves no values", async () => {
   await using open = await HttpCluster.start({ host: "0.0.0.0" });
   await plant(open);
   await tryAll(open, "", ["nothing", "monitor"], [403]);

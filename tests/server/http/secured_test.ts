@@ -20,7 +20,7 @@ systemTest("the files of token add --output reach a node over HTTPS, and each re
   const { cert, key } = authority.issue();
   const pem = file("both.pem", key + cert + authority.cert);
   const tokenFile = file("tokens", '{"tokens": []}');
-  const flags = { "http-tokens": tokenFile, "http-cert": pem, "http-key": pem };
+  const flags = { "http-tokens": tokenFile, "http-cert": pem, "http-key": pem, hasSecret: true };
   const credentials = new Credentials(flags, { warn() {}, reloaded() {} });
   const certificate = credentials.certificate!;
   await using http = await HttpCluster.start({ tokens: credentials.tokens, certificate });

@@ -64,7 +64,7 @@ systemTest("serve exits with advice if the HTTP port is in use", async () => {
 });
 
 longTest("--http-token protects routes that expose values, but not monitoring routes", async () => {
-  await using cluster = await Cluster.create();
+  await using cluster = await Cluster.create({ secret: true });
   await cluster.start("B", "C");
   const file = `${cluster.directory}/token`;
   const token = "t".repeat(64);

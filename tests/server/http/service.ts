@@ -9,6 +9,7 @@ import { createShares } from "../../../src/server/http/shares.ts";
 import type { StoreOptions } from "../../../src/server/http/store.ts";
 import type { ReplicatedValue } from "../../../src/node/service/replicated_value.ts";
 import { parseConfiguration } from "../../../src/system/config/configuration.ts";
+import { newSecret } from "../../../src/system/security/secret.ts";
 import { Servers, type StartOptions } from "../../support/servers.ts";
 import { until } from "../../support/until.ts";
 import { TestTokens } from "./access.ts";
@@ -19,6 +20,7 @@ interface HttpClusterOptions extends Partial<HttpOptions>, Pick<StartOptions, "m
   readonly size?: 2 | 3;
   readonly host?: string;
   readonly token?: string;
+  readonly secret?: boolean;
   /** Whether `/events` gets more than its first state. */
   readonly hasEvents?: boolean;
 }
@@ -47,15 +49,22 @@ const STOPPED_CLOCKS = { monotonicMs: () => 0, wallMs: () => 0 };
 export class HttpCluster implements AsyncDisposable {
   readonly #services = new Map<string, HttpService>();
 
+  secretFile: string | undefined;
+
   private constructor(readonly servers: Servers) {}
 
   static async start(
-    { host = "127.0.0.1", mayWrite = true, master = false, createMachine, config = {}, size, ...more }:
+    { host = "127.0.0.1", secret = false, master = false, createMachine, config = {}, size, ...more }:
       HttpClusterOptions = {},
   ): Promise<HttpCluster> {
     if (more.token !== undefined) more.tokens = TestTokens.only(more.token);
     const cluster = new HttpCluster(new Servers("test", undefined, size));
     const { servers } = cluster;
+    if (secret) {
+      cluster.secretFile = `${servers.directory}/secret`;
+      Deno.writeTextFileSync(cluster.secretFile, newSecret(), { mode: 0o600 });
+      config = { ...config, secretFile: cluster.secretFile };
+    }
     const names = Object.keys(servers.nodes);
     const feeds = new Map(names.map((name) => [name, new EventFeed(name)]));
     await Promise.all(
@@ -77,7 +86,7 @@ export class HttpCluster implements AsyncDisposable {
       const observed = servers.running.get(name)!;
       const feed = feeds.get(name)!;
       const address = { host, port: 0 };
-      const own = { address, name, configuration, observed, feed, mayWrite, adapter: CONSUL_API };
+      const own = { address, name, configuration, observed, feed, adapter: CONSUL_API };
       cluster.#services.set(name, await HttpService.start({ ...own, clocks: STOPPED_CLOCKS, ...more }));
     }
     return cluster;

@@ -190,10 +190,7 @@ systemTest("malformed and oversized HTTP requests are rejected without effect", 
   assertEquals((await http.ask("GET", "/value"))[0], 404);
 });
 
-systemTest("a read-only service rejects writes, and a non-loopback service without TLS serves no values", async () => {
-  await using secret = await HttpCluster.start({ mayWrite: false });
-  assertEquals((await secret.ask("PUT", "/value", { body: "x" }))[0], 403);
-  assertEquals((await secret.ask("GET", "/value"))[0], 404);
+systemTest("a non-loopback service without TLS serves no values", async () => {
   await using open = await HttpCluster.start({ host: "0.0.0.0" });
   for (const path of ["/value", "/values", "/values/x"]) assertEquals((await open.ask("GET", path))[0], 403, path);
   assertEquals((await open.ask("GET", "/healthz"))[0], 200);

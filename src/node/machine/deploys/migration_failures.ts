@@ -59,7 +59,8 @@ export class MigrationFailures {
         const known = this.recent;
         // Log only new failures. For lack of room, compare the codes, because the sizes in the text vary.
         if (causeOfCode(code) === "no_room" ? code !== known?.code : text !== known?.text) {
-          out.put({ kind: "trouble", text: `version ${build.version} has halted: ${text}` });
+          const redactedText = `version ${build.version} has halted`;
+          out.put({ kind: "trouble", text: `${redactedText}: ${text}`, redactedText });
         }
         const retryAtMs = env.now() + (code === "overlong" ? OVERLONG_RETRY_MS : RETRY_MS);
         const sinceMs = this.current?.sinceMs ?? env.now();

@@ -57,6 +57,8 @@ export class TrialLog {
     const last = this.#logged.get(first.code);
     if (last !== undefined && (last.text === text || env.now() < last.atMs + LOG_INTERVAL_MS)) return;
     this.#logged.set(first.code, { text, atMs: env.now() });
-    for (const { text } of troubles) out.put({ kind: "trouble", code: "misfit", text });
+    for (const { text } of troubles) {
+      out.put({ kind: "trouble", code: "misfit", text, redactedText: text.replace(/\(.*\)/s, "(see paxos status)") });
+    }
   }
 }

@@ -187,7 +187,9 @@ export class Indexer {
     const last = this.#logged.get(index);
     if (last !== undefined && (last.key === failure.key || env.now() < last.atMs + LOG_INTERVAL_MS)) return;
     this.#logged.set(index, { key: failure.key, atMs: env.now() });
-    out.put({ kind: "trouble", text: describeIndexFailure(index.definition.name, failure) });
+    const { name } = index.definition;
+    const redactedText = describeIndexFailure(name, { ...failure, error: "see paxos status" });
+    out.put({ kind: "trouble", text: describeIndexFailure(name, failure), redactedText });
   }
 }
 

@@ -43,8 +43,8 @@ export class KeyedRuntime implements Runtime {
     refusalOf: (update) => this.routing.refusalOf(update),
     speculate: (entry, limitMs) => {
       const page = this.background.pageLimits(limitMs);
-      const { state, options: { showsErrors } } = this.node;
-      return new KeyedSpeculation(state, this.rollout, entry, page, this.#maintenance.idempotencyTtlMs, showsErrors);
+      const { state, options } = this.node;
+      return new KeyedSpeculation(state, this.rollout, entry, page, this.#maintenance.idempotencyTtlMs, options);
     },
   };
 

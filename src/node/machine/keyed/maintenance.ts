@@ -116,7 +116,11 @@ export class Maintenance {
       if (++count > MAX_LINES) continue;
       const call = describeText(value ?? "", MAX_LOGGED);
       const subject = isResultKey(timer) ? "an action's result" : "the timer";
-      out.put({ kind: "trouble", text: `${subject} ${call} has failed: ${result}` });
+      out.put({
+        kind: "trouble",
+        text: `${subject} ${call} has failed: ${result}`,
+        redactedText: `${subject} ${timer} has failed`,
+      });
     }
     if (count > MAX_LINES) out.put({ kind: "trouble", text: `${count} timers have failed at once: see paxos status` });
   }

@@ -1,13 +1,15 @@
 import type { Program } from "./program.ts";
 import type { RunningMachine } from "../../state/state_machine.ts";
-import type { Refusal } from "../../state/refusals.ts";
-import { describeBuiltInError, refusalOf } from "../../state/machine_errors.ts";
+import { markOf, type Refusal } from "../../state/refusals.ts";
+import { describeBuiltInError, describeWithoutValues, refusalOf } from "../../state/machine_errors.ts";
+
+type Mistake = Readonly<{ text: string; redactedText: string }>;
 
 /** Holds a node's state machine, if it has one, and collects its mistakes for the log. */
 export class MachineRunner {
   /** The version of data that has no header. A snapshot sets it, and nothing else changes it. */
   version = 1;
-  readonly #mistakes: string[] = [];
+  readonly #mistakes: Mistake[] = [];
 
   constructor(readonly program: Program | null) {}
 
@@ -22,18 +24,17 @@ export class MachineRunner {
   }
 
   /** Returns the result of a command that has thrown, and notes a programming mistake for the log. */
-  refusalFor(error: unknown): Refusal {
-    const description = describeBuiltInError(error);
-    if (description !== null) this.noteMistake(description);
-    return refusalOf(error);
-  }
-
-  noteMistake(description: string): void {
-    this.#mistakes.push(description);
+  refusalFor(error: unknown, name: string): Refusal {
+    const refusal = refusalOf(error);
+    // A `CallError` hides the reason of a bug, so the library's own errors, as for a misfit, belong in the log too.
+    const isMisuse = markOf(error).code === "machine_failed";
+    const text = isMisuse ? `${name}: ${refusal.text}` : describeBuiltInError(error);
+    if (text !== null) this.#mistakes.push({ text, redactedText: `${name}: ${describeWithoutValues(error)}` });
+    return refusal;
   }
 
   /** Returns and clears the mistakes collected for the log. */
-  takeMistakes(): readonly string[] {
+  takeMistakes(): readonly Mistake[] {
     return this.#mistakes.splice(0);
   }
 }

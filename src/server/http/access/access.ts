@@ -1,6 +1,7 @@
 import { onBehalfOf } from "../../../client/api/on_behalf.ts";
 import type { Token } from "../../../system/security/token.ts";
 import { isCommand, isQuery } from "../../../node/state/calls.ts";
+import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
 import type { Command } from "../../../node/state/state_machine.ts";
 import type { KeyLease, KeyLeaseDetails, Step } from "../../../node/state/store/steps.ts";
 import { hasMachine, type Target } from "../node_view.ts";
@@ -12,8 +13,8 @@ import { NotSent } from "./token_limits.ts";
 import { OTHERS } from "../shares.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../store.ts";
 import { audited, type AuditedStep, type AuditRecord } from "./audit.ts";
-import { keysOfCalls } from "./calls.ts";
-import { type Gate, NEEDS_HTTP_WRITE, unauthorized } from "./gate.ts";
+import { keyOfCall, keysOfCalls } from "./calls.ts";
+import type { Gate } from "./gate.ts";
 import { type LeaseStep, missingLease, namesLease, STAND_IN, withOwner } from "./lease_steps.ts";
 import { pauseOptions } from "./paused_calls.ts";
 import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
@@ -94,7 +95,7 @@ export class Access {
       this.#generation = this.#gate.generation;
       this.#name ??= this.#token?.name ?? null;
     }
-    return this.#token ?? this.#refuse(unauthorized(this.#caller.secret));
+    return this.#token ?? this.#refuse(this.#gate.refusalOf(this.#caller.secret));
   }
 
   /** The user whose share of the node's resources this request counts towards. */
@@ -114,13 +115,11 @@ export class Access {
     return this.#name !== null && hasMachine(node) ? this.#name : undefined;
   }
 
-  /**
-   * Grants access to facts about the cluster, and to leases that `viewer` filters. With `isPublic`, no token is needed.
-   */
-  cluster(isPublic = false): StoreOptions {
+  /** Grants access to facts about the cluster, and to leases that `viewer` filters. */
+  cluster(): StoreOptions {
     const { closedBecause, store } = this.#gate;
     if (closedBecause !== null) this.#refuse(new RequestError(closedBecause, 403));
-    if (!isPublic) this.authenticate();
+    this.authenticate();
     return store;
   }
 
@@ -134,9 +133,16 @@ export class Access {
     return covers(token, right, target);
   }
 
-  /** Returns a filter for the names of calls. It refuses nobody, because the metrics need no token. */
+  /** Whether the caller lacks the token that the cluster requires. It refuses nobody, because the metrics need none. */
+  get isAnonymous(): boolean {
+    return this.#gate.identify(this.#caller.secret) === null;
+  }
+
+  /** Returns a filter for the names of calls. */
   get visibleCalls(): (kind: "commands" | "queries", name: string) => boolean {
-    return this.#gate.visibleCalls(this.#caller.secret);
+    if (this.#gate.rules.tokens === undefined) return () => true;
+    if (this.isAnonymous) return () => false;
+    return (kind, name) => this.may("read", { key: keyOfCall(kind, name) ?? MACHINE_PREFIX });
   }
 
   /**
@@ -180,7 +186,6 @@ export class Access {
   expectWrite(...targets: readonly Target[]): void {
     this.cluster();
     const { write } = this.authenticate();
-    if (write.length === 0 && !this.#gate.rules.tokens) this.#refuse(new RequestError(NEEDS_HTTP_WRITE, 403));
     for (const target of targets) this.#require("write", target);
     if (write.length === 0) this.forbid("write", describeRights(this.authenticate()), { op: "write" });
     if (this.#caller.mayBeStale) {

@@ -3,13 +3,13 @@ import { type Token, type TokenSource, UNKNOWN_TOKEN } from "../../../system/sec
 import { RequestError, type RequestHeaders } from "../requests.ts";
 import type { StoreOptions } from "../store.ts";
 import type { Audit } from "./audit.ts";
-import { keyOfCall } from "./calls.ts";
-import { covers } from "./rights.ts";
 import type { TokenLimits } from "./token_limits.ts";
-import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
 
-export const NEEDS_HTTP_WRITE =
-  "the cluster has a secret, but HTTP clients are not authenticated: start this node with --http-write to allow writes";
+/** The caller of a cluster without a secret. Whoever reaches such a node's own port has these rights anyway. */
+const ANYBODY: Token = { name: null, read: [], write: [""] };
+
+/** The tokens of a node that has a secret, but no token file. */
+export const NO_TOKENS: TokenSource = { find: () => null, onChange: () => {} };
 
 export interface AccessRules {
   /**
@@ -18,11 +18,9 @@ export interface AccessRules {
    */
   readonly isLocal: boolean;
   readonly isEncrypted: boolean;
-  /** The valid tokens. If absent, requests need no token. */
+  /** The valid tokens. They are absent only in a cluster without a secret, where requests need none. */
   readonly tokens?: TokenSource | undefined;
   readonly limits?: TokenLimits | null;
-  /** Whether a client without a token may write. */
-  readonly mayWrite: boolean;
   readonly audit?: Audit | undefined;
 }
 
@@ -32,10 +30,8 @@ export class Gate {
   generation = 0;
   /** One callback for each open request, which checks its rights again when the tokens change. */
   readonly reviews: InFlightMap<object, () => void> = new InFlightMap();
-  readonly #anonymous: Token;
 
   constructor(readonly store: StoreOptions, readonly rules: AccessRules) {
-    this.#anonymous = { name: null, read: rules.mayWrite ? [] : [""], write: rules.mayWrite ? [""] : [] };
     rules.tokens?.onChange(() => {
       this.generation++;
       for (const review of [...this.reviews.values()]) review();
@@ -46,29 +42,27 @@ export class Gate {
   get closedBecause(): string | null {
     const { isLocal, isEncrypted, tokens } = this.rules;
     if (isLocal || (isEncrypted && tokens)) return null;
-    return isEncrypted
-      ? "values are served to other hosts only with a token: start this node with --http-token"
-      : "values are served on loopback addresses only, or with --http-cert and --http-token";
+    return "values are served on loopback addresses only, or with a secret, --http-tokens and --http-cert";
   }
 
   identify(secret: string | null): Token | null {
     const { tokens } = this.rules;
-    return tokens === undefined ? this.#anonymous : secret === null ? null : tokens.find(secret);
+    return tokens === undefined ? ANYBODY : secret === null ? null : tokens.find(secret);
   }
 
-  visibleCalls(secret: string | null): (kind: "commands" | "queries", name: string) => boolean {
-    if (this.rules.tokens === undefined) return () => true;
-    const token = this.closedBecause === null ? this.identify(secret) : null;
-    return (kind, name) => token !== null && covers(token, "read", { key: keyOfCall(kind, name) ?? MACHINE_PREFIX });
+  /** Returns the refusal for a caller whom `identify` does not know. */
+  refusalOf(secret: string | null): RequestError {
+    if (this.rules.tokens === NO_TOKENS) {
+      const why = "the cluster has a secret, so HTTP needs a token, and this node has none";
+      const next = "create one with `paxos token add`, and start the node with --http-tokens (httpTokens in runNode)";
+      return new RequestError(`Permission denied: ${why}: ${next}`, 403);
+    }
+    const why = secret ? UNKNOWN_TOKEN : "send the token of this service, as in: Authorization: Bearer TOKEN";
+    return new RequestError(`Permission denied: ${why}`, 401, { "www-authenticate": 'Bearer realm="paxos"' });
   }
 }
 
 export function bearerOf(headers: RequestHeaders): string | null {
   // The scheme is case-insensitive (RFC 9110, section 11.1).
   return /^bearer +(.*)$/is.exec(headers.get("authorization") ?? "")?.[1] ?? null;
-}
-
-export function unauthorized(secret: string | null): RequestError {
-  const why = secret ? UNKNOWN_TOKEN : "send the token of this service, as in: Authorization: Bearer TOKEN";
-  return new RequestError(`Permission denied: ${why}`, 401, { "www-authenticate": 'Bearer realm="paxos"' });
 }
