@@ -77,8 +77,9 @@ spec:
             # So listen on every IPv4 and IPv6 address.
             - { name: PAXOS_LISTEN, value: "::" }
             - { name: PAXOS_METRICS, value: "[::]:9090" }
-            # Read-only and on loopback, for kubectl port-forward.
+            # On loopback, for kubectl port-forward.
             - { name: PAXOS_HTTP, value: "8080" }
+            - { name: PAXOS_HTTP_TOKEN_FILE, value: /etc/paxos/http.token }
             - { name: PAXOS_QUIET, value: "true" }
           ports:
             - { name: paxos-udp, containerPort: 1234, protocol: UDP }
