@@ -210,6 +210,7 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
     configuration,
     // The application may change its working directory.
     stateDir: await absolutePath(stateDir),
+    isDefaultStateDir: (options.stateDir ?? configuration.stateDir) === undefined,
     isTemporary,
     isEmbedded: true,
     aroundStep: withoutContext,

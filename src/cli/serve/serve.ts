@@ -146,6 +146,7 @@ async function runNode(
     name,
     configuration,
     stateDir: stateDirectory(given["state-dir"], configuration, terminal),
+    isDefaultStateDir: (given["state-dir"] ?? configuration.stateDir) === undefined,
     isTemporary: given.dev || terminal.hasTemporaryState === true,
     showsErrors: given.dev,
     join: given.join,

@@ -22,6 +22,7 @@ import { MessageSecurity } from "../../system/security/message_security.ts";
 import { NONE } from "../../system/security/secret.ts";
 import { SecretFile } from "../../system/security/secret_file.ts";
 import { keptStateTroubles } from "../../system/storage/kept_state.ts";
+import { claimState } from "../../system/storage/project_file.ts";
 import { largeStoreOf } from "../../system/storage/saved_state.ts";
 import { createSiblingFiles } from "../../system/storage/sibling_files.ts";
 import { statePath, type StateStore } from "../../system/storage/state_store.ts";
@@ -53,6 +54,8 @@ export interface ServerOptions {
   readonly name: string;
   readonly configuration: ClusterConfiguration;
   readonly stateDir: string;
+  /** Whether the user has named no state directory, so that other projects use the same. */
+  readonly isDefaultStateDir?: boolean;
   /** Whether the state is not meant to last. */
   readonly isTemporary?: boolean;
   /** See `NodeOptions.showsErrors`. */
@@ -173,6 +176,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   }
   const store = openStateStore(options.stateDir, owner, options.machine);
   const saver = resources.adopt(new StateSaver(node, store, owner), (saver) => saver.close());
+  if (options.isDefaultStateDir) claimState(store, configuration);
   const sourcePath = options.sourcePath ?? process.argv[1] ?? "";
   servedBuilds?.open(program, sourcePath);
   const large = largeStoreOf(path);

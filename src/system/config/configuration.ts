@@ -62,6 +62,9 @@ export interface LoadOptions {
   readonly readFile?: (path: string) => Uint8Array;
 }
 
+/** The name of a cluster whose configuration gives none. */
+export const UNNAMED = "unnamed";
+
 /** Three local nodes: A, B, C on 127.0.0.1:1234, 1235, 1236. */
 export const builtInConfiguration: ClusterConfiguration = {
   source: "built-in configuration",
@@ -152,7 +155,7 @@ function parseFlag(document: JsonDocument, key: string, value: unknown): boolean
 }
 
 export function applicationConfiguration(source: string, http: HttpAccess): ClusterConfiguration {
-  return { source, cluster: "unnamed", join: true, nodes: new Map(), settings: DEFAULT_SETTINGS, http };
+  return { source, cluster: UNNAMED, join: true, nodes: new Map(), settings: DEFAULT_SETTINGS, http };
 }
 
 function parseHttpAccess(document: JsonDocument): HttpAccess {
@@ -195,7 +198,7 @@ function fromEnv(env: Environment, name: string): string {
 }
 
 function parseCluster(document: JsonDocument, value: unknown): string {
-  if (value === undefined) return "unnamed";
+  if (value === undefined) return UNNAMED;
   if (typeof value === "string" && NAME.test(value)) return value;
   return refuse(document, "cluster", value, `give the cluster a name that no other cluster has, ${NAME_RULE}`);
 }
