@@ -102,10 +102,11 @@ export class Bootstrap {
   /** Creates the cluster if it may, and tells the peers what it has heard of them. Call it after each heartbeat. */
   review(): void {
     if (!this.#takesPart) return;
-    const { env, options: { waitForAll = true }, settings } = this.node;
+    const { env, options: { waitForAll = true, hasHeardOtherProtocol }, settings } = this.node;
     if (this.#hasSiblingMajority) {
       // A member that keeps its state in another directory may have a cluster already, and gets the time to say so.
-      const isLate = env.now() - this.#startedAtMs >= settings.foundingMs;
+      // One with another protocol cannot.
+      const isLate = env.now() - this.#startedAtMs >= settings.foundingMs && !hasHeardOtherProtocol?.();
       if (this.#missing.length === 0 || isLate) this.#apply(firstEntry(this.#siblings));
       return;
     }
