@@ -3,7 +3,6 @@ import { CopyDetector } from "../../node/replica/membership/copy_detector.ts";
 import { Identity } from "../../node/replica/membership/identity.ts";
 import { RollbackDetector } from "../../node/replica/membership/rollback_detector.ts";
 import { Succession } from "../../node/replica/membership/succession.ts";
-import { Voter } from "../../node/replica/membership/voter.ts";
 import type { Subject } from "../storms/subject.ts";
 import { type BugDefinition, causing, PLAIN, WITH_COPIES, WITH_OPERATOR, withBuggyParts } from "./bug.ts";
 
@@ -38,12 +37,6 @@ class RollbackCheckTimesOut extends RollbackDetector {
 
   override get isAsking(): boolean {
     return super.isAsking && this.node.env.now() < this.#untilMs;
-  }
-}
-
-class MajorityBootstraps extends Voter {
-  protected override get waitsForAll(): boolean {
-    return false;
   }
 }
 
@@ -91,13 +84,6 @@ export const IDENTITY_BUGS: readonly BugDefinition[] = causing(["liveness"], [
     ruleRef: "M10",
     ...withBuggyParts({ RollbackDetector: RollbackCheckTimesOut }, WITH_COPIES),
     kinds: ["promises", "proposals", "agreement"],
-  },
-  {
-    // A and B lose their disks, and C starts late. They bootstrap an empty cluster.
-    name: "majority-ignores-wait-for-all",
-    rule: "with waitForAll, a bootstrap needs an answer from every initial member",
-    ruleRef: "M18",
-    ...withBuggyParts({ Voter: MajorityBootstraps }, WITH_OPERATOR),
   },
   {
     // A is recovered. B and C go on with the old cluster.

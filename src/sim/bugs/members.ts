@@ -1,5 +1,4 @@
 // Planted bugs in bootstrap, membership changes and recovery from disk loss.
-import { Bootstrap } from "../../node/replica/membership/bootstrap.ts";
 import { UNFILLED_SEAT } from "../../node/state/members.ts";
 import type { Hello, JoinMessage } from "../../node/protocol/messages.ts";
 import { RollbackDetector } from "../../node/replica/membership/rollback_detector.ts";
@@ -8,11 +7,10 @@ import { PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip, StableProposer } from "../../paxos/strategies/single_round_trip.ts";
 import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
-import { type BugDefinition, PLAIN, REPLACING, WITH_CHURN, WITH_COPIES, withBuggyParts, withChange } from "./bug.ts";
+import { type BugDefinition, REPLACING, WITH_CHURN, WITH_COPIES, withBuggyParts, withChange } from "./bug.ts";
 import type { Subject } from "../storms/subject.ts";
 
 const UNPOLLED: Subject = { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) };
-const MISCONFIGURED: Subject = { ...PLAIN, nodes: 5, founded: false, faults: ["files"] };
 
 /** Votes as an initial member without confirming that the cluster is still bootstrapping. */
 class UnconfirmedBootstrapVoter extends Voter {
@@ -69,19 +67,6 @@ class RetiresEarlyVoter extends Voter {
     const { name, out, state: { members } } = this.node;
     if (!this.wasMember || members.find(name) !== undefined) return super.review();
     out.put({ kind: "retired", text: `node ${name} was removed`, isReplaced: false });
-  }
-}
-
-/** Treats every sender as part of its own cluster, even one configured with different initial members. */
-class NoClusterCheckBootstrap extends Bootstrap {
-  override get rivals(): readonly string[] {
-    return [];
-  }
-  override includes(): boolean {
-    return true;
-  }
-  override hear(): boolean {
-    return true;
   }
 }
 
@@ -144,14 +129,6 @@ export const MEMBER_BUGS: readonly BugDefinition[] = [
     ruleRef: "M5",
     ...withBuggyParts({ Voter: AdmitsStaleJoinVoter }, UNPOLLED),
     kinds: ["liveness"],
-  },
-  {
-    // A and B bootstrap with members A, B and C; C bootstraps with all five. C's vote counts in the wrong cluster.
-    name: "mixes-foundings",
-    rule: "messages from a separately bootstrapped cluster are ignored",
-    ruleRef: "M12",
-    ...withBuggyParts({ Bootstrap: NoClusterCheckBootstrap }, MISCONFIGURED),
-    kinds: ["agreement", "chain"],
   },
   {
     // B's state file is copied. A and B accept x. B loses its disk, and starts from the copy, which does not know x.

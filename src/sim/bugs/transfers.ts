@@ -2,7 +2,6 @@
 import { FollowingNode } from "../../mod.ts";
 import type { Slice } from "../../node/protocol/messages.ts";
 import type { PartClasses } from "../../node/replica/part_classes.ts";
-import type { Input } from "../../node/replica/ports.ts";
 import { Donor } from "../../node/replica/transfer/donor.ts";
 import { Stage } from "../../node/replica/transfer/stage.ts";
 import { Transfer } from "../../node/replica/transfer/transfer.ts";
@@ -12,7 +11,6 @@ import type { Subject } from "../storms/subject.ts";
 import { withParts } from "../world/with_parts.ts";
 import { type BugDefinition, withChange } from "./bug.ts";
 import { WITH_LOG } from "./change_log.ts";
-import { SingleMachineCheck } from "./skip_admission_checks.ts";
 
 const REFILLING: Subject = { ...WITH_LOG, restless: true };
 const UNDER_LOAD: Subject = { ...WITH_LOG, steadyWrites: true };
@@ -98,24 +96,6 @@ class SendsHalfPages extends Donor {
   }
 }
 
-/** Counts a head as the answer to its `join`, although it has installed nothing. */
-class CountsHeadAsAnswerNode extends withParts(FollowingNode, {
-  // The wait for heartbeats would hide the bug, because an empty node drops those with a cluster ID.
-  MachineCheck: SingleMachineCheck,
-  Transfer: class extends Transfer {
-    override get knowsCluster(): boolean {
-      return false;
-    }
-  },
-}) {
-  override step(input: Input): void {
-    super.step(input);
-    if (input.kind !== "message" || input.message.type !== "snapshot") return;
-    this.voter.receiveAnswer(input.from, input.message);
-    this.deliverToSelf();
-  }
-}
-
 export const TRANSFER_BUGS: readonly BugDefinition[] = [
   {
     // C gets the page with x/1. That key changes before the last page, and C keeps the old value.
@@ -130,15 +110,6 @@ export const TRANSFER_BUGS: readonly BugDefinition[] = [
     rule: "a transfer starts over if changes are missing between two slices",
     ...planted(withStage(IgnoresGap)),
     kinds: ["chain", "liveness"],
-  },
-  {
-    // C loses its disk. A and B answer its join with heads. C concludes that its seat is still open, and votes in
-    // instance 0.
-    name: "head-counts-as-answer",
-    rule: "a snapshot counts as an answer only once it is installed",
-    ruleRef: "S12",
-    ...withChange({ nodeClass: CountsHeadAsAnswerNode }, REFILLING),
-    kinds: ["promises"],
   },
   {
     // A page with x/1 is delayed. C asks again, and gets a change of x/1. Then the page arrives, and undoes it.

@@ -71,6 +71,10 @@ export class AgreementChecker implements Checker {
   announced({ name }: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen") return null;
     const { instanceNumber, entry } = effect;
+    // Nobody votes in instance 0. The first node that applies its entry decides it.
+    if (instanceNumber === 0 && entry.clusterId !== undefined && !this.chain.decisions.has(0)) {
+      this.chain.decisions.set(0, { entry, proposal: "the bootstrap", acceptors: [name] });
+    }
     // A proposer that votes last decides in the same step. It saves the decision, and its vote is neither saved nor
     // sent.
     if (!effect.beforeSave && !this.chain.decisions.has(instanceNumber)) {
@@ -128,9 +132,9 @@ export class AgreementChecker implements Checker {
   }
 }
 
-/** Whether one of the storage IDs may vote in the member's seat. Any may take an open seat. */
+/** Whether one of the storage IDs may vote in the member's seat. */
 function mayVote({ memory }: Member, storageIds: readonly string[]): boolean {
-  return storageIds.some((id) => memory === null || id === memory || id === UNKNOWN);
+  return memory !== null && storageIds.some((id) => id === memory || id === UNKNOWN);
 }
 
 function describe({ entry, proposal, acceptors }: Decision): string {

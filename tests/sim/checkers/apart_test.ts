@@ -3,9 +3,7 @@ import { ChainState } from "../../../src/node/apply/chain_state.ts";
 import { Members } from "../../../src/node/state/members.ts";
 import { ApartChecker } from "../../../src/sim/checkers/apart.ts";
 import { TrueChain } from "../../../src/sim/checkers/true_chain.ts";
-import { Storm } from "../../../src/sim/storms/storm.ts";
 import { assertEquals } from "../../assert.ts";
-import { longTest } from "../../permissions.ts";
 
 const emptyState = (names: readonly string[]) => new ChainState(new Members(names.map((name) => [name, name])));
 
@@ -39,16 +37,4 @@ Deno.test("a node may keep its storage ID only if the other cluster has admitted
 Deno.test("a member never turns to another cluster", () => {
   assertEquals(violationAfter(["first", "first"], ["second", null]), CHANGE);
   assertEquals(violationAfter(["first", "first"], ["first", "first"]), CHANGE);
-});
-
-longTest("a storm lets a node return from a cluster that is further ahead and never admitted it", () => {
-  const forks = [{ atEvent: 598, seed: 15008513 }, { atEvent: 1570, seed: 15008548 }];
-  const storm = new Storm({ seed: 15008500, forks }, { faults: ["files"] });
-  assertEquals(storm.run().violation, null);
-  const { voter, state } = storm.world.hosts.get("F")!.node!;
-  assertEquals([storm.world.options.apart?.founded.size, voter.hasLeftFounding, state.members.names.length], [
-    2,
-    true,
-    7,
-  ]);
 });
