@@ -6,7 +6,7 @@ x-environment: &environment
   PAXOS_NODES: A=paxos-a:1234,B=paxos-b:1234,C=paxos-c:1234
   # Compose would mount a secret file with its owner on the host, so the image's user could not read it.
   PAXOS_SECRET: ${PAXOS_SECRET:?put the output of `openssl rand -hex 32` into .env as PAXOS_SECRET}
-  PAXOS_WAIT_FOR_ALL: "true"
+  # Needed only after `paxos recover`, or for a new member.
   PAXOS_JOIN: ${PAXOS_JOIN:-false}
   # Every IPv4 and IPv6 address.
   PAXOS_LISTEN: "::"

@@ -69,9 +69,6 @@ spec:
                 paxos-1=paxos-1.paxos.$(NAMESPACE).svc:1234,
                 paxos-2=paxos-2.paxos.$(NAMESPACE).svc:1234
             - { name: PAXOS_CLUSTER, value: paxos }
-            - { name: PAXOS_WAIT_FOR_ALL, value: "true" }
-            # Change this to "true" once all pods have been ready.
-            - { name: PAXOS_JOIN, value: "false" }
             - { name: PAXOS_SECRET_FILE, value: /etc/paxos/paxos.secret }
             # The pod's own name may not exist yet, or may still have the address of its predecessor.
             # So listen on every IPv4 and IPv6 address.
