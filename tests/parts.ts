@@ -32,7 +32,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
   "faults": [
     "tests/long/documents_test.ts",
     "tests/network/high_latency_test.ts",
-    "tests/network/secure_cluster_test.ts",
+    "tests/network/server_guides_test.ts",
     "tests/network/small_hosts_test.ts",
     "tests/network/host_limits_test.ts",
     "tests/long/rotation_test.ts",

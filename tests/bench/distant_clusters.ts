@@ -74,7 +74,9 @@ export async function startDistantPaxos(
   const httpPort = port + 1;
   const names = addresses.map((_, node) => String.fromCharCode(65 + node));
   const nodes = Object.fromEntries(names.map((name, node) => [name, { host: addresses[node], port }]));
-  Deno.writeTextFileSync(config, JSON.stringify({ cluster: "distance", nodes, secretFile: "secret" }));
+  // `program` may be a release that has no `paxos create`.
+  const configuration = { cluster: "distance", nodes, secretFile: "secret", waitForAll: true };
+  Deno.writeTextFileSync(config, JSON.stringify(configuration));
   Deno.writeTextFileSync(`${directory}/secret`, newSecret(), { mode: 0o600 });
   const spawn = (node: number) => {
     const name = names[node]!;

@@ -1,6 +1,6 @@
 // Builds the image, and runs it as the files in src/containers describe.
 import { VERSION } from "../../src/version.ts";
-import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { Hosts, NAMESPACES, runOrThrow } from "../network/hosts.ts";
 import { longTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
@@ -23,12 +23,15 @@ function newFolder(): string {
   return folders.at(-1)!;
 }
 
+/** Returns the words of the guide that the pattern's group matches. */
+const wordsIn = (pattern: RegExp) => pattern.exec(read(GUIDE).text)![1]!.split(" ");
+
 let built: Promise<Image> | undefined;
 const builtImage = () => built ??= buildImage(newFolder());
 
 longTest("the guide's development container serves another host, and reaps orphaned processes", async () => {
   await using hosts = await Hosts.create(2);
-  const args = /docker run .* paxos:local (serve .*)/.exec(read(GUIDE).text)![1]!.split(" ");
+  const args = wordsIn(/docker run .* paxos:local (serve .*)/);
   const node = new Container(hosts, 1, await builtImage(), { args, mounts: { "/tmp": null } });
   await node.process.waitForLine(/is ready/);
   assertStringIncludes(await node.output("paxos", "--version"), VERSION);
@@ -93,7 +96,7 @@ longTest(
     const folder = newFolder();
     await using hosts = await Hosts.create(3);
     for (const isRestart of [false, true]) {
-      const services = await composeServices(`PAXOS_SECRET=${SECRET}`, `PAXOS_JOIN=${isRestart || ""}`);
+      const services = await composeServices(`PAXOS_SECRET=${SECRET}`);
       if (isRestart) services.push(services.shift()!);
       const nodes: Container[] = [];
       const check = (at: number) => nodes[at]!.exec(...services[at]![1].healthcheck.test.slice(1));
@@ -118,6 +121,7 @@ longTest(
           intervalMs: 300,
         });
       }
+      if (!isRestart) assertMatch(await nodes[0]!.output(...wordsIn(/exec paxos-a (paxos create.*)/)), /^created/);
       for (const at of nodes.keys()) {
         await until("the node is healthy", () => check(at), { holds: ({ code }) => code === 0, intervalMs: 300 });
       }
@@ -142,7 +146,10 @@ longTest("the StatefulSet starts, updates one pod at a time, and recovers from t
   await kubelet.runUntil("the first pod has started", () => pod(0) && kubelet.passes(pod(0), "startupProbe"));
   assert(await kubelet.passes(pod(0), "livenessProbe"));
   assert(!await kubelet.passes(pod(0), "readinessProbe"));
+  const create = () => pod(0).container.exec(...wordsIn(/until kubectl exec paxos-0 -- (.*?);/));
+  assertNotEquals((await create()).code, 0);
   kubelet.delayed.clear();
+  await kubelet.runUntil("the cluster is created", async () => (await create()).code === 0);
   await kubelet.runUntil("all pods are ready", (ready) => ready.length === 3);
   await pod(0).container.output("paxos", "kv", "put", "k", "first");
   await kubelet.runUntil(
@@ -151,7 +158,7 @@ longTest("the StatefulSet starts, updates one pod at a time, and recovers from t
   );
 
   const outdated = [...kubelet.pods.values()];
-  await plane.kubectl("set", "env", "statefulset/paxos", "PAXOS_JOIN=true");
+  await plane.kubectl("rollout", "restart", "statefulset/paxos");
   await kubelet.runUntil("all pods are updated", (ready) => {
     assert(ready.length >= 2, "the update has cost the quorum");
     return ready.filter((one) => !outdated.includes(one)).length === 3;
@@ -159,13 +166,13 @@ longTest("the StatefulSet starts, updates one pod at a time, and recovers from t
   assertEquals(await pod(1).container.output("paxos", "kv", "get", "k"), "first");
   await pod(1).container.output("paxos", "kv", "put", "k", "second");
 
-  const restartWith = async (command: string[] | null) => {
+  const restartWith = async (changes: object) => {
     await plane.kubectl("scale", "statefulset/paxos", "--replicas=0");
     await kubelet.runUntil("all pods have stopped", () => kubelet.pods.size === 0);
-    const spec = { replicas: 3, template: { spec: { containers: [{ name: "paxos", command }] } } };
+    const spec = { replicas: 3, template: { spec: { containers: [{ name: "paxos", ...changes }] } } };
     await plane.kubectl("patch", "statefulset/paxos", "--patch", JSON.stringify({ spec }));
   };
-  await restartWith(/`command: \[(.*?)\]`/.exec(read(GUIDE).text)![1]!.split(", "));
+  await restartWith({ command: /`command: \[(.*?)\]`/.exec(read(GUIDE).text)![1]!.split(", ") });
   for (const ordinal of [0, 2]) Deno.removeSync(`${kubelet.folder}/state-paxos-${ordinal}`, { recursive: true });
   await kubelet.runUntil("all pods are idle", () => kubelet.pods.size === 3);
   // Recovery refuses to run while DNS knows none of the nodes.
@@ -173,7 +180,7 @@ longTest("the StatefulSet starts, updates one pod at a time, and recovers from t
     "the node is recovered",
     async () => (await pod(1).container.exec("paxos", "recover", "paxos-1")).code === 0,
   );
-  await restartWith(null);
+  await restartWith({ command: null, env: [{ name: "PAXOS_JOIN", value: "true" }] });
   await kubelet.runUntil("all pods are ready again", (ready) => ready.length === 3);
   assertEquals(
     await pod(2).container.output("curl", "-fsS", "--oauth2-bearer", TOKEN, "127.0.0.1:8080/values/k"),

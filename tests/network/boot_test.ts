@@ -4,10 +4,10 @@ import { until } from "../server/consul/programs.ts";
 import { longTest } from "../permissions.ts";
 import { TOKEN, writeTokenFile } from "../support/tokens.ts";
 import { Hosts, NAMESPACES } from "./hosts.ts";
-import { MultiHostCluster, SERVERS } from "./multi_host_cluster.ts";
+import { CLIENT, MultiHostCluster, SERVERS } from "./multi_host_cluster.ts";
 
 longTest("nodes with --listen and --http start before DNS works, and serve once it does", async () => {
-  await using hosts = await Hosts.create(3);
+  await using hosts = await Hosts.create(CLIENT);
   await using cluster = new MultiHostCluster(hosts, "db");
   const curl = async (host: number, path: string, ...flags: string[]) =>
     (await hosts.run(
@@ -31,7 +31,9 @@ longTest("nodes with --listen and --http start before DNS works, and serve once 
     await until("the node is live", async () => await curl(host, "/livez") === "ok\n");
     assertMatch(await curl(host, "/readyz"), /reaches no quorum/);
   }
-  for (const host of SERVERS) hosts.writeHostsFile(host, SERVERS.map((at) => `10.77.0.${at} db${at}\n`).join(""));
+  const names = SERVERS.map((at) => `10.77.0.${at} db${at}\n`).join("");
+  for (const host of [...SERVERS, CLIENT]) hosts.writeHostsFile(host, names);
+  await cluster.create();
   for (const host of SERVERS) {
     const put = () => curl(host, "/values/k", "-X", "PUT", "-d", `${host}`);
     await until("a write is chosen", async () => (await put()).includes('"chosen"'));
@@ -40,6 +42,23 @@ longTest("nodes with --listen and --http start before DNS works, and serve once 
   await hosts.drop(1, 'iifname "lo" meta l4proto { tcp, udp } th dport 1234');
   await until("a peer answers", async () => await curl(1, "/values/k") === "3");
 }, { needs: [NAMESPACES, "curl"] });
+
+longTest("nodes with waitForAll create their cluster without a command, and go on with join", async () => {
+  await using hosts = await Hosts.create(CLIENT);
+  await using cluster = new MultiHostCluster(hosts);
+  const startWith = async (settings: object) => {
+    const configuration = JSON.parse(Deno.readTextFileSync(cluster.config));
+    Deno.writeTextFileSync(cluster.config, JSON.stringify({ ...configuration, ...settings }));
+    for (const host of SERVERS) cluster.serve(host);
+    await cluster.healthy();
+  };
+  await startWith({ waitForAll: true });
+  await cluster.propose("A", "kept");
+  for (const node of cluster.running.values()) await node.kill();
+  Deno.removeSync(`${cluster.directory}/3`, { recursive: true });
+  await startWith({ join: true });
+  assertEquals(await cluster.get("C"), "kept");
+}, { needs: [NAMESPACES] });
 
 longTest("a node whose address is not assigned yet exits with a code that its service restarts", async () => {
   await using hosts = await Hosts.create(1);

@@ -16,7 +16,7 @@ for (const { name, flags } of MODES) {
     await using hosts = await Hosts.create(CLIENT, ROUND_TRIP_MS);
     await using cluster = new MultiHostCluster(hosts);
     for (const host of SERVERS) cluster.serve(host, ...flags);
-    await cluster.healthy();
+    await cluster.create();
 
     await t.step("a commit needs no extra round trips and at most twice the packets of a fast network", async () => {
       // A stalled process causes legitimate resends, so retry. Timeouts that are too short would fail every attempt.

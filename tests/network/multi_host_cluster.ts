@@ -49,6 +49,13 @@ export class MultiHostCluster implements AsyncDisposable {
     return code === 0 ? stdout.trim() : stdout + stderr;
   }
 
+  /** Creates the cluster from the nodes that have been started, and waits until it is healthy. */
+  async create(): Promise<void> {
+    const { stdout, stderr } = await this.paxos("create", "--timeout", "30");
+    assertMatch(stdout + stderr, /^created the cluster/);
+    await this.healthy();
+  }
+
   /** Waits until `paxos status` exits with code 0. */
   async healthy(): Promise<void> {
     await until("the cluster is healthy", () => this.paxos("status"), { holds: ({ code }) => code === 0 });

@@ -20,6 +20,16 @@ longTest(
       await Promise.all(SERVERS.map((host) => cluster.serve(host).waitForLine(/starts as soon as the name is known/)));
       for (const host of ALL) hosts.writeHostsFile(host, hostsFile("#"));
       await node(1).waitForLine(/Cannot find the address of host "db3"/);
+      const { code, stderr } = await cluster.paxos("create", "--timeout", "2");
+      assertMatch(stderr, /all initial members must be running, and there is no answer from .*C/);
+      assertEquals(code, 3);
+      for (const host of ALL) hosts.writeHostsFile(host, hostsFile());
+      await cluster.create();
+    });
+    await t.step("two nodes serve after a restart while the third's hostname does not resolve", async () => {
+      for (const host of SERVERS) await node(host).kill();
+      for (const host of ALL) hosts.writeHostsFile(host, hostsFile("#"));
+      for (const host of SERVERS) cluster.serve(host);
       await cluster.propose("A", "without C");
       for (const host of ALL) hosts.writeHostsFile(host, hostsFile());
       await cluster.healthy();

@@ -2,7 +2,7 @@
 // not limited.
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
-import { until } from "../support/until.ts";
+import { HANG_MS, until } from "../support/until.ts";
 import { type HostProcess, Hosts } from "./hosts.ts";
 import { shapingCommands } from "./shaping.ts";
 
@@ -94,9 +94,12 @@ export class ShapedCluster implements AsyncDisposable {
     await node.waitForLine(/listen/);
   }
 
-  /** Starts all nodes, and waits until they vote. */
+  /** Starts all nodes, creates the cluster, and waits until they vote. */
   async bootstrap(): Promise<void> {
     await Promise.all(this.names.map((name) => this.start(name)));
+    using client = await this.connect();
+    const created = await client.create({ timeoutMs: HANG_MS });
+    if (created.outcome !== "created") throw new Error(`cannot create the cluster: ${JSON.stringify(created)}`);
     for (const name of this.names) await this.until(name, "votes", ({ votes }) => votes);
   }
 

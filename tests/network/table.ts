@@ -28,7 +28,7 @@ if (!NAMESPACES.isMet()) {
 async function paxos(hosts: Hosts, ...flags: string[]): Promise<Commits> {
   await using cluster = new MultiHostCluster(hosts);
   for (const host of SERVERS) cluster.serve(host, ...flags);
-  await cluster.healthy();
+  await cluster.create();
   return await measureCommits(hosts, cluster.config, cluster.running.values(), count);
 }
 

@@ -32,7 +32,7 @@ for (const flags of [[], ["--master"]]) {
     if (blocksTcp) await hosts.drop(host, `ip protocol tcp ip saddr != 10.77.0.${CLIENT}`);
     cluster.serve(host, ...flags);
   }
-  await cluster.healthy();
+  await cluster.create();
   const writers = [...denoRun("many_writers.ts"), cluster.config, clients, bytes, seconds];
   const { code, stdout, stderr } = await hosts.run(CLIENT, ...writers);
   if (code !== 0) throw new Error(stderr);

@@ -13,7 +13,7 @@ longTest("doctor finds a tunnel that drops large packets, and does not take loss
   // Otherwise the rules see many TCP segments as one packet.
   for (const host of ALL) await hosts.shell(host, "ip link set eth0 gso_max_segs 1");
   for (const host of SERVERS) cluster.serve(host);
-  await cluster.healthy();
+  await cluster.create();
   const putBehindTunnel = async (far: number, others: readonly number[]) => {
     for (const host of others) {
       await hosts.drop(host, `ip saddr 10.77.0.${far} ip length > 1300`);

@@ -93,8 +93,7 @@ export class Operator {
   async forgetVolumes(): Promise<void> {
     const { site, site: { random } } = this;
     const nodes = this.#some(site.names.length).map((name) => site.node(name));
-    // Without `join`, a majority of empty nodes would bootstrap a second cluster, as documented.
-    site.config.join = nodes.length > 1 || random.chance(0.5);
+    site.config.join = random.chance(0.5);
     for (const node of nodes) await site.stop(node);
     for (const { name } of nodes) await site.start(name, new Volume());
     site.config.join = true;

@@ -20,6 +20,7 @@ export const CLUSTER = "site";
 export const STATE_DIR = "/state";
 /** Time in which a repaired cluster must work again. Heartbeats back off to about a minute during long partitions. */
 const REPAIR_MS = 90_000;
+const CREATE_MS = 20_000;
 
 export type Addresses = Record<string, NodeAddress>;
 
@@ -169,11 +170,13 @@ export class Site implements Disposable {
     for (const name of names) await this.stop(this.node(name));
   }
 
-  /** Starts all nodes on empty volumes, with permission to create a cluster. */
+  /** Starts all nodes on empty volumes, and asks them to create a cluster. */
   async startEmpty(): Promise<void> {
     this.config.join = false;
     for (const name of this.random.shuffled(this.names)) await this.start(name, new Volume());
     this.config.join = true;
+    using client = await this.client();
+    this.note(`  create: ${JSON.stringify(await client.create({ timeoutMs: CREATE_MS }))}`);
   }
 
   async bootstrap(): Promise<void> {

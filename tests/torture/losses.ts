@@ -28,10 +28,10 @@ export function wholeStateOf(cluster: Cluster, name: string): NodeState {
   }
 }
 
-/** Whether the saved member list has a storage ID for every member, including this disk's own. */
+/** Whether the saved member list has this disk's storage ID. */
 function isSettled(state: NodeState | null): boolean {
   const members = state?.snapshot.members.members ?? [];
-  return members.every(({ memory }) => memory !== null) && members.some(({ memory }) => memory === state?.memory);
+  return members.some(({ memory }) => memory === state?.memory);
 }
 
 /** Returns every node's saved state and the newest member list among them. */

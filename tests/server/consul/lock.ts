@@ -91,7 +91,7 @@ async function run(partitions: number, isMaster: boolean): Promise<void> {
     ...isMaster ? ["--master"] : [],
   ];
   await Promise.all(SERVERS.map((host) => nodes.serve(host, ...flags).waitForLine(/serves HTTP/)));
-  await nodes.healthy();
+  await nodes.create();
   const contenders = new Contenders(hosts, `${nodes.directory}/job.log`);
   const untilTerm = (number: number, on: readonly number[]) =>
     until(`holder ${number} starts`, () => {

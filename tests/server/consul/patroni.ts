@@ -53,7 +53,7 @@ export async function patroniFaults(
     } s`;
   try {
     await Promise.all(SERVERS.map(serve));
-    await nodes.healthy();
+    await nodes.create();
     await databases.bootstrap();
     await databases.patronictl("edit-config", "--force", "--pg", "work_mem=5MB");
     await databases.untilAllAnswer("show work_mem", "5MB");

@@ -117,11 +117,10 @@ async function migrate(): Promise<void> {
 
 async function recover(): Promise<void> {
   await cluster.kill();
-  const configuration = JSON.parse(Deno.readTextFileSync(cluster.configFile));
-  Deno.writeTextFileSync(cluster.configFile, JSON.stringify({ ...configuration, join: true }));
   for (const node of cluster.names) cluster.wipe(node);
   log((await succeed("recover", "A", "--from", archive)).split("\n")[0]!);
-  for (const node of cluster.names) await startNode(node);
+  await startNode("A");
+  for (const node of ["B", "C"]) await startNode(node, "--join");
   await cluster.founded();
 }
 

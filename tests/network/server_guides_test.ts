@@ -1,4 +1,4 @@
-// Runs the commands of the guide "Security". The scripts in server_host set up the hosts.
+// Runs the commands of the guides "Deploy" and "Security". The scripts in server_host set up the hosts.
 import { fromFileUrl } from "../../src/system/platform/paths.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest } from "../permissions.ts";
@@ -9,6 +9,8 @@ import { Hosts, NAMESPACES, runOrThrow } from "./hosts.ts";
 
 const CHECKOUT = fromFileUrl(new URL("../../", import.meta.url));
 const NODES = [["A", "10.77.0.1"], ["B", "10.77.0.2"], ["C", "10.77.0.3"]] as const;
+const ADDRESSES = NODES.map((node) => node.join("=")).join(" ");
+const NEEDS = [NAMESPACES, "sudo", "openssl", "curl", "ps"];
 const END_OF_BLOCK = "--- end of block ---";
 
 /** Ends the script at the first command that fails, unless the comment on its line says that it should. */
@@ -50,28 +52,48 @@ function shownBy(block: string): RegExp {
   return new RegExp(lines.join("[^]*"), "m");
 }
 
-longTest("the commands of the secured cluster's guide set up three hosts, and print what it shows", async () => {
-  const [addresses, ...blocks] = blocksOf(read("src/docs/guides/security.md"), "sh");
-  assertMatch(addresses!, /^A=[\d.]+ B=[\d.]+ C=[\d.]+\n$/);
+/** Runs the blocks in one shell on the user's computer, and checks their output and the nodes that they leave running. */
+async function follow(blocks: readonly string[]): Promise<void> {
   using cleanup = new DisposableStack();
-  const directory = cleanup.adopt(Deno.makeTempDirSync({ prefix: "paxos-secure-" }), Deno.removeSync);
+  const directory = cleanup.adopt(Deno.makeTempDirSync({ prefix: "paxos-guide-" }), Deno.removeSync);
   await using hosts = await Hosts.create(4);
   const shell = await boot(hosts, directory);
 
-  const { code, output } = await shell([
-    STOP_ON_FAILURE,
-    NODES.map((node) => node.join("=")).join(" "),
-    ...blocks.map((block) => `${block}echo '${END_OF_BLOCK}'`),
-  ].join("\n"));
+  const script = [STOP_ON_FAILURE, ...blocks.map((block) => `${block}\necho '${END_OF_BLOCK}'`)];
+  const { code, output } = await shell(script.join("\n"));
   const logs = await shell(NODES.map(([, address]) => `ssh ${address} cat /var/log/paxos.log`).join("\n"));
   assert(code === 0, `the commands exited with code ${code}:\n${output}\nThe nodes' logs:\n${logs.output}`);
   const outputs = output.split(END_OF_BLOCK);
   for (const [index, block] of blocks.entries()) assertMatch(outputs[index]!, shownBy(block));
 
   for (const [name, address] of NODES) {
-    const { output: config } = await shell(`ssh ${address} sudo cat /etc/paxos/paxos.json`);
-    assertEquals(JSON.parse(config).join, true, `node ${name} has "join"`);
     const { output: processes } = await shell(`ssh ${address} ps -ww -C deno -o user=,args=`);
     assertMatch(processes, new RegExp(`^paxos .* serve ${name} .*\n$`));
   }
-}, { needs: [NAMESPACES, "sudo", "openssl", "curl", "ps"] });
+}
+
+longTest("the commands of the secured cluster's guide set up three hosts, and print what it shows", async () => {
+  const [addresses, ...blocks] = blocksOf(read("src/docs/guides/security.md"), "sh");
+  assertMatch(addresses!, /^A=[\d.]+ B=[\d.]+ C=[\d.]+\n$/);
+  await follow([ADDRESSES, ...blocks]);
+}, { needs: NEEDS });
+
+longTest("the commands of the guide to deploying set up three hosts, and print what it shows", async () => {
+  const guide = read("src/docs/guides/deploy.md");
+  const [init, addToken, addUser, start, create, ...rest] = blocksOf(guide, "sh");
+  const [unit] = blocksOf(guide, "ini");
+  assertEquals(rest, []);
+  const send = (address: string, command: string, input: string) => `ssh ${address} ${command} <<'END'\n${input}END`;
+  await follow([
+    init!.replace(/A=\S+ B=\S+ C=\S+/, ADDRESSES),
+    addToken!,
+    ...NODES.flatMap(([name, address]) => [
+      `ssh ${address} sudo mkdir /etc/paxos`,
+      `tar c paxos.json paxos.secret paxos.tokens | ssh ${address} sudo tar x --no-same-owner -C /etc/paxos`,
+      send(address, "bash -e", addUser!),
+      send(address, "sudo tee /etc/systemd/system/paxos.service", unit!.replace("serve A", `serve ${name}`)),
+      send(address, "bash -e", start!),
+    ]),
+    send(NODES[1][1], "sudo bash -e", create!),
+  ]);
+}, { needs: NEEDS });
