@@ -157,14 +157,10 @@ export class Cluster implements AsyncDisposable {
     });
   }
 
-  /** Waits until the nodes have finished bootstrap, after which admissions use no more instances. */
+  /** Waits until the nodes vote. */
   async founded(names: Iterable<string> = this.running.keys()): Promise<void> {
     for (const name of names) {
-      await this.until(
-        name,
-        "all members are admitted",
-        ({ members }) => members.every(({ memory }) => memory !== null),
-      );
+      await this.until(name, "it votes", ({ votes }) => votes);
     }
   }
 

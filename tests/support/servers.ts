@@ -120,17 +120,23 @@ export class Servers implements AsyncDisposable {
       if (holds()) resolve();
     };
     this.#listeners.add(check);
+    // Some changes are not logged, such as the end of the rollback check.
+    const poll = setInterval(check, 10);
     await promise.finally(() => {
       clearTimeout(timer);
+      clearInterval(poll);
       this.#listeners.delete(check);
     });
   }
 
-  /** Waits until each of these nodes knows that all members are admitted. */
+  /** Waits until each of these nodes votes, and knows that all members are admitted. */
   async admitted(...names: string[]): Promise<void> {
     const knows = (name: string) =>
       this.running.get(name)!.node.save().snapshot.members.members.every(({ memory }) => memory !== null);
-    await this.until(`${names.join(", ")} know all members`, () => names.every(knows));
+    await this.until(
+      `${names.join(", ")} know all members`,
+      () => names.every((name) => knows(name) && this.running.get(name)!.node.voter.hasVote),
+    );
   }
 
   /** Stops a node, and returns its fatal error, if any. */

@@ -14,7 +14,7 @@ import { Drops } from "./drops.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { Resources } from "../../system/platform/resources.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
-import { openStateStore } from "../../system/storage/legacy/border.ts";
+import { findStateFile, openStateStore } from "../../system/storage/legacy/border.ts";
 import { Listener } from "../../system/net/listener.ts";
 import type { NodeLog } from "./log.ts";
 import { Messenger } from "./messenger.ts";
@@ -170,7 +170,9 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   if (program !== null && options.sourcePath !== undefined) {
     program.buildId ??= sourceBuildId(sourceHash(options.sourcePath));
   }
-  if (isLocal && nodes.size > 1 && !join && !configuration.waitForAll) {
+  const hasOldFile = (name: string) =>
+    findStateFile(options.stateDir, { name, cluster }, options.machine) !== statePath(options.stateDir, cluster, name);
+  if (isLocal && nodes.size > 1 && !join && !configuration.waitForAll && !nodes.keys().some(hasOldFile)) {
     const empty = { ...node.save(), snapshot: node.state.save() };
     createSiblingFiles({ stateDir: options.stateDir, cluster, founders, empty, machine: options.machine });
   }

@@ -11,7 +11,7 @@ const SETTLE_MS = 5000;
 /** Limits the messages of phase 1 that are kept. */
 const MAX_HELD = 16;
 
-/** Hides the dozens of messages with which new nodes admit each other, so that the first proposal stands out. */
+/** Hides the messages with which a new node finds its cluster, so that the first proposal stands out. */
 export class StartFilter {
   /** Until when messages are hidden; `null` if the node is not new, or clients have begun to use the cluster. */
   #untilMs: number | null = null;
@@ -39,7 +39,7 @@ export class StartFilter {
    */
   sent(message: Message): void {
     if (this.#untilMs === null || !("type" in message) || message.type !== "join" || message.for) return;
-    if (message.instead !== null) this.#applicant = message.memory;
+    this.#applicant = message.memory;
     this.begin();
   }
 

@@ -4,7 +4,6 @@ import type { NodeState } from "../../node/replica/node_state.ts";
 import { randomId } from "../../node/replica/storage_id.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { cleanUp, exists, explained, type Machine, syncDirectory, temporaryPath } from "./atomic_file.ts";
-import { findStateFile } from "./legacy/border.ts";
 import { REAL_HOST, statePath, StateStore } from "./state_store.ts";
 
 export interface SiblingOptions {
@@ -23,8 +22,7 @@ export interface SiblingOptions {
  */
 export function createSiblingFiles({ stateDir, cluster, founders, empty, machine = REAL_HOST }: SiblingOptions): void {
   const directory = join(stateDir, cluster);
-  const hasFile = (name: string) => exists(machine, findStateFile(stateDir, { name, cluster }, machine));
-  if (exists(machine, directory) || [...founders.keys()].some(hasFile)) return;
+  if (exists(machine, directory)) return;
   const newId = () => randomId({ random: Math.random });
   const { firstInstance } = empty.bootstrap!;
   const siblings = [...founders].map(([name, address]) => ({ name, address, memory: newId(), firstInstance }));

@@ -88,7 +88,7 @@ Deno.test("the reports of the members decide the quorum, even if the client is c
   ]);
 });
 
-Deno.test("state loss on a majority of the members is reported as permanent", () => {
+Deno.test("state loss on a majority of the members is reported", () => {
   const cluster = new VirtualCluster();
   const lose = (name: string) => {
     cluster.crash(name);
@@ -104,7 +104,9 @@ Deno.test("state loss on a majority of the members is reported as permanent", ()
   lose("C");
   cluster.start("A");
   cluster.run(3000);
-  assertEquals(texts(cluster), ["B and C have lost their state, so this cluster can never choose a value again"]);
+  assertEquals(texts(cluster), [
+    "B and C have lost their state, so the other members have no quorum that could admit them again",
+  ]);
 });
 
 Deno.test("restarted members that cannot vote yet are not reported as having lost their state", () => {
@@ -208,14 +210,13 @@ Deno.test("configuration advice reports outdated members, and how to bootstrap a
   };
   assertEquals(adviceOf(ask(cluster), configuration({})), [
     "paxos.json is out of date: C (C) is missing, A is at A now, B is at B now, D is not a member",
-    'all members are known: put "join": true into paxos.json, the same file for all hosts',
   ]);
   const lost = new VirtualCluster({ founded: false });
   for (const name of NAMES) lost.start(name, { join: true });
   assertEquals(adviceOf(ask(lost), configuration({ join: true })), [
     "no node has any data: start them with their volumes; if all disks are lost, stop all nodes and run this on the " +
     "host of A only: paxos recover A --from BACKUP --config paxos.json",
-    'all nodes wait to be admitted; to bootstrap a new cluster, give paxos.json a new "cluster" and no "join"',
+    'all nodes wait to be admitted; to create a new cluster, remove "join" from paxos.json',
   ]);
   assertEquals(
     findingsOf(ask(lost), {}).map(({ kind, node }) => `${kind} ${node}`),

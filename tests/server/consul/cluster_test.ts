@@ -5,7 +5,7 @@ import { readAs } from "../../../src/server/consul/stale.ts";
 import { targetOf } from "../../../src/server/http/request_target.ts";
 import { responseTo } from "../../../src/server/http/requests.ts";
 import { withBody } from "../../../src/server/http/responses.ts";
-import { assert, assertEquals } from "../../assert.ts";
+import { assertEquals } from "../../assert.ts";
 import { HttpCluster, pollsOf } from "../http/service.ts";
 import { longTest, repeatedTest, systemTest } from "../../permissions.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
@@ -72,7 +72,7 @@ Deno.test("a node without data never answers a stale read from its own copy", as
   const cluster = new VirtualCluster({ founded: false });
   cluster.start("A");
   const node = cluster.node("A");
-  assert(node.state.members.isFounding);
+  assertEquals(node.state.clusterId, undefined);
   const get = (_: string, { local = false }) =>
     local
       ? { outcome: "value", entries: [], revision: 1, nodeInstanceNumber: 0 }
@@ -86,7 +86,7 @@ Deno.test("a node that is outvoted while a stale query waits does not answer fro
   for (const isInTouch of [true, false]) {
     const health = { isInTouch, status: () => ({ peers: [], uptimeMs: 1 }) };
     const stateChecksums: { outvotedAt?: number } = {};
-    const node = { health, stateChecksums, state: { store: {}, members: { quorumSize: 2 } } };
+    const node = { health, stateChecksums, state: { store: {}, clusterId: "first", members: { quorumSize: 2 } } };
     const silence = () => Promise.resolve(null);
     const options = pollsOf(node as never, { status: silence, kv: { get: silence } });
     const wait = { user: "a", after: 1, timeoutMs: 60_000, signal: new AbortController().signal };

@@ -296,16 +296,14 @@ systemTest("empty nodes create no cluster beside a member with another protocol,
   using undo = new DisposableStack();
   const socket = undo.adopt(openSocket({ hostname: "127.0.0.1", port: 0 }), (socket) => socket.close());
   const sync = { cluster: servers.cluster, from: "A", leaseWindowMs: 0, message: { type: "sync", instanceNumber: 3 } };
-  const config = { foundingMs: 1 };
-  const b = await servers.start("B", { config });
-  const { host: hostname, port } = servers.nodes.B!;
-  await socket.send(new TextEncoder().encode(JSON.stringify(sync)), { transport: "udp", hostname, port });
-  await until("B has heard A", () => b.node.options.hasHeardOtherProtocol!());
-
-  const c = await servers.start("C", { config });
-  await until("C is ready to create a cluster", () => c.node.voter.hasVote);
+  const config = { foundingMs: 1000 };
+  const [b, c] = await Promise.all([servers.start("B", { config }), servers.start("C", { config })]);
+  for (const { host: hostname, port } of [servers.nodes.B!, servers.nodes.C!]) {
+    await socket.send(new TextEncoder().encode(JSON.stringify(sync)), { transport: "udp", hostname, port });
+  }
+  await until("both have heard A", () => [b, c].every(({ node }) => node.options.hasHeardOtherProtocol!()));
   const client = await servers.client();
-  assert((await client.propose("x", { timeoutMs: 500 })).outcome !== "chosen");
+  assert((await client.propose("x", { timeoutMs: 2500 })).outcome !== "chosen");
   assertEquals([b.node.voter.hasVote, b.node.instanceNumber], [false, 0]);
   const { next } = (await client.status("B"))!.troubles.find(({ code }) => code === "other_protocol")!;
   assertStringIncludes(next!, "upgrade no other node yet: check the state directory of node B");

@@ -39,11 +39,11 @@ Deno.test("a proposal right after the start shows both phases at the proposer an
   assertEquals(follower.filter((line) => /\d\.[ABC] @0/.test(line)), []);
 });
 
-Deno.test("a proposal before the second node is up shows its own round, and not the admission", () => {
+Deno.test("a proposal before the other nodes are up shows its own round, and not the bootstrap", () => {
   const { cluster, take } = loggedCluster(PlainNode, { names: "A", forMs: 1000 });
   cluster.propose("A", "x");
   cluster.run(1000);
-  cluster.start("B");
+  for (const name of "BC") cluster.start(name);
   cluster.run(10_000);
   const lines = take("A");
   assertShows(lines, [
@@ -133,12 +133,10 @@ Deno.test("the checks of idle live queries print nothing", () => {
   assert(take("B").length > 0);
 });
 
-Deno.test("a verbose console shows the admission", () => {
+Deno.test("a verbose console shows the bootstrap", () => {
   const text = ["A", "B", "C"].flatMap(loggedCluster(PlainNode, { verbose: true }).take).join("\n");
   assertMatch(text, /^-> . join /m);
-  for (const type of ["prepare", "promise", "accept", "accepted"]) {
-    assertMatch(text, new RegExp(`^-> . ${type} .*"instanceNumber":0\\b`, "m"));
-  }
+  assertMatch(text, /^-> . sync .*"bootstrap":.*"clusterId"/m);
 });
 
 Deno.test("the console of an idle cluster shows no heartbeat, renewal or ping", () => {
