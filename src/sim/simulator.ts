@@ -109,7 +109,7 @@ export type { Clocks } from "../node/replica/clock.ts";
 export type { Owner } from "../node/replica/node_state.ts";
 export type { Shortcut } from "./world/world_options.ts";
 export type { Violation, WorldEvent } from "./world/events.ts";
-export type { Cluster, Machine } from "./world/cluster.ts";
+export type { Cluster, Creation, Machine } from "./world/cluster.ts";
 export type { Clock, Host, HostOptions, NodeClass } from "./world/host.ts";
 export type { Content, Datagram } from "./world/datagram.ts";
 export type { SimDisk, Writing } from "./world/disk.ts";

@@ -49,6 +49,7 @@ const DESCRIPTION = {
       "hosts (clones, moves, old nodes or a lost majority in every storm), " +
       "links (slow links, blocked TCP and large values), load (faults during a stream of requests), " +
       "log (tiny segments and transfers in every storm), " +
+      "losses (any number of disks is lost at any time), " +
       "operator (wrong removals, missing volumes, differing lease windows, skipped instances), " +
       "files (configurations disagree on the initial members)",
     "list-bugs": "list the bugs that --bug can plant",

@@ -1,5 +1,6 @@
 import { ACTION_BUGS } from "./actions.ts";
 import { BATCH_BUGS } from "./batches.ts";
+import { BOOTSTRAP_BUGS } from "./bootstrap.ts";
 import { type Bug, SOURCES } from "./bug.ts";
 import { CHAIN_BUGS } from "./chain.ts";
 import { CHANGE_LOG_BUGS } from "./change_log.ts";
@@ -39,6 +40,7 @@ export const BUGS: readonly Bug[] = [
   ...SESSION_BUGS,
   ...LEASE_BUGS,
   ...READ_BUGS,
+  ...BOOTSTRAP_BUGS,
   ...MEMBER_BUGS,
   ...IDENTITY_BUGS,
   ...REPLICA_BUGS,

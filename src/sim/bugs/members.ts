@@ -1,24 +1,14 @@
-// Planted bugs in bootstrap, membership changes and recovery from disk loss.
-import { UNFILLED_SEAT } from "../../node/state/members.ts";
+// Planted bugs in membership changes and recovery from disk loss.
 import type { Hello, JoinMessage } from "../../node/protocol/messages.ts";
 import { RollbackDetector } from "../../node/replica/membership/rollback_detector.ts";
 import { Voter } from "../../node/replica/membership/voter.ts";
 import { PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip, StableProposer } from "../../paxos/strategies/single_round_trip.ts";
-import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
 import { type BugDefinition, REPLACING, WITH_CHURN, WITH_COPIES, withBuggyParts, withChange } from "./bug.ts";
 import type { Subject } from "../storms/subject.ts";
 
 const UNPOLLED: Subject = { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) };
-
-/** Votes as an initial member without confirming that the cluster is still bootstrapping. */
-class UnconfirmedBootstrapVoter extends Voter {
-  override get hasVote(): boolean {
-    const { name, state: { members } } = this.node;
-    return super.hasVote || members.seatOf(name) === UNFILLED_SEAT;
-  }
-}
 
 class VotesBeforeAdmissionNode extends PlainNode {
   override mayVoteFor(name: string): boolean {
@@ -29,13 +19,6 @@ class VotesBeforeAdmissionNode extends PlainNode {
 class ProposesBeforeAdmissionNode extends PlainNode {
   override mayVoteFor(name: string): boolean {
     return name === this.name || super.mayVoteFor(name);
-  }
-}
-
-class LosesDiskOnCrashHost extends Host {
-  override crash(saved?: boolean): void {
-    super.crash(saved);
-    this.disk.durable = null;
   }
 }
 
@@ -79,15 +62,6 @@ class DisabledRollbackDetector extends RollbackDetector {
 
 export const MEMBER_BUGS: readonly BugDefinition[] = [
   {
-    // A and B choose x in instance 0, where C has accepted A's y. All learn x. B loses its disk and bootstraps again.
-    // A's delayed accept of y reaches B, so B and C have accepted y.
-    name: "founds-unasked",
-    rule: "an initial member votes only after a majority confirms that it has not been admitted before",
-    ruleRef: "M4",
-    ...withBuggyParts({ Voter: UnconfirmedBootstrapVoter }, { ...UNPOLLED, founded: false }, ["promises", "chain"]),
-    kinds: ["agreement"],
-  },
-  {
     // A and B accept x. B loses its disk, and votes for C's y before it is admitted.
     name: "votes-before-admission",
     rule: "a node promises and accepts only in instances whose member list has its storage ID",
@@ -103,14 +77,6 @@ export const MEMBER_BUGS: readonly BugDefinition[] = [
     ruleRef: "M3",
     ...withChange({ nodeClass: ProposesBeforeAdmissionNode }, WITH_CHURN),
     kinds: ["proposals", "agreement"],
-  },
-  {
-    // The code is correct, but too many disks are lost at once. To the remaining nodes this looks like a new cluster.
-    name: "disks-beyond-bound",
-    rule: "a majority of the members keeps its disks until those that were lost are replaced",
-    ruleRef: "M4",
-    ...withChange({ hostClass: LosesDiskOnCrashHost, tolerates: ["promises", "proposals", "chain", "exactly-once"] }),
-    kinds: ["agreement"],
   },
   {
     // A has promises for 1.A from A and C, and C promises 1.B as well. One entry replaces C by D. A and B both go on

@@ -4,7 +4,6 @@ import type { NodeState } from "../../node/replica/node_state.ts";
 import { compareProposalIds, formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { Violation } from "../world/events.ts";
-import type { Host } from "../world/host.ts";
 import type { Checker, Running } from "./checker.ts";
 
 /** An acceptor never promises or accepts below an ID that it has promised, even across crashes and instances. */
@@ -63,24 +62,5 @@ export class RollbackChecker implements Checker {
       return { kind: "promises", message, rule: "a node does not vote with a state file that was rolled back" };
     }
     return null;
-  }
-}
-
-/**
- * Checks that nobody votes in instance 0 of a cluster that starts bootstrapped. Storms lose too few disks for such a
- * vote to do visible harm, so no other checker would notice it.
- */
-export class RebootstrapChecker implements Checker {
-  #hasLostMajority = false;
-
-  /** A host without its volume may be part of a majority that has lost its disks, which can bootstrap again. */
-  moment(hosts: Iterable<Host>): null {
-    for (const { volume } of hosts) this.#hasLostMajority ||= volume !== null;
-    return null;
-  }
-
-  sent(name: string, message: PeerMessage): Violation | null {
-    if (this.#hasLostMajority || !("proposalId" in message) || message.instanceNumber > 0) return null;
-    return { kind: "promises", message: `node ${name} has lost its disk, and votes in instance 0 again` };
   }
 }

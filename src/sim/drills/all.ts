@@ -7,7 +7,7 @@ import { fillDisks } from "./disks.ts";
 import { type Drill, Interruption } from "./drill.ts";
 import { fillWithLockDelays, pauseMajority, restartInTurn } from "./leases.ts";
 import { abandonSkip, crashAfterAcknowledgment, operateDistantNode } from "./load.ts";
-import { recoverOneNode, startWithoutMostDisks } from "./recoveries.ts";
+import { recoverOneNode } from "./recoveries.ts";
 import { reuseRenewalSession } from "./sessions.ts";
 import { useSlowLinks } from "./slow_links.ts";
 import { stallOneWrite } from "./stall.ts";
@@ -26,7 +26,6 @@ const DRILLS: readonly (readonly [ExtraFault, Script])[] = [
   ["store", restartInTurn],
   ["disks", fillDisks],
   ["operator", abandonSkip],
-  ["operator", startWithoutMostDisks],
   ["operator", recoverOneNode],
   ["operator", operateDistantNode],
 ];
@@ -48,7 +47,6 @@ export function runDrills(drill: Drill, { faults = [], createMachine, steadyWrit
     // Run no further drills, because the damage may have spread unnoticed.
     return;
   }
-  if (world.options.apart) return;
   if (createMachine !== undefined) scripts = crowded || nextTimer(drill) === undefined ? [] : [takeTurns];
   if (scripts.length === 0) return;
   try {

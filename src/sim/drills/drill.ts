@@ -4,6 +4,7 @@ import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import type { Member } from "../../node/state/members.ts";
 import type { Step } from "../../node/state/store/steps.ts";
 import { textOf } from "../checkers/true_chain.ts";
+import { chainOf } from "../faults/losses.ts";
 import type { Bandwidth } from "../world/bandwidth.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { WorldEvent } from "../world/events.ts";
@@ -66,7 +67,7 @@ export class Drill {
 
   /** Waits until every member votes. */
   begin(): void {
-    this.#members ??= this.world.options.chain!.latest.snapshot.members.members;
+    this.#members ??= chainOf(this.world).latest.snapshot.members.members;
     if (!this.until(() => this.names.every((name) => this.node(name)?.voter.hasVote), TIMEOUT_MS)) {
       throw new Interruption();
     }
@@ -86,7 +87,7 @@ export class Drill {
 
   until(condition: () => boolean, limitMs: number): boolean {
     const holds = this.driver.runUntil(() => (this.background(), condition()), limitMs);
-    const { members } = this.world.options.chain!.latest.snapshot.members;
+    const { members } = chainOf(this.world).latest.snapshot.members;
     if (this.world.violation !== null || textOf(members) !== textOf(this.#members!)) throw new Interruption();
     return holds;
   }

@@ -2,6 +2,7 @@
 import { LEASED_RESERVE_BYTES } from "../../node/state/limits.ts";
 import type { Step } from "../../node/state/store/steps.ts";
 import { isRaisedByStorm, MAX_ROUND_TRIP_MS } from "../storms/timeout_allowance.ts";
+import { chainOf } from "../faults/losses.ts";
 import type { Drill } from "./drill.ts";
 
 /** Pauses a majority for longer than a lease lasts. Its holder renews soon after they continue. */
@@ -35,7 +36,7 @@ export function restartInTurn(drill: Drill): void {
   const { names, world } = drill;
   const ttlMs = 4000;
   if (drill.transact(names[0]!, { op: "grant", lease: "abandoned", ttlMs })?.outcome !== "chosen") return;
-  const left = () => world.options.chain!.latest.snapshot.store?.leases ?? [];
+  const left = () => chainOf(world).latest.snapshot.store?.leases ?? [];
   const endMs = world.nowMs + 4 * ttlMs;
   for (let turn = 0; world.nowMs < endMs; turn++) {
     if (drill.until(() => left().length === 0, 0.75 * ttlMs / names.length)) return;

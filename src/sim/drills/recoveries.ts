@@ -1,30 +1,9 @@
-// Drills of mistakes after a disaster. Each puts the cluster back as it was.
-import { remount } from "../faults/operator.ts";
+// A drill of a mistake after a disaster. It puts the cluster back as it was.
 import type { Drill } from "./drill.ts";
 
 /** Time for the first heartbeat of a restarted node, and the reply. */
 const REPLY_MS = 100;
 const ELECTION_MS = 30_000;
-
-/** Starts a majority of the initial members with empty disks and without `join`, while the other nodes are down. */
-export function startWithoutMostDisks(drill: Drill): void {
-  const { names, world } = drill;
-  const { founders, options: { waitForAll, settings } } = world.hosts.get(names[0]!)!;
-  const empty = names.filter((name) => founders.has(name)).slice(0, Math.floor(founders.size / 2) + 1);
-  if (!waitForAll || empty.length === founders.size || world.twins.size > 0) return;
-  const running = [...world.hosts.values()].filter(({ up }) => up).map(({ name }) => name);
-  for (const node of running) drill.step({ kind: "crash", node });
-  for (const node of empty) {
-    drill.step({ kind: "unmount", node });
-    world.hosts.get(node)!.joins = false;
-    drill.step({ kind: "restart", node });
-  }
-  if (drill.until(() => empty.some((name) => drill.node(name)?.voter.hasVote), 5 * settings.foundingMs)) {
-    drill.fail("with waitForAll, empty nodes wait for every initial member", `${empty.join(", ")} start a new cluster`);
-  }
-  for (const event of remount(world)) drill.step(event);
-  for (const node of running) drill.step({ kind: "restart", node });
-}
 
 /**
  * Restarts the other nodes beside a recovered copy of the first: at another address, as an exercise, and then at its
@@ -49,8 +28,8 @@ export function recoverOneNode(drill: Drill): void {
     world.twins.delete(node);
     silence();
     const stopped = names.map((name) => world.hosts.get(name)!).filter(({ retired }) => retired);
-    // A node that has not saved its admission or the cluster ID rightly stays.
-    const goesOn = names.map((name) => drill.node(name)).some((one) => one?.voter.wasMember && one.state.clusterId);
+    // A node that has not saved its admission rightly stays.
+    const goesOn = names.map((name) => drill.node(name)).some((one) => one?.voter.wasMember);
     for (const host of stopped) host.retired = false;
     for (const node of names) drill.step({ kind: "restart", node });
     return { hasStopped: stopped.length > 0, goesOn };

@@ -2,6 +2,7 @@ import { SLICE_MS } from "../../node/machine/calls/scheduler.ts";
 import { timersIn } from "../../node/machine/timers/replicated/timer_rows.ts";
 import { CALL_MS } from "../world/host.ts";
 import type { Drill } from "./drill.ts";
+import { chainOf } from "../faults/losses.ts";
 import { keyedRuntimeOf } from "../../node/machine/keyed/keyed_runtime.ts";
 
 export const TURNS_RULE = "commands and due timers take turns, so that neither starves the other";
@@ -49,7 +50,7 @@ export function takeTurns(drill: Drill): void {
 
 /** Returns the key of the earliest timer, if that is due soon. */
 export function nextTimer({ world }: Drill): string | undefined {
-  const { store, now } = world.options.chain!.state;
+  const { store, now } = chainOf(world).state;
   const [first] = store === null ? [] : timersIn(store.rows);
   return first !== undefined && first[0] <= now + SOON_MS ? first[1].timer : undefined;
 }

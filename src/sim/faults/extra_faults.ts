@@ -18,6 +18,7 @@ import type { Plan, Span } from "./fault_profile.ts";
  * - `load`: the network is fast, and faults strike while one node gets a stream of writes and reads.
  * - `log`: hosts keep change logs with tiny segments, as in some storms anyway, and crash or lose their disks in a
  *   stream of writes.
+ * - `losses`: any number of disks is lost at any time, up to all of them.
  * - `operator`: instances are skipped, lease windows differ, volumes are left out, and the wrong member is removed.
  * - `store`: further clients use transactions, prefix reads and key leases.
  */
@@ -31,6 +32,7 @@ export type ExtraFault =
   | "links"
   | "load"
   | "log"
+  | "losses"
   | "operator"
   | "store";
 
@@ -44,6 +46,7 @@ export const EXTRA_FAULTS: readonly ExtraFault[] = [
   "links",
   "load",
   "log",
+  "losses",
   "operator",
   "store",
 ];
@@ -82,7 +85,7 @@ export function drawConfigurations(seed: number, founders: readonly string[]): r
 
 /**
  * Draws when configurations are fixed; some stay wrong until the liveness phase. Half of the storms begin with a
- * partition between differently configured nodes, so that they can bootstrap separately.
+ * partition between differently configured nodes, so that some can bootstrap without the others.
  */
 function drawCorrections(seed: number, nodes: readonly string[], fromMs: number, stormMs: number): Plan["faults"] {
   const random = new Random(seed, 84);

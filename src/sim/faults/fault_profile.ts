@@ -64,6 +64,10 @@ export type Fault =
    * before.
    */
   | NodeFault<"skip" | "unmount" | "remove_wrong">
+  /** A disk loss that, unlike `wipe`, may leave the cluster without a quorum. */
+  | NodeFault<"lose">
+  /** A client that asks a node for a new cluster, until that node has one. */
+  | NodeFault<"create">
   /** Restarts nodes with another build of the state machine. */
   | NodeFault<"deploy"> & { readonly build: number }
   /** Restarts nodes with the correct initial members. */
@@ -196,7 +200,7 @@ function drawFault(random: Random, nodes: readonly string[]): Fault {
 }
 
 /** A partition, a cut in one direction, or a line in which only neighbours are connected. */
-function drawCut(random: Random, nodes: readonly string[]): (readonly [string, string])[] {
+export function drawCut(random: Random, nodes: readonly string[]): (readonly [string, string])[] {
   const order = random.shuffled(nodes);
   const pairs = order.flatMap((a, i) => order.map((b, j) => ({ a, b, i, j }))).filter(({ i, j }) => i !== j);
   const half = 1 + random.below(order.length - 1);

@@ -3,7 +3,7 @@ import type { Random } from "../../machine/random.ts";
 import type { WorldEvent } from "../world/events.ts";
 import type { World } from "../world/world.ts";
 import type { Fault, Plan, Span } from "./fault_profile.ts";
-import { chainOf, hasHealthyQuorum, mayCopyDisk } from "./losses.ts";
+import { chainOf, hasClone, hasHealthyQuorum, isBootstrapping, mayCopyDisk } from "./losses.ts";
 
 export const HOST_FAULT_RATE = 0.15;
 
@@ -28,13 +28,12 @@ export function hostEvents(
   leaving: ReadonlySet<string>,
 ): { readonly now: WorldEvent[]; readonly later: WorldEvent[] } | null {
   const [node, ...alone] = names as [string, ...string[]];
-  const latest = chainOf(world)?.latest;
+  const latest = chainOf(world).latest;
   const each = (...kinds: ("crash" | "move" | "unmount" | "restart")[]) =>
     kinds.flatMap((kind) => names.map((node) => ({ kind, node })));
-  // A copy is detectable only while the other members have their disks and addresses.
-  if (latest === undefined || [...world.twins.values()].some(({ event }) => event.kind === "clone")) return null;
+  if (hasClone(world)) return null;
   if (kind === "move") return { now: each("crash", "move"), later: each("restart") };
-  if (latest.snapshot.members.members.some(({ memory }) => memory === null)) return null;
+  if (isBootstrapping(world)) return null;
   if (kind === "lose_majority") return { now: each("crash", "unmount", "restart"), later: [] };
   if (world.twins.has(node)) return null;
   if (kind === "stray") {

@@ -1,10 +1,11 @@
 import type { Random } from "../../machine/random.ts";
 import type { Planned, WorldEvent } from "../world/events.ts";
 import type { World } from "../world/world.ts";
+import { createRequests } from "./bootstrap.ts";
 import { drawPermanentPartition, linksExcept } from "./connections.ts";
 import type { Fault } from "./fault_profile.ts";
 import { hostEvents } from "./hosts.ts";
-import { mayLoseDisk, mayRollBack, newestMembers, storageIdIfRemovable } from "./losses.ts";
+import { hasClone, isBootstrapping, mayLoseDisk, mayRollBack, newestMembers, storageIdIfRemovable } from "./losses.ts";
 import { operate, remount } from "./operator.ts";
 import { findMaster } from "./targeted_faults.ts";
 
@@ -12,6 +13,7 @@ const PERMANENT_HANG_RATE = 0.2;
 const PERMANENT_PARTITION_RATE = 0.3;
 const MAX_SHUTDOWN_MS = 200;
 const ROLLBACK_RETRY_MS = 100;
+const CREATE_RETRY_MS = 50;
 const ALONE_MS = 1200;
 
 /** Turns each fault into the events that cause it now and heal it later. */
@@ -75,7 +77,12 @@ export class FaultInjector {
         failThenHeal({ kind: "crash", node }, { kind: "configure", node, founders });
       }
       if (fault.kind === "set_clock") this.step({ kind: "set_clock", node, byMs: fault.byMs }, atMs);
-      if (fault.kind === "rot" || fault.kind === "wipe") this.#loseDisk(fault.kind, node, atMs, healAtMs);
+      if (fault.kind === "rot" || fault.kind === "wipe") {
+        const mayLose = isBootstrapping(this.world) || mayLoseDisk(node, this.world, this.#leaving);
+        if (mayLose) this.#loseDisk(fault.kind, node, atMs, healAtMs);
+      }
+      if (fault.kind === "lose" && !hasClone(this.world)) this.#loseDisk("wipe", node, atMs, healAtMs);
+      if (fault.kind === "create") this.#create(node, atMs, healAtMs);
       if (fault.kind === "remove") this.#remove(node, atMs, healAtMs);
     }
   }
@@ -104,11 +111,17 @@ export class FaultInjector {
   }
 
   #loseDisk(kind: "rot" | "wipe", node: string, atMs: number, healAtMs: number): void {
-    if (!mayLoseDisk(node, this.world, this.#leaving)) return;
     this.step({ kind: "crash", node }, atMs);
     this.step({ kind, node }, atMs);
     this.schedule(healAtMs, { kind: "restart", node });
     if (kind === "rot") this.schedule(healAtMs, () => this.#discardCorruptFile(node, healAtMs));
+  }
+
+  #create(node: string, atMs: number, untilMs: number): void {
+    const host = this.world.hosts.get(node)!;
+    if (atMs >= untilMs || host.node?.state.clusterId !== undefined) return;
+    for (const event of createRequests(this.world, host)) this.step(event, atMs);
+    this.schedule(atMs + CREATE_RETRY_MS, () => this.#create(node, atMs + CREATE_RETRY_MS, untilMs));
   }
 
   /** Restarts the node from its backup, as soon as the fault model allows it. */

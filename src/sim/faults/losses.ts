@@ -1,10 +1,9 @@
-// Keeps disk losses, rollbacks and removals within the protocol's fault model.
+// Keeps disk losses and removals from costing a quorum, and copies of disks within what nodes can detect.
 import type { Member } from "../../node/state/members.ts";
 import { decodeState, type NodeState } from "../../node/replica/node_state.ts";
 import { isBehind } from "../../node/replica/membership/rollback_detector.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Host } from "../world/host.ts";
-import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { World } from "../world/world.ts";
 
 type MemberList = readonly Member[];
@@ -23,17 +22,29 @@ function durableState(host: Host): NodeState | null {
   return state;
 }
 
-function currentState(host: Host): NodeState | null {
+function currentState(host: Host, world: World): NodeState | null {
   const state = host.node?.save() ?? durableState(host);
-  return state?.snapshot.clusterId === EARLIER_CLUSTER ? null : state;
+  return isForeign(state?.snapshot.clusterId, world) ? null : state;
 }
 
-/**
- * Returns the reference chain. While configurations may bootstrap separate clusters there is none, and any disk may be
- * the only record.
- */
-export function chainOf({ options: { apart, chain } }: World): TrueChain | undefined {
-  return apart === undefined ? chain : apart.commonChain;
+/** Returns the reference chain of the live cluster. */
+export function chainOf({ options }: World): TrueChain {
+  return options.clusters!.liveChain;
+}
+
+/** Whether no cluster has had a quorum yet. */
+export function isBootstrapping({ options }: World): boolean {
+  return options.clusters!.liveId === undefined;
+}
+
+/** Whether a node with this cluster ID is neither empty nor in the live cluster. */
+export function isForeign(clusterId: string | undefined, { options }: World): boolean {
+  return clusterId !== undefined && clusterId !== options.clusters!.liveId;
+}
+
+/** A clone is detectable only while the other members keep their disks and addresses. */
+export function hasClone(world: World): boolean {
+  return [...world.twins.values()].some(({ event }) => event.kind === "clone");
 }
 
 /** Returns the members after the latest decision, even if no running node has learned it. */
@@ -52,32 +63,32 @@ function activeMemberLists(world: World): readonly MemberList[] {
   for (const host of world.hosts.values()) {
     // This runs after every event of a partition, where saving each node would cost too much.
     const { node } = host;
-    if (node === null) add(currentState(host));
-    else if (node.state.clusterId !== EARLIER_CLUSTER) {
+    if (node === null) add(currentState(host, world));
+    else if (!isForeign(node.state.clusterId, world)) {
       known.push([node.instanceNumber, node.state.members.save().members]);
     }
   }
-  add(chainOf(world)?.latest);
-  return known.length === 0 ? [[]] : known.sort((a, b) => a[0] - b[0]).map(([, members]) => members);
+  add(chainOf(world).latest);
+  return known.sort((a, b) => a[0] - b[0]).map(([, members]) => members);
 }
 
 /**
- * Whether the disk records every member's storage ID, including its own at its address. A rolled-back or cloned disk
- * counts as lost.
+ * Whether the disk records its own seat in the live cluster, at its address. A rolled-back or cloned disk counts as
+ * lost.
  */
-function isSettled(host: Host): boolean {
-  if (isRolledBack(host) || host.isCloned) return false;
+function isSettled(host: Host, world: World): boolean {
   const state = durableState(host);
-  const members = state?.snapshot.members.members ?? [];
-  return members.every(({ memory }) => memory !== null) &&
-    members.some(({ memory, address }) => memory === state?.memory && address === host.address);
+  if (state === null || isForeign(state.snapshot.clusterId, world) || isRolledBack(host) || host.isCloned) return false;
+  return state.snapshot.members.members.some(({ memory, address }) =>
+    memory === state.memory && address === host.address
+  );
 }
 
 /** Whether a majority has working disks, not counting the hosts that `isLost` selects. */
 export function hasHealthyQuorum(world: World, isLost: (host: Host) => boolean = () => false): boolean {
   const healthy = new Set<string>();
   for (const host of world.hosts.values()) {
-    if (!host.disk.hung && !isLost(host) && isSettled(host)) healthy.add(host.name);
+    if (!host.disk.hung && !isLost(host) && isSettled(host, world)) healthy.add(host.name);
   }
   // A configuration file may name a host that does not exist.
   return activeMemberLists(world).every((members) =>
@@ -93,38 +104,23 @@ export function isConnected(world: World, a: string, b: string): boolean {
 /** Returns the largest quorum that one voter reaches in both directions, or `null`. */
 export function connectedMajority(world: World): ReadonlySet<string> | null {
   const names = [...world.hosts.keys()];
-  const groups = names.filter((hub) => isSettled(world.hosts.get(hub)!))
+  const groups = names.filter((hub) => isSettled(world.hosts.get(hub)!, world))
     .map((hub) => new Set(names.filter((name) => isConnected(world, hub, name))))
     .sort((a, b) => b.size - a.size);
   return groups.find((group) => hasHealthyQuorum(world, ({ name }) => !group.has(name))) ?? null;
 }
 
-/** Whether the host would take part in a second bootstrap. */
-function mayBootstrap(host: Host): boolean {
-  if (host.joins || !host.founders.has(host.name)) return false;
-  const state = durableState(host);
-  return state === null ||
-    state.snapshot.members.members.some(({ name, memory }) => name === host.name && memory === null);
-}
-
 /**
- * Whether the cluster tolerates losing this disk. Nodes that would bootstrap again must remain a minority, as must
- * members still recovering from a disk loss. The storage IDs in `leaving` may be removed at any time. A joining node
- * may be admitted at any time, so it must keep its disk.
+ * Whether the cluster keeps a quorum without this disk. The storage IDs in `leaving` may be removed at any time. A
+ * joining node may be admitted at any time, so it must keep its disk.
  */
 export function mayLoseDisk(name: string, world: World, leaving: ReadonlySet<string>): boolean {
-  if (chainOf(world) === undefined) return false;
-  // Keep the disk of a cloned node: `ApartChecker` tracks one cluster per name, and the empty host could join another
-  // than its clone.
-  if (world.options.apart && world.twins.get(name)?.event.kind === "clone") return false;
   const hosts = [...world.hosts.values()];
-  const bootstrapping = hosts.filter((host) => host.name === name ? !host.joins : mayBootstrap(host));
-  if (2 * bootstrapping.length > world.hosts.get(name)!.founders.size) return false;
   return activeMemberLists(world).every((members) => {
     const memberOf = (host: Host) => members.find((member) => member.name === host.name);
     // A former member is about to exit, not to join.
-    const isJoining = (host: Host) => host.joins && !host.retired && !currentState(host)?.wasMember;
-    const isMissing = (host: Host) => host.name === name || !isSettled(host);
+    const isJoining = (host: Host) => host.joins && !host.retired && !currentState(host, world)?.wasMember;
+    const isMissing = (host: Host) => host.name === name || !isSettled(host, world);
     // Assume the worst: available members are removed, and missing ones are not.
     const counted = hosts.filter((host) => {
       const member = memberOf(host);
@@ -139,8 +135,7 @@ export function mayLoseDisk(name: string, world: World, leaving: ReadonlySet<str
  * disk.
  */
 export function mayCopyDisk(name: string, world: World, leaving: ReadonlySet<string>): boolean {
-  const host = world.hosts.get(name)!;
-  return isSettled(host) && durableState(host)!.snapshot.clusterId !== undefined && mayLoseDisk(name, world, leaving);
+  return isSettled(world.hosts.get(name)!, world) && mayLoseDisk(name, world, leaving);
 }
 
 /** Whether the disk still has the storage ID of a restored backup. A new one counts only once it is saved. */
@@ -156,7 +151,7 @@ function isRolledBack(host: Host): boolean {
 export function mayRollBack(name: string, world: World, leaving: ReadonlySet<string>): boolean {
   const host = world.hosts.get(name)!;
   const { backup } = host.disk;
-  const newest = currentState(host);
+  const newest = currentState(host, world);
   const old = backup === null ? null : decodeState(backup, host.owner);
   if (old === null || newest?.memory !== old.memory || !mayLoseDisk(name, world, leaving)) return false;
   const { instanceNumber, acceptor: { promisedId, acceptedId } } = old;
@@ -174,11 +169,10 @@ export function mayRollBack(name: string, world: World, leaving: ReadonlySet<str
  * initial member must remain, because nodes discover the cluster through its address.
  */
 export function storageIdIfRemovable(name: string, world: World, leaving: ReadonlySet<string>): string | null {
-  if (chainOf(world) === undefined) return null;
   const { hosts } = world;
   const lists = activeMemberLists(world);
   const members = lists.at(-1)!;
-  if (members.length < 3 || !lists.flat().every((member) => isSettled(hosts.get(member.name)!))) return null;
+  if (members.length < 3 || !lists.flat().every((member) => isSettled(hosts.get(member.name)!, world))) return null;
   const stays = (member: Member) =>
     member.name !== name && !leaving.has(member.memory!) && hosts.get(member.name)!.options.founders.has(member.name);
   return members.some(stays) ? members.find((member) => member.name === name)?.memory ?? null : null;

@@ -8,12 +8,20 @@ import type { Scheduler, WorldEvent } from "../world/events.ts";
 import { CALL_MS, type Host } from "../world/host.ts";
 import { finalDeploys, lacksRoomToMigrate, unfinishedMigration } from "../faults/deploys.ts";
 import { StatusCheck } from "../checkers/status.ts";
-import { chainOf, connectedMajority, hasHealthyQuorum, isConnected, newestMembers } from "../faults/losses.ts";
+import { createRequests, mayReachQuorum } from "../faults/bootstrap.ts";
+import {
+  chainOf,
+  connectedMajority,
+  hasHealthyQuorum,
+  isBootstrapping,
+  isConnected,
+  isForeign,
+  newestMembers,
+} from "../faults/losses.ts";
 import { CustomCommands } from "./custom_commands.ts";
 import { runDrills } from "../drills/all.ts";
 import { Drill } from "../drills/drill.ts";
 import { isCrowded } from "../world/small_limits.ts";
-import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { Subject } from "./subject.ts";
 import { quorumLossAllowanceMs, syncAllowanceMs } from "./timeout_allowance.ts";
 import type { World } from "../world/world.ts";
@@ -81,16 +89,15 @@ export class LivenessPhase implements Scheduler {
     this.#healFaults();
     const { world } = this;
     this.#deployNewestBuild();
-    if (world.options.apart) this.#fixConfigurations();
+    this.#fixConfigurations();
+    const unfinished = this.#finishBootstrap();
+    if (unfinished !== null) {
+      return world.blame({ kind: "liveness", message: `${unfinished} after the last fault no cluster has a quorum` });
+    }
     // A majority of the disks is lost for good. Only safety can be checked.
     if ([...world.hosts.values()].some(({ volume }) => volume !== null)) return;
-    if (!this.#hasQuorum()) {
-      // Storms request unsafe removals only with this fault, and the nodes must refuse them.
-      const [removed] = world.options.chain?.latest.snapshot.members.removed.slice(-1) ?? [];
-      if (removed === undefined || !this.subject.faults?.includes("operator")) return;
-      return world.blame({ kind: "liveness", message: `without node ${removed.name}, no quorum has its disks` });
-    }
-    const isExcused = () => this.#hasSplitBootstrap || [...world.hosts.values()].some(lacksRoomToMigrate);
+    if (!this.#hasQuorum()) return this.#checkRemovals();
+    const isExcused = () => [...world.hosts.values()].some(lacksRoomToMigrate);
     const migration = () => this.subject.earlierBuilds ? unfinishedMigration(this.#healthyHosts()) : null;
     const isOver = () => isExcused() || (this.#driveWrites() && migration() === null && this.#converged());
     const lastEvent = world.events + RECOVERY_LIMIT_EVENTS;
@@ -113,6 +120,43 @@ export class LivenessPhase implements Scheduler {
     const message =
       `${slow} were not enough for ${PARTITION_WRITES} writes of each client, although a majority is connected`;
     world.blame({ kind: "liveness", message });
+  }
+
+  /** Acts as the operator of a new cluster, who repeats `paxos create` until a quorum has it. */
+  #finishBootstrap(): string | null {
+    const { world } = this;
+    let nextMs = world.nowMs;
+    return this.#runUntil(() => {
+      if (!isBootstrapping(world)) return true;
+      if (world.nowMs < nextMs) return false;
+      nextMs = world.nowMs + RETRY_MS;
+      const [first] = world.hosts.values();
+      if (first!.options.waitForAll === false) { for (const event of createRequests(world, first!)) this.#step(event); }
+      return false;
+    }, RECOVERY_LIMIT_MS);
+  }
+
+  /**
+   * Acts as the operator who deletes the state of a cluster that can never have a quorum. Beside a live cluster that
+   * takes only the members, because the other nodes turn to it by themselves.
+   */
+  #wipeStrandedNodes(): void {
+    const { world } = this;
+    if (world.options.clusters!.count < 2 && !isBootstrapping(world)) return;
+    for (const host of world.hosts.values()) {
+      const { name, node } = host;
+      if (node === null || !isForeign(node.state.clusterId, world)) continue;
+      if (isBootstrapping(world) ? mayReachQuorum(world, host) : !node.voter.wasMember) continue;
+      for (const kind of ["wipe", "restart"] as const) this.#step({ kind, node: name });
+    }
+  }
+
+  /** Without a quorum, only safety is owed. But the nodes must refuse a removal that would cost the quorum. */
+  #checkRemovals(): void {
+    const { world, subject: { faults = [] } } = this;
+    const removed = chainOf(world).latest.snapshot.members.removed.at(-1);
+    if (removed === undefined || !faults.includes("operator") || faults.includes("losses")) return;
+    world.blame({ kind: "liveness", message: `without node ${removed.name}, no quorum has its disks` });
   }
 
   #runDrills(): void {
@@ -170,6 +214,7 @@ export class LivenessPhase implements Scheduler {
       }
       if (this.#connected !== null) this.#healUnlessQuorumConnected();
       this.#deployNewestBuild();
+      this.#wipeStrandedNodes();
     }
     return null;
   }
@@ -234,16 +279,11 @@ export class LivenessPhase implements Scheduler {
     }
   }
 
-  /** Whether several clusters were bootstrapped. Fixing the configuration cannot merge them. */
-  get #hasSplitBootstrap(): boolean {
-    return (this.world.options.apart?.founded.size ?? 0) > 1;
-  }
-
-  /** Restarts every node with the correct initial members. */
+  /** Restarts the misconfigured nodes with the correct initial members. */
   #fixConfigurations(): void {
-    const hosts = [...this.world.hosts.values()];
-    const founders = hosts.filter(({ joins }) => !joins).map(({ name }) => name);
-    for (const { name: node } of hosts) {
+    const founders = this.world.options.hosts.filter(({ join }) => !join).map(({ name }) => name);
+    for (const { name: node, founders: configured } of this.world.hosts.values()) {
+      if ([...configured.keys()].join() === founders.join()) continue;
       this.#step({ kind: "crash", node });
       this.#step({ kind: "configure", node, founders });
     }
@@ -262,19 +302,14 @@ export class LivenessPhase implements Scheduler {
     for (const from of names) for (const to of names) if (world.isCut(from, to)) lost.push({ from, to });
     const mayStay = lost.length > 0 && this.subject.losesForGood !== false;
     this.#connected = mayStay ? connectedMajority(world) : null;
-    // A node that has restarted or moved needs a majority to confirm it, so a link to the proposer is not enough. The
-    // same holds for a node that follows an earlier cluster while the live cluster has no ID yet.
-    const needsMajority = ({ node }: Host) =>
-      node?.voter.status === "recovering" ||
-      (node?.identity.isSearching && node.state.clusterId !== undefined &&
-        chainOf(world)?.latest.snapshot.clusterId === undefined);
+    // A node that has restarted or moved needs a majority to confirm it, so a link to the proposer is not enough.
     const isUnconfirmed = (name: string) =>
-      needsMajority(world.hosts.get(name)!) &&
+      world.hosts.get(name)!.node?.voter.status === "recovering" &&
       !hasHealthyQuorum(world, (other) => !isConnected(world, name, other.name));
-    // A node that follows the earlier cluster looks for the live one only among the nodes in its configuration.
+    // A node that follows another cluster looks for the live one only among the nodes in its configuration.
     const isStranded = (name: string) => {
       const { node, founders } = world.hosts.get(name)!;
-      return node?.state.clusterId === EARLIER_CLUSTER &&
+      return isForeign(node?.state.clusterId, world) &&
         ![...founders.keys()].some((other) => other !== name && isConnected(world, name, other));
     };
     if ([...this.#connected ?? []].some((name) => isUnconfirmed(name) || isStranded(name))) this.#connected = null;
@@ -285,12 +320,13 @@ export class LivenessPhase implements Scheduler {
     for (const node of this.world.hosts.keys()) if (!this.#hung.has(node)) this.#step({ kind: "mend_disk", node });
   }
 
-  /** Whether a majority of the members still has its storage. Storms preserve this, but shrinking may not. */
+  /** Whether a majority of the members still has its storage. */
   #hasQuorum(): boolean {
-    const members = newestMembers(this.world);
+    const { world } = this;
+    const members = newestMembers(world);
     const isIntact = ({ name, memory }: Member) => {
-      const node = this.world.hosts.get(name)?.node;
-      return node !== undefined && (memory === null || node === null || node.voter.storageId === memory);
+      const node = world.hosts.get(name)?.node;
+      return node === null || (node?.voter.storageId === memory && !isForeign(node.state.clusterId, world));
     };
     return 2 * members.filter(isIntact).length > members.length;
   }

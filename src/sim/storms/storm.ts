@@ -11,6 +11,7 @@ import { ActionWorkers } from "./action_workers.ts";
 import { BatchWorkload, sendsBatches } from "./batch_workload.ts";
 import { CustomCommands } from "./custom_commands.ts";
 import { drawIndependentFaults } from "./independent_faults.ts";
+import { CREATIONS, drawCreateRequests, drawInterruptions, drawLosses } from "../faults/bootstrap.ts";
 import { drawDeploys } from "../faults/deploys.ts";
 import { drawRefills } from "../faults/refills.ts";
 import { SlowLinks } from "../faults/slow_links.ts";
@@ -101,10 +102,14 @@ export class Storm implements Scheduler {
     const crowded = subject.faults?.includes("store") &&
       (subject.crowded ?? (!subject.bare && new Random(genes.seed, 95).chance(CROWDED_RATE)));
     const logging = drawStormLogging(genes.seed, subject, this.nodes);
+    const founded = subject.earlierBuilds !== undefined || (isBootstrapped && !files);
+    const creation = (!founded || this.#losesAnyDisk) &&
+      (subject.creation ?? new Random(genes.seed, 123).pick(CREATIONS));
     this.cluster = {
       ...(logging && { logging }),
       ...(!subject.bare && new Random(genes.seed, 121).chance(0.5) && { keepsLeader: true }),
-      founded: subject.earlierBuilds !== undefined || (isBootstrapped && !files),
+      founded,
+      ...(creation && { creation }),
       ...(crowded ? { crowded } : maxSessions !== null && { maxSessions }),
       recalls: !subject.bare || (subject.faults ?? []).some((fault) => fault === "copies" || fault === "hosts"),
       hosts: this.nodes.map((name, index) => ({
@@ -194,7 +199,9 @@ export class Storm implements Scheduler {
     const refills = this.subject.faults?.includes("log") ? this.#planRefills(seed, span) : [];
     const { earlierBuilds } = this.subject;
     const deploys = earlierBuilds && drawDeploys(new Random(seed, 122), this.nodes, span, earlierBuilds);
-    for (const { atMs, fault } of [faults, others, refills, deploys?.faults ?? []].flat()) {
+    for (
+      const { atMs, fault } of [faults, others, refills, deploys?.faults ?? [], this.#planBootstraps(seed, span)].flat()
+    ) {
       this.#addUntilFork(atMs, () => this.#injector.inject(preferMaster(this.#random, fault, this.world.hosts), atMs));
     }
     if (this.subject.faults?.includes("store")) this.#workload.plan(seed, span);
@@ -220,6 +227,23 @@ export class Storm implements Scheduler {
     const { writesAtMs, faults } = drawRefills(new Random(seed, 98), this.nodes, span, this.#profile.delayMs("A", "B"));
     for (const atMs of writesAtMs) this.#workload.planWrite(atMs);
     return faults;
+  }
+
+  /** A new cluster would start with the data of whichever build its nodes have, so deploys keep their disks. */
+  get #losesAnyDisk(): boolean {
+    return this.subject.faults?.includes("losses") === true && this.subject.earlierBuilds === undefined;
+  }
+
+  #planBootstraps(seed: number, span: Span): Plan["faults"] {
+    const { nodes, cluster: { founded, creation } } = this;
+    if (creation === undefined) return [];
+    const random = new Random(seed, 124);
+    const delayMs = this.#profile.delayMs("A", "B");
+    return [
+      ...(founded ? [] : drawInterruptions(random, nodes, span.fromMs, delayMs)),
+      ...(creation === "request" ? drawCreateRequests(random, nodes, span) : []),
+      ...(this.#losesAnyDisk ? drawLosses(random, nodes, span, delayMs) : []),
+    ];
   }
 
   #runFaultPhase(): void {

@@ -2,6 +2,7 @@
 import type { NodeOptions } from "../../node/replica/ports.ts";
 import type { Checker } from "../checkers/checker.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
+import type { Creation } from "../world/cluster.ts";
 import type { Violation } from "../world/events.ts";
 import type { ExtraFault } from "../faults/extra_faults.ts";
 import type { Host, NodeClass } from "../world/host.ts";
@@ -50,6 +51,8 @@ export interface Subject {
   readonly joining?: number;
   /** Whether the cluster is already bootstrapped. By default the seed decides. */
   readonly founded?: boolean;
+  /** How empty nodes create a cluster. By default the seed decides. */
+  readonly creation?: Creation;
   /** Returns an instance of a class from `machine()`. Without it, the nodes have only the key-value store. */
   readonly createMachine?: NonNullable<NodeOptions["createMachine"]>;
   /** Generates a command, as JSON, for the state machine with these collections. By default clients write numbers. */

@@ -1,7 +1,7 @@
-// Lets a run skip bootstrap.
+// The state files with which a run begins.
 import { Members } from "../../node/state/members.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
-import { ChainState } from "../../node/apply/chain_state.ts";
+import { ChainState, type Snapshot } from "../../node/apply/chain_state.ts";
 import type { Replicable } from "../../node/machine/replicated/program.ts";
 
 /** Returns each initial member's state after instance 0 has admitted them all and chosen the cluster ID. */
@@ -13,9 +13,21 @@ export function bootstrappedStates(names: readonly string[], createMachine?: () 
   const state = new ChainState(members, createMachine?.());
   state.apply({ clusterId: "first" }, 0);
   const snapshot = state.save();
+  return statesOf(names, { wasMember: true, instanceNumber: 1, snapshot });
+}
+
+/** Returns the empty files that the first `paxos serve` on a host creates for all initial members. */
+export function siblingStates(names: readonly string[], snapshot: Snapshot): Map<string, NodeState> {
+  const siblings = names.map((name) => ({ name, address: name, memory: storageIdOf(name), firstInstance: 1 }));
+  return statesOf(names, { wasMember: false, instanceNumber: 0, snapshot, bootstrap: { firstInstance: 1, siblings } });
+}
+
+function statesOf(
+  names: readonly string[],
+  common: Omit<NodeState, "memory" | "acceptor" | "leaseWindowMs">,
+): Map<string, NodeState> {
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
-  const common = { wasMember: true, instanceNumber: 1, snapshot, acceptor, leaseWindowMs: 0 };
-  return new Map(names.map((name): [string, NodeState] => [name, { memory: storageIdOf(name), ...common }]));
+  return new Map(names.map((name) => [name, { memory: storageIdOf(name), ...common, acceptor, leaseWindowMs: 0 }]));
 }
 
 function storageIdOf(name: string): string {

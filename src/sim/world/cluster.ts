@@ -1,9 +1,11 @@
 // The hosts of a simulated cluster.
 import { SLOW_MS } from "../../node/machine/calls/time_limit.ts";
+import type { NodeState } from "../../node/replica/node_state.ts";
 import type { NodeOptions } from "../../node/replica/ports.ts";
 import { ChainState } from "../../node/apply/chain_state.ts";
 import { Members } from "../../node/state/members.ts";
-import { ApartChecker } from "../checkers/apart.ts";
+import { BootstrapChecker } from "../checkers/bootstrap.ts";
+import { type CheckedCluster, ClustersChecker } from "../checkers/clusters.ts";
 import { stepCheckers } from "../checkers/all.ts";
 import { ActionChecker } from "../checkers/actions.ts";
 import { actionsOfAllBuilds } from "../storms/action_samples.ts";
@@ -11,10 +13,10 @@ import { BatchedReadChecker } from "../checkers/batches.ts";
 import { sendsBatches } from "../storms/batch_workload.ts";
 import { IndexChecker } from "../checkers/indexes.ts";
 import { InvariantChecker } from "../checkers/invariant.ts";
-import { RebootstrapChecker, RollbackChecker } from "../checkers/promises.ts";
+import { RollbackChecker } from "../checkers/promises.ts";
 import { TrueChain } from "../checkers/true_chain.ts";
 import type { Logging } from "./logging.ts";
-import { bootstrappedStates } from "./bootstrap.ts";
+import { bootstrappedStates, siblingStates } from "./bootstrap.ts";
 import { type Clock, DEFAULT_NODE } from "./host.ts";
 import { hasBulkWork, machineView } from "../storms/machine_view.ts";
 import type { Subject } from "../storms/subject.ts";
@@ -36,6 +38,12 @@ export interface Machine {
   /** The initial members according to this host's configuration, if it is misconfigured. */
   readonly file?: readonly string[];
 }
+
+/**
+ * How empty nodes create a cluster: by themselves once all are running, only at a `create` request, or as on one host,
+ * where a majority of the files that were created together is enough.
+ */
+export type Creation = "waitForAll" | "request" | "siblings";
 
 /** A cluster, as plain data. */
 export interface Cluster {
@@ -65,13 +73,15 @@ export interface Cluster {
   readonly recalls?: boolean;
   /** Whether the run begins after bootstrap. */
   readonly founded: boolean;
+  /** How empty nodes create a cluster. The default is `waitForAll`. */
+  readonly creation?: Creation;
 }
 
 /** Returns the options for a world with this cluster. */
 export function worldOf(
-  { hosts, maxSessions, founded, recalls, logging, crowded = false, keepsLeader }: Cluster,
+  { hosts, maxSessions, founded, creation, recalls, logging, crowded = false, keepsLeader }: Cluster,
   subject: Subject,
-): Pick<WorldOptions, "hosts" | "hostClass" | "checkers" | "chain" | "apart" | "tolerates" | "describeError"> {
+): Pick<WorldOptions, "hosts" | "hostClass" | "checkers" | "chain" | "clusters" | "tolerates" | "describeError"> {
   const { createMachine, hostClass, tolerates, describeError, nodeClass: givenClass = DEFAULT_NODE } = subject;
   const isSmall = subject.faults?.includes("store");
   const nodeClass = isSmall ? nodeWithSmallLimits(givenClass, crowded) : givenClass;
@@ -79,22 +89,28 @@ export function worldOf(
   const founders = listOf(names);
   const windowsDiffer = subject.faults?.includes("operator") && founded;
   const earlierMachines = subject.earlierBuilds?.map((build) => build.createMachine);
-  const initial = founded ? bootstrappedStates(names, earlierMachines?.[0] ?? createMachine) : new Map();
-  const before = (founders: ReadonlyMap<string, string>) => {
-    const state = new ChainState(new Members(founders), createMachine?.(), maxSessions);
+  const waitForAll = creation !== "request";
+  const before = (names: readonly string[]) => {
+    const state = new ChainState(new Members(listOf(names)), createMachine?.(), maxSessions);
     return isSmall ? withSmallLimits(state, crowded) : state;
   };
-  const state = before(founders);
-  const [first] = initial.values();
-  if (first !== undefined) state.restore(first.snapshot);
-  const chain = new TrueChain(state, founded ? 1 : 0);
-  const apart = founded || !hosts.some(({ file }) => file) ? null : new ApartChecker(
-    new Map(hosts.map(({ name, file = names }) => [name, file])),
-    (founders) => {
-      const chain = new TrueChain(before(listOf(founders)));
-      return { chain, checkers: stepCheckers(chain, createMachine !== undefined) };
-    },
-  );
+  const initial: ReadonlyMap<string, NodeState> = founded
+    ? bootstrappedStates(names, earlierMachines?.[0] ?? createMachine)
+    : siblingStates(creation === "siblings" ? names : [], before(names).save());
+  const checked = (names: readonly string[], start?: NodeState): CheckedCluster => {
+    const state = before(names);
+    if (start !== undefined) state.restore(start.snapshot);
+    const chain = new TrueChain(state, start?.instanceNumber);
+    const checkers = [
+      ...stepCheckers(chain, createMachine !== undefined),
+      ...(actionsOfAllBuilds(subject).length > 0 ? [new ActionChecker(chain)] : []),
+      ...(sendsBatches(subject) ? [new BatchedReadChecker(chain, before(names))] : []),
+      ...(subject.createChecker ? [subject.createChecker(chain)] : []),
+    ];
+    return { chain, checkers };
+  };
+  const first = checked(names, initial.get(names[0]!));
+  const clusters = new ClustersChecker(first, checked, tolerates);
   // The short lease of other storms does not outlast three round trips on a busy link.
   const settings = subject.aimed || subject.faults?.includes("links") ? LEASE_STORM_SETTINGS : STORM_SETTINGS;
   return {
@@ -103,7 +119,7 @@ export function worldOf(
       address: name,
       founders: file ? listOf(file) : founders,
       join: joins,
-      ...(subject.faults?.includes("operator") && founded && { waitForAll: true }),
+      ...(!waitForAll && { waitForAll, startsAtClock: true }),
       settings: keepsLeader ? { ...settings, keepsLeader } : settings,
       nodeClass: windowsDiffer ? withChangingWindow(nodeClass) : nodeClass,
       clock,
@@ -116,20 +132,17 @@ export function worldOf(
       recalls: recalls ?? subject.faults?.includes("copies") ?? false,
       ...(createMachine && { createMachine, runWithin: simulatedDurations(subject) }),
       ...(earlierMachines && { earlierMachines }),
-      ...(initial.has(name) && { initial: initial.get(name) }),
+      ...(initial.has(name) && { initial: initial.get(name)! }),
     })),
     checkers: [
-      ...(apart === null ? stepCheckers(chain, createMachine !== undefined) : [apart]),
+      clusters,
+      new BootstrapChecker(initial, waitForAll),
       ...(subject.faults?.includes("copies") ? [new RollbackChecker()] : []),
-      ...(founded && logging ? [new RebootstrapChecker()] : []),
       ...(hasBulkWork(subject) ? [new IndexChecker(subject)] : []),
-      ...(apart === null && actionsOfAllBuilds(subject).length > 0 ? [new ActionChecker(chain)] : []),
-      ...(apart === null && sendsBatches(subject) ? [new BatchedReadChecker(chain, before(founders))] : []),
-      ...(subject.createChecker ? [subject.createChecker(chain)] : []),
       ...(subject.check ? [new InvariantChecker(subject.check, machineView(subject))] : []),
     ],
-    ...(apart && { apart }),
-    chain,
+    clusters,
+    chain: first.chain,
     ...(hostClass && { hostClass }),
     ...(tolerates && { tolerates }),
     ...(describeError && { describeError }),

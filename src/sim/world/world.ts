@@ -91,7 +91,7 @@ export class World {
 
   /** Checks that the history is linearizable, in each cluster if several were bootstrapped. */
   checkHistory(): void {
-    for (const history of this.options.apart?.split(this.history) ?? [this.history]) {
+    for (const history of this.options.clusters?.split(this.history) ?? [this.history]) {
       this.blame(historyViolation(history));
     }
   }
@@ -246,8 +246,8 @@ export class World {
       this.#push(from, to, decoded.requests.map((request): Input => ({ kind: "request", from, request })));
     } else if (decoded.kind === "responses") {
       const client = this.clients.find(({ address }) => address === to);
-      this.options.apart?.arrived(from, this.events);
       for (const response of decoded.responses) {
+        this.options.clusters?.arrived(response, this.events);
         const next = client?.receive(response, this.events) ?? null;
         if (next !== null) this.#request(to, next.to, next.request);
       }

@@ -1,7 +1,7 @@
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import { isSync } from "../../node/protocol/sync.ts";
-import type { ApartChecker } from "../checkers/apart.ts";
 import type { Checker } from "../checkers/checker.ts";
+import type { ClustersChecker } from "../checkers/clusters.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Scheduler, Violation } from "./events.ts";
 import type { Host, HostOptions } from "./host.ts";
@@ -19,10 +19,10 @@ export interface WorldOptions {
   readonly clients: number;
   /** The checkers. */
   readonly checkers: readonly Checker[];
-  /** Collects the decisions. */
+  /** Collects the decisions of the first cluster. */
   readonly chain?: TrueChain;
-  /** Tracks the separate clusters that mismatched configurations may bootstrap. */
-  readonly apart?: ApartChecker;
+  /** Tracks all clusters, if it is among the checkers. */
+  readonly clusters?: ClustersChecker;
   /** Violations to ignore, so that a worse one can follow. */
   readonly tolerates?: readonly Violation["kind"][];
   /**

@@ -56,9 +56,10 @@ export class Run {
     const options = worldOf(schedule, this.isRecorded ? subject : renewingInChain(subject));
     this.#chain = options.chain!;
     const { clients, shortcuts } = schedule;
-    // A student may write the same value twice. Only a recorded failure needs the checkers of its storm.
-    const isFailure = this.isRecorded && start.rule !== null;
-    const checkers = isFailure || options.apart ? options.checkers! : stepCheckers(this.#chain, true);
+    // A student may write the same value twice. Only a recorded failure needs the checkers of its storm, and so does
+    // a storm that may have several clusters.
+    const needsOwn = this.isRecorded && (start.rule !== null || schedule.creation !== undefined);
+    const checkers = needsOwn ? options.checkers! : stepCheckers(this.#chain, true);
     this.world = new World({ ...options, checkers, clients, scheduler, shortcuts: new Set(shortcuts), goesOn: true });
     this.#flights = new Flights(this.world, this.#chain);
     this.network = new Network(this.world, this.#flights, start.seed);
