@@ -52,7 +52,7 @@ function shownBy(block: string): RegExp {
   return new RegExp(lines.join("[^]*"), "m");
 }
 
-/** Runs the blocks in one shell on the user's computer, and checks their output and the nodes that they leave running. */
+/** Runs the blocks in one shell on the user's computer, and checks their output and the nodes' processes. */
 async function follow(blocks: readonly string[]): Promise<void> {
   using cleanup = new DisposableStack();
   const directory = cleanup.adopt(Deno.makeTempDirSync({ prefix: "paxos-guide-" }), Deno.removeSync);
