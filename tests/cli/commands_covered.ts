@@ -74,6 +74,10 @@ export const COVERED: Readonly<Record<string, Covered>> = {
     sentences: ["Copy the file", "Writes paxos.json"],
     tables: ["Keys of paxos.json", "Timing keys"],
   },
+  "create": {
+    by: ["[Configuration](configuration.md#create-a-cluster)"],
+    paragraphs: ["A node without", "Nodes that all"],
+  },
   "status": { paragraphs: ["Prints a table"] },
   "doctor": {
     by: ["[Diagnose](../guides/operations.md#diagnose)", "[Findings](findings.md)"],

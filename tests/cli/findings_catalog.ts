@@ -209,12 +209,6 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: [],
     next: "End those of dead clients with `paxos lease revoke`.",
   },
-  later_cluster: {
-    meaning: "A cluster of the same name was [bootstrapped earlier](../guides/recovery.md#two-clusters-of-one-name), " +
-      "and is serving.",
-    fails: NOT_READY,
-    next: "Stop this cluster's nodes, rename their state files, and start them with `--join`.",
-  },
   lookup_failed: {
     meaning: "A peer's host name does not resolve.",
     fails: PROBLEM,
@@ -293,6 +287,12 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     meaning: "The node was removed or replaced, or was never a member.",
     fails: NOT_READY,
     next: "To make it a member, start it with `--join`.",
+  },
+  not_created: {
+    meaning: "The node has no state, and has found no cluster.",
+    fails: NOT_READY,
+    next:
+      "If the cluster is new, [create it](configuration.md#create-a-cluster). Otherwise start the nodes that have its state.",
   },
   not_running: {
     meaning: "A local node is not running.",
@@ -510,8 +510,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   waiting: {
     meaning: "The node is starting, has no vote yet, or is receiving the store.",
     fails: NOT_READY,
-    next:
-      "Start the other members, and wait. Bootstrap new clusters without [`join`](configuration.md#prevent-an-empty-cluster).",
+    next: "Start the other members, and wait. [Create new clusters](configuration.md#create-a-cluster) without `join`.",
   },
   waiting_actions: {
     meaning: "An [action](actions.md) has been due for over a minute, and no worker has taken it.",
@@ -525,7 +524,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Remove the cause that the finding names. They then run by themselves.",
   },
   waits_for_all: {
-    meaning: "The bootstrap waits for a missing member, because `waitForAll` is set.",
+    meaning: "The nodes are to create the cluster by themselves, and one is missing.",
     fails: NOT_READY,
     next: "Start every initial member.",
   },
