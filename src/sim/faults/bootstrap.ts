@@ -1,10 +1,12 @@
-// Faults during a bootstrap, and the opt-in fault `losses`, which can lead to another one.
+// Faults during a bootstrap, the opt-in fault `losses`, which can lead to another one, and the operator's repairs.
 import type { Random } from "../../machine/random.ts";
+import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import type { Creation } from "../world/cluster.ts";
 import type { WorldEvent } from "../world/events.ts";
 import type { Host } from "../world/host.ts";
 import type { World } from "../world/world.ts";
 import { drawCut, type Fault, type Plan, type Span } from "./fault_profile.ts";
+import { isBootstrapping, isForeign } from "./losses.ts";
 
 export const CREATIONS: readonly Creation[] = ["waitForAll", "request", "siblings"];
 
@@ -65,9 +67,32 @@ export function createRequests(world: World, { name, node }: Host): WorldEvent[]
   return [{ kind: "request", node: name, request }];
 }
 
-/** Whether a majority of the members that this host knows still has the disks that could vote in its cluster. */
-export function mayReachQuorum(world: World, { node }: Host): boolean {
-  const { clusterId, members } = node!.state;
+/**
+ * Returns what an operator does while no cluster has a quorum: wipe the nodes of a cluster that can never have one,
+ * restart those that fetch the store of a cluster that has gone, and repeat `paxos create`.
+ */
+export function resumeBootstrap(world: World): WorldEvent[] {
+  const hosts = [...world.hosts.values()];
+  const doomed = hosts.filter(({ node }) => node?.state.clusterId !== undefined && !mayReachQuorum(world, node));
+  const exists = (clusterId: string) => hosts.some(({ node }) => node?.state.clusterId === clusterId);
+  const stuck = hosts.filter(({ node }) => node?.transfer.stage && !exists(node.transfer.stage.clusterId));
+  const requests = hosts[0]!.options.waitForAll === false ? createRequests(world, hosts[0]!) : [];
+  return [...restarts("wipe", doomed), ...restarts("crash", stuck), ...requests];
+}
+
+/** Returns the events that wipe the members of other clusters. Unlike other nodes, they never turn to the live one. */
+export function wipeStrandedMembers(world: World): WorldEvent[] {
+  if (world.options.clusters!.count < 2 || isBootstrapping(world)) return [];
+  const isStranded = ({ node }: Host) => node?.voter.wasMember && isForeign(node.state.clusterId, world);
+  return restarts("wipe", [...world.hosts.values()].filter(isStranded));
+}
+
+function restarts(kind: "wipe" | "crash", hosts: readonly Host[]): WorldEvent[] {
+  return hosts.flatMap(({ name: node }) => [{ kind, node }, { kind: "restart", node }]);
+}
+
+/** Whether a majority of the members that this node knows still has the disks that could vote in its cluster. */
+function mayReachQuorum(world: World, { state: { clusterId, members } }: ReplicatedValue): boolean {
   return members.hasQuorum((name) => {
     const peer = world.hosts.get(name)?.node;
     return members.isVoter(name, peer?.voter.storageId ?? null) && (peer!.state.clusterId ?? clusterId) === clusterId;

@@ -8,7 +8,7 @@ import type { Scheduler, WorldEvent } from "../world/events.ts";
 import { CALL_MS, type Host } from "../world/host.ts";
 import { finalDeploys, lacksRoomToMigrate, unfinishedMigration } from "../faults/deploys.ts";
 import { StatusCheck } from "../checkers/status.ts";
-import { createRequests, mayReachQuorum } from "../faults/bootstrap.ts";
+import { resumeBootstrap, wipeStrandedMembers } from "../faults/bootstrap.ts";
 import {
   chainOf,
   connectedMajority,
@@ -23,7 +23,7 @@ import { runDrills } from "../drills/all.ts";
 import { Drill } from "../drills/drill.ts";
 import { isCrowded } from "../world/small_limits.ts";
 import type { Subject } from "./subject.ts";
-import { quorumLossAllowanceMs, syncAllowanceMs } from "./timeout_allowance.ts";
+import { quorumLossAllowanceMs, syncAllowanceMs, turnAllowanceMs } from "./timeout_allowance.ts";
 import type { World } from "../world/world.ts";
 
 /** Time limit for recovery after the last fault, measured on the slowest clock. */
@@ -101,7 +101,7 @@ export class LivenessPhase implements Scheduler {
     const migration = () => this.subject.earlierBuilds ? unfinishedMigration(this.#healthyHosts()) : null;
     const isOver = () => isExcused() || (this.#driveWrites() && migration() === null && this.#converged());
     const lastEvent = world.events + RECOVERY_LIMIT_EVENTS;
-    const late = this.#runUntil(isOver, RECOVERY_LIMIT_MS);
+    const late = this.#runUntil(isOver, RECOVERY_LIMIT_MS + turnAllowanceMs(world));
     // In a partition, a node that has missed the last decision may have to wait for a periodic sync request.
     const syncsLater = () =>
       this.#connected !== null && this.#driveWrites() && migration() === null &&
@@ -122,7 +122,7 @@ export class LivenessPhase implements Scheduler {
     world.blame({ kind: "liveness", message });
   }
 
-  /** Acts as the operator of a new cluster, who repeats `paxos create` until a quorum has it. */
+  /** Acts as the operator of a new cluster until a quorum has it. Returns the limit that was exceeded, or `null`. */
   #finishBootstrap(): string | null {
     const { world } = this;
     let nextMs = world.nowMs;
@@ -130,25 +130,9 @@ export class LivenessPhase implements Scheduler {
       if (!isBootstrapping(world)) return true;
       if (world.nowMs < nextMs) return false;
       nextMs = world.nowMs + RETRY_MS;
-      const [first] = world.hosts.values();
-      if (first!.options.waitForAll === false) { for (const event of createRequests(world, first!)) this.#step(event); }
+      for (const event of resumeBootstrap(world)) this.#step(event);
       return false;
     }, RECOVERY_LIMIT_MS);
-  }
-
-  /**
-   * Acts as the operator who deletes the state of a cluster that can never have a quorum. Beside a live cluster that
-   * takes only the members, because the other nodes turn to it by themselves.
-   */
-  #wipeStrandedNodes(): void {
-    const { world } = this;
-    if (world.options.clusters!.count < 2 && !isBootstrapping(world)) return;
-    for (const host of world.hosts.values()) {
-      const { name, node } = host;
-      if (node === null || !isForeign(node.state.clusterId, world)) continue;
-      if (isBootstrapping(world) ? mayReachQuorum(world, host) : !node.voter.wasMember) continue;
-      for (const kind of ["wipe", "restart"] as const) this.#step({ kind, node: name });
-    }
   }
 
   /** Without a quorum, only safety is owed. But the nodes must refuse a removal that would cost the quorum. */
@@ -214,7 +198,7 @@ export class LivenessPhase implements Scheduler {
       }
       if (this.#connected !== null) this.#healUnlessQuorumConnected();
       this.#deployNewestBuild();
-      this.#wipeStrandedNodes();
+      for (const event of wipeStrandedMembers(world)) this.#step(event);
     }
     return null;
   }

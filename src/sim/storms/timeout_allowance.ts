@@ -3,6 +3,7 @@
 // timeouts would excuse itself.
 import { STORM_SETTINGS } from "../faults/fault_profile.ts";
 import type { Host } from "../world/host.ts";
+import type { World } from "../world/world.ts";
 
 /**
  * The longest retransmission timeout that a storm can cause, because `RoundTrips` ignores samples that would exceed it.
@@ -40,4 +41,12 @@ const MAX_SYNC_JITTER = 1.25;
 export function syncAllowanceMs(members: number): number {
   const peers = members - 1;
   return (2 * peers - 1) * MAX_SYNC_JITTER * STORM_SETTINGS.syncIntervalMs;
+}
+
+/** A heartbeat counts for this many sync intervals. */
+const HEARTBEAT_INTERVALS = 8;
+
+/** A node that waits for a seat in a replaced cluster turns to the new one only when the old heartbeats have expired. */
+export function turnAllowanceMs({ options }: World): number {
+  return options.clusters!.count > 1 ? HEARTBEAT_INTERVALS * STORM_SETTINGS.syncIntervalMs : 0;
 }

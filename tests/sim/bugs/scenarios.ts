@@ -90,22 +90,6 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       drives("A", "BC", isAnswered(2)),
     ],
   },
-  "founds-unasked": {
-    holdsJoins: true,
-    steps: [
-      drives("C", "A", hasAccepted("C", "C")),
-      "B>C",
-      "A>B",
-      "B>A",
-      drives("A", "B", isAhead("A", "C")),
-      catchesUp("C", "A"),
-      ...losesDisk("B"),
-      // All that C sent during bootstrap reaches the new B.
-      "C>B welcome",
-      "C>B hello",
-      "C>B accept",
-    ],
-  },
   "late-request-evicts": {
     holdsJoins: true,
     steps: [

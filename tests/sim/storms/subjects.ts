@@ -23,6 +23,8 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
   "membership changes with a master": { ...WITH_CHURN, nodeClass: MasterNode },
   "members that replace each other": REPLACING,
   "membership changes during bootstrap": { ...WITH_CHURN, founded: false },
+  "any disks lost during bootstrap": { founded: false, faults: ["losses"], stormMs: 2000 },
+  "any disks lost with a master": { faults: ["losses"], nodeClass: MasterNode, stormMs: MASTER_STORM_MS },
   "rollbacks during bootstrap": { founded: false, faults: ["copies"] },
   "rollbacks during bootstrap with a master": {
     founded: false,
