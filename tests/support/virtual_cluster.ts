@@ -14,6 +14,7 @@ import {
   type Settings,
   type Store,
 } from "../../src/node/replica/ports.ts";
+import { randomId } from "../../src/node/replica/storage_id.ts";
 import type { ReplicatedValue } from "../../src/node/service/replicated_value.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/protocol/requests.ts";
 import { isFetch } from "../../src/node/protocol/sync.ts";
@@ -101,6 +102,23 @@ export class VirtualCluster {
   }
 
   // Hosts.
+
+  /**
+   * Writes the state files of all initial members, as the first `paxos serve` on one host does. Only the named nodes run
+   * from that directory.
+   */
+  writeSiblingFiles(names: Iterable<string> = this.founders.keys()): void {
+    const { founders, settings, options: { createMachine } } = this;
+    const env = { now: () => this.nowMs, random: () => this.random() };
+    const siblings = [...founders].map(([name, address]) => {
+      return { name, address, memory: randomId(env), firstInstance: 1 };
+    });
+    for (const name of names) {
+      const empty = new PlainNode({ name, founders, env, settings, ...(createMachine && { createMachine }) }).save();
+      const { memory } = siblings.find((sibling) => sibling.name === name)!;
+      this.disks.set(name, fileOf(name, { ...empty, memory, bootstrap: { firstInstance: 1, siblings } }));
+    }
+  }
 
   /** Starts a node from its saved state, if any. */
   start(name: string, options: Partial<NodeOptions> = {}): void {

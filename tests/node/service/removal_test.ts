@@ -59,6 +59,7 @@ Deno.test("a removed node rejoins only with --join and a new storage ID (M7)", (
 
 Deno.test("removal accepts an initial member that never ran, but refuses the last member or a stale storage ID (M7)", () => {
   const cluster = new VirtualCluster({ nodes: ["A", "B", "C"], founded: false });
+  cluster.writeSiblingFiles();
   cluster.start("A");
   cluster.start("B");
   assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.wasMember), 5000));

@@ -1,4 +1,4 @@
-import { type MemberChange, Members, NO_SEAT, OPEN_SEAT } from "../../../src/node/state/members.ts";
+import { type MemberChange, Members, NO_SEAT, UNFILLED_SEAT } from "../../../src/node/state/members.ts";
 import { assertEquals } from "../../assert.ts";
 
 function admit(name: string, memory: string, instead: string, address = name): MemberChange {
@@ -16,8 +16,8 @@ Deno.test("any two quorums intersect, for every cluster size (M2)", () => {
 
 Deno.test("a delayed admission has no effect if the seat has changed (M5)", () => {
   const members = found("A", "B");
-  members.apply(admit("A", "first", OPEN_SEAT), 0);
-  members.apply(admit("A", "second", OPEN_SEAT), 1);
+  members.apply(admit("A", "first", UNFILLED_SEAT), 0);
+  members.apply(admit("A", "second", UNFILLED_SEAT), 1);
   assertEquals([members.seatOf("A"), members.changedAt("A")], ["first", 0]);
   members.apply(admit("A", "second", "first"), 2);
   members.apply(admit("A", "third", "first"), 3);
@@ -34,10 +34,10 @@ Deno.test("admitting a new name adds a member, and an address change keeps the s
 
 Deno.test("a removed member leaves a tombstone that its readmission must quote (M7)", () => {
   const members = found("A", "B");
-  members.apply(admit("A", "a", OPEN_SEAT), 0);
+  members.apply(admit("A", "a", UNFILLED_SEAT), 0);
   members.apply({ kind: "remove", name: "A", instead: "a" }, 1);
   assertEquals([members.names, members.seatOf("A")], [["B"], "removed a"]);
-  for (const instead of [OPEN_SEAT, NO_SEAT, "a"]) members.apply(admit("A", "again", instead), 2);
+  for (const instead of [UNFILLED_SEAT, NO_SEAT, "a"]) members.apply(admit("A", "again", instead), 2);
   assertEquals(members.names, ["B"]);
   members.apply(admit("A", "again", "removed a"), 3);
   assertEquals(members.seatOf("A"), "again");
@@ -45,7 +45,7 @@ Deno.test("a removed member leaves a tombstone that its readmission must quote (
 
 Deno.test("the last member cannot be removed (M7)", () => {
   const members = found("A", "B");
-  for (const name of ["A", "B"]) members.apply({ kind: "remove", name, instead: OPEN_SEAT }, 0);
+  for (const name of ["A", "B"]) members.apply({ kind: "remove", name, instead: UNFILLED_SEAT }, 0);
   assertEquals(members.names, ["B"]);
 });
 

@@ -1,204 +1,220 @@
-// Configuration files that name different initial members.
-import { Storm } from "../../../../src/sim/storms/storm.ts";
+// The three ways to create a cluster, and the configurations that prevent it.
+import { FollowingNode, MasterNode } from "../../../../src/mod.ts";
+import { clockInstance } from "../../../../src/node/protocol/instance_numbers.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../../../src/node/state/limits.ts";
 import { listOf } from "../../../../src/sim/world/cluster.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../assert.ts";
-import { longTest } from "../../../permissions.ts";
-import { VirtualCluster } from "../../../support/virtual_cluster.ts";
+import { Tally } from "../../tally.ts";
+import type { VirtualCluster } from "../../../support/virtual_cluster.ts";
+import { choose, clusterIds, create, newCluster, ON_REQUEST, start, trouble, voters } from "./new_clusters.ts";
 
-const FIVE = ["A", "B", "C", "D", "E"];
-const THREE = { founders: listOf(["A", "B", "C"]) };
+/** Each starts A, B and C so that they create a cluster. */
+const WAYS: Record<string, (cluster: VirtualCluster) => void> = {
+  "waitForAll": (cluster) => start(cluster, "ABC", { waitForAll: true }),
+  "a create request": (cluster) => {
+    start(cluster, "ABC", ON_REQUEST);
+    while (create(cluster, "B") !== "created" && cluster.nowMs < 60_000) cluster.run(50);
+  },
+  "sibling files": (cluster) => {
+    cluster.writeSiblingFiles();
+    start(cluster, "ABC", ON_REQUEST);
+  },
+};
 
-function choose(cluster: VirtualCluster, name: string, value: string): void {
-  const told = cluster.propose(name, value);
-  assert(cluster.runUntil(() => told.length > 0, 10_000), `${name} gives no answer`);
-  assertEquals(told[0]?.result === "proposed" && told[0].outcome, "chosen");
+for (const nodeClass of [FollowingNode, MasterNode]) {
+  for (const [way, bootstrap] of Object.entries(WAYS)) {
+    Deno.test(`${nodeClass.name}: a bootstrap by ${way} fills every seat, despite lost heartbeats (M4)`, () => {
+      for (let seed = 1; seed <= 5; seed++) {
+        const cluster = newCluster({ nodeClass, seed });
+        cluster.isLost = (_from, _to, message) => "hello" in message && cluster.random() < 0.5;
+        bootstrap(cluster);
+        assert(cluster.runUntil(() => voters(cluster) === "ABC"), `seed ${seed}`);
+        const seats = cluster.nodes.map(({ name, voter }) => {
+          return { name, address: name, memory: voter.storageId, since: 0 };
+        });
+        for (const { state } of cluster.nodes) {
+          assertEquals([state.members.save().members, state.quota], [seats, DEFAULT_QUOTA_BYTES]);
+        }
+        cluster.run(5000);
+        assertEquals([clusterIds(cluster).length, cluster.masters.length], [1, nodeClass === MasterNode ? 1 : 0]);
+        choose(cluster, "C", "x");
+      }
+    });
+  }
+
+  Deno.test(`${nodeClass.name}: two siblings choose a value, and the late third completes a quorum (M4)`, () => {
+    for (const [first, second, late] of ["ABC", "CAB", "BCA"] as unknown as [string, string, string][]) {
+      const cluster = newCluster({ nodeClass });
+      cluster.writeSiblingFiles();
+      start(cluster, first);
+      assertEquals(clusterIds(cluster), []);
+      start(cluster, second);
+      choose(cluster, first, "x".repeat(200_000));
+      cluster.run(1000);
+      cluster.crash(second);
+      start(cluster, late);
+      assertEquals(cluster.node(late).state.read("")?.length, 200_000);
+      choose(cluster, late, "y");
+    }
+  });
 }
 
-/** What a node says about a peer that does not belong to its cluster. */
-function diagnosticAbout(cluster: VirtualCluster, name: string, about: string): string {
-  const { troubles } = cluster.node(name).voter;
-  return troubles.find((trouble) => trouble.kind === "other_configuration" && trouble.about === about)?.text ?? "";
-}
-
-function valueAt(cluster: VirtualCluster, name: string): string | null {
-  return cluster.node(name).state.read("");
-}
-
-/** C, D and E bootstrap a cluster. A and B are partitioned from them, and their own bootstrap stalls. */
-function withStalledBootstrap(): VirtualCluster {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
-  cluster.isLost = (from, to, { type }) =>
-    "AB".includes(from) !== "AB".includes(to) || ("AB".includes(to) && type === "accept");
-  for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
-  cluster.run(5000);
-  return cluster;
-}
-
-Deno.test("bootstrap waits until the lists of initial members match, and reports both lists (M12)", () => {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
-  for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
-  cluster.run(20_000);
-  assertEquals(cluster.chain.size, 0);
-  for (const [name, about] of [["A", "D"], ["D", "A"]] as const) {
-    const text = diagnosticAbout(cluster, name, about);
-    assertStringIncludes(text, `node ${about} is configured to found a cluster of A, B, C`);
-    assertStringIncludes(text, `node ${name} a cluster of A, B, C`);
-  }
-  for (const name of ["A", "B"]) {
-    cluster.crash(name);
-    cluster.start(name);
-  }
-  choose(cluster, "A", "x");
-  assertEquals(cluster.node("A").state.members.names, FIVE);
-});
-
-Deno.test("a joining node may be configured with different initial members (M12)", () => {
-  const cluster = new VirtualCluster({ nodes: ["A", "B", "C"], founded: false });
-  cluster.start("D", { join: true, founders: listOf(["A", "B", "C", "D"]) });
-  for (const name of ["A", "B", "C"]) cluster.start(name);
-  choose(cluster, "A", "x");
-  assert(cluster.runUntil(() => cluster.node("D").voter.isMember, 5000));
-});
-
-Deno.test("separately bootstrapped clusters never merge, and report each other (M12)", () => {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
-  // Two different chains are expected here.
-  cluster.chain.get = () => undefined;
-  for (const name of ["A", "B"]) cluster.start(name, THREE);
-  choose(cluster, "A", "x");
-  cluster.run(5000);
-  cluster.crash("A");
-  cluster.crash("B");
-  for (const name of ["C", "D", "E"]) cluster.start(name);
-  choose(cluster, "D", "y");
-  cluster.run(5000);
-  for (const name of ["A", "B"]) cluster.start(name, THREE);
-  for (const value of ["1", "2", "3"]) {
-    cluster.run(5000);
-    choose(cluster, "E", value);
-  }
-  assertEquals(["A", "B"].map((name) => valueAt(cluster, name)), ["x", "x"]);
-  for (const value of ["4", "5", "6"]) choose(cluster, "B", value);
-  assertEquals(["A", "B", "C", "D", "E"].map((name) => valueAt(cluster, name)), ["6", "6", "3", "3", "3"]);
-  cluster.run(5000);
-  for (const [name, about] of [["A", "D"], ["D", "A"]] as const) {
-    assertStringIncludes(diagnosticAbout(cluster, name, about), "they were bootstrapped separately");
+Deno.test("a bootstrap does not wait once all initial members run", () => {
+  for (const areSiblings of [false, true]) {
+    const cluster = newCluster();
+    if (areSiblings) cluster.writeSiblingFiles();
+    for (const name of "ABC") cluster.start(name);
+    assert(cluster.runUntil(() => voters(cluster) === "ABC", cluster.settings.foundingMs / 2));
   }
 });
 
-Deno.test("the configured nodes may change after bootstrap (M12)", () => {
-  const cluster = new VirtualCluster({ founded: false });
-  for (const name of ["A", "B", "C"]) cluster.start(name);
+Deno.test("a cluster of one node creates itself, even without waitForAll", () => {
+  const cluster = newCluster({ nodes: ["A"] });
+  cluster.start("A", ON_REQUEST);
   choose(cluster, "A", "x");
-  cluster.crash("C");
-  cluster.start("C", { founders: listOf(["B", "C", "F"]) });
-  choose(cluster, "C", "y");
-  assertEquals(diagnosticAbout(cluster, "A", "C") + diagnosticAbout(cluster, "C", "A"), "");
 });
 
-longTest("separately bootstrapped clusters stay apart in storms", () => {
-  let apart = 0;
-  for (let seed = 0; seed < 40; seed++) {
-    const storm = new Storm({ seed, forks: [] }, { nodes: 5, stormMs: 4000, faults: ["files"] });
-    assertEquals(storm.run().violation, null, `seed ${seed}`);
-    if (storm.world.options.apart?.founded.size === 2) apart++;
-  }
-  assert(apart > 0);
-});
-
-Deno.test("a node that switches clusters leaks no state into the one it left (M12)", () => {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
-  cluster.chain.get = () => undefined;
-  // C asks A and B for its seat, and never hears that it has got it.
-  cluster.isLost = (_from, to, message) => to === "C" && "instanceNumber" in message && message.type !== "sync";
-  for (const name of ["A", "B", "C"]) cluster.start(name, THREE);
-  choose(cluster, "A", "x");
-  assert(cluster.runUntil(() => cluster.node("A").state.members.seatOf("C") === cluster.node("C").voter.storageId));
-
-  cluster.isLost = (from, to) => "AB".includes(from) !== "AB".includes(to);
-  cluster.crash("C");
-  for (const name of ["C", "D", "E"]) cluster.start(name);
-  for (const value of ["1", "2", "3", "4"]) choose(cluster, "C", value);
-
-  // Without C's heartbeats, A and B still treat it as their member.
-  cluster.isLost = (_from, _to, message) => "hello" in message;
-  cluster.crash("C");
+Deno.test("with waitForAll, a bootstrap waits for the last initial member, and names it (M4)", () => {
+  const cluster = newCluster();
+  start(cluster, "AB");
+  assertEquals(clusterIds(cluster), []);
+  assertStringIncludes(trouble(cluster, "A", "waits_for_all"), "no answer from C");
   cluster.start("C");
-  choose(cluster, "C", "y");
-  cluster.run(10_000);
-  assertEquals(FIVE.map((name) => valueAt(cluster, name)), ["x", "x", "y", "y", "y"]);
+  assert(cluster.runUntil(() => voters(cluster) === "ABC", 1000));
 });
 
-Deno.test("a bootstrap vote does not count after the configured initial members change (M12)", () => {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
-  cluster.isLost = (_from, _to, { type }) => type === "accepted";
-  for (const name of ["A", "B"]) cluster.start(name, THREE);
-  assert(cluster.runUntil(() => cluster.node("A").paxos.acceptor.acceptedId !== null));
-  for (const name of ["A", "B"]) cluster.crash(name);
-  cluster.heal();
-  for (const name of ["A", "D"]) cluster.start(name);
-  cluster.run(3000);
-  assertEquals(cluster.node("A").state.members.names, ["A", "B", "C"]);
-  assertStringIncludes(diagnosticAbout(cluster, "A", "D"), "before its file was changed");
-
-  for (const name of ["C", "E"]) cluster.start(name);
-  choose(cluster, "D", "y");
-  assert(cluster.runUntil(() => cluster.node("A").voter.isMember && valueAt(cluster, "A") === "y", 10_000));
+Deno.test("without waitForAll, empty nodes wait for a create request, which needs all of them (M4)", () => {
+  const cluster = newCluster();
+  start(cluster, "AB", ON_REQUEST);
+  assertStringIncludes(create(cluster, "A"), "no answer from C");
+  start(cluster, "C", ON_REQUEST);
+  assertEquals(clusterIds(cluster), []);
+  for (const name of "ABC") assertStringIncludes(trouble(cluster, name, "not_created"), "run `paxos create`");
+  assertEquals(create(cluster, "A"), "created");
+  assert(cluster.runUntil(() => voters(cluster) === "ABC", 1000));
 });
 
-Deno.test("a node that abandons a bootstrap does not admit its former peers to its new cluster (M12)", () => {
-  const cluster = withStalledBootstrap();
-  cluster.crash("A");
-  cluster.heal();
-  assert(cluster.runUntil(() => cluster.node("B").voter.isMember, 20_000));
-  choose(cluster, "B", "x");
-  assertEquals(cluster.node("B").state.members.seatOf("A"), "open");
+Deno.test("an empty node chooses nothing and answers no read, until its cluster is created (M4)", () => {
+  const cluster = newCluster();
+  start(cluster, "ABC", ON_REQUEST);
+  const told = [cluster.get("A"), cluster.propose("B", "x")];
+  cluster.run(2000);
+  assertEquals([told, voters(cluster), cluster.chain.size], [[[], []], "", 0]);
+  create(cluster, "C");
+  assert(cluster.runUntil(() => told.every((answers) => answers.length > 0), 2000));
+  assertEquals(told.map(([answer]) => answer!.result), ["value", "proposed"]);
 });
 
-Deno.test("bootstrapping nodes serve no reads before their first decision (M12)", () => {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
-  cluster.isLost = (from, to, { type }) =>
-    "AB".includes(from) !== "AB".includes(to) || (!"AB".includes(to) && type === "prepare");
-  for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
-  cluster.run(3000);
-  choose(cluster, "A", "x");
-  const told = cluster.get("C");
-  cluster.run(100);
-  assertEquals(told, []);
-  cluster.isLost = (from, to, { type }) => !"AB".includes(from) && !"AB".includes(to) && type === "prepare";
-  assert(cluster.runUntil(() => told.length > 0, 4000));
-  assertEquals(Object(told[0]).value, "x");
+Deno.test("siblings in separate directories create one cluster once all of them run (M4)", () => {
+  const cluster = newCluster();
+  for (const name of "ABC") cluster.writeSiblingFiles(name);
+  start(cluster, "AB");
+  assertEquals(clusterIds(cluster), []);
+  start(cluster, "C");
+  assertEquals([voters(cluster), clusterIds(cluster).length], ["ABC", 1]);
 });
 
-Deno.test("a node that abandons a bootstrap is not admitted under its former storage ID (M12)", () => {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
-  for (const name of "CDE") cluster.start(name);
-  choose(cluster, "C", "y");
-  cluster.start("A", THREE);
-  const former = cluster.node("A").voter.storageId;
-  cluster.isLost = (from, _to, message) =>
-    from === "A" && ("hello" in message || (message.type === "join" && message.memory !== former));
-  cluster.run(3000);
-  assertEquals([valueAt(cluster, "A"), cluster.node("C").state.members.seatOf("A")], ["y", "open"]);
-  cluster.heal();
-  assert(cluster.runUntil(() => cluster.node("A").voter.isMember, 10_000));
+Deno.test("two siblings admit a third member that has a directory of its own", () => {
+  for (const order of ["ABC", "CAB", "ACB"]) {
+    const cluster = newCluster();
+    for (const names of ["AB", "C"]) cluster.writeSiblingFiles(names);
+    start(cluster, order);
+    assertEquals([voters(cluster), clusterIds(cluster).length], ["ABC", 1], order);
+  }
 });
 
-Deno.test("a node whose initial members have changed asks only verified peers for votes or a seat (M12)", () => {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
-  cluster.start("A", THREE);
+Deno.test("two new siblings join the cluster of a third member that answers within a second (M4)", () => {
+  const cluster = newCluster({ founded: true });
   cluster.run(1000);
-  cluster.crash("A");
-  // Nobody hears B, which still bootstraps the former cluster, and so has no cluster ID to check A's messages against.
-  const asked = new Set<string>();
-  cluster.isLost = (from, to, message) => {
-    const isProposal = "proposalId" in message && message.proposalId.node !== to;
-    const wantsSeat = message.type === "join" && message.instead !== null;
-    if (from === "A" && message.clusterId === undefined && (isProposal || wantsSeat)) asked.add(to);
-    return from === "B" || (from !== "A" && message.type === "prepare" && message.clusterId === undefined);
-  };
-  cluster.start("B", THREE);
-  for (const name of "ADE") cluster.start(name);
-  choose(cluster, "A", "x");
-  assertEquals([...asked].sort(), ["D", "E"]);
+  for (const name of "AB") cluster.wipe(name);
+  cluster.writeSiblingFiles("AB");
+  cluster.isolate("C");
+  for (const name of "AB") cluster.start(name);
+  cluster.run(cluster.settings.foundingMs / 2);
+  cluster.heal();
+  cluster.run(20_000);
+  assertEquals([voters(cluster), clusterIds(cluster)], ["C", ["first"]]);
+});
+
+Deno.test("sibling files create no cluster with members that are no longer configured", () => {
+  const cluster = newCluster();
+  cluster.writeSiblingFiles("AB");
+  const founders = listOf(["A", "B", "D"]);
+  start(cluster, "AB", { founders });
+  assertEquals(clusterIds(cluster), []);
+  start(cluster, "D", { founders });
+  assertEquals([voters(cluster), cluster.node("A").state.members.names], ["ABD", ["A", "B", "D"]]);
+});
+
+Deno.test("with startsAtClock, a cluster starts at the latest clock that its members have saved", () => {
+  const wallMs = (name: string) => 1.8e12 + (name === "B" ? 60_000 : 0);
+  const cluster = newCluster({ wallMs });
+  const options = { ...ON_REQUEST, startsAtClock: true };
+  start(cluster, "ABC", options);
+  cluster.crash("B");
+  start(cluster, "B", options);
+  assertEquals(create(cluster, "A"), "created");
+  cluster.run(1000);
+  const first = clockInstance(wallMs("B"));
+  assertEquals(cluster.nodes.map(({ instanceNumber }) => instanceNumber), [first, first, first]);
+  choose(cluster, "C", "x");
+  assertEquals([...cluster.chain.keys()], [0, first]);
+});
+
+Deno.test("nodes with different initial members create no cluster, and report both lists (M4)", () => {
+  const cluster = newCluster({ nodes: [..."ABCDE"] });
+  start(cluster, "AB", { founders: listOf([..."ABC"]) });
+  start(cluster, "CDE");
+  assertEquals(clusterIds(cluster), []);
+  const text = "node C is configured with the initial members A, B, C, D, E, and node A with A, B, C";
+  assertStringIncludes(trouble(cluster, "A", "other_configuration"), text);
+  assertStringIncludes(create(cluster, "A"), text);
+  assertStringIncludes(trouble(cluster, "D", "other_configuration"), "node A is configured with");
+  for (const name of "AB") cluster.crash(name);
+  start(cluster, "AB");
+  assertEquals(voters(cluster), "ABCDE");
+});
+
+Deno.test("the configured nodes may change after the bootstrap", () => {
+  const cluster = newCluster();
+  start(cluster, "ABC");
+  cluster.crash("C");
+  start(cluster, "C", { founders: listOf(["B", "C", "F"]) });
+  choose(cluster, "C", "x");
+  assertEquals(cluster.nodes.flatMap(({ voter }) => voter.troubles), []);
+});
+
+Deno.test("nodes with different state machines create no cluster, and name both machines (M4)", () => {
+  const cluster = newCluster();
+  start(cluster, "AB");
+  start(cluster, "C", { createMachine: () => new Tally() });
+  assertEquals(clusterIds(cluster), []);
+  assertStringIncludes(create(cluster, "A"), "node C runs the state machine");
+  assertStringIncludes(create(cluster, "C"), "runs only the key-value store");
+  cluster.wipe("C");
+  start(cluster, "C");
+  assertEquals(voters(cluster), "ABC");
+});
+
+Deno.test("an initial member with join prevents every bootstrap that needs it, and the others name it (M4)", () => {
+  const cluster = newCluster();
+  cluster.writeSiblingFiles();
+  start(cluster, "BC", { join: true });
+  start(cluster, "A");
+  assertStringIncludes(create(cluster, "A"), 'if the cluster is new, restart B, C without "join"');
+  assertStringIncludes(create(cluster, "B"), "waits to be admitted");
+  assertEquals(clusterIds(cluster), []);
+});
+
+Deno.test("a node with join does not create a cluster of one", () => {
+  const cluster = newCluster({ nodes: ["A"] });
+  start(cluster, "A", { join: true });
+  assertEquals(clusterIds(cluster), []);
+});
+
+Deno.test("a joining node that lists itself waits for the bootstrap of the others, and is then admitted", () => {
+  const cluster = newCluster();
+  start(cluster, "D", { join: true, founders: listOf([..."ABCD"]) });
+  start(cluster, "ABC");
+  assertEquals(voters(cluster), "ABCD");
 });

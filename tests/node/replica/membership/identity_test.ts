@@ -72,15 +72,15 @@ Deno.test("an empty node that first meets a node of an earlier cluster finds the
 });
 
 /** Returns a cluster whose new node D follows a leftover C of an earlier one, until `findLiveCluster`. */
-function misled(oldDisk: string, { nodes = "ABC", started = nodes }: { nodes?: string; started?: string } = {}) {
+function misled(oldDisk: string, nodes = "ABC") {
   const cluster = new VirtualCluster({ founded: false, recalls: true, nodeClass: FollowingNode, nodes: [...nodes] });
-  for (const name of started) cluster.start(name);
+  for (const name of nodes) cluster.start(name);
   cluster.run(15_000);
   choose(cluster, "A", "new");
   cluster.wipe("C");
   cluster.disks.set("C", oldDisk);
   cluster.start("C");
-  for (const name of started.replace("C", "")) cluster.cut(name, "D");
+  for (const name of nodes.replace("C", "")) cluster.cut(name, "D");
   cluster.start("D", { join: true });
   cluster.run(5000);
   assertEquals(cluster.node("D").state.read(""), "old");
@@ -109,27 +109,22 @@ Deno.test("updates that wait for a dead cluster do not reach the live one (M13)"
 });
 
 Deno.test("a removal and a skip that wait for a dead cluster do not reach the live one (M13)", () => {
-  // B has never started, so its seat is open in both clusters.
-  const old = new VirtualCluster({ founded: false, seed: 7 });
-  for (const name of "AC") old.start(name);
-  old.run(15_000);
-  for (let count = 0; count < 20; count++) choose(old, "C", "old");
-  old.run(100);
-  const cluster = misled(old.exportState("C"), { nodes: "ABCEF", started: "ACEF" });
+  const cluster = misled(recreated().oldDisk, "ABCEF");
+  const { memory } = cluster.node("D").state.members.find("B")!;
   const timeoutMs = 60_000;
   findLiveCluster(
     cluster,
-    cluster.request("D", { operation: "remove", requestId: "1", member: "B", memory: null, force: true, timeoutMs }),
+    cluster.request("D", { operation: "remove", requestId: "1", member: "B", memory, force: true, timeoutMs }),
     cluster.request("D", { operation: "advance", requestId: "2", instanceNumber: 1_000_000, timeoutMs }),
   );
   const { state, instanceNumber } = cluster.node("A");
   assertEquals([state.members.names.includes("B"), instanceNumber < 1000], [true, true]);
 });
 
-Deno.test("a member that missed the choice of the ID catches up (M13)", () => {
+Deno.test("a member that missed the bootstrap catches up (M13)", () => {
   const cluster = new VirtualCluster({ founded: false });
-  cluster.isLost = (_from, to, { type, clusterId }) => to === "C" && (type === "accepted" || clusterId !== undefined);
-  for (const name of "ABC") cluster.start(name);
+  cluster.isLost = (_from, to, { clusterId }) => to === "C" && clusterId !== undefined;
+  for (const name of "ABC") cluster.start(name, { waitForAll: name !== "C" });
   choose(cluster, "A", "x");
   assertEquals(cluster.node("C").state.clusterId, undefined);
   cluster.heal();
@@ -149,9 +144,9 @@ Deno.test("a request for another cluster is refused, and a client is told the ID
 Deno.test("initial members that meet a node of an earlier cluster keep the seats that they were just given (M13)", () => {
   const { oldDisk } = recreated();
   const cluster = new VirtualCluster({ founded: false });
-  // Only A learns the first decision.
-  cluster.isLost = (_from, to, { type, clusterId }) => to !== "A" && (type === "accepted" || clusterId !== undefined);
-  for (const name of "ABC") cluster.start(name);
+  // Only A applies the first entry.
+  cluster.isLost = (_from, to, { clusterId }) => to !== "A" && clusterId !== undefined;
+  for (const name of "ABC") cluster.start(name, { waitForAll: name === "A" });
   assert(cluster.runUntil(() => cluster.node("A").state.clusterId !== undefined, 1000));
   const { snapshot, instanceNumber } = JSON.parse(oldDisk);
   const message = {

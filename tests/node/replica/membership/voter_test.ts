@@ -1,10 +1,13 @@
-// How a node becomes a voter: bootstrap, admission and recovery from disk loss.
+// How a node becomes a voter: admission, and recovery from disk loss.
 import type { JoinMessage } from "../../../../src/node/protocol/messages.ts";
 import { PlainNode } from "../../../../src/mod.ts";
+import { UNFILLED_SEAT } from "../../../../src/node/state/members.ts";
+import { bootstrappedStates } from "../../../../src/sim/world/bootstrap.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../assert.ts";
 import { prepare } from "../../../paxos/instance/ids.ts";
-import { answers, begin, CLUSTER_ID, optionsFor } from "../../../support/alone.ts";
+import { answers, begin, CLUSTER_ID } from "../../../support/alone.ts";
 import { VirtualCluster } from "../../../support/virtual_cluster.ts";
+import { fileOf } from "../../../support/virtual_disks.ts";
 
 /** Proposes at the node, and waits until the value is chosen. */
 function choose(cluster: VirtualCluster, name: string, value: string): void {
@@ -17,106 +20,6 @@ function isVoter(cluster: VirtualCluster, name: string): boolean {
   return cluster.isUp(name) && cluster.node(name).voter.hasVote;
 }
 
-Deno.test("two of three initial members bootstrap in any start order, and the third joins later (M4)", () => {
-  for (const order of ["ABC", "ACB", "BAC", "BCA", "CAB", "CBA"]) {
-    const [first, second, third] = [...order] as [string, string, string];
-    for (const dead of [null, first, second]) {
-      const cluster = new VirtualCluster({ founded: false });
-      cluster.start(first);
-      cluster.run(3000);
-      assert(!isVoter(cluster, first), "nobody founds a cluster alone");
-      cluster.start(second);
-      choose(cluster, first, "x");
-      if (dead !== null) cluster.crash(dead);
-      cluster.start(third);
-      choose(cluster, third, "y");
-      assertEquals(cluster.node(third).state.read(""), "y", `${order} without ${dead}`);
-    }
-  }
-});
-
-Deno.test("bootstrap does not wait when all initial members are up, and records their storage IDs (M4)", () => {
-  const cluster = new VirtualCluster({ founded: false });
-  for (const name of ["A", "B", "C"]) cluster.start(name);
-  assert(cluster.runUntil(() => cluster.nodes.every(({ state }) => !state.members.isFounding), 500));
-  cluster.run(500);
-  const memories = cluster.nodes.map(({ voter }) => voter.storageId);
-  for (const { state } of cluster.nodes) {
-    assertEquals(state.members.save().members.map(({ memory }) => memory), memories);
-  }
-});
-
-Deno.test("bootstrap waits one second for a silent initial member, which may know an existing chain (M4)", () => {
-  const cluster = new VirtualCluster({ founded: false });
-  for (const name of ["A", "B"]) cluster.start(name);
-  choose(cluster, "A", "x");
-  cluster.wipe("A");
-  cluster.isLost = (from) => from === "B";
-  for (const name of ["A", "C"]) cluster.start(name);
-  cluster.run(900);
-  cluster.heal();
-  choose(cluster, "C", "y");
-  assertEquals(cluster.node("C").instanceNumber, cluster.chain.size, "no instance is decided twice");
-});
-
-Deno.test("a reply addressed to an earlier storage ID does not count towards bootstrap (M4)", () => {
-  const node = new PlainNode(optionsFor("A"));
-  node.step({ kind: "start" });
-  const snapshot = { type: "snapshot", instanceNumber: 0, snapshot: node.state.save(), lease: "none" } as const;
-  for (const peer of ["B", "C"]) node.heartbeats.receive(peer, new PlainNode(optionsFor(peer)).heartbeats.helloTo("A"));
-  for (const memory of ["earlier", node.voter.storageId]) {
-    for (const peer of ["B", "C"]) answers(node, peer, { ...snapshot, answers: memory });
-    assertEquals(node.voter.hasVote, memory !== "earlier");
-  }
-});
-
-Deno.test("nodes started with join never bootstrap a cluster (M4)", () => {
-  const cluster = new VirtualCluster({ founded: false });
-  for (const name of ["A", "B", "C"]) cluster.start(name, { join: true });
-  cluster.run(5000);
-  assertEquals(cluster.chain.size, 0);
-});
-
-Deno.test("a node started with join does not complete the majority of an empty initial member (M4)", () => {
-  const cluster = new VirtualCluster({ founded: false });
-  cluster.start("B");
-  cluster.start("C", { join: true });
-  cluster.run(10_000);
-  assertEquals(cluster.node("B").voter.status, "bootstrapping");
-  cluster.start("A");
-  assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.isMember), 5000));
-});
-
-Deno.test("a node that cannot bootstrap because the others have join names them", () => {
-  const cluster = new VirtualCluster({ founded: false });
-  for (const name of "ABC") cluster.start(name, { join: name !== "A" });
-  cluster.run(5000);
-  assertStringIncludes(
-    cluster.node("A").voter.troubles[0]!.text,
-    'but the option "join" keeps B, C out of a bootstrap: if the cluster is new, restart B, C without "join"',
-  );
-});
-
-Deno.test("an initial member that is started with join does not delay a bootstrap, even with waitForAll", () => {
-  for (const waitForAll of [false, true]) {
-    const cluster = new VirtualCluster({ founded: false });
-    for (const name of "ABC") cluster.start(name, { waitForAll, join: name === "C" });
-    assert(cluster.runUntil(() => cluster.node("A").voter.isMember, cluster.node("A").settings.foundingMs / 2));
-  }
-});
-
-Deno.test("nodes with different initial members do not bootstrap, and both report it (M9)", () => {
-  const cluster = new VirtualCluster({ nodes: ["A", "B"], founded: false });
-  cluster.start("A");
-  cluster.start("B", { founders: new Map([["A", "A"], ["B", "B"], ["C", "C"]]) });
-  cluster.run(5000);
-  assertEquals(cluster.chain.size, 0);
-  for (const { voter } of cluster.nodes) {
-    const trouble = voter.troubles.find(({ kind }) => kind === "other_configuration");
-    assertStringIncludes(trouble?.text ?? "", "found a cluster of A, B");
-  }
-});
-
 Deno.test("a node with an unlisted storage ID makes no promises and reports that it has no vote (M3)", () => {
   const node = begin(PlainNode);
   node.voter.restore({ ...node.save(), memory: "another" });
@@ -125,6 +28,35 @@ Deno.test("a node with an unlisted storage ID makes no promises and reports that
   const [effect] = node.takeEffects();
   assert(effect?.kind === "send" && effect.message.type === "position");
   assertEquals(effect.message.voter, null);
+});
+
+/** A and B have started a cluster of release 0.9, in which C has never run. */
+function withUnfilledSeat(): VirtualCluster {
+  const cluster = new VirtualCluster({ founded: false });
+  for (const [name, state] of bootstrappedStates(["A", "B", "C"])) {
+    if (name === "C") continue;
+    const members = state.snapshot.members.members.map((one) => one.name === "C" ? { ...one, memory: null } : one);
+    const snapshot = { ...state.snapshot, members: { members, removed: [] } };
+    cluster.disks.set(name, fileOf(name, { ...state, snapshot }));
+    cluster.start(name);
+  }
+  return cluster;
+}
+
+Deno.test("nobody votes in a seat that 0.9 left unfilled until a majority has admitted its node (M3)", () => {
+  const cluster = withUnfilledSeat();
+  choose(cluster, "A", "x");
+  cluster.crash("B");
+  cluster.start("C");
+  const told = [cluster.propose("A", "y", {}, 60_000), cluster.get("C", { timeoutMs: 60_000 })];
+  cluster.run(20_000);
+  assertEquals(told, [[], []]);
+  const { voter, state } = cluster.node("C");
+  assertEquals([voter.status, state.members.seatOf("C"), state.read("")], ["joining", UNFILLED_SEAT, "x"]);
+  cluster.start("B");
+  assert(cluster.runUntil(() => isVoter(cluster, "C"), 10_000));
+  cluster.crash("B");
+  choose(cluster, "C", "z");
 });
 
 Deno.test("a node that restarts with an empty disk is readmitted and votes (M5)", () => {
