@@ -15,6 +15,9 @@ import { type Decision, textOf, type TrueChain } from "./true_chain.ts";
  */
 const UNKNOWN = "";
 
+/** Stands for the proposal of instance 0, which has none. */
+const BOOTSTRAP = "the bootstrap";
+
 interface Ballot {
   readonly proposal: string;
   readonly proposer: string;
@@ -73,7 +76,7 @@ export class AgreementChecker implements Checker {
     const { instanceNumber, entry } = effect;
     // Nobody votes in instance 0. The first node that applies its entry decides it.
     if (instanceNumber === 0 && entry.clusterId !== undefined && !this.chain.decisions.has(0)) {
-      this.chain.decisions.set(0, { entry, proposal: "the bootstrap", acceptors: [name] });
+      this.chain.decisions.set(0, { entry, proposal: BOOTSTRAP, acceptors: [name] });
     }
     // A proposer that votes last decides in the same step. It saves the decision, and its vote is neither saved nor
     // sent.
@@ -138,5 +141,6 @@ function mayVote({ memory }: Member, storageIds: readonly string[]): boolean {
 }
 
 function describe({ entry, proposal, acceptors }: Decision): string {
+  if (proposal === BOOTSTRAP) return `${acceptors.join(", ")} has created that cluster with another entry`;
   return `${acceptors.join(", ")} accepted ${JSON.stringify(describeEntry(entry))} under ${proposal}`;
 }

@@ -203,11 +203,13 @@ const SHORTCUT_LABELS: Readonly<Record<Shortcut, string>> = {
   clients: "client requests and responses",
 };
 
-function legend({ shortcuts, founded, hosts }: Schedule): string {
+function legend({ shortcuts, founded, creation, hosts }: Schedule): string {
   const silent = Object.entries(SHORTCUT_LABELS).filter(([name]) => shortcuts.includes(name as Shortcut));
   return [
     "@1 is instance 1; what is not delivered is lost",
     ...(founded ? ["instance 0 bootstrapped the cluster"] : []),
+    ...(creation === "request" ? ["waitForAll is off"] : []),
+    ...(creation === "siblings" && !founded ? ["the state files were created together"] : []),
     ...hosts.flatMap(({ name, file }) =>
       file ? [`the file of ${name} names ${file.join(", ")} as initial members`] : []
     ),

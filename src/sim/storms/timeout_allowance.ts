@@ -46,7 +46,7 @@ export function syncAllowanceMs(members: number): number {
 /** A heartbeat counts for this many sync intervals. */
 const HEARTBEAT_INTERVALS = 8;
 
-/** A node that waits for a seat in a replaced cluster turns to the new one only when the old heartbeats have expired. */
+/** A node that waits for a seat in a replaced cluster turns to the new one once the old heartbeats expire. */
 export function turnAllowanceMs({ options }: World): number {
   return options.clusters!.count > 1 ? HEARTBEAT_INTERVALS * STORM_SETTINGS.syncIntervalMs : 0;
 }
