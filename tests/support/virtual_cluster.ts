@@ -104,8 +104,8 @@ export class VirtualCluster {
   // Hosts.
 
   /**
-   * Writes the state files of all initial members, as the first `paxos serve` on one host does. Only the named nodes run
-   * from that directory.
+   * Writes the state files of all initial members, as the first `paxos serve` on one host does. Only the named nodes
+   * run from that directory.
    */
   writeSiblingFiles(names: Iterable<string> = this.founders.keys()): void {
     const { founders, settings, options: { createMachine } } = this;
