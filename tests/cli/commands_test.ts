@@ -154,7 +154,7 @@ systemTest("status reports the members and the quorum, and a blocked propose pri
     `version: ${VERSION} on A, B, C`,
   ]]);
   assertMatch(healthy.printed[0]!, /^NODE +STATE +INSTANCE +PROMISED +ACCEPTED +MASTER +PID +UP +VALUE$/);
-  assertMatch(healthy.printed[1]!, /^A +member +\d+ +\d+\.[ABC] +none +- +\d+ +\d+ s +\(none\)$/);
+  assertMatch(healthy.printed[1]!, /^A +member +\d+ +none +none +- +\d+ +\d+ s +\(none\)$/);
 
   const stopped = ["B", "C"].map((name) => servers.running.get(name)!);
   for (const server of stopped) server.stop();

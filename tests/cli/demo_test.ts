@@ -105,7 +105,7 @@ Deno.test("the demo shows the round of the node that did not redirect, and count
 Deno.test("the demo tour fails if a value is not chosen", async () => {
   const cluster = { names: ["A", "B", "C"], directory: "nowhere", start: () => Promise.resolve() };
   const client = {
-    status: () => Promise.resolve({ members: [], nodeInstanceNumber: 2 }),
+    status: () => Promise.resolve({ votes: true, nodeInstanceNumber: 2 }),
     propose: () => Promise.resolve({ outcome: "unknown", reason: "nobody answers" }),
   };
   const consoles = { ready: () => Promise.resolve(true), settle: () => Promise.resolve(), take: () => [] };
@@ -116,11 +116,10 @@ Deno.test("the demo tour fails if a value is not chosen", async () => {
   assertEquals(output.length, 2, "later steps are not printed");
 });
 
-Deno.test("the demo begins once every node knows that all are admitted", async () => {
-  const report = (nodeInstanceNumber: number, memory: string | null) =>
-    ({ nodeInstanceNumber, members: [{ memory: "b" }, { memory }] }) as unknown as StatusResult;
-  const reports = [null, report(1, null), report(3, "a")];
-  const status = (name: string) => Promise.resolve(name === "A" ? reports.shift()! : report(3, "a"));
+Deno.test("the demo begins once every node votes", async () => {
+  const report = (nodeInstanceNumber: number, votes: boolean) => ({ nodeInstanceNumber, votes }) as StatusResult;
+  const reports = [null, report(1, false), report(3, true)];
+  const status = (name: string) => Promise.resolve(name === "A" ? reports.shift()! : report(3, true));
   assertEquals([await awaitBootstrap({ status }, ["A", "B"], Infinity), reports], [3, []]);
-  assertEquals(await awaitBootstrap({ status: () => Promise.resolve(report(1, null)) }, ["A"], 0), null);
+  assertEquals(await awaitBootstrap({ status: () => Promise.resolve(report(1, false)) }, ["A"], 0), null);
 });

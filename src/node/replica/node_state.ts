@@ -1,7 +1,6 @@
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
 import type { Snapshot } from "../apply/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
-import type { InitialMember } from "./membership/bootstrap.ts";
 import type { LogState } from "./log/segment.ts";
 import type { PeerProgress } from "../protocol/messages.ts";
 import type { Predecessor } from "../protocol/successor.ts";
@@ -9,6 +8,19 @@ import { PROTOCOL_VERSION } from "../state/protocol_version.ts";
 import { sameDurableState } from "../../paxos/chain/effect_loop.ts";
 import type { DurableState } from "../../paxos/chain/ports.ts";
 import { fromJson } from "../state/json.ts";
+
+/**
+ * An initial member of a cluster that does not exist yet.
+ *
+ * @internal
+ */
+export interface InitialMember {
+  readonly name: string;
+  readonly address: string;
+  readonly memory: string;
+  /** The lowest instance at which it wants the cluster to start. */
+  readonly firstInstance: number;
+}
 
 /** Everything that is durable. */
 export interface NodeState extends DurableState<Entry, Snapshot> {

@@ -22,7 +22,7 @@ import { MessageSecurity } from "../../system/security/message_security.ts";
 import { NONE } from "../../system/security/secret.ts";
 import { SecretFile } from "../../system/security/secret_file.ts";
 import { keptStateTroubles } from "../../system/storage/kept_state.ts";
-import { claimState } from "../../system/storage/project_file.ts";
+import { claimState } from "./project_file.ts";
 import { largeStoreOf } from "../../system/storage/saved_state.ts";
 import { createSiblingFiles } from "../../system/storage/sibling_files.ts";
 import { statePath, type StateStore } from "../../system/storage/state_store.ts";

@@ -1,6 +1,7 @@
 // Planted bugs in the creation of a cluster.
 import { PlainNode } from "../../mod.ts";
-import { Bootstrap, type InitialMember } from "../../node/replica/membership/bootstrap.ts";
+import { Bootstrap } from "../../node/replica/membership/bootstrap.ts";
+import type { InitialMember } from "../../node/replica/node_state.ts";
 import { Voter } from "../../node/replica/membership/voter.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import { UNFILLED_SEAT } from "../../node/state/members.ts";

@@ -1,6 +1,7 @@
 // Long-running clients against real servers in virtual time.
 import { LeaseError, PaxosClient, type WatchEvent, WatchRefusedError } from "../../../src/client/client.ts";
 import { withinOneCluster } from "../../../src/client/calls/same_cluster.ts";
+import { MAX_SKIP_TO } from "../../../src/node/protocol/instance_numbers.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { CLUSTER, Site } from "../../operator/site.ts";
 import { Volume } from "../../operator/volume.ts";
@@ -125,7 +126,7 @@ siteTest("a watch is not disturbed by a restart of all nodes", async (site, clie
 siteTest(
   "a condition on an instance of the old cluster fails, although the new one reuses the number",
   async (site, client) => {
-    await client.advance(100);
+    await client.advance(MAX_SKIP_TO);
     const expectInstance = await write(site, "lock", "mine");
     using other = await site.client();
     using transacting = await site.client();
@@ -135,7 +136,7 @@ siteTest(
     await Promise.all([client.get(), calls.get({ key: "lock" })]);
     await recreate(site);
     using admin = await site.client();
-    await admin.advance(100);
+    await admin.advance(MAX_SKIP_TO);
     assertEquals(await write(site, "lock", "theirs"), expectInstance);
     // One client learns of the new cluster during the write, and the other one before it.
     assert((await client.propose("stolen", { key: "lock", expectInstance })).outcome !== "chosen");

@@ -76,12 +76,13 @@ siteTest("a history has the current value even if the log does not", async (site
 });
 
 siteTest("a history keeps the values from before restores, but is complete only after the last", async (_, client) => {
+  const first = (await client.status("A"))!.nodeInstanceNumber;
   for (const round of [1, 2, 3]) {
     await client.kv.put("k", String(round));
-    await client.advance(1000 * round);
+    await client.advance(first + 1000 * round);
   }
   const { values, since } = await read(client);
-  assertEquals([values, since], ["321", revisionAt(3000) - 1]);
+  assertEquals([values, since], ["321", revisionAt(first + 3000) - 1]);
 });
 
 siteTest("a history overtakes the start of a log that is trimmed before each request", async (site, client) => {

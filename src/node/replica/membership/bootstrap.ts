@@ -18,23 +18,10 @@ import type { Entry } from "../../state/entry.ts";
 import { fnv1a } from "../../state/hash.ts";
 import { UNFILLED_SEAT } from "../../state/members.ts";
 import type { Context } from "../context.ts";
-import type { NodeState } from "../node_state.ts";
+import type { InitialMember, NodeState } from "../node_state.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 import type { Transfer } from "../transfer/transfer.ts";
-
-/**
- * An initial member of a cluster that does not exist yet.
- *
- * @internal
- */
-export interface InitialMember {
-  readonly name: string;
-  readonly address: string;
-  readonly memory: string;
-  /** The lowest instance at which it wants the cluster to start. */
-  readonly firstInstance: number;
-}
 
 /** Returns the entry of instance 0. */
 export function firstEntry(initial: readonly InitialMember[]): Entry {

@@ -1,11 +1,17 @@
 // Configurations that name neither a cluster nor a state directory all lead to the same state files. A file beside each
 // records the project that uses it, so that no other reads or overwrites its data.
 import { resolve } from "node:path";
-import { type ClusterConfiguration, fileOf, UNNAMED } from "../config/configuration.ts";
-import { ConfigurationError } from "../platform/errors.ts";
-import { dirname } from "../platform/paths.ts";
-import { exists, readIfExists, removeIfExists, temporaryPath, writeAtomically } from "./atomic_file.ts";
-import type { StateStore } from "./state_store.ts";
+import { type ClusterConfiguration, fileOf, UNNAMED } from "../../system/config/configuration.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import { dirname } from "../../system/platform/paths.ts";
+import {
+  exists,
+  readIfExists,
+  removeIfExists,
+  temporaryPath,
+  writeAtomically,
+} from "../../system/storage/atomic_file.ts";
+import type { StateStore } from "../../system/storage/state_store.ts";
 
 /**
  * Call it for a node in the default state directory, before its first save. Throws a `ConfigurationError` if another
