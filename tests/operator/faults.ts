@@ -2,6 +2,7 @@
 import { PaxosClient } from "../../src/client/client.ts";
 import { ClusterTracker } from "../../src/client/routing/cluster_tracker.ts";
 import { NodeList } from "../../src/client/routing/node_list.ts";
+import { Bootstrap } from "../../src/node/replica/membership/bootstrap.ts";
 import { CopyDetector } from "../../src/node/replica/membership/copy_detector.ts";
 import { Identity } from "../../src/node/replica/membership/identity.ts";
 import { MemberChanges } from "../../src/node/replica/membership/member_changes.ts";
@@ -21,6 +22,7 @@ export interface PlantedFault {
 }
 
 const UNSAFE = ["agreement", "linearizability", "fencing", "exclusion"];
+const heardAs = Bootstrap.prototype["heardAs"];
 const { keepsQuorum } = MemberChanges.prototype;
 const { learn } = Lease.prototype;
 const { start } = RollbackDetector.prototype;
@@ -98,6 +100,17 @@ export const FAULTS: Readonly<Record<string, PlantedFault>> = {
     kinds: ["fencing"],
     target: PaxosClient.prototype,
     overrides: { advance: () => Promise.resolve({ outcome: "chosen" }) },
+  },
+  "creation-repeats-tokens": {
+    action: "recreate",
+    kinds: ["fencing"],
+    target: Bootstrap.prototype,
+    overrides: {
+      heardAs(this: Bootstrap, name: string) {
+        const member = heardAs.call(this, name);
+        return member && { ...member, firstInstance: 1 };
+      },
+    },
   },
   "client-ignores-cluster-id": {
     action: "recreate",

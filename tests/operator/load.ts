@@ -10,6 +10,8 @@ const TTL_MS = 4000;
 /** A connection to a host that lost power is noticed only when the watch is renewed, after 30 seconds. */
 const WATCH_LIMIT_MS = 45_000;
 
+export type Origin = "recovered" | "created" | "created with unset clocks";
+
 /** The life of one cluster. Each recovery or re-creation begins a new era. */
 interface Era {
   /** Whether it began with the values of an earlier one. */
@@ -109,10 +111,10 @@ export class Load {
     return outcome;
   }
 
-  /** Call this while no cluster has a quorum. Only a recovery promises that fencing tokens keep rising. */
-  beginEra(isRecovered: boolean): void {
-    this.#eras.push({ isRecovered, history: [] });
-    if (isRecovered) return;
+  /** Call this while no cluster has a quorum. Fencing tokens must keep rising, unless the clocks are wrong. */
+  beginEra(origin: Origin): void {
+    this.#eras.push({ isRecovered: origin === "recovered", history: [] });
+    if (origin !== "created with unset clocks") return;
     this.#earlierFence = this.#highestFence;
     this.#highestFence = -1;
   }

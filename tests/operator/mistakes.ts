@@ -7,7 +7,7 @@ import { installState, recoveredState } from "../../src/system/storage/recovery.
 import { segmentNames } from "../../src/node/replica/log/segment.ts";
 import { SegmentStore } from "../../src/system/storage/segment_files.ts";
 import { statePath, StateStore } from "../../src/system/storage/state_store.ts";
-import type { Load } from "./load.ts";
+import type { Load, Origin } from "./load.ts";
 import { type Addresses, CLUSTER, type Node, type Site, STATE_DIR, Violation } from "./site.ts";
 import { Volume } from "./volume.ts";
 
@@ -142,8 +142,10 @@ export class Operator {
     const { site } = this;
     const backedUpAt = this.#master().server.node.instanceNumber;
     await site.sleep(0, 5000);
-    await this.#replaceCluster(false, async () => {
-      await site.startEmpty();
+    // The new cluster then starts below the old one, as it always does on loopback.
+    const hasUnsetClocks = site.random.chance(0.7);
+    await this.#replaceCluster(hasUnsetClocks ? "created with unset clocks" : "created", async () => {
+      await site.startEmpty({ hasUnsetClocks });
       await site.sleep(3000, 10_000);
       const leftover = this.#leftover;
       const oldId = leftover?.server.node.state.clusterId;
@@ -151,7 +153,7 @@ export class Operator {
       // Empty nodes wait for the rest of a cluster that they have found. The operator does what their status advises.
       if (leftover?.process.isAlive && [...site.nodes.values()].every(isOld)) {
         for (const node of [leftover, ...site.nodes.values()]) await site.stop(node, "kill");
-        await site.startEmpty();
+        await site.startEmpty({ hasUnsetClocks });
       }
       await site.healthy();
     });
@@ -172,7 +174,7 @@ export class Operator {
     await site.until("a write", async () => (await client.propose(mark, { key: "mark" })).outcome === "chosen");
     await site.sleep(RECORDED_MS);
     const snapshot = random.chance(0.5) ? await this.#outdatedCopy(name) : null;
-    await this.#replaceCluster(true, async () => {
+    await this.#replaceCluster("recovered", async () => {
       const machine = { files: (snapshot ?? site.node(name).volume).copy(), os: "linux" } as const;
       const store = StateStore.open(statePath(STATE_DIR, CLUSTER, name), machine);
       const survivor = decodeState(store.load()!, { name, cluster: CLUSTER });
@@ -220,12 +222,12 @@ export class Operator {
   }
 
   /** Stops all nodes and starts a new cluster. Often a node of the old one comes back before or after that. */
-  async #replaceCluster(isRecovered: boolean, create: () => Promise<void>): Promise<void> {
+  async #replaceCluster(origin: Origin, create: () => Promise<void>): Promise<void> {
     const { site, site: { random } } = this;
     if (this.#leftover !== null) await site.stop(this.#leftover);
     await site.stopAll();
     await site.sleep(500, 3000);
-    this.load.beginEra(isRecovered);
+    this.load.beginEra(origin);
     const { name, volume } = site.node(random.pick(site.names));
     const nodes = site.config.nodes;
     const returns = random.pick(["never", "before", "after"]);

@@ -171,9 +171,15 @@ export class Site implements Disposable {
   }
 
   /** Starts all nodes on empty volumes, and asks them to create a cluster. */
-  async startEmpty(): Promise<void> {
+  async startEmpty({ hasUnsetClocks = false } = {}): Promise<void> {
     this.config.join = false;
-    for (const name of this.random.shuffled(this.names)) await this.start(name, new Volume());
+    const { now } = Date;
+    if (hasUnsetClocks) Date.now = () => 0;
+    try {
+      for (const name of this.random.shuffled(this.names)) await this.start(name, new Volume());
+    } finally {
+      Date.now = now;
+    }
     this.config.join = true;
     using client = await this.client();
     this.note(`  create: ${JSON.stringify(await client.create({ timeoutMs: CREATE_MS }))}`);
