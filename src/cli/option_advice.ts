@@ -43,7 +43,7 @@ const CONNECTION: Advice = [
   [/^init$/, "it writes paxos.json into the current directory, so run it where the file belongs"],
   [/^sim$/, "name the file of your state machine with --node, or the configuration with $PAXOS_CONFIG"],
   [/^lab$/, "to watch a running cluster, use --attach"],
-  [/^(serve|doctor|remove|recover|secret|explain|bench)$/, "it cannot work through HTTPS, so use --config FILE"],
+  [/^(serve|create|doctor|remove|recover|secret|explain|bench)$/, "it cannot work through HTTPS, so use --config FILE"],
   [OFFLINE, "it does not use your cluster, so leave the option out"],
 ];
 

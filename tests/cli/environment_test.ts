@@ -62,7 +62,7 @@ systemTest("nodes, commands and the library run on variables alone", async () =>
     const application = { PAXOS_URLS: `http://127.0.0.1:${ports[2]}`, PAXOS_TOKEN: TOKEN };
     await prints("kv get color", application, /^red\n$/);
     await printsHere("kv get color --timeout=1", { ...application, PAXOS_TOKEN: SECRET }, /token/, directory.path);
-    await printsHere("doctor", env, /set PAXOS_JOIN=true on all hosts/, directory.path);
+    await printsHere("doctor", env, /nothing is wrong/, directory.path);
     await printsHere("secret", env, /^\$PAXOS_SECRET: /, directory.path);
     const script = `${directory.path}/read.ts`;
     Deno.writeTextFileSync(

@@ -43,34 +43,23 @@ function unmounted() {
   return { cluster, mount: (name: string) => cluster.disks.set(name, volumes.get(name)!) };
 }
 
-for (const writes of [0, 20]) {
-  Deno.test(`nodes that started empty are blamed until they have their volumes, after ${writes} writes to them`, () => {
-    const { cluster, mount } = unmounted();
-    start(cluster, "AB");
-    for (let count = 0; count < writes; count++) {
-      cluster.propose("A", "stray");
-      cluster.run(100);
-    }
-    mount("C");
-    start(cluster, "C");
-    const reports = ask(cluster);
-    const [finding, ...others] = findingsOf(reports, {});
-    assertEquals([finding?.kind, others], ["separate_clusters", []]);
-    assertStringIncludes(finding!.text, "A and B started empty");
-    assertMatch(finding!.next, /^leave C running; stop A and B, rename /);
-    const listed = summaryOf(reports).map((line) => /^cluster .*: (.*) at instance \d+;/.exec(line)?.[1]);
-    assertEquals(listed.sort(), ["A and B", "C"]);
-    const nodes = Object.fromEntries([..."ABC"].map((host) => [host, { host, port: 1 }]));
-    assertEquals(adviceOf(reports, parseConfiguration(JSON.stringify({ cluster: "test", nodes }), "paxos.json")), []);
+Deno.test("a majority without its volumes serves nothing, and the cluster recovers once it has them", () => {
+  const { cluster, mount } = unmounted();
+  start(cluster, "AB");
+  const answers = cluster.propose("A", "stray");
+  cluster.run(10_000);
+  assert(!answers.some((answer) => answer.result === "proposed" && answer.outcome === "chosen"));
+  mount("C");
+  start(cluster, "C");
+  const [finding, ...others] = findingsOf(ask(cluster), {});
+  assertEquals([finding?.kind, others], ["majority_lost", []]);
+  assertStringIncludes(finding!.next, "as on an unmounted volume, restart them with it");
 
-    for (const name of "AB") cluster.crash(name);
-    cluster.chain.clear();
-    for (const name of "AB") mount(name);
-    for (const name of "AB") cluster.start(name);
-    assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.hasVote)));
-    assertEquals(findingsOf(ask(cluster), {}), []);
-  });
-}
+  for (const name of "AB") cluster.crash(name);
+  for (const name of "AB") mount(name);
+  start(cluster, "AB");
+  assertEquals(findingsOf(ask(cluster), {}), []);
+});
 
 Deno.test("no node is blamed when nothing shows which of two clusters is the right one", () => {
   const { cluster, mount } = unmounted();
@@ -78,6 +67,10 @@ Deno.test("no node is blamed when nothing shows which of two clusters is the rig
   cluster.crash("C");
   mount("C");
   start(cluster, "C");
+  const listed = summaryOf(ask(cluster)).map((line) => /^cluster .*: (.*) at instance \d+;/.exec(line)?.[1]);
+  assertEquals(listed.sort(), ["A and B", "C"]);
+  const nodes = Object.fromEntries([..."ABC"].map((host) => [host, { host, port: 1 }]));
+  assertEquals(adviceOf(ask(cluster), parseConfiguration(JSON.stringify({ nodes }), "paxos.json")), []);
   for (const asked of ["ABC", "A", "C"]) {
     const steps = findingsOf(ask(cluster, asked), {}).filter(({ kind }) => kind !== "waiting").map(({ next }) => next);
     assertEquals(new Set(steps), new Set([COMPARE_CLUSTERS]));

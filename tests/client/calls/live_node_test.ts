@@ -58,7 +58,9 @@ for (const [fault, inject] of Object.entries(FAULTS)) {
       assertEquals([...new Set(site.runs)], ["A"]);
       assert(site.node("A").server.node.watchers.isWatched, "the node must not become a spare follower");
       await inject(site, "A");
-      await Promise.all([add(), site.sleep(fault === "is killed" ? 500 : MOVE_MS)]);
+      // If A leads, the write itself may take longer than the move.
+      const written = add().then(() => site.sleep(50));
+      await Promise.all([written, site.sleep(fault === "is killed" ? 500 : MOVE_MS)]);
       assertEquals(counts, [1, 2]);
       site.runs = [];
       await add();
