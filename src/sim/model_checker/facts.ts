@@ -7,6 +7,7 @@ import type { HostState } from "./host_state.ts";
 
 /** A proposal in an instance. */
 export interface Attempt {
+  readonly clusterId: string | undefined;
   readonly instanceNumber: number;
   /** The formatted proposal ID. */
   readonly id: string;
@@ -30,18 +31,19 @@ export interface HostHistory {
   readonly losses: number;
   /** The node's votes for its own proposals, which it may save without sending. */
   readonly ownVotes: readonly Attempt[];
+  /** The entries of instance 0 that the node has applied, as JSON. Nobody votes for those. */
+  readonly created: readonly string[];
 }
 
 /** Everything the invariants need to know about one host. */
 export interface Facts extends HostHistory {
   readonly name: string;
+  readonly clusterId: string | undefined;
   readonly instanceNumber: number;
   /** The node's chain state before its current instance, as JSON. */
   readonly snapshot: string;
   /** The highest instance in any sent message other than an accept; 0 after a disk loss. */
   readonly highestSentInstance: number;
-  /** Whether the node's own member list has no storage ID for it yet. */
-  readonly isUnregistered: boolean;
   /** Whether the node believes that it is master. */
   readonly isMaster: boolean;
   readonly prepared: readonly Attempt[];
@@ -53,8 +55,8 @@ export interface Facts extends HostHistory {
 export interface Verdict {
   /** All accepted proposals. */
   readonly ballots: readonly Ballot[];
-  /** The proposals accepted by a majority, by instance. */
-  readonly decisions: ReadonlyMap<number, Ballot>;
+  /** For each instance of each cluster, the first proposal that a majority has accepted. */
+  readonly decisions: readonly Ballot[];
   readonly violation: Violation | null;
 }
 
@@ -72,10 +74,10 @@ export function factsOf(
   const accepts = messages.filter((one) => one.type === "accept");
   return {
     name,
+    clusterId: snapshot.clusterId,
     instanceNumber,
     snapshot: JSON.stringify(snapshot),
     highestSentInstance: history.losses > 0 ? 0 : Math.max(0, ...highestSentInstance),
-    isUnregistered: snapshot.members.members.some((member) => member.name === name && member.memory === null),
     ...history,
     isMaster: lease !== null && lease.masterUntilMs > 0,
     prepared: unique(messages.filter(({ type }) => type === "prepare").map(attemptOf)),
@@ -85,7 +87,7 @@ export function factsOf(
 }
 
 export function isSameProposal(a: Attempt, b: Attempt): boolean {
-  return a.instanceNumber === b.instanceNumber && a.id === b.id;
+  return a.clusterId === b.clusterId && a.instanceNumber === b.instanceNumber && a.id === b.id;
 }
 
 /** Returns the node's unsent votes for its own proposals: the `earlier` ones plus the one on its disk. */
@@ -95,8 +97,8 @@ export function ownVotes(
   earlier: readonly Attempt[],
   messages: readonly PeerMessage[],
 ): readonly Attempt[] {
-  const { instanceNumber, acceptor: { acceptedId } } = JSON.parse(disk) as NodeState;
-  const saved = { instanceNumber, id: formatProposalId(acceptedId), proposer: name };
+  const { instanceNumber, snapshot: { clusterId }, acceptor: { acceptedId } } = JSON.parse(disk) as NodeState;
+  const saved = { clusterId, instanceNumber, id: formatProposalId(acceptedId), proposer: name };
   const votes = acceptedId?.node === name ? unique([...earlier, saved]) : earlier;
   const sent = messages.filter(({ type }) => type === "accepted").map(attemptOf);
   return votes.filter((vote) => !sent.some((one) => isSameProposal(one, vote)));
@@ -104,7 +106,7 @@ export function ownVotes(
 
 function attemptOf(message: PeerMessage): Attempt {
   const { instanceNumber, proposalId } = message as Extract<PeerMessage, { proposalId: ProposalId }>;
-  return { instanceNumber, id: formatProposalId(proposalId), proposer: proposalId.node };
+  return { clusterId: message.clusterId, instanceNumber, id: formatProposalId(proposalId), proposer: proposalId.node };
 }
 
 /** Sorts and deduplicates, since a broadcast appears once per recipient. */

@@ -17,6 +17,7 @@ export const GALLERY: readonly GalleryEntry[] = [
   entry("accepted-survives-instance", "chain-retry"),
   entry("answers-older", "chain"),
   entry("catchup-forgets-lease", "lease-skipped"),
+  entry("cluster-id-omits-members", "founding"),
   // With three nodes, two promises are a quorum, so no promise would have to be counted twice.
   entry("duplicate-counts-twice", "decision-unheard", 5),
   entry("first-accepted-wins", "retry"),

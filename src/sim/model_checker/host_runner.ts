@@ -8,7 +8,6 @@ import { worldOf } from "../world/cluster.ts";
 import { Host, type HostOptions } from "../world/host.ts";
 import { advanceTime, emptyState, type HostState, resume, stateOf } from "./host_state.ts";
 import type { Model } from "./model.ts";
-import { storageIdOf } from "./names.ts";
 
 export interface Sent {
   readonly to: string;
@@ -60,7 +59,6 @@ export class HostRunner {
   constructor(name: string, { cluster, subject }: Model) {
     const { hosts, hostClass = Host } = worldOf(cluster, subject);
     const options = hosts.find((host) => host.name === name)!;
-    const initial = options.initial ?? emptyState(options.founders, storageIdOf(name, 0));
     const isResuming = () => this.#isResuming;
     this.#hostClass = class extends hostClass {
       protected override createLoop(node: ReplicatedValue, store: Store): EffectLoop {
@@ -69,7 +67,7 @@ export class HostRunner {
         return super.createLoop(node, store);
       }
     };
-    this.#options = { ...options, initial, trueNow: () => this.#nowMs, saving: () => this.#saving() };
+    this.#options = { ...options, trueNow: () => this.#nowMs, saving: () => this.#saving() };
     this.#host = this.#newHost();
     this.#host.start();
     this.first = this.#end();

@@ -12,6 +12,15 @@ import type { Bounds, Model } from "./model.ts";
 import { valueOf } from "./names.ts";
 import { PromiseChecker } from "../checkers/promises.ts";
 
+/** Stands for the proposal ID of an entry that creates a cluster. The first node that applies one decides it. */
+const BOOTSTRAP = "the bootstrap";
+
+/** The decisions of one cluster ID, and the results of its checks. */
+interface ClusterVerdict {
+  readonly decisions: readonly Ballot[];
+  readonly violations: readonly (Violation | null)[];
+}
+
 /** Checks the safety invariants of a cluster state, given the facts of every host. */
 export class InvariantChecker {
   #state = new ChainState(new Members([]));
@@ -24,7 +33,25 @@ export class InvariantChecker {
 
   check(nodes: readonly Facts[]): Verdict {
     const ballots = ballotsOf(nodes);
-    const decisions = new Map<number, Ballot>();
+    const all = [...nodes.flatMap(creationsOf), ...ballots];
+    // Lost disks can lead to several clusters, and each has a chain of its own.
+    const clusterIds = new Set([...all, ...nodes].map(({ clusterId }) => clusterId));
+    const chains = [...clusterIds].map((id) => {
+      const isOwn = ({ clusterId }: Ballot | Facts): boolean => clusterId === id;
+      return this.#checkCluster(nodes.filter(isOwn), all.filter(isOwn));
+    });
+    const violations = [
+      ...chains.flatMap(({ violations }) => violations),
+      checkUniqueProposals(nodes),
+      checkSingleMaster(nodes),
+    ];
+    const violation = violations.find((one) => unlessTolerated(one, this.model.bug) !== null) ?? null;
+    const decisions = chains.flatMap(({ decisions }) => decisions).filter(({ id }) => id !== BOOTSTRAP);
+    return { ballots, decisions, violation };
+  }
+
+  #checkCluster(nodes: readonly Facts[], ballots: readonly Ballot[]): ClusterVerdict {
+    const decisions: Ballot[] = [];
     const { instanceNumber: first, snapshot } = this.start;
     const chain = new Map([[first, JSON.stringify(snapshot)]]);
     const violations: (Violation | null)[] = [];
@@ -34,26 +61,21 @@ export class InvariantChecker {
       const chosen = ballots.filter((ballot) => ballot.instanceNumber === instance && this.#isChosen(ballot, before));
       const [decision] = chosen;
       if (decision === undefined) continue;
-      decisions.set(instance, decision);
+      decisions.push(decision);
       chain.set(instance + 1, this.#apply(before, decision));
       violations.push(
         checkAgreement(chosen),
         checkExactlyOnce(decision, decisions),
         checkValidity(decision, this.model.bounds),
+        checkStorageIds(this.#members(before), this.#members(chain.get(instance + 1)!)),
       );
-      violations.push(checkStorageIds(this.#members(before), this.#members(chain.get(instance + 1)!)));
     }
-    violations.push(
-      checkUniqueProposals(nodes),
-      ...nodes.map((facts) => checkChain(facts, chain)),
-      checkSingleMaster(nodes),
-    );
-    const violation = violations.find((one) => unlessTolerated(one, this.model.bug) !== null) ?? null;
-    return { ballots, decisions, violation };
+    return { decisions, violations: [...violations, ...nodes.map((facts) => checkChain(facts, chain))] };
   }
 
   /** Returns whether a majority of the members in the snapshot `before` accepted the proposal. */
-  #isChosen({ acceptors }: Ballot, before: string): boolean {
+  #isChosen({ id, acceptors }: Ballot, before: string): boolean {
+    if (id === BOOTSTRAP) return true;
     const members = this.#members(before);
     return 2 * members.filter(({ name }) => acceptors.includes(name)).length > members.length;
   }
@@ -76,13 +98,20 @@ function crashedLearner(nodes: readonly Facts[], instance: number): Facts | unde
   return nodes.find(({ instanceNumber, crashes }) => instanceNumber === instance && crashes > 0);
 }
 
+function creationsOf({ name, created }: Facts): Ballot[] {
+  return created.map((entry) => {
+    const { clusterId }: Entry = JSON.parse(entry);
+    return { clusterId, instanceNumber: 0, id: BOOTSTRAP, proposer: name, entry, acceptors: [name] };
+  });
+}
+
 /** Collects all accepted proposals. A vote contains only the ID, and the accept contains the entry. */
 function ballotsOf(nodes: readonly Facts[]): Ballot[] {
   const ballots = new Map<string, Ballot>();
   for (const accept of nodes.flatMap(({ accepts }) => accepts)) {
     const voters = nodes.filter(({ votes }) => votes.some((vote) => isSameProposal(vote, accept)));
     const acceptors = voters.map(({ name }) => name);
-    const key = `${accept.instanceNumber} ${accept.id}`;
+    const key = `${accept.clusterId} ${accept.instanceNumber} ${accept.id}`;
     if (acceptors.length > 0 && !ballots.has(key)) ballots.set(key, { ...accept, acceptors });
   }
   return [...ballots.values()];
@@ -102,12 +131,9 @@ export function checkAgreement([first, ...others]: readonly Ballot[]): Violation
 }
 
 /** Exactly once: no update is chosen by two instances. Each value is proposed for one instance only. */
-function checkExactlyOnce(
-  { instanceNumber, entry }: Ballot,
-  decisions: ReadonlyMap<number, Ballot>,
-): Violation | null {
+function checkExactlyOnce({ instanceNumber, entry }: Ballot, decisions: readonly Ballot[]): Violation | null {
   const { updates }: Entry = JSON.parse(entry);
-  const before = decisions.values().find((one) => one.entry === entry && one.instanceNumber !== instanceNumber);
+  const before = decisions.find((one) => one.entry === entry && one.instanceNumber !== instanceNumber);
   if (updates === undefined || before === undefined) return null;
   const message = `instances ${before.instanceNumber} and ${instanceNumber} have both chosen ${formatEntry(entry)}`;
   return { kind: "exactly-once", message };
@@ -128,7 +154,7 @@ function checkValidity({ instanceNumber, entry }: Ballot, { numbers }: Bounds): 
   const wasProposed = updates === undefined
     ? lease !== undefined && lease.node in numbers
     : updates.every(({ value, session: [, storageId] }) => value === valueOf(storageId, instanceNumber));
-  if (wasProposed) return null;
+  if (wasProposed || instanceNumber === 0) return null;
   const message = `instance ${instanceNumber} chose ${formatEntry(entry)}, which nobody has wanted for it`;
   return { kind: "validity", message };
 }
@@ -174,22 +200,28 @@ function checkSingleMaster(nodes: readonly Facts[]): Violation | null {
   return { kind: "mastership", message: `nodes ${first.name} and ${second.name} are master at one moment` };
 }
 
-/** A node only learns what is decided. */
+/** A node only learns what is decided. `checkAgreement` compares what the nodes apply in instance 0. */
 export function checkLearned(
-  name: string,
+  { name, clusterId }: Facts,
   { instanceNumber, entry }: { readonly instanceNumber: number; readonly entry: Entry },
-  decisions: ReadonlyMap<number, Ballot>,
+  decisions: readonly Ballot[],
 ): Violation | null {
-  const decision = decisions.get(instanceNumber);
+  const decision = decisions.find((one) => one.clusterId === clusterId && one.instanceNumber === instanceNumber);
   const text = JSON.stringify(entry);
-  if (decision?.entry === text) return null;
+  if (decision?.entry === text || instanceNumber === 0) return null;
   const truth = decision === undefined ? "nothing is decided there" : describe(decision);
   const message = `node ${name} says that instance ${instanceNumber} chose ${formatEntry(text)}, but ${truth}`;
   return { kind: "agreement", message };
 }
 
 function describe({ acceptors, entry, id }: Ballot): string {
+  if (id === BOOTSTRAP) return `${acceptors.join()} created the cluster with ${storageIdsIn(entry).join(", ")}`;
   return `${acceptors.join(", ")} accepted ${formatEntry(entry)} under ${id}`;
+}
+
+function storageIdsIn(entry: string): string[] {
+  const { members = [] }: Entry = JSON.parse(entry);
+  return members.flatMap((change) => change.kind === "admit" ? change.memory : []);
 }
 
 function formatEntry(entry: string): string {

@@ -29,7 +29,7 @@ export interface LocalState {
   readonly outgoing: readonly Int32Array[];
 }
 
-const NO_HISTORY: HostHistory = { crashes: 0, losses: 0, ownVotes: [] };
+const NO_HISTORY: HostHistory = { crashes: 0, losses: 0, ownVotes: [], created: [] };
 
 /** Limit on distinct moves, so that a state ID and a move ID pack into one map key. */
 const MAX_MOVES = 4096;
@@ -86,13 +86,14 @@ export class LocalStates {
     if (move >= MAX_MOVES) {
       throw new RangeError(`the model has more than ${MAX_MOVES} distinct moves: tighten its bounds`);
     }
-    const { node, sent, facts: { crashes, losses, ownVotes } } = this.all[local]!;
+    const { node, sent, facts: { crashes, losses, ownVotes, created } } = this.all[local]!;
     const { kind } = this.moves.all[move]!;
     const outcome = this.#run(local, move, null);
     const history = {
       crashes: crashes + (kind === "restart" ? 1 : 0),
       losses: losses + (kind === "wipe" ? 1 : 0),
       ownVotes,
+      created,
     };
     const { number, violation } = this.#intern(node, outcome, sent, history);
     const crashed = kind === "restart" || kind === "wipe" ? [] : this.#crash(local, move, outcome.saves);
@@ -104,10 +105,10 @@ export class LocalStates {
 
   /** Returns the states after a crash during the move and a restart, by the number of finished saves. */
   #crash(local: number, move: number, saves: number): TransitionDetails["crashed"] {
-    const { node, sent, facts: { crashes, losses, ownVotes } } = this.all[local]!;
+    const { node, sent, facts: { crashes, losses, ownVotes, created } } = this.all[local]!;
     if (crashes >= this.model.bounds.crashes) return [];
     const before = Math.abs(this.after(local, this.moves.ofNodes[node]!.restart)) - 1;
-    const history = { crashes: crashes + 1, losses, ownVotes };
+    const history = { crashes: crashes + 1, losses, ownVotes, created };
     return Array.from(
       { length: saves },
       (_, saves) => [saves, this.#intern(node, this.#run(local, move, saves), sent, history).number] as const,
@@ -143,14 +144,19 @@ export class LocalStates {
 
   #intern(
     node: number,
-    { state, sent, error }: Outcome,
+    { state, sent, learned, error }: Outcome,
     before: readonly number[],
     earlier: HostHistory,
   ): { readonly number: number; readonly violation: Violation | null } {
     const name = this.model.nodes[node]!;
     const now = sent.map((one) => this.moves.deliver(name, one));
     const all = [...new Set([...before, ...now])].sort((a, b) => a - b);
-    const history = { ...earlier, ownVotes: ownVotes(name, state.disk, earlier.ownVotes, this.#messages(all)) };
+    const created = learned.filter(({ instanceNumber }) => instanceNumber === 0);
+    const history = {
+      ...earlier,
+      ownVotes: ownVotes(name, state.disk, earlier.ownVotes, this.#messages(all)),
+      created: [...earlier.created, ...created.map(({ entry }) => JSON.stringify(entry))],
+    };
     const number = this.#locals.of(`${this.#stateNumber(node, state)} ${JSON.stringify(history)} ${all}`);
     if (number === this.all.length) {
       this.all.push(this.#createLocalState(node, state, all, history));

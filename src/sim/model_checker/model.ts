@@ -1,10 +1,13 @@
 import type { PeerMessage } from "../../node/protocol/messages.ts";
+import { encodeState } from "../../node/replica/node_state.ts";
 import { MAX_SESSIONS } from "../../node/state/limits.ts";
 import type { Bug } from "../bugs/bug.ts";
 import type { Cluster } from "../world/cluster.ts";
-import type { NodeClass } from "../world/host.ts";
+import { Host, type NodeClass } from "../world/host.ts";
 import type { Subject } from "../storms/subject.ts";
 import type { Facts, Verdict } from "./facts.ts";
+import { emptyState } from "./host_state.ts";
+import { storageIdOf } from "./names.ts";
 
 /** The bounds of a model. The search tries everything within them, and says nothing about the rest. */
 export interface Bounds {
@@ -32,7 +35,7 @@ export interface Plan {
   readonly name: string;
   readonly summary: string;
   readonly bounds: Bounds;
-  /** Whether the model includes the cluster's bootstrap in instance 0. */
+  /** Whether the nodes start empty. Instance 0 then counts as one of the `instances`. */
   readonly bootstraps?: boolean;
   readonly joiners?: readonly string[];
   /** A member that the operator wants to remove. */
@@ -54,7 +57,7 @@ export interface Model extends Plan {
 
 /** Instantiates a plan for a cluster size, optionally with a planted bug. */
 export function modelOf(plan: Plan, nodeCount = 3, bug: Bug | null = null): Model {
-  const { nodeClass: _, ...overrides } = bug?.subject ?? {};
+  const { nodeClass: _, hostClass = Host, ...overrides } = bug?.subject ?? {};
   const nodeClass = plan.compose(plan, bug);
   // Models have no clients, so the simulator's validity checker would reject every value.
   const tolerates = [...(overrides.tolerates ?? []), "validity" as const];
@@ -70,6 +73,23 @@ export function modelOf(plan: Plan, nodeCount = 3, bug: Bug | null = null): Mode
     nodes,
     cluster: { hosts, maxSessions: MAX_SESSIONS, founded: !bootstraps },
     bug,
-    subject: { ...overrides, nodeClass, nodes: nodeCount, tolerates },
+    subject: { ...overrides, nodeClass, hostClass: withNumberedDisks(hostClass), nodes: nodeCount, tolerates },
+  };
+}
+
+/** Numbers the storage IDs, so that the simulator replays a path with the cluster IDs and messages of the search. */
+function withNumberedDisks(Base: typeof Host): typeof Host {
+  return class extends Base {
+    #losses = 0;
+
+    override start(): void {
+      this.disk.durable ??= encodeState(emptyState(this.founders, storageIdOf(this.name, this.#losses)), this.owner);
+      super.start();
+    }
+
+    override wipe(): void {
+      super.wipe();
+      this.#losses++;
+    }
   };
 }

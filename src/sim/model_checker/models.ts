@@ -76,12 +76,12 @@ export const STANDARD: readonly Plan[] = [
   },
   {
     name: "founding",
-    summary: "bootstrap; an initial member loses its disk after the others have learned the first instance",
+    summary: "racing bootstraps and the first value; every node may lose its disk at any time",
     bootstraps: true,
     bounds: {
-      ...MINIMAL,
-      reach: { prepare: ["A", "C"], accept: ["A", "B"], accepted: ["A"], sync: [], join: ["B", "C"] },
-      losses: { B: 1 },
+      ...TWO_INSTANCES,
+      reach: { prepare: ["C"], accept: ["C"], accepted: ["A"], nack: [], sync: [], snapshot: ["C"], join: [] },
+      losses: { A: 1, B: 1, C: 1 },
     },
     compose: chain,
     sometimes: sometimes.BOOTSTRAP,

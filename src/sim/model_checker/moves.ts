@@ -4,7 +4,7 @@ import { getOrInsert } from "../world/get_or_insert.ts";
 import { CLUSTER } from "../world/host.ts";
 import { decodeDatagram, encodePeerMessage } from "../../node/wire/datagram.ts";
 import { storageIdOf, WINDOW_MS } from "./names.ts";
-import { TIMERS } from "./search_driven.ts";
+import { creationsOf, TIMERS } from "./search_driven.ts";
 import type { HostInput, Sent } from "./host_runner.ts";
 import type { Model } from "./model.ts";
 
@@ -44,6 +44,8 @@ export class Moves {
     readonly timers: Int32Array;
     /** One move for each disk that the node may lose. */
     readonly wipes: readonly number[];
+    /** The moves that create a cluster. Each needs the storage IDs that exist after these numbers of `losses`. */
+    readonly creations: readonly { readonly move: number; readonly losses: readonly number[] }[];
   }[];
 
   /**
@@ -60,6 +62,9 @@ export class Moves {
         { length: losses[node] ?? 0 },
         (_, count) => this.#add({ kind: "wipe", node, memory: storageIdOf(node, count + 1) }),
       ),
+      creations: (node in numbers ? creationsOf(model, nodes) : []).map(({ name, losses }) => {
+        return { move: this.#add({ kind: "timer", node, name }), losses };
+      }),
     }));
   }
 

@@ -1,5 +1,5 @@
 import type { Violation } from "../world/events.ts";
-import type { Verdict } from "./facts.ts";
+import type { Facts, Verdict } from "./facts.ts";
 import { LocalStates, type TransitionDetails } from "./local_states.ts";
 import type { Model } from "./model.ts";
 import type { Step } from "./moves.ts";
@@ -113,21 +113,20 @@ export class Search {
     return crashes;
   }
 
-  /** Bootstrap assumes that, after a disk loss, only a minority of nodes believe they have no storage ID recorded. */
-  #mayLoseDisk(node: number): boolean {
-    const { nodes } = this.model;
-    const open = nodes.filter((_, other) =>
-      other === node || this.locals.all[this.#from[other]!]!.facts.isUnregistered
-    );
-    return 2 * open.length < nodes.length;
+  /** Returns whether each node has lost at least this many disks. */
+  #hasLost(losses: readonly number[]): boolean {
+    return losses.every((count, node) => count <= this.locals.all[this.#from[node]!]!.facts.losses);
   }
 
   #moveNode(stateId: number, node: number, mayCrash: boolean): void {
     const { all } = this.locals;
     const local = this.#from[node]!;
-    const { timers, restart, wipes } = this.locals.moves.ofNodes[node]!;
+    const { timers, restart, wipes, creations } = this.locals.moves.ofNodes[node]!;
     const loss = wipes[all[local]!.facts.losses];
-    if (loss !== undefined && this.#mayLoseDisk(node)) this.#try(stateId, node, local, loss, mayCrash);
+    if (loss !== undefined) this.#try(stateId, node, local, loss, mayCrash);
+    for (const { move, losses } of creations) {
+      if (this.#hasLost(losses)) this.#try(stateId, node, local, move, mayCrash);
+    }
     for (let i = 0; i < timers.length; i++) this.#try(stateId, node, local, timers[i]!, mayCrash);
     if (mayCrash) this.#try(stateId, node, local, restart, mayCrash);
     for (let sender = 0; sender < this.#from.length; sender++) {
@@ -162,17 +161,17 @@ export class Search {
   #checkDetails(stateId: number, node: number, next: number, move: number, mayCrash: boolean): void {
     const { learned, violation, crashed } = this.locals.details(this.#from[node]!, move);
     this.#to[node] = next;
-    const wrong = violation ?? this.#checkLearned(this.model.nodes[node]!, learned);
+    const wrong = violation ?? this.#checkLearned(this.locals.all[next]!.facts, learned);
     if (wrong !== null) {
       this.#recordViolation(wrong, stateId, { move: this.locals.moves.all[move]!, crashedAfterSaves: null });
     }
     for (const [saves, next] of crashed) if (mayCrash) this.#visit(stateId, node, next, move, saves);
   }
 
-  #checkLearned(name: string, learned: TransitionDetails["learned"]): Violation | null {
+  #checkLearned(facts: Facts, learned: TransitionDetails["learned"]): Violation | null {
     if (learned.length === 0) return null;
     const { decisions } = this.#verdict();
-    const wrong = learned.map((one) => checkLearned(name, one, decisions)).find((one) => one !== null) ?? null;
+    const wrong = learned.map((one) => checkLearned(facts, one, decisions)).find((one) => one !== null) ?? null;
     return unlessTolerated(wrong, this.model.bug);
   }
 
@@ -213,10 +212,10 @@ export class Search {
 
   #stepBetween(from: readonly number[], node: number, next: number): Step {
     const { all, moves } = this.locals;
-    const { timers, restart, wipes } = moves.ofNodes[node]!;
+    const { timers, restart, wipes, creations } = moves.ofNodes[node]!;
     const local = from[node]!;
     const delivered = from.flatMap((sender) => [...all[sender]!.outgoing[node]!]);
-    for (const move of [...timers, restart, ...wipes, ...delivered]) {
+    for (const move of [...timers, restart, ...wipes, ...creations.map(({ move }) => move), ...delivered]) {
       const after = this.locals.after(local, move);
       if (Math.abs(after) - 1 === next) return { move: moves.all[move]!, crashedAfterSaves: null };
       const crash = after < 0 ? this.locals.details(local, move).crashed.find(([, to]) => to === next) : undefined;

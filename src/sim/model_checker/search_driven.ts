@@ -1,8 +1,9 @@
 import { DisabledQuorumCheck } from "../bugs/connections.ts";
 import type { Entry } from "../../node/state/entry.ts";
+import { firstEntry } from "../../node/replica/membership/bootstrap.ts";
 import { Heartbeats } from "../../node/replica/peers/heartbeats.ts";
 import type { MemberChange, Members } from "../../node/state/members.ts";
-import type { Slice } from "../../node/protocol/messages.ts";
+import type { Hello, Slice } from "../../node/protocol/messages.ts";
 import { Donor } from "../../node/replica/transfer/donor.ts";
 import { PendingUpdates } from "../../node/replica/pending_updates.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
@@ -10,12 +11,32 @@ import { SingleMachineCheck, UnpolledChanges } from "../bugs/skip_admission_chec
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import type { Resolving } from "../../paxos/strategies/resolution.ts";
 import type { Plan } from "./model.ts";
-import { valueOf } from "./names.ts";
+import { storageIdOf, valueOf } from "./names.ts";
 import { ANNOUNCE } from "../../node/strategies/distinguished_learner.ts";
 import { withParts } from "../world/with_parts.ts";
 
 /** Timers that the search may fire at any time to make a node prepare, skip phase 1, or announce a decision. */
 export const TIMERS: readonly string[] = ["drive", "go on", ANNOUNCE];
+
+/** A timer that makes an empty node try to create a cluster. */
+export interface Creation {
+  readonly name: string;
+  /** Selects the storage ID of each initial member, by the number of disks that it had lost before. */
+  readonly losses: readonly number[];
+}
+
+/** Returns a creation for every combination of storage IDs, such as `create a0 b1 c0`. */
+export function creationsOf({ bootstraps, bounds }: Plan, nodes: readonly string[]): Creation[] {
+  if (!bootstraps) return [];
+  let combinations: number[][] = [[]];
+  for (const node of nodes) {
+    const counts = [...Array((bounds.losses[node] ?? 0) + 1).keys()];
+    combinations = combinations.flatMap((losses) => counts.map((count) => [...losses, count]));
+  }
+  return combinations.map((losses) => {
+    return { name: `create ${nodes.map((node, index) => storageIdOf(node, losses[index]!)).join(" ")}`, losses };
+  });
+}
 
 /** Supplies a distinct value for each instance, plus the plan's member removal if it has one. */
 class GeneratedUpdates extends PendingUpdates {
@@ -36,10 +57,31 @@ class GeneratedUpdates extends PendingUpdates {
   }
 }
 
-/** Heartbeats do not affect the chain and would multiply the states. */
+/** Real heartbeats would multiply the states. A node hears none, except those that a creation makes up for one step. */
 class NoHeartbeats extends Heartbeats {
+  madeUp: ReadonlyMap<string, Hello> | null = null;
+
   override greet(): void {}
   override receive(): void {}
+
+  override of(name: string): Hello | null {
+    return this.madeUp?.get(name) ?? null;
+  }
+}
+
+/** Lets every peer confirm these storage IDs. That allows all creations that real heartbeats do, and some more. */
+function create(node: ReplicatedValue, { losses }: Creation): void {
+  const founders = [...node.options.founders.keys()];
+  const members = founders.map((name, index) => {
+    return { name, address: name, memory: storageIdOf(name, losses[index]!), firstInstance: 1 };
+  });
+  const clusterId = firstEntry(members).clusterId!;
+  const heartbeats = node.heartbeats as NoHeartbeats;
+  heartbeats.madeUp = new Map(members.map(({ name, address, memory, firstInstance }) => {
+    return [name, { memory, asks: false, founders, bootstrap: { address, firstInstance, clusterId } }];
+  }));
+  node.bootstrap.create();
+  heartbeats.madeUp = null;
 }
 
 /**
@@ -71,16 +113,11 @@ export function SearchDriven<B extends Constructor<ReplicatedValue & Resolving>>
   // Agreement must not depend on the check for a live quorum, whose polls would multiply the states.
   return class SearchDriven extends withParts(UnpolledChanges(Base), PARTS) {
     override readonly proposals: PendingUpdates = new GeneratedUpdates(this, plan);
+    readonly #creations = creationsOf(plan, [...this.options.founders.keys()]);
 
     override start(): void {
       super.start();
-      for (const name of TIMERS) this.#arm(name);
-    }
-
-    /** A real cluster ID depends on the time, which would make every path lead to another state. */
-    override nextEntry(): Entry | null {
-      const entry = super.nextEntry();
-      return entry?.clusterId === undefined ? entry : { ...entry, clusterId: this.voter.storageId };
+      for (const name of [...TIMERS, ...this.#creations.map(({ name }) => name)]) this.#arm(name);
     }
 
     // The search decides when the node proposes, so these methods do nothing.
@@ -93,6 +130,8 @@ export function SearchDriven<B extends Constructor<ReplicatedValue & Resolving>>
       if (name === "drive" && !isAtEnd && proposer.highestNumber < numbers[this.name]!) this.drive();
       // Skip phase 1, reusing the promises from an earlier instance.
       if (name === "go on" && !isAtEnd && proposer.leading) super.offer();
+      const creation = this.#creations.find((creation) => creation.name === name);
+      if (creation !== undefined) create(this, creation);
       super.timerFired(name);
       if (TIMERS.includes(name)) this.#arm(name);
     }

@@ -18,7 +18,7 @@ function listsStorageId({ snapshot }: Facts, storageId: string): boolean {
 
 const chosen: Sometimes = {
   name: "a value is chosen",
-  holds: (_, { decisions }) => decisions.size > 0,
+  holds: (_, { decisions }) => decisions.length > 0,
 };
 
 const adopted: Sometimes = {
@@ -29,7 +29,7 @@ const adopted: Sometimes = {
 const takeover: Sometimes = {
   name: "a proposal that no quorum has accepted is taken over: its value is chosen under the ID of another node",
   holds: (_, { ballots, decisions }) =>
-    decisions.values().some(({ entry, proposer, acceptors }) => {
+    decisions.some(({ entry, proposer, acceptors }) => {
       const owner = ownerOf(entry);
       const isAhead = ballots.some((one) => one.proposer === owner && one.acceptors.length >= acceptors.length);
       return owner !== proposer && !isAhead;
@@ -45,9 +45,7 @@ const contested: Sometimes = {
 const restarted: Sometimes = {
   name: "a node that has crashed votes for what is chosen",
   holds: (nodes, { decisions }) =>
-    decisions.values().some(({ acceptors }) =>
-      nodes.some(({ name, crashes }) => crashes > 0 && acceptors.includes(name))
-    ),
+    decisions.some(({ acceptors }) => nodes.some(({ name, crashes }) => crashes > 0 && acceptors.includes(name))),
 };
 
 const finished: Sometimes = {
@@ -58,7 +56,7 @@ const finished: Sometimes = {
 const skippedPrepare: Sometimes = {
   name: "an instance is decided under an ID that was prepared for an earlier one",
   holds: (nodes, { decisions }) =>
-    decisions.values().some(({ instanceNumber, id }) =>
+    decisions.some(({ instanceNumber, id }) =>
       !nodes.some(({ prepared }) => prepared.some((one) => one.instanceNumber === instanceNumber && one.id === id))
     ),
 };
@@ -71,22 +69,33 @@ const masterElected: Sometimes = {
 const masterChanged: Sometimes = {
   name: "a node is master after another one",
   holds: (nodes, { decisions }) =>
-    nodes.some(({ name, isMaster }) => isMaster && decisions.values().some(({ entry }) => ownerOf(entry) !== name)),
+    nodes.some(({ name, isMaster }) => isMaster && decisions.some(({ entry }) => ownerOf(entry) !== name)),
 };
 
 const added: Sometimes = {
   name: "a master adds a value",
-  holds: (_, { decisions }) => decisions.values().some(({ entry }) => "updates" in JSON.parse(entry)),
+  holds: (_, { decisions }) => decisions.some(({ entry }) => "updates" in JSON.parse(entry)),
 };
 
-const lost: Sometimes = {
-  name: "an initial member loses its disk during bootstrap",
-  holds: (nodes, { decisions }) => decisions.size > 0 && nodes.some(({ losses }) => losses > 0),
+const raced: Sometimes = {
+  name: "two nodes create different clusters, and one of these chooses a value",
+  holds: (nodes, { decisions }) =>
+    decisions.length > 0 && new Set(nodes.flatMap(({ created }) => created.slice(0, 1))).size > 1,
+};
+
+const recreated: Sometimes = {
+  name: "after all disks are lost, a second cluster chooses another value",
+  holds: (nodes, { decisions }) => decisions.length > 1 && nodes.every(({ losses }) => losses > 0),
+};
+
+const unseated: Sometimes = {
+  name: "a node with a new disk gets the state of a cluster that lists its lost one",
+  holds: (nodes) => nodes.some((facts) => facts.losses > 0 && listsStorageId(facts, storageIdOf(facts.name, 0))),
 };
 
 const readmitted: Sometimes = {
   name: "a node that has lost its disk is admitted, and its new value is chosen",
-  holds: (_, { decisions }) => decisions.values().some(({ entry }) => entry.includes(`"${storageIdOf("B", 1)}@`)),
+  holds: (_, { decisions }) => decisions.some(({ entry }) => entry.includes(`"${storageIdOf("B", 1)}@`)),
 };
 
 const admitted: Sometimes = {
@@ -101,7 +110,7 @@ const admittedLast: Sometimes = {
 
 const replaced: Sometimes = {
   name: "a newcomer votes for what is chosen",
-  holds: (_, { decisions }) => decisions.values().some(({ acceptors }) => acceptors.includes("D")),
+  holds: (_, { decisions }) => decisions.some(({ acceptors }) => acceptors.includes("D")),
 };
 
 export const DECISION: readonly Sometimes[] = [chosen, adopted, takeover, contested];
@@ -111,7 +120,7 @@ export const CHAIN_CRASH: readonly Sometimes[] = [...CHAIN, restarted];
 export const ROUND_TRIP: readonly Sometimes[] = [chosen, adopted, skippedPrepare, finished];
 export const LEASE: readonly Sometimes[] = [chosen, masterElected];
 export const HANDOVER: readonly Sometimes[] = [...LEASE, masterChanged, added];
-export const BOOTSTRAP: readonly Sometimes[] = [chosen, adopted, lost];
+export const BOOTSTRAP: readonly Sometimes[] = [chosen, adopted, raced, recreated, unseated];
 export const READMISSION: readonly Sometimes[] = [chosen, readmitted];
 export const LATE_REQUEST: readonly Sometimes[] = [chosen, admitted, admittedLast];
 export const REPLACEMENT: readonly Sometimes[] = [chosen, replaced];

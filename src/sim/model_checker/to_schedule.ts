@@ -4,7 +4,6 @@ import type { Act, Letter, Schedule, ScheduledEvent } from "../shrink/schedule.t
 import type { Shortcut } from "../world/world_options.ts";
 import type { Model } from "./model.ts";
 import type { Envelope, Step } from "./moves.ts";
-import { storageIdOf } from "./names.ts";
 import type { Counterexample } from "./search.ts";
 
 /** The time between two events, in milliseconds. It is longer than any delay of a strategy. */
@@ -23,14 +22,10 @@ class ScheduleRecorder {
   #run: Replay;
   #events: ScheduledEvent[] = [];
   #tickedMs = 0;
-  #storageIds = new Map<string, string>();
 
   constructor(schedule: Schedule, readonly model: Model) {
     this.#run = new Replay(schedule, model.subject);
-    for (const node of model.nodes) {
-      this.#mapStorageId(node, storageIdOf(node, 0));
-      this.#save(node, Infinity);
-    }
+    for (const node of model.nodes) this.#save(node, Infinity);
   }
 
   /** After a violation the simulator stops. */
@@ -42,12 +37,12 @@ class ScheduleRecorder {
     for (const [index, { move, crashedAfterSaves }] of path.entries()) {
       if (this.#isOver) break;
       const { node } = move;
-      if (move.kind === "wipe") this.#wipe(node, move.memory);
+      if (move.kind === "wipe") this.#wipe(node);
       if (move.kind === "tick") this.#tickedMs += move.forMs;
       if (move.kind === "timer") this.#record({ kind: "timer", node, name: move.name });
       if (move.kind === "deliver") {
         const again = path.slice(index + 1).some((later) => later.move === move);
-        this.#record({ kind: "deliver", letter: this.#translate(move.envelope), again });
+        this.#record({ kind: "deliver", letter: this.#letterOf(move.envelope), again });
       }
       this.#save(node, crashedAfterSaves ?? Infinity);
       if (this.#isOver) break;
@@ -56,23 +51,12 @@ class ScheduleRecorder {
     return this.#events;
   }
 
-  #wipe(node: string, storageId: string): void {
+  #wipe(node: string): void {
     this.#record({ kind: "wipe", node });
     this.#record({ kind: "restart", node });
-    this.#mapStorageId(node, storageId);
   }
 
-  /** Maps the model's deterministic storage ID to the random one that the simulator generated. */
-  #mapStorageId(node: string, storageId: string): void {
-    this.#storageIds.set(storageId, this.#run.world.hosts.get(node)!.node!.voter.storageId);
-  }
-
-  /** Rewrites a datagram to use the simulator's storage IDs. */
-  #translate({ from, to, text: written, message }: Envelope): Letter {
-    let text = written;
-    for (const [storageId, simulatedId] of this.#storageIds) {
-      text = text.replaceAll(new RegExp(`"${storageId}(?=["@])`, "g"), `"${simulatedId}`);
-    }
+  #letterOf({ from, to, text, message }: Envelope): Letter {
     const sent = this.#run.world.inFlight.values().find((one) => one.to === to && one.text === text);
     return { from, to, type: sent?.type ?? message.type, text, sentBy: 0 };
   }

@@ -3,6 +3,7 @@ import { modelOf, type Sometimes } from "../../../src/sim/model_checker/model.ts
 import { Search } from "../../../src/sim/model_checker/search.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import type { Slip } from "../../../src/sim/bugs/bug.ts";
+import { findBug } from "../../../src/sim/bugs/index.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { boundedModel, searchAll } from "./models.ts";
@@ -51,15 +52,22 @@ longTest("allowing more crashes enlarges the state space", () => {
   assert(none < one && one < two, `${none}, ${one}, ${two}`);
 });
 
-longTest("the bootstrap model loses a disk only after all other members know that they are admitted", () => {
-  const model = boundedModel("founding", {});
+longTest("the bootstrap model creates a cluster for each combination of storage IDs, but only once they exist", () => {
   const early: Sometimes = {
     name: "too early",
-    holds: (nodes) =>
-      nodes.some(({ losses }) => losses > 0) && nodes.some((one) => one.losses === 0 && one.isUnregistered),
+    holds: (nodes) => nodes[2]!.losses === 0 && nodes.some(({ created }) => created.join().includes('"c1"')),
   };
-  const lost: Sometimes = { name: "lost", holds: (nodes) => nodes.some(({ losses }) => losses > 0) };
-  assertEquals([...searchAll({ ...model, sometimes: [early, lost] }).seen], ["lost"]);
+  const search = searchAll({
+    ...boundedModel("founding", { instances: 1, reach: { snapshot: [], sync: [], join: [] } }),
+    sometimes: [early],
+  });
+  const clusterIds = new Set(search.locals.all.flatMap(({ facts }) => facts.clusterId ?? []));
+  assertEquals([clusterIds.size, search.seen.size, search.isComplete], [8, 0, true]);
+});
+
+longTest("the bootstrap model catches a vote in the seat of a lost disk", () => {
+  const { counterexample } = searchAll(boundedModel("founding", {}, 3, findBug("votes-before-admission")));
+  assertEquals(counterexample?.violation.kind, "agreement");
 });
 
 Deno.test("the search reports a node's exception as a violation, with the path to it", () => {
