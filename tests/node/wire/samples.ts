@@ -47,6 +47,7 @@ export const MESSAGES: { readonly [Type in PeerMessage["type"]]: PeerMessage & {
       program: "1.2.3",
       founders: ["A", "B"],
       mode: "master",
+      bootstrap: { address: "a:1", firstInstance: 9, clusterId: "x7" },
     },
   },
   snapshot: {
@@ -84,6 +85,7 @@ export const REQUESTS: {
   explain: { operation: "explain", requestId, instanceNumber: 3 },
   advance: { operation: "advance", requestId, instanceNumber: 9, timeoutMs: 5000 },
   remove: { operation: "remove", requestId, member: "B", memory: null, timeoutMs: 5000 },
+  create: { operation: "create", requestId, memory: "a0" },
 };
 
 const from = { requestId, node: "A" };

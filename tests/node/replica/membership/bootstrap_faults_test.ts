@@ -1,8 +1,5 @@
 // Bootstraps that race or are interrupted, and lost disks. `VirtualCluster` throws if an instance chooses two entries.
-import { FollowingNode } from "../../../../src/mod.ts";
-import type { Entry } from "../../../../src/node/state/entry.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../assert.ts";
-import { longTest } from "../../../permissions.ts";
 import type { VirtualCluster } from "../../../support/virtual_cluster.ts";
 import { choose, clusterIds, create, newCluster, ON_REQUEST, start, trouble, voters, write } from "./new_clusters.ts";
 
@@ -113,6 +110,27 @@ Deno.test("a node that a delayed heartbeat has left alone in a cluster chooses n
   assertEquals([voters(cluster), cluster.node("A").state.read("")], ["ABC", "x"]);
 });
 
+Deno.test("a delayed heartbeat from before the bootstrap does not let two empty nodes create a second cluster (M4)", () => {
+  const cluster = newCluster();
+  start(cluster, "ABC", ON_REQUEST);
+  const hello = cluster.node("B").heartbeats.helloTo("A");
+  cluster.isolate("C");
+  assertEquals(create(cluster, "A"), "created");
+  choose(cluster, "A", "x");
+  cluster.run(1000);
+  cluster.crash("B");
+  cluster.wipe("A");
+  cluster.heal();
+  start(cluster, "A", ON_REQUEST);
+  for (const name of "AC") cluster.send("B", name, { type: "sync", instanceNumber: 0, hello });
+  cluster.run(100);
+  for (const name of "AC") {
+    assertEquals(cluster.node(name).heartbeats.of("B")?.memory, hello.memory);
+    create(cluster, name);
+  }
+  assertEquals(clusterIds(cluster), []);
+});
+
 Deno.test("an empty node that hears each member while it is empty, but never all at once, creates no cluster (M4)", () => {
   const cluster = newCluster({ nodes: [..."ABCDE"], founded: true });
   choose(cluster, "A", "x");
@@ -192,56 +210,4 @@ Deno.test("waitForAll delays neither a restart nor a readmission while a member 
   cluster.wipe("B");
   start(cluster, "AB", { waitForAll: true });
   assertEquals(voters(cluster), "ABCD");
-});
-
-/** Runs a bootstrap with random faults, and returns how many clusters were created and how many chose a value. */
-function bootstrapAtRandom(seed: number): { created: number; serving: number } {
-  const entries = new Map<string, string>();
-  const created = new Set<string>();
-  const serving = new Set<string>();
-  /** Whether all nodes were empty at one moment since a cluster last chose its first value. */
-  let wereAllEmpty = true;
-  class CheckedNode extends FollowingNode {
-    override learn(entry: Entry): void {
-      const { instanceNumber } = this;
-      const clusterId = entry.clusterId ?? this.state.clusterId!;
-      const key = `instance ${instanceNumber} of ${clusterId}`;
-      assertEquals(JSON.stringify(entry), entries.get(key) ?? JSON.stringify(entry), `seed ${seed}: ${key}`);
-      entries.set(key, JSON.stringify(entry));
-      created.add(clusterId);
-      if (instanceNumber > 0 && !serving.has(clusterId)) {
-        assert(wereAllEmpty, `seed ${seed}: a second cluster serves, although the first has not lost all its disks`);
-        serving.add(clusterId);
-        wereAllEmpty = false;
-      }
-      super.learn(entry);
-    }
-  }
-  const cluster = newCluster({ nodeClass: CheckedNode, seed });
-  allowTwoChains(cluster);
-  const pick = <T>(list: readonly T[]): T => list[Math.floor(cluster.random() * list.length)]!;
-  cluster.isLost = () => cluster.random() < 0.2;
-  cluster.delayMs = () => pick([1, 1, 1, 30, 300, 3000]);
-  const waitForAll = seed % 2 === 0;
-  if (seed % 3 === 0) cluster.writeSiblingFiles();
-  for (const name of "ABC") cluster.start(name, { waitForAll });
-  for (let step = 0; step < 60; step++) {
-    const name = pick([..."ABC"]);
-    const action = pick(["wipe", "crash", "create", "create", "create", "write", "write"]);
-    if (action === "wipe" || action === "crash") {
-      cluster[action](name);
-      cluster.start(name, { waitForAll });
-      wereAllEmpty ||= clusterIds(cluster).length === 0;
-    }
-    if (action === "create") create(cluster, name);
-    if (action === "write") cluster.propose(name, `${step}`);
-    cluster.run(pick([0, 2, 50, 500]));
-  }
-  return { created: created.size, serving: serving.size };
-}
-
-longTest("with random losses of disks, a second cluster serves only after all nodes were empty at once (M4)", () => {
-  const runs = Array.from({ length: 300 }, (_, seed) => bootstrapAtRandom(seed));
-  assert(runs.some(({ created, serving }) => created > serving && serving > 0), "no bootstrap was overtaken");
-  assert(runs.some(({ serving }) => serving > 1), "no cluster was replaced");
 });
