@@ -34,10 +34,10 @@ const promise = (number: number, node: string): ChainMessage => (
   { type: "promise", instanceNumber: 0, proposalId: id(number, node), acceptedId: null, acceptedValue: null }
 );
 
-/** The state after choosing these values in order. */
+/** The state after choosing these values in order, from instance 0 on. All seats are filled. */
 function stateAfter(...values: string[]): ChainState {
-  const founders = ["A", "B", "C"].map((name): [string, string] => [name, name]);
-  const state = new ChainState(new Members(founders));
+  const state = new ChainState(new Members([]));
+  state.restore(bootstrappedStates(["A", "B", "C"]).get("A")!.snapshot);
   for (const [instance, value] of values.entries()) state.apply(entryOf(value), instance);
   return state;
 }
@@ -58,7 +58,7 @@ function stateFile(values: string[], vote?: readonly [number: number, node: stri
   const proposalId = vote === undefined ? null : id(vote[0], vote[1]);
   const acceptedValue = vote === undefined ? null : entryOf(vote[2]);
   return {
-    memory: "m",
+    memory: "b0",
     wasMember: true,
     instanceNumber: values.length,
     snapshot: stateAfter(...values).save(),
@@ -130,7 +130,29 @@ Deno.test("the agreement checker counts a vote that was saved but not sent befor
   const { agreement } = createCheckers();
   decide(agreement, ["A", "B"], 0, 1, "A", "x");
   assertEquals(agreement.survived("B", stateFile([], [2, "C", "y"])), null);
-  assertViolation(agreement.survived("C", stateFile([], [2, "C", "y"])), "agreement", "decided twice");
+  const ofC = { ...stateFile([], [2, "C", "y"]), memory: "c0" };
+  assertViolation(agreement.survived("C", ofC), "agreement", "decided twice");
+});
+
+const emptyChain = () => new TrueChain(new ChainState(new Members(["A", "B", "C"].map((name) => [name, name]))));
+
+Deno.test("the agreement checker counts no vote in a seat without a storage ID", () => {
+  const agreement = new AgreementChecker(emptyChain());
+  decide(agreement, ["A", "B", "C"], 0, 1, "A", "x");
+  assertViolation(agreement.announced(witness("A", "x"), chosen("x")), "agreement", "nothing is decided there");
+});
+
+Deno.test("the agreement checker lets the first node that applies a bootstrap decide instance 0", () => {
+  const agreement = new AgreementChecker(emptyChain());
+  const applies = (name: string, skipTo: number) =>
+    agreement.announced(witness(name), {
+      kind: "chosen",
+      instanceNumber: 0,
+      entry: { clusterId: "id", skipTo },
+      results: [],
+    });
+  assertEquals([applies("A", 5), applies("B", 5)], [null, null]);
+  assertViolation(applies("C", 6), "agreement", "A has created that cluster with another entry");
 });
 
 /** An agreement checker for members with the storage IDs a0, b0 and so on. */

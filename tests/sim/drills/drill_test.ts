@@ -5,7 +5,7 @@ Deno.test("a drill asks its first node again if the master has exited, but waits
   for (const [master, expected] of [[null, ["chosen", "ABA"]], [{}, [undefined, "AB"]]]) {
     const hosts = new Map([["A", { node: {} }], ["B", { node: master }]]);
     const chain = { latest: { snapshot: { members: { members: [] } } } };
-    const world = { nowMs: 0, violation: null, hosts, options: { chain } };
+    const world = { nowMs: 0, violation: null, hosts, options: { clusters: { liveChain: chain } } };
     const answers = [{ result: "redirected", master: "B" }, { result: "proposed", outcome: "chosen" }];
     let asked = "";
     const drill: Drill = new Drill({
