@@ -119,6 +119,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
     [/^kv rollback$/, "`paxos kv get KEY --revision N` prints the value that it would write"],
     [/^lease (revoke|renew)$/, "`paxos lease show ID` lists the keys of the lease"],
     [/^(remove|secret)$/, "it refuses an unsafe change unless you add --force, and `paxos status` shows the nodes"],
+    [/^create$/, "it changes nothing unless all nodes are empty, which `paxos status` shows"],
     [/^quota$/, "without SIZE, it shows the present use and changes nothing"],
     [/^token (?!list)/, "try it on a copy of the token file, with --file"],
     [/^(backup|kv export)$/, "it changes no key, and `paxos kv list --keys` shows which ones there are"],

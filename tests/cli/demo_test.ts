@@ -46,13 +46,13 @@ longTest("the demo prompt sets values, shows their rounds, and kills, wipes and 
   await using cluster = new LocalCluster({ count: 3, printed: consoles.add });
   const client = await PaxosClient.open(cluster);
   await cluster.start();
-  // The bootstrap takes one to three instances, depending on when the nodes start.
   const first = (await awaitBootstrap(client, cluster.names, 20_000))!;
   const chosen = (count: number) => `chosen by instance ${first + count}`;
   const dialogue: Record<string, readonly string[]> = {
     "hello": ["...: -> ... prepare ...", "...: <- ... promise ...", '... accept ... "hello"', chosen(0)],
     "": [],
-    "explain 0": ["Instance 0 chose: admit ..."],
+    "explain 0": ["instance 0 created the cluster..."],
+    "explain 1": ["Instance 1 chose: ...hello..."],
     "kill C": ["C was killed"],
     "crash C": ["C is not running"],
     "set exit": [chosen(1)],

@@ -79,7 +79,7 @@ systemTest("nodes, commands and the library run on variables alone", async () =>
   }
   assertHidden(log.join("\n"));
   assertHidden(peer.log);
-  await printsHere("recover A", env, /set PAXOS_JOIN=true on every host/, directory.path);
+  await printsHere("recover A", env, /serve B --join/, directory.path);
 });
 
 systemTest("errors name the variable, and never a credential", async () => {

@@ -43,10 +43,7 @@ longTest("recover continues from a state file, keeps the old files, and refuses 
   assertStringIncludes(running.noted.join(), "nodes are running: A");
   await servers.stop("A");
   const old = Deno.readFileSync(servers.stateFile("A"));
-  const withoutJoin = await recover(...configure(servers));
-  assertEquals(withoutJoin.code, 2);
-  assertStringIncludes(withoutJoin.noted.join(), 'set "join": true');
-  const config = configure(servers, { join: true });
+  const config = configure(servers);
   const dryRun = await recover("--dry-run", ...config);
   assertStringIncludes(dryRun.printed[0]!, "A.json ends at instance");
   assertStringIncludes(dryRun.noted.join("\n"), "would become the only member of a new cluster");
