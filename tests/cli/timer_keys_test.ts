@@ -25,10 +25,10 @@ systemTest("the command line beside a pending and a failed timer", async (t) => 
   await servers.until("a timer has failed", () => stores().every(({ contents }) => contents.failedTimers.count === 1));
   const timerKeys = async () => Object.keys(await cluster.values()).filter((key) => key.includes(".timers"));
 
-  await t.step("a restore counts the room of the failed timer as free", async () => {
+  await t.step("a restore counts the room of the failed timer as used", async () => {
     await run(0, ["quota", "100kB"]);
-    await cluster.restore(0, fileOf({ report: "x".repeat(88_000) }), "--dry-run");
-    assertStringIncludes(await cluster.restore(1, fileOf({ report: "x".repeat(95_000) })), "is the limit");
+    await cluster.restore(0, fileOf({ report: "x".repeat(80_000) }), "--dry-run");
+    assertStringIncludes(await cluster.restore(1, fileOf({ report: "x".repeat(88_000) })), "is the limit");
   });
 
   await t.step("kv del names a command that cancels the timer, also with --repair", async () => {

@@ -86,28 +86,22 @@ Deno.test("timers beyond one page are retried once each, and cancelled by name i
   assertEquals(cluster.everywhere(".timers", { state: "pending" }).timers.length, 1);
 });
 
-Deno.test("the oldest failed timers are dropped and counted above a tenth of the quota, and as the store fills", () => {
+Deno.test("failed timers are never dropped: they wait in a full store, which can still be emptied", () => {
   const cluster = new MachineCluster(Mail);
-  const expectKept = (maxBytes: number, total: number) => {
-    cluster.run(3000);
-    const { bytes } = cluster.node("B").state.store.contents.failedTimers;
-    const { failed, dropped } = statusOf(cluster).timers!;
-    assert(bytes <= maxBytes && bytes > maxBytes - 200, `${bytes} bytes`);
-    assertEquals(failed + dropped, total);
+  const counts = () => {
+    cluster.run(20_000);
+    const { failed, waiting } = cluster.everywhere(".timers.counts").timers;
+    return [failed, waiting];
   };
-  cluster.write({ value: null, steps: [], quota: 100_000 });
-  const newest = plan(cluster, 300, 10, "send");
-  plan(cluster, 5, 10_000, "send");
-  expectKept(10_000, 300);
+  plan(cluster, 300, 10, "send");
+  plan(cluster, 5, 30_000, "send");
+  assertEquals(counts(), [300, 0]);
   assert(cluster.logged("has failed").length < 100);
-  for (const size of [88_000, 93_000, 96_000]) cluster.write({ key: "ballast", value: "x".repeat(size) });
-  expectKept(2000, 300);
-  assertEquals(cluster.everywhere(".timers", { id: newest }).timers.length, 1);
-  cluster.write({ value: null, steps: [], quota: 50_000 });
-  expectKept(2000, 305);
-  pages(cluster, ".timers.cancel", { state: "failed" });
-  cluster.run(2500);
-  assertEquals(findingsOf(cluster), []);
+  cluster.write({ value: null, steps: [], quota: 10_000 });
+  assertEquals(counts(), [300, 5]);
+  assertEquals(findingsOf(cluster).map(({ code }) => code), ["waiting_timers", "failed_timers"]);
+  assertEquals(pages(cluster, ".timers.cancel", { state: "failed" }), [300]);
+  assertEquals(counts(), [5, 0]);
 });
 
 Deno.test("a store that is loaded from disk counts its failed timers", () => {
@@ -174,12 +168,10 @@ function crowdedCluster(): MachineCluster {
 const isReportedFull = (cluster: MachineCluster) =>
   nodeFindings("B", statusOf(cluster)).some(({ code }) => code === "full_store");
 
-Deno.test("failed timers raise no full_store, and give up their room to a write at its first attempt", () => {
+Deno.test("failed timers count towards the quota", () => {
   const cluster = crowdedCluster();
-  assert(!isReportedFull(cluster));
-  assertEquals(cluster.write({ key: "report", value: "x".repeat(17_000) }).outcome, "not_chosen");
-  assertEquals(cluster.write({ key: "report", value: "x".repeat(13_000) }).outcome, "chosen");
-  cluster.run(3000);
-  assert(statusOf(cluster).usage!.bytes <= 100_000);
   assert(isReportedFull(cluster));
+  assertEquals(cluster.write({ key: "report", value: "x".repeat(13_000) }).outcome, "not_chosen");
+  pages(cluster, ".timers.cancel", { state: "failed" });
+  assertEquals(cluster.write({ key: "report", value: "x".repeat(13_000) }).outcome, "chosen");
 });

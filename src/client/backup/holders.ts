@@ -1,5 +1,5 @@
 // Recognizes the keys of elections and locks. Writing or deleting one would stop its holder, or let a second one start.
-import { ELECTION_FLAGS } from "../../node/state/store/row.ts";
+import { ELECTION_FLAGS, isElectionFlags } from "../../node/state/store/row.ts";
 import { parseRecord } from "../jobs/record.ts";
 import type { Item } from "./item.ts";
 import type { StoredItem } from "./store_contents.ts";
@@ -8,18 +8,12 @@ import type { StoredItem } from "./store_contents.ts";
 const SEMAPHORE_FLAGS = String(0xe0f69a2baa414de0n);
 
 /**
- * Whether the key belongs to an election, a semaphore, a lock that is held, or a job's run. The first two have fixed
- * flags. The flags of a job's key vary, so it is recognized by the record in its value.
+ * Whether the key belongs to an election, a semaphore, a lock that is held, or a job's run. A job's record
+ * from an earlier release may have no flags.
  */
 export function isHeld({ value, flags, lease, lockIndex }: StoredItem): boolean {
-  if (flags === ELECTION_FLAGS || flags === SEMAPHORE_FLAGS) return true;
-  return (lease !== undefined && lockIndex !== undefined) || !!parseRecord(value)?.run;
-}
-
-/** Whether this is the record of a job that nobody runs any more. */
-export function isFinishedJob({ value }: Item): boolean {
-  const state = parseRecord(value)?.state;
-  return state === "over" || state === "failed";
+  if (isElectionFlags(flags) || flags === SEMAPHORE_FLAGS) return true;
+  return (lease !== undefined && lockIndex !== undefined) || parseRecord(value) !== null;
 }
 
 /**

@@ -3,8 +3,7 @@ import { crc32 } from "node:zlib";
 import type { CallOptions, PaxosClient } from "../client.ts";
 import { compareKeys } from "../../node/state/store/key_order.ts";
 import { itemTooLarge, keyError, MAX_KEYS, MAX_QUOTA_BYTES } from "../../node/state/limits.ts";
-import { countedUsage } from "../../node/protocol/status_reports.ts";
-import { isFinishedJob, isHeld, namesHolder } from "./holders.ts";
+import { isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { firstOfMachine } from "./machine_header.ts";
 import type { MachineRestore } from "./machine_restore.ts";
@@ -124,8 +123,7 @@ export async function planWrites(
     ({ usage, machine = machine } = await describeStore(client, first, options));
     restore.check(machine, header, layout);
   }
-  // A machine's restore may delete the failed timers itself, and their room must not be counted twice.
-  const before = header ? usage! : countedUsage(usage!);
+  const before = usage!;
   let bytes = before.bytes;
   let done = 0;
   using owned = new DisposableStack();
@@ -176,7 +174,7 @@ export async function planWrites(
 function actionFor(item: Item, old: StoredItem | undefined, overwrite: boolean): Action {
   if (old === undefined) return namesHolder(item) ? "held" : "create";
   const isSame = old.value === item.value && isSameContent(old, item);
-  if (isHeld(item) || (isHeld(old) && !isFinishedJob(old))) return old.value === item.value ? "same" : "held";
+  if (isHeld(item) || isHeld(old)) return old.value === item.value ? "same" : "held";
   // Overwrite an equal value too if it has got a lease since the backup, because it would otherwise expire.
   if (isSame && (old.lease === undefined || !overwrite)) return "same";
   return !overwrite ? "conflict" : sizeOf(item) < sizeOf(old) ? "shrink" : "replace";

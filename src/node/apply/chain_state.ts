@@ -132,6 +132,15 @@ export class ChainState {
     return this.#clusterId;
   }
 
+  /**
+   * See `StoreLimits.usesOldRules`.
+   *
+   * @internal
+   */
+  get usesOldRules(): boolean {
+    return this.#version < PROTOCOL_VERSION;
+  }
+
   /** The limit on the size of the store, in bytes. */
   get quota(): number {
     return this.#quota;
@@ -160,6 +169,7 @@ export class ChainState {
     const { members = [], updates = [], now = 0, idleUpTo, clusterId, lease } = entry;
     const { store } = this;
     this.#saved = this.#head = null;
+    this.#version = entry.version ?? this.#version;
     if (idleUpTo !== undefined) this.sessions.forget(idleUpTo);
     for (const change of members) this.members.apply(change, instanceNumber);
     // Proposers estimate the time independently, and cluster time must not go backwards.
@@ -175,7 +185,6 @@ export class ChainState {
     }
     if (store.leases.size === 0) this.leaseClock.dropMarks();
     store.endEntry(instanceNumber);
-    this.#version = PROTOCOL_VERSION;
     this.#quota = results.findLast(isNewQuota)?.update.quota ?? this.#quota;
     this.#clusterId ??= clusterId;
     this.#leaseWindowMs = lease?.windowMs ?? this.#leaseWindowMs;

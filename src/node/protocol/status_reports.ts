@@ -18,17 +18,6 @@ export interface StoreUsage {
   readonly commandBytes?: readonly (readonly [token: string, bytes: number])[];
   /** An estimate of the memory that this node's indexes take. They do not count towards `bytes`. */
   readonly indexBytes?: number;
-  /**
-   * The part of `bytes` and `keys` that failed timers give up to other writes. Absent if there is none.
-   *
-   * @internal
-   */
-  readonly reclaimable?: { readonly bytes: number; readonly keys: number };
-}
-
-/** Returns the usage that counts towards the limits of the store. */
-export function countedUsage({ reclaimable, ...usage }: StoreUsage): StoreUsage {
-  return { ...usage, bytes: usage.bytes - (reclaimable?.bytes ?? 0), keys: usage.keys - (reclaimable?.keys ?? 0) };
 }
 
 /** Compares one limit of a node's host with what the store needs, by estimate. */

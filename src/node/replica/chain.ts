@@ -1,6 +1,7 @@
 import type { Chosen, PaxosInstance } from "../../paxos/instance/instance.ts";
 import type { AcceptMessage } from "../../paxos/instance/messages.ts";
 import type { Entry } from "../state/entry.ts";
+import { PROTOCOL_VERSION } from "../state/protocol_version.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS, wholeUpdateBytes } from "./whole_updates.ts";
 import { admit, reasonToDrop, route } from "./inbound.ts";
@@ -60,6 +61,7 @@ export class Chain extends Parts {
     entry = this.instanceSkip.replace(entry);
     entry = this.idleSessions.addTo(entry);
     entry = this.identity.addTo(entry);
+    if (entry !== null && this.state.usesOldRules) entry = { ...entry, version: PROTOCOL_VERSION };
     return this.time.addTo(entry);
   }
 

@@ -2,7 +2,6 @@
 // show.
 import type { ShortageCode, ShortageReport } from "../protocol/diagnostic.ts";
 import type { StatusResult } from "../protocol/requests.ts";
-import { countedUsage } from "../protocol/status_reports.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_KEYS } from "../state/limits.ts";
 import { describeNearlyFull, describeNoRoom, fullness, isUsedOtherwise, shortagesOf } from "./capacity.ts";
@@ -69,9 +68,8 @@ function volatileState(name: string, type: string): ShortageFinding {
 
 function storeShortages({ usage, noRoom }: Levels, hosts: readonly Host[]): ShortageReport<ShortageCode>[] {
   if (usage === undefined) return [];
-  const counted = countedUsage(usage);
-  const full = describeNearlyFull(counted);
-  const { keys, leaseBytes, maxLeaseBytes } = counted;
+  const full = describeNearlyFull(usage);
+  const { keys, leaseBytes, maxLeaseBytes } = usage;
   const lacking = (noRoom ?? []).flatMap(({ name, resource }) =>
     hosts.find((host) => host.name === name)?.capacity?.find((report) => report.resource === resource) ?? []
   );

@@ -102,6 +102,13 @@ export interface Holder {
 
 /** What an instance chooses. All parts are optional, and are applied in this order. */
 export interface Entry {
+  /**
+   * The protocol version from this entry on. Only the first entry after an upgrade states it, so a vote that the
+   * previous release has saved keeps its effect.
+   *
+   * @internal
+   */
+  readonly version?: number;
   /** Changes of the members. They take effect in the next instance. */
   readonly members?: readonly MemberChange[];
   /** The new holder of the lease. */

@@ -31,6 +31,7 @@ const CODES = {
   /** The call has crashed a node. */
   fatal: ["refused", "bug"],
   machine_key: ["refused", "argument"],
+  election_key: ["refused", "argument"],
   restoring: ["refused", "unavailable"],
   /** This state machine cannot take such an update. */
   invalid: ["refused", "argument"],
@@ -224,6 +225,10 @@ export const REFUSALS = {
     code: "machine_key",
     text: `the prefix includes the state machine's keys in ${own}: delete narrower prefixes`,
   }),
+  electionKey: (key: string) => ({
+    code: "election_key",
+    text: `the key ${quote(key)} belongs to paxos elect or acquire: use another key, or delete it to evict its holder`,
+  }),
   restoring: () => ({
     code: "restoring",
     text: "a restore of the state machine is unfinished: wait for it, or run paxos restore again",
@@ -250,6 +255,7 @@ export const STEP_FAILURES = {
   otherValue: (key: string) => mismatch(key, "has another value"),
   otherLease: (key: string, id: string) => mismatch(key, `is not attached to lease ${id}`),
   held: (key: string, id: string) => ["locked", `lease ${id} holds the key ${quote(key)}`],
+  elected: (key: string) => ["locked", `an election holds the key ${quote(key)}`],
   delayed: (key: string) => ["locked", `the key ${quote(key)} is in its lock delay`],
   noLease: (id: string) => ["no_lease", `lease ${id} has ended or never existed`],
   leaseExists: (id: string) => ["lease_exists", `the lease ID ${id} is in use`],

@@ -1,6 +1,5 @@
 // Schemas of transactions and of the records of the store.
 import type { StoreUsage } from "../protocol/requests.ts";
-import type { Reclaimable } from "../state/store/writer.ts";
 import {
   keyError,
   MAX_LEASE_MS,
@@ -136,5 +135,4 @@ export const usage: Shape = recordOf<StoreUsage>("remove", {
   quota: whole(),
   commandBytes: listOf(tuple([text(), whole()])),
   indexBytes: whole(),
-  reclaimable: recordOf<Reclaimable>("remove", { bytes: whole(), keys: whole() }),
 });

@@ -1,8 +1,7 @@
-// Finds out whether an election holds a key. The store cannot: an election's holder needs no key lease, and
-// only a contender's clock can tell that it has died.
+// Finds out whether the holder of an election has died. The store cannot: only a contender's clock can tell.
 import { claimOf, keyLeaseOf } from "../../client/leases/claim.ts";
 import { keyValueOf } from "../../node/state/store/row.ts";
-import type { KeyConditions, KeyValue } from "../../node/state/store/steps.ts";
+import type { KeyValue } from "../../node/state/store/steps.ts";
 import type { Access } from "../http/access/access.ts";
 import { hasCopy } from "../http/node_view.ts";
 import type { StoreOptions } from "../http/store.ts";
@@ -19,25 +18,16 @@ interface Holder extends Pick<KeyValue, "revision" | "createRevision"> {
 
 const holdersByNode = new WeakMap<StoreOptions["node"], Map<string, Holder>>();
 
-/** What a session needs to know before it locks a key. */
-export interface KeyState {
-  /** Fails if an election takes the key meanwhile. */
-  readonly condition: KeyConditions;
-  /** `abandoned` if the key lease that states a dead holder's ttl remains, and would block the lock for an hour. */
-  readonly election: "none" | "alive" | "ended" | "abandoned";
-}
-
-/** With `mayBeStale`, this uses the node's own copy where possible, which saves a read. */
-export async function inspectKey(access: Access, key: string, mayBeStale: boolean): Promise<KeyState> {
+/**
+ * Returns the revision of a key whose election has lost its holder; otherwise `null`. The node's own copy saves a read.
+ * It may be stale, so only a write that expects this revision is safe.
+ */
+export async function revisionOfDeadHolder(access: Access, key: string): Promise<number | null> {
   const options = access.read({ key });
-  const isLocal = mayBeStale && hasCopy(options.node);
+  const isLocal = hasCopy(options.node);
   const row = isLocal ? options.node.state.store.rows.get(key) : undefined;
   const found = isLocal ? row && keyValueOf(row) : await readKey(options, key);
-  const condition = { ifRevision: found?.revision ?? 0 };
-  if (found && keyLeaseOf(found) !== undefined) return { condition: { ifLease: found.lease! }, election: "none" };
-  if (!found || !claimOf(found.value, found)) return { condition, election: "none" };
-  if (!mayBeAlive(options, found)) return { condition, election: found.lease === undefined ? "ended" : "abandoned" };
-  return isLocal ? await inspectKey(access, key, false) : { condition, election: "alive" };
+  return found && keyLeaseOf(found) === undefined && !mayBeAlive(options, found) ? found.revision : null;
 }
 
 async function readKey({ reads }: StoreOptions, key: string): Promise<KeyValue | undefined> {
@@ -50,7 +40,8 @@ async function readKey({ reads }: StoreOptions, key: string): Promise<KeyValue |
 /** Like any contender, presumes a holder dead once it has seen the same write for the holder's whole ttl. */
 function mayBeAlive({ node, client }: StoreOptions, found: KeyValue): boolean {
   const claim = claimOf(found.value, found);
-  if (!claim?.ttlMs) return false;
+  // The record of a finished job has no ttl. It must stay, or the run could be repeated.
+  if (!claim?.ttlMs) return true;
   const holders = holdersByNode.get(node) ?? new Map<string, Holder>();
   holdersByNode.set(node, holders);
   const { key, revision, createRevision } = found;

@@ -100,8 +100,8 @@ export async function commit(access: Access, steps: readonly KvStep[]): Promise<
 
 export function failureOf(failure: ReadFailure | Exclude<KvWriteOutcome, { outcome: "chosen" }>): RequestError {
   if (failure.outcome === "unknown") return new RequestError(`the outcome is unknown: ${failure.reason}`, 500);
-  // No retry can write a machine's key. Clients repeat a 500, and expect the JSON of a transaction with a 409.
-  if (failure.code === "machine_key") return new RequestError(failure.reason, 403);
+  // No retry can write these keys. Clients repeat a 500, and expect the JSON of a transaction with a 409.
+  if (failure.code === "machine_key" || failure.code === "election_key") return new RequestError(failure.reason, 403);
   const status = failure.cause === "too_large" ? 413 : failure.cause === "no_room" ? 507 : 500;
   return new RequestError(failure.reason, status);
 }

@@ -176,7 +176,7 @@ function statusGauges(name: string, status: StatusResult, namesTokens: boolean):
     ],
     ...timers === undefined ? [] : [
       gauge("paxos_timers_failed", "Number of failed timers that are kept", timers.failed),
-      gauge("paxos_timers_dropped", "Number of failed timers that were dropped to save room", timers.dropped),
+      gauge("paxos_timers_dropped", "Number of failed timers that an earlier release has dropped", timers.dropped),
     ],
     gauge("paxos_receiving", "Whether this node is receiving the store", Number(transfer !== undefined)),
     gauge("paxos_transfer_remaining_bytes", "Size of the keys that this node has yet to receive", remainingBytes),

@@ -75,7 +75,7 @@ Deno.test("in a full store, an action whose last worker has died does not block 
   assertEquals(post.states(), ["failed", "running"]);
 });
 
-Deno.test("a full store drops failed timers, but no failed action or result", () => {
+Deno.test("a full store drops no failed timer, action or result", () => {
   const post = new ClusterPost();
   const text = "x".repeat(3000);
   post.do("setBroken", true);
@@ -88,11 +88,11 @@ Deno.test("a full store drops failed timers, but no failed action or result", ()
   post.finish(last, recording("fails without room"));
   post.wait(3000);
   const { failed, dropped } = post.cluster.node("B").health.status(null).timers!;
-  assertEquals({ failed, dropped }, { failed: 2, dropped: 1 });
+  assertEquals({ failed, dropped }, { failed: 3, dropped: 0 });
   post.setQuota(1e6);
   post.do("setBroken", false);
   post.do(".timers.retry", { state: "failed" });
   post.wait(5000);
-  assertEquals(post.log().sort(), ["fails without room", text]);
+  assertEquals(post.log().sort(), ["fails without room", text, text]);
   assertEquals(post.claim().length, 1);
 });

@@ -148,7 +148,7 @@ function randomCall(random: Random): Call {
     [command, { writes, result: "1".repeat(random.pick([1, 2000])) }],
     [{ ...command, idempotencyKey: "key" }, { writes, ...random.pick([{ result: "1" }, { refusal: "no" }]) }],
     [timer, random.pick([{ writes }, { refusal: text() }, { refusal: "full", lacksRoom: true }])],
-    [random.pick([migrationUpdate(1), maintenanceUpdate(".timers.drop", 1)]), { writes }],
+    [random.pick([migrationUpdate(1), maintenanceUpdate(".idempotency.expire", null)]), { writes }],
     [{ ...COMMAND, value: null, restores: true, steps }],
   ]);
 }

@@ -14,7 +14,7 @@ async function start() {
   const run = <T>(promise: Promise<T>): Promise<T> => hosts.runtime.run(promise);
   const client = await run(hosts.servers.client());
   await run(client.kv.txn([{ op: "grant", lease: "session" }]));
-  /** `interfere` runs between each look at the key and the write. */
+  /** `interfere` runs before each write. */
   async function lock(interfere?: () => Promise<unknown>, verbs = ["lock"]): Promise<boolean> {
     const txn: typeof client.kv.txn = async (steps) => {
       await interfere?.();
@@ -40,18 +40,20 @@ for (const [kind, ttlMs] of [["service", 10_000], ["service", 3000], ["job", 300
     assert(!await hosts.lock());
     await hosts.advance(200);
     const read = async () => Object(await hosts.run(hosts.client.kv.get("it"))).entry;
-    const { revision, createRevision } = await read();
+    const { revision } = await read();
     assert(!await hosts.lock(undefined, ["lock", "check-not-exists"]));
     assertEquals((await read()).revision, revision);
     assert(await hosts.lock());
-    assertEquals((await read()).createRevision, createRevision);
+    assertEquals((await read()).lease, "session");
   });
 }
 
-systemTest("a session locks the key of a finished job at once", async () => {
+systemTest("a session does not erase the record of a finished job", async () => {
   await using hosts = await start();
   await hosts.run((await hosts.job("a", { tookMs: 100 })).left);
-  assert(await hosts.lock());
+  assert(!await hosts.lock());
+  await hosts.advance(120_000);
+  assert(!await hosts.lock());
 });
 
 systemTest("a lock fails if an election overtakes it, but not because of constant plain writes", async () => {
@@ -63,12 +65,10 @@ systemTest("a lock fails if an election overtakes it, but not because of constan
     assert(!await lock(elect));
   }
   await run(kv.delete("it"));
-  assert(!await lock(elect, ["set", "lock"]));
-  await run(kv.delete("it"));
   assert(await lock(() => kv.put("it", "data")));
 });
 
-systemTest("?acquire and the verb lock fail until client.acquire has released the key", async () => {
+systemTest("writes and locks fail until client.acquire has released the key", async () => {
   await using http = await HttpCluster.start();
   const [a, b] = http.urls;
   const Session = (await ask(a, "PUT", "session/create")).json.ID;
@@ -76,7 +76,8 @@ systemTest("?acquire and the verb lock fail until client.acquire has released th
   const held = await (await http.servers.client()).acquire("k");
   assertEquals((await ask(a, "PUT", `kv/k?acquire=${Session}`)).text, "false");
   assertEquals((await txn("lock")).status, 409);
-  assertEquals((await txn("set", "lock")).json.Errors, [{ OpIndex: 1, What: 'an election holds the key "k"' }]);
+  assertEquals((await txn("get", "lock")).json.Errors, [{ OpIndex: 1, What: 'an election holds the key "k"' }]);
+  assertEquals([(await ask(a, "PUT", "kv/k")).status, (await txn("set", "lock")).status], [403, 403]);
   assertEquals((await ask(a, "PUT", `kv/k?acquire=${crypto.randomUUID()}`)).status, 500);
   await held.release();
   assertEquals((await txn("set", "lock", "unlock", "lock")).status, 200);

@@ -7,7 +7,6 @@ import type { Rollout } from "../deploys/rollout.ts";
 import { bytesByToken } from "../replicated/command_bytes.ts";
 import { OVERLONG_ADVICE } from "../../state/refusals.ts";
 import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "../deploys/rollout_report.ts";
-import { reclaimableIn } from "../timers/replicated/failed_timers.ts";
 import { TIMERS } from "../replicated/program.ts";
 import { timerActivity, timerReport } from "../timers/timer_report.ts";
 import { indexTroubles } from "../indexes/index_report.ts";
@@ -70,12 +69,10 @@ export function keyedReports(
       return { ...machineReport(node, rollout), timers, troubles };
     },
     usage() {
-      const { contents, commandBytes } = node.state.store;
-      const reclaimable = reclaimableIn(contents, node.state);
+      const { commandBytes } = node.state.store;
       const indexBytes = node.state.indexes.bytes;
       return {
         ...(indexBytes > 0 && { indexBytes }),
-        ...(reclaimable.keys > 0 && { reclaimable }),
         ...(commandBytes && { commandBytes: bytesByToken(commandBytes) }),
       };
     },

@@ -3,13 +3,7 @@ import type { Hello } from "../../protocol/messages.ts";
 import { describeText } from "../../state/entry_text.ts";
 import { expiryUpdate } from "../replicated/kept_answers.ts";
 import { recurrenceUpdate } from "../timers/replicated/recurrences.ts";
-import {
-  isMaintenance,
-  isMigration,
-  type MaintenanceUpdate,
-  maintenanceUpdate,
-} from "../replicated/maintenance_updates.ts";
-import { excessFailures } from "../timers/replicated/failed_timers.ts";
+import { isMaintenance, isMigration, type MaintenanceUpdate } from "../replicated/maintenance_updates.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { fnv1a } from "../../state/hash.ts";
 import type { KeyedNode } from "../runtime_node.ts";
@@ -62,15 +56,12 @@ export class Maintenance {
   }
 
   next(): MaintenanceUpdate | null {
-    const { env, state: { quota, runner, store } } = this.node;
-    if (env.now() < this.#retryAtMs) return null;
-    if (env.now() >= this.#compareAtMs) {
-      const update = recurrenceUpdate(store.rows, runner.program.recurring);
-      if (update !== null && this.#isDeclaredByQuorum) return update;
-      this.#compareAtMs = env.now() + COMPARE_INTERVAL_MS;
-    }
-    const excess = excessFailures(store.contents, quota);
-    return excess === 0 ? null : maintenanceUpdate(".timers.drop", excess);
+    const { env, state: { runner, store } } = this.node;
+    if (env.now() < Math.max(this.#retryAtMs, this.#compareAtMs)) return null;
+    const update = recurrenceUpdate(store.rows, runner.program.recurring);
+    if (update !== null && this.#isDeclaredByQuorum) return update;
+    this.#compareAtMs = env.now() + COMPARE_INTERVAL_MS;
+    return null;
   }
 
   /** Returns the update that deletes the next page of expired answers. It needs none of the machine's code. */

@@ -9,7 +9,6 @@ export type MaintenanceCall =
   | readonly [name: ".migrate", version: number]
   | readonly [name: ".migrate.handOver", buildId: string | null]
   | readonly [name: ".recurring", periods: Periods]
-  | readonly [name: ".timers.drop", count: number]
   | readonly [name: ".idempotency.expire", none: null];
 
 export type MaintenanceUpdate = Update & { readonly value: string; readonly timer: typeof MAINTENANCE_KEY };

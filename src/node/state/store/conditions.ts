@@ -2,9 +2,10 @@
 import { ALL_VALUES } from "../limits.ts";
 import { type FailedStep, type Refusal, REFUSALS, STEP_FAILURES } from "../refusals.ts";
 import type { Command } from "../state_machine.ts";
-import { attributesOf } from "./row.ts";
+import { attributesOf, isElectionFlags } from "./row.ts";
 import { type KeyConditions, revisionOf, type Row } from "./steps.ts";
 import type { Store } from "./store.ts";
+import type { Writer } from "./writer.ts";
 
 /** Returns why a plain write is refused, or `null`. */
 export function commandRefusal({ key = "", expect, expectInstance }: Command, store: Store): Refusal | null {
@@ -36,6 +37,11 @@ export function unmetCondition(
   }
   if (ifValue !== undefined && (attributesOf(row).binary || ifValue !== row[1])) return STEP_FAILURES.otherValue(key);
   return ifLease === undefined || ifLease === attributesOf(row).lease ? null : STEP_FAILURES.otherLease(key, ifLease);
+}
+
+/** Whether a write with these flags would replace the holder of an election, or the record of a job, with data. */
+export function overwritesElection({ store, limits }: Writer, key: string, flags: string | undefined): boolean {
+  return isElectionFlags(attributesOf(store.rows.get(key)).flags) && !isElectionFlags(flags) && !limits.usesOldRules;
 }
 
 /** Returns why no other lease than `holder` can acquire a key, or `null`. */

@@ -1,7 +1,7 @@
-import { type Outcome, type Refusal, refused } from "../refusals.ts";
+import { type Outcome, type Refusal, REFUSALS, refused } from "../refusals.ts";
 import type { Entry } from "../entry.ts";
 import type { Command, CommandPlace } from "../state_machine.ts";
-import { commandRefusal } from "./conditions.ts";
+import { commandRefusal, overwritesElection } from "./conditions.ts";
 import { type KeyAttributes, POSITIONS, revisionAt, type Row } from "./steps.ts";
 import type { Store, StoredLease } from "./store.ts";
 import { APPLIED, applyExpiry, applyUpdate, type Write } from "./transactions.ts";
@@ -43,6 +43,8 @@ export class DirectWriter implements Writer {
   write(command: Command, attributes?: KeyAttributes): Outcome {
     const refusal = this.refusal(command);
     if (refusal !== null) return refused(refusal);
+    const { key = "", value } = command;
+    if (value !== null && overwritesElection(this, key, attributes?.flags)) return refused(REFUSALS.electionKey(key));
     this.store.write(command, this.revision, attributes);
     return APPLIED;
   }

@@ -9,8 +9,8 @@ import type { KeyAttributes, SetStep, Step } from "./steps.ts";
 import type { Provisional, Store } from "./store.ts";
 import { type FailedStep, type Outcome, type Refusal, type RefusalCode, REFUSALS, STEP_FAILURES } from "../refusals.ts";
 import { isStandIn } from "../stand_in.ts";
-import { attributesOf, isUnchanged, pickContent } from "./row.ts";
-import { lockFailure, unmetCondition } from "./conditions.ts";
+import { attributesOf, isElectionFlags, isUnchanged, pickContent } from "./row.ts";
+import { lockFailure, overwritesElection, unmetCondition } from "./conditions.ts";
 import type { StoreSize, Writer } from "./writer.ts";
 
 export type Write = Omit<Update, "session">;
@@ -19,7 +19,7 @@ export const APPLIED: Applied = { applied: true };
 
 const TOO_MANY_CHANGES = REFUSALS.tooManyChanges(MAX_CHANGE_BYTES);
 
-/** Room beyond `MAX_KEYS` for keys with a lease. */
+/** Room beyond `MAX_KEYS` for keys with a lease, and those of elections. */
 export const RESERVED_KEYS = 200;
 
 /** Any update that changes more keys than this also exceeds `MAX_CHANGE_BYTES`. */
@@ -76,20 +76,20 @@ function exceededLimit(
   before: StoreSize,
   { changes, weight }: Provisional,
 ): Refusal | null {
-  const { store, limits: { quota } } = writer;
+  const { store, limits: { quota, usesOldRules } } = writer;
   const { rows, leases } = store;
-  const hasLease = steps?.some(usesLease) ?? false;
+  const hasReserve = steps?.some(usesOldRules ? usesLease : usesReserve) ?? false;
   const reclaimable = writer.reclaimable?.();
   const bytes = store.bytes - (reclaimable?.bytes ?? 0);
   const keys = rows.size - (reclaimable?.keys ?? 0);
-  const isFull = bytes > quota + (hasLease ? LEASED_RESERVE_BYTES : writer.reserveBytes?.(before) ?? 0);
+  const isFull = bytes > quota + (hasReserve ? LEASED_RESERVE_BYTES : writer.reserveBytes?.(before) ?? 0);
   if (isFull && (rows.bytes > before.rowBytes || store.mayDelayMoreKeys())) {
     return REFUSALS.valuesFull(bytes, quota);
   }
   if (leases.bytes > Math.max(before.leaseBytes, MAX_LEASE_BYTES)) {
     return REFUSALS.leasesFull(leases.bytes, MAX_LEASE_BYTES);
   }
-  if (rows.size > before.keys && keys > MAX_KEYS + (hasLease ? RESERVED_KEYS : 0)) {
+  if (rows.size > before.keys && keys > MAX_KEYS + (hasReserve ? RESERVED_KEYS : 0)) {
     return REFUSALS.tooManyKeys(keys, MAX_KEYS);
   }
   if (jsonBytesOf(changes, weight) > MAX_CHANGE_BYTES) return TOO_MANY_CHANGES;
@@ -129,7 +129,11 @@ export function applyExpiry(
   store.commit(writer.revision);
 }
 
-export function usesLease(step: Step): boolean {
+export function usesReserve(step: Step): boolean {
+  return usesLease(step) || (step.op === "set" && isElectionFlags(step.flags));
+}
+
+function usesLease(step: Step): boolean {
   return step.op === "set" && (step.lease !== undefined || step.ifLease !== undefined);
 }
 
@@ -203,6 +207,7 @@ function set(writer: Writer, step: SetStep): FailedStep | Refusal | null {
   const lease = keepLease ? holder : step.lease;
   const fail = (failure: FailedStep): FailedStep | Refusal => writer.refusal({ key, value }) ?? failure;
   if (lease !== undefined && store.lease(lease) === undefined) return fail(STEP_FAILURES.noLease(lease));
+  if (acquire && overwritesElection(writer, key, step.flags)) return fail(STEP_FAILURES.elected(key));
   const isNewHolder = acquire === true && holder !== lease;
   const locked = isNewHolder ? lockFailure(key, holder, store) : null;
   if (locked !== null) return fail(locked);

@@ -7,6 +7,11 @@ import type { Store, StoredLease } from "./store.ts";
 /** The replicated settings, which may change between entries. */
 export interface StoreLimits {
   readonly quota: number;
+  /**
+   * Set until an entry states this release's protocol version. An earlier entry may be a vote that release 0.9 has
+   * saved, and that another node has already applied by its rules.
+   */
+  readonly usesOldRules?: boolean;
 }
 
 /** The size of the store before an update. */
@@ -16,7 +21,7 @@ export interface StoreSize {
   readonly keys: number;
 }
 
-/** The size of the rows that are dropped when writes need their room. */
+/** The size of the rows that release 0.9 dropped when writes needed their room. */
 export interface Reclaimable {
   readonly bytes: number;
   readonly keys: number;
@@ -36,7 +41,7 @@ export interface Writer {
   write(command: Command, attributes?: KeyAttributes): Outcome;
   endLease(lease: StoredLease): void;
   /** Returns the part of the store that does not count towards its limits. */
-  reclaimable?(): Reclaimable;
+  reclaimable?(): Reclaimable | undefined;
   /** Returns how far the provisional changes may exceed the quota. */
   reserveBytes?(before: StoreSize): number;
   /** Returns why they must not be committed although they are within the store's limits, or `null`. */

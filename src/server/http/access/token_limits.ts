@@ -5,10 +5,10 @@ import { formatBytes } from "../../../node/state/byte_sizes.ts";
 import { LEASED_RESERVE_BYTES, MAX_KEYS, MAX_LEASE_BYTES } from "../../../node/state/limits.ts";
 import { bytesByToken } from "../../../node/machine/replicated/command_bytes.ts";
 import { leaseBytes } from "../../../node/state/sizes.ts";
-import { attributesOf, isElectionFlags, pickAttributes, rowBytes, storedBytes } from "../../../node/state/store/row.ts";
+import { attributesOf, pickAttributes, rowBytes, storedBytes } from "../../../node/state/store/row.ts";
 import type { KeyAttributes, Step } from "../../../node/state/store/steps.ts";
 import type { Store } from "../../../node/state/store/store.ts";
-import { RESERVED_KEYS, usesLease } from "../../../node/state/store/transactions.ts";
+import { RESERVED_KEYS, usesReserve } from "../../../node/state/store/transactions.ts";
 import { hasMachine, type NodeView, type RecentRefusals } from "../node_view.ts";
 import type { Release } from "../pool.ts";
 import { RequestError } from "../requests.ts";
@@ -72,7 +72,7 @@ export class TokenLimits {
   admit(token: Token, steps: readonly Step[]): Release | null {
     const { name, maxBytes = Infinity, maxLeases = Infinity } = token;
     const { store } = this.node.state;
-    const mayUseReserve = this.#hasSeveralWriters && steps.some((step) => step.op === "grant" || usesLease(step));
+    const mayUseReserve = this.#hasSeveralWriters && steps.some((step) => step.op === "grant" || usesReserve(step));
     if (name === null || (!mayUseReserve && maxBytes === Infinity && maxLeases === Infinity)) {
       return null;
     }
@@ -148,8 +148,7 @@ function isLock(step: Step): boolean {
   if (step.op !== "set") return false;
   const isConditional = step.acquire ||
     (step.ifLease ?? step.ifRevision ?? step.ifExists ?? step.ifValue) !== undefined;
-  // An election goes on without a key lease if it is refused one.
-  return isConditional && (usesLease(step) || isElectionFlags(step.flags));
+  return isConditional && usesReserve(step);
 }
 
 /**

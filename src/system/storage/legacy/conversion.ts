@@ -105,7 +105,12 @@ export function convert(
     ...common,
     hasAppliedVote,
     ...(keptVote !== undefined && { keptVote }),
-    snapshot: { ...state.head(), ...(runs !== undefined && { runs }), digest: contents.digest },
+    snapshot: {
+      ...state.head(),
+      version: PROTOCOL_VERSION,
+      ...(runs !== undefined && { runs }),
+      digest: contents.digest,
+    },
     log: { generation: 1, first: 0, next: segments.length, tail: [] },
     segments: () => segments,
   };
@@ -114,7 +119,8 @@ export function convert(
 /** The new cluster has other members and no master, so only the parts that change the data are applied. */
 function applyVote(state: ChainState, { instanceNumber, snapshot: old }: StoredState, vote: StoredEntry): void {
   const { idleUpTo, shortage, updates = [], outputs, expired, now } = vote;
-  const results = state.apply({ idleUpTo, shortage, updates, outputs, expired, now } as Entry, instanceNumber);
+  const version = Math.max(versionOf(old), vote.version ?? 0);
+  const results = state.apply({ version, idleUpTo, shortage, updates, outputs, expired, now } as Entry, instanceNumber);
   // An instance has no room for more changes, and leaves the rest pending. Without a quota there was no such limit.
   if (old.quota === undefined && results.length < updates.length) {
     throw new ConfigurationError(

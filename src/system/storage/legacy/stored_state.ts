@@ -24,8 +24,6 @@ export interface StoredSnapshot extends Omit<Snapshot, "version" | "machine" | "
 export interface StoredEntry extends Omit<Entry, "outputs"> {
   /** A `patch` changed the JSON of an `initial` machine. */
   readonly outputs?: readonly (Output & { readonly patch?: unknown } | null)[];
-  /** The protocol version from the next instance on. */
-  readonly version?: number;
   /** The version to which the entry upgraded a machine with `previous`. */
   readonly machineVersion?: number;
 }

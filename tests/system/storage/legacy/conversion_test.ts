@@ -1,4 +1,6 @@
 // How a conversion chooses among files, and which votes it applies.
+import { PROTOCOL_VERSION } from "../../../../src/node/state/protocol_version.ts";
+import { ELECTION_FLAGS } from "../../../../src/node/state/store/row.ts";
 import { emptyMachine } from "../../../../src/cli/recovery/machines.ts";
 import type { MemberChange } from "../../../../src/node/state/members.ts";
 import type { Row } from "../../../../src/node/state/store/steps.ts";
@@ -91,6 +93,37 @@ Deno.test("a vote keeps the shortage for which its commands were refused", () =>
   const shortage = { result: "no room", maxBytes: 0, maxLeaseBytes: 0 };
   const counts = [vote, { ...vote, shortage }].map((vote) => converted({ ...KEYED, version: 8 }, vote).rows.length);
   assertEquals(counts, [2, 1]);
+});
+
+Deno.test("a vote of 0.9 may overwrite the key of an election, and has no reserve for one", () => {
+  const flags = ELECTION_FLAGS;
+  const machine = [["k", "holder", 1, 0, 1, { flags }], ["large", "x".repeat(2000), 1]];
+  const claim = { ...write("", "c"), value: null, steps: [{ op: "set", key: "c", value: "me", flags } as const] };
+  const updates = [write("data"), claim];
+  const valuesAfter = (vote: StoredEntry) => {
+    const { rows, snapshot } = converted({ version: 8, quota: 1000, machine }, vote);
+    assertEquals(snapshot.version, PROTOCOL_VERSION);
+    return rows.slice(0, -1).map(([, value]) => value);
+  };
+  assertEquals(valuesAfter({ updates }), ["data"]);
+  assertEquals(valuesAfter({ updates, version: PROTOCOL_VERSION }), ["me", "holder"]);
+});
+
+Deno.test("a vote of 0.9 may use the room of failed timers, and drops a failure that does not fit", () => {
+  const timer = "_machine/.timers/t";
+  const machine = [
+    ["_machine/", '{"name":"m","version":1}', 1],
+    [timer, '["add"]', 1],
+    ["_machine/.timers_failed/f", "x".repeat(19_000), 1],
+  ];
+  const keysAfter = (vote: StoredEntry) =>
+    converted({ ...KEYED, version: 8, quota: 20_000, machine }, vote).rows.map(([key]) => key);
+  const vote = {
+    updates: [write("x".repeat(1500)), { ...write('["add"]', ""), timer }],
+    outputs: [null, { refusal: "x".repeat(15_000) }],
+  };
+  assertEquals(keysAfter(vote), ["_machine/", "_machine/.dropped_timers", "_machine/.timers_failed/f", "k"]);
+  assertEquals(keysAfter({ ...vote, version: PROTOCOL_VERSION }), machine.map(([key]) => key));
 });
 
 Deno.test("a vote whose effect depends on old code or old rules is refused", () => {

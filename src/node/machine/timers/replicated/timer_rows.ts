@@ -7,9 +7,9 @@ import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../../../state/mach
 import type { Rows } from "../../replicated/workspace.ts";
 import { timerKeyOf } from "../../replicated/maintenance_updates.ts";
 
-/** The failed timers that were to record the results of actions. They are never dropped. */
+/** The failed timers that were to record the results of actions. */
 export const KEPT_PREFIX = `${MACHINE_PREFIX}.timers_kept/`;
-/** Holds the number of failed timers that were dropped for lack of room. */
+/** Holds the number of failed timers that release 0.9 or an earlier one has dropped. */
 export const DROPPED_KEY = `${MACHINE_PREFIX}.dropped_timers`;
 export const RECURRING_PREFIX = `${MACHINE_PREFIX}.recurring/`;
 
