@@ -86,7 +86,7 @@ longTest(
     const reason = /no node with a quorum has answered for 6\d s; check the addresses with paxos doctor/;
     const fails = async (command: Command, ...args: string[]) =>
       assertMatch((await assertRejects(() => start(command, ...limit, ...args).ended, ReportedError)).message, reason);
-    const service = start(elect, "me", "--ttl", "1h", ...limit, "--", "true");
+    const service = start(elect, "me", "--key", "web", "--ttl", "1h", ...limit, "--", "true");
     const startMs = performance.now();
     await Promise.all([fails(watch), fails(watch, "--", "true"), fails(kvWatch, "mode"), service.ended]);
     assert(performance.now() - startMs < 80_000);
@@ -105,7 +105,7 @@ systemTest(
     Deno.writeTextFileSync(config, JSON.stringify({ cluster: "former", nodes: site.config.nodes }));
     const reason = /node \w belongs to cluster "\w+", and the request is for "former"/;
     const terminal = new FakeTerminal();
-    assertEquals(await elect.run(["me", "--config", config, "--", "true"], terminal), 124);
+    assertEquals(await elect.run(["me", "--key", "web", "--config", config, "--", "true"], terminal), 124);
     assertMatch(terminal.noted.at(-1)!, reason);
   }),
 );

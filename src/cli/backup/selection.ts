@@ -52,7 +52,7 @@ export function selectItems(file: Backup, selection: Selection, { warn }: ReadOp
       warn(`warning: ${key} is left out, because it belongs to an election or a lock`);
     } else if (isSelected(item)) {
       count++;
-      if (strip === add || !parseRecord(item.value)?.run) continue;
+      if (strip === add || parseRecord(item.value) === null) continue;
       warn(`warning: ${key} is a job's record, so a job with the key ${add}${key} may skip a run: delete the copy`);
     } else if (only === "") warn("warning: the unnamed value is left out, because --prefix needs a key");
     else if (key === only) warn(`warning: ${key} is left out, because --strip-prefix leaves nothing of its name`);

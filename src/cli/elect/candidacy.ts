@@ -10,7 +10,7 @@ const LAST_WRITE_MS = 1000;
 
 export interface CandidacyOptions {
   readonly client: ValueCalls;
-  readonly key: string | undefined;
+  readonly key: string;
   readonly contender: Contender;
   readonly log: Log;
   /** Starts the command under the lease. `run` is a job's due time, or `null` for a service. */
@@ -33,7 +33,6 @@ export class Candidacy {
   /** Executes the contender's steps, and returns its exit code. */
   async run(): Promise<number> {
     const { contender, client, key } = this.options;
-    const named = key === undefined ? {} : { key };
     for (let known: Lease | null = null;;) {
       this.#wakeup = Promise.withResolvers();
       for (const signal of this.#signals.splice(0)) {
@@ -62,7 +61,7 @@ export class Candidacy {
           await within(step.untilMs - this.#now(), this.#wakeup.promise);
           break;
         case "read": {
-          const found = await Promise.race([client.get({ ...named, timeoutMs: step.timeoutMs }), this.#wakeup.promise]);
+          const found = await Promise.race([client.get({ key, timeoutMs: step.timeoutMs }), this.#wakeup.promise]);
           if (found?.outcome === "refused" && found.denied) return await this.#giveUp(found.reason);
           if (found !== null) contender.onRead(found, this.#now());
           break;
@@ -71,7 +70,7 @@ export class Candidacy {
           const sentAtMs = this.#now();
           const wallMs = Date.now();
           const { value, condition, timeoutMs, claim } = step;
-          const outcome = await this.#awaitWrite(client.propose(value, { ...named, ...condition, timeoutMs, claim }));
+          const outcome = await this.#awaitWrite(client.propose(value, { key, ...condition, timeoutMs, claim }));
           if (outcome === null) break;
           if (outcome.outcome === "not_chosen" && outcome.denied) return await this.#giveUp(outcome.reason);
           // The monotonic clock may pause during suspend. Count that time against the lease before starting the

@@ -1,18 +1,15 @@
 import type { PaxosClient } from "../../client/client.ts";
-import type { ClaimRead } from "../../client/leases/claim.ts";
 import { TTL_MS } from "../../client/leases/election.ts";
 import { HolderWrites } from "../../client/leases/holder_writes.ts";
-import { type ValueCalls, withinOneCluster } from "../../client/calls/same_cluster.ts";
-import { parseRecord } from "../../client/jobs/record.ts";
-import { excerptOf, jsonBytes, keyError, tooLarge } from "../../node/state/limits.ts";
-import { quoted } from "../../system/platform/shell.ts";
+import { withinOneCluster } from "../../client/calls/same_cluster.ts";
+import { jsonBytes, keyError, tooLarge } from "../../node/state/limits.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
 import { duration, refuseGarbled } from "../shared/arguments.ts";
 import { type ClientContext, withClient } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, connectionOf, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
-import { commandLine, type StartOptions } from "../../client/diagnosis/findings.ts";
+import { commandLine } from "../../client/diagnosis/findings.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit, withLastingClient } from "../shared/outages.ts";
 import { missingConfiguration } from "../../client/diagnosis/summary.ts";
 import { abortOnStopSignal, onStopSignal } from "../shared/signals.ts";
@@ -28,15 +25,12 @@ const MAX_SECONDS = 86_400;
 const MAX_ONCE_SECONDS = 366 * MAX_SECONDS;
 const JOB_WAIT_MS = 600_000;
 
-/** Returns the warning about a value, or `null` if it needs none. */
-type Warning = (value: string, found: ClaimRead) => string | null;
-
 export const elect: Command = command({
   name: "elect",
   summary: "run a job or a service on one of several hosts, with failover",
   parameters: ["NAME?", "-- COMMAND..."],
   options: {
-    "key KEY": "the key that identifies the job or service on all hosts; elect overwrites its value",
+    "key KEY": "the key that identifies the job or service on all hosts (required)",
     "once TIME": "run a job: hosts that start within this time of each other share one run",
     "job LABEL": "treat commands with this label as one job, if the command line differs between hosts",
     "no-retry": "never run a job twice, even if it fails or its host dies",
@@ -53,7 +47,8 @@ export const elect: Command = command({
   help: [
     "Run the same command line on every host that may run COMMAND. One of them runs it, and the others stand by. " +
     "NAME identifies this host (default: the host name). The job or service is identified by --key, so each one " +
-    "needs its own key, which must be the same on all its hosts.",
+    "needs its own key, which must be the same on all its hosts. " +
+    "elect refuses a key that holds an ordinary value, or that a different job has used for the same run.",
     "A service runs until it is stopped. If its host dies or is cut off, another one starts it. With --once, COMMAND is a job " +
     "that cron starts on all hosts: one of them runs it, and if it fails, another one tries. If the next run falls due while a " +
     "job waits to start, the job runs only once.",
@@ -64,8 +59,8 @@ export const elect: Command = command({
     "Times are in seconds, or have a unit: 10m, 1h, 1d. `paxos jobs` shows the holder of each job and service.",
     "COMMAND gets these environment variables: PAXOS_KEY, PAXOS_NAME, PAXOS_RUN (when the job was due; unchanged on a retry) and PAXOS_FENCE, " +
     "a fencing token that increases with each new holder. Your storage should reject tokens below the highest it has seen.",
-    "Exit codes: that of COMMAND, 128 plus the number of the signal that killed it (143 if its lease expired), 124 COMMAND did not start in time or reached --timeout, 126 " +
-    "it cannot be executed, 127 it was not found. 0 also means that another host ran the job, or that the service was asked to stop.",
+    "Exit codes: that of COMMAND, 128 plus the number of the signal that killed it (143 if its lease expired), 124 COMMAND did not start in time or reached --timeout, 125 " +
+    "the key was refused, 126 COMMAND cannot be executed, 127 it was not found. 0 also means that another host ran the job, or that the service was asked to stop.",
   ],
   examples: {
     "paxos elect --key web -- ./run-the-primary": "a service; start this on every host that may run it",
@@ -95,10 +90,11 @@ export const elect: Command = command({
     ? isJob ? defaultWaitMs(onceMs, ttlMs) : Infinity
     : duration("--wait", given.wait, 0, MAX_SECONDS);
   if (Deno.build.os === "windows") throw new UsageError("elect needs process groups, which Windows does not have");
+  if (key === undefined) throw new UsageError(missingKey(given.NAME));
   const name = given.NAME ?? hostName();
   const value = given.value ?? name;
   const bytes = jsonBytes({ value: `${"x".repeat(60)} ${value}`, key });
-  const problem = keyError(key ?? "") ?? tooLarge(bytes);
+  const problem = keyError(key) ?? tooLarge(bytes);
   if (problem !== null) throw new UsageError(problem);
   warnIfInit(terminal);
 
@@ -115,35 +111,29 @@ export const elect: Command = command({
     if (stop?.signal.aborted) return EXIT.done;
     const configHint = missingConfiguration([], configuration) ?? `asked the nodes of ${configuration.source}`;
     const deleteCommand = commandLine(`propose ${client.nodes[0]} --delete`, { key, ...connectionOf(given) });
-    const keyAdvice = adviceOnKey(key, given.NAME);
-    const options = { key, ttlMs, waitMs, log, configHint, deleteCommand };
+    const options = { ttlMs, waitMs, log, configHint, deleteCommand };
     const contender: Contender = isJob
       ? new Job({
         ...options,
         stretchesWait: given.wait === undefined,
         identity: JSON.stringify(given.job ?? program),
         unlabelled: JSON.stringify(program),
-        keyAdvice,
         onceMs,
         retries: !given["no-retry"],
         name: value,
         token: crypto.randomUUID().slice(0, 8),
         wallMs: Date.now(),
       })
-      : new Service({ ...options, value, ...(key === undefined && { keyAdvice }) });
-    const calls = withinOneCluster(new HolderWrites(client, (text) => log(text, true)));
-    const warning = key === undefined
-      ? unnamedValueWarning
-      : keyWarning({ key, ...connectionOf(given) }, contender instanceof Job);
+      : new Service({ ...options, value });
     const candidacy = new Candidacy({
-      client: withDataWarning(calls, value, log, warning),
+      client: withinOneCluster(new HolderWrites(client)),
       key,
       contender,
       log,
       start: (lease, run) =>
         new GuardedCommand(program, { ttlMs, timeoutMs, keepsDaemons }, lease, {
           PAXOS_FENCE: String(lease.fence),
-          PAXOS_KEY: key ?? "",
+          PAXOS_KEY: key,
           PAXOS_NAME: name,
           ...(run !== null && { PAXOS_RUN: run }),
         }, terminal),
@@ -158,17 +148,10 @@ export const elect: Command = command({
   return await withLastingClient(terminal, given, contend, { ...limit, signal: stop.signal });
 });
 
-/**
- * Returns advice on --key. Users may take NAME for the lock's name, because that is the first word of `etcdctl lock`
- * and `consul lock`.
- */
-function adviceOnKey(key: string | undefined, name: string | undefined): string {
-  const advice = "Give each job or service its own --key, and use that same key on all its hosts";
-  if (key !== undefined) return advice;
-  const shared = `All commands without --key share one lock. ${advice}`;
-  if (name === undefined) return shared;
-  return `${JSON.stringify(name)} names this host, not the lock: ` +
-    `if it is meant to name the command, write --key ${quoted(name)} instead. ${shared}`;
+/** Users may take NAME for the lock's name, because that is the first word of `etcdctl lock` and `consul lock`. */
+function missingKey(name: string | undefined): string {
+  const hint = name === undefined ? "" : ` (${JSON.stringify(name)} names only this host)`;
+  return `--key is missing${hint}: give each job or service its own key, and use it on all its hosts`;
 }
 
 /** Short enough that invocations of a frequent job do not pile up, long enough to take over from a dead host. */
@@ -183,46 +166,4 @@ function hostName(): string {
     throw new UsageError("cannot find the host name, because uname is missing or may not run: give NAME");
   }
   return name;
-}
-
-/**
- * Wraps the calls to warn once if the key seems to hold ordinary data. The takeover waits for a TTL, so the user can
- * still stop it.
- */
-function withDataWarning(calls: ValueCalls, own: string, log: Log, warning: Warning): ValueCalls {
-  let hasWarned = false;
-  return {
-    propose: calls.propose,
-    async get(options) {
-      const found = await calls.get(options);
-      const value = found.outcome === "value" ? found.value : null;
-      if (!hasWarned && found.outcome === "refused" && found.code === "binary_value") {
-        hasWarned = true;
-        log("warning: the key holds a binary value, so elect waits until it is deleted: choose another --key", true);
-      }
-      if (hasWarned || value === null || value === own || parseRecord(value) !== null) return found;
-      const text = warning(value, found);
-      hasWarned = text !== null;
-      if (hasWarned) log(`warning: ${text}`, true);
-      return found;
-    },
-  };
-}
-
-/** Without `--key` the lease shares the unnamed value with `paxos propose`. */
-function unnamedValueWarning(value: string): string {
-  const shown = JSON.stringify(value.length > 100 ? excerptOf(value) : value);
-  return `without --key, elect replaces the unnamed value ${shown} unless another elect renews it; to keep it, add the same --key on all hosts`;
-}
-
-/** Warns of a value without a claim. `target` has the key and the connection options. */
-function keyWarning(target: StartOptions, isJob: boolean): Warning {
-  return (_value, { unclaimedRevision: revision }) => {
-    if (revision === undefined) return null;
-    // For a job, the key must be deleted first, because a rollback refuses to replace a job's record.
-    const undo = [...isJob ? ["kv del"] : [], `kv rollback --revision ${revision}`];
-    return "--key holds an ordinary value, which elect will overwrite unless another elect renews it. To keep it, " +
-      "stop elect now and choose another key. To get it back later, while it is in the history, run: " +
-      undo.map((words) => commandLine(words, target)).join("; ");
-  };
 }

@@ -6,6 +6,8 @@ import type { Condition, Lease } from "../leases/election.ts";
 export const ELECT_EXIT = {
   /** The command could not start in time. */
   notStarted: 124,
+  /** The key holds something that the command must not replace. */
+  wrongKey: 125,
   /** The guard process could not be spawned. */
   spawnFailed: 126,
   /** Added to the number of the signal that killed the process. */
@@ -36,8 +38,6 @@ export interface ContenderOptions {
   readonly ttlMs: number;
   /** Time limit for starting the command. A job gets it again for recording its result. */
   readonly waitMs: number;
-  /** The election's key, for use in messages. */
-  readonly key?: string | undefined;
   /** The command line that deletes the key, for error messages. */
   readonly deleteCommand: string;
   /** Names the configuration in use, for error messages. */

@@ -19,10 +19,8 @@ export interface Elected<Item extends Key = Key> {
  * it names a holder.
  */
 export function decode<Item extends Key>(item: Item, held: Elected["state"]): Elected<Item> | null {
-  const parsed = parseRecord(item.value);
+  const record = parseRecord(item.value);
   const claim = claimOf(item.value, item);
-  // A record without a run cannot be told from data such as "failed 3 times".
-  const record = parsed?.run ? parsed : null;
   if (record === null && (claim === undefined || claim.fingerprint !== undefined)) return null;
   return { item, record, claim, state: record === null || record.state === "running" ? held : "idle" };
 }
@@ -35,7 +33,7 @@ export function electedToJson(elected: Elected): JobSummary {
     holder: record?.name ?? value,
     state,
     ttl_ms: state === "idle" || claim === undefined || claim.isAssumed ? null : claim.ttlMs,
-    run: record?.run ? formatTime(record.run.dueMs) : null,
+    run: record && formatTime(record.run.dueMs),
     result: resultOf(elected),
     exit_code: claim?.exitCode ?? null,
   };

@@ -3,18 +3,18 @@ import { type Claim, type ClaimRead, fingerprintOf } from "../leases/claim.ts";
 import { type Contender, ELECT_EXIT, type Step, withinWait } from "./contender.ts";
 import { DISPLACED, Election, keyLeaseNotice, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
 import type { JobOptions } from "./job_options.ts";
-import { belongsToOtherJob, type LastRead, recordOf } from "./last_read.ts";
+import { belongsToOtherJob, foreignContent, type LastRead, recordOf } from "./last_read.ts";
 import {
   clearingNotice,
   futureRunNotice,
-  keyOfServiceNotice,
   lostRunNotice,
   otherJobNotice,
   silenceNotice,
+  wrongKeyNotice,
 } from "./notices.ts";
 import { ResultWriter } from "./result_writer.ts";
 import { formatRecord, formatTime, type JobRecord } from "./record.ts";
-import { RunClassifier } from "./run_classifier.ts";
+import { isSameRun, RunClassifier } from "./run_classifier.ts";
 
 const SIGTERM = 15;
 
@@ -85,8 +85,15 @@ export class Job implements Contender {
       return { kind: "read", timeoutMs };
     }
     if (this.#isFreeingKey) {
-      const { record } = this.#lastRead!;
-      return { ...step, kind: "write", value: record && formatRecord({ ...record, state: "failed" }) };
+      const { record, claim } = this.#lastRead!;
+      const value = record && formatRecord({ ...record, state: "failed" });
+      // The record keeps its fingerprint, so that no other job takes it for its own.
+      return {
+        ...step,
+        kind: "write",
+        value,
+        ...(claim?.fingerprint !== undefined && { claim: { ...claim, ttlMs: 0 } }),
+      };
     }
     if (this.#instance === null) this.#chooseRunToClaim(nowMs);
     const { name, token, ttlMs, identity } = this.options;
@@ -98,6 +105,8 @@ export class Job implements Contender {
 
   onRead(found: ClaimRead, nowMs: number): void {
     if (this.#resultWriter !== null) return void this.#resultWriter.onRead(found, nowMs);
+    const foreign = this.#isRunning ? null : foreignContent(found, "job");
+    if (foreign !== null) return this.#refuse(wrongKeyNotice(foreign, found, this.options));
     if (found.outcome !== "value") {
       this.#noteFailure(`cannot read the value: ${found.reason}`);
       this.#lastRead = null;
@@ -109,7 +118,7 @@ export class Job implements Contender {
     const { instanceNumber } = found;
     const record = recordOf(found);
     this.#needsRead = false;
-    if (record?.run?.token === this.options.token) {
+    if (record?.run.token === this.options.token) {
       this.#instance = instanceNumber;
       if (this.lease !== null) this.#election.follow(instanceNumber!);
       else this.#election.observed(instanceNumber, nowMs, true);
@@ -139,7 +148,7 @@ export class Job implements Contender {
     this.#noteFailure(`cannot write the value: ${outcome.reason}`);
     this.#wasRefused ||= outcome.outcome === "not_chosen" && outcome.cause === "no_room";
     this.#needsRead = true;
-    this.#election.notObserved(outcome.outcome === "unknown" ? nowMs : -Infinity);
+    this.#election.notObserved(outcome.outcome === "unknown" || this.#wasRefused ? nowMs : -Infinity);
   }
 
   onExit(code: number | null, nowMs: number): void {
@@ -189,26 +198,25 @@ export class Job implements Contender {
   #chooseRunToClaim(nowMs: number): void {
     const { status, record } = this.#lastRead!;
     const isRetry = status.kind === "busy" && status.isOurs;
-    const dueMs = status.kind === "free" ? status.dueMs : isRetry ? record?.run?.dueMs : null;
+    const dueMs = status.kind === "free" ? status.dueMs : isRetry ? record?.run.dueMs : null;
     this.#claimedDueMs = dueMs ?? this.#classifier.newRun(nowMs);
     this.#lostRun = status.kind === "busy" ? record : null;
   }
 
   #contend(found: ClaimRead & { outcome: "value" }, record: JobRecord | null, nowMs: number): void {
     const { value, instanceNumber, claim } = found;
-    const { ttlMs, waitMs, log, key, name } = this.options;
+    const { ttlMs, waitMs, log, name } = this.options;
     const isOtherJob = belongsToOtherJob(record, claim, this.options);
-    const isService = record === null && claim !== undefined;
-    const stored = this.#classifier.classify(value, nowMs);
-    const status = isService ? { kind: "busy", isOurs: false } as const : stored;
+    const isLocked = claim?.keyLease !== undefined;
+    const status = isLocked ? { kind: "busy", isOurs: false } as const : this.#classifier.classify(value, nowMs);
     const before = this.#lastRead;
-    this.#lastRead = { instanceNumber, record, status, isOtherJob, isService, atMs: nowMs };
-    if (isService && !before?.isService && claim.keyLease === undefined) log(keyOfServiceNotice(key, value!), true);
+    this.#lastRead = { instanceNumber, record, status, isOtherJob, claim, atMs: nowMs };
+    // The record of an earlier run is no obstacle, so a job's command may change between two runs.
+    if (isOtherJob && isSameRun(status)) return this.#refuse(otherJobNotice(record!));
     if (status.kind === "done") {
-      if (isOtherJob) log(otherJobNotice("was skipped", record!.name, this.options), true);
-      else log(`${record!.name} has the job`, false);
+      log(`${record!.name} has the job`, false);
       // Only the holder's host warns, to avoid duplicate cron mail.
-      if (record!.name === name) this.#warnIfSkipped(record!.run!.dueMs);
+      if (record!.name === name) this.#warnIfSkipped(record!.run.dueMs);
       this.#exitCode = 0;
       return;
     }
@@ -216,9 +224,6 @@ export class Job implements Contender {
       log(futureRunNotice(record!, instanceNumber, nowMs, this.options), true);
       // With --no-retry, exit rather than risk running the job twice.
       if (!this.options.retries) return void (this.#exitCode = ELECT_EXIT.notStarted);
-    }
-    if (isOtherJob && !before?.isOtherJob && (status.kind === "busy" || (status.kind === "free" && status.dueMs))) {
-      log(otherJobNotice(status.kind === "busy" ? "must wait" : "counts as a retry", record!.name, this.options), true);
     }
     if (status.kind !== "busy") {
       this.#reason = "no host is running the job";
@@ -238,9 +243,14 @@ export class Job implements Contender {
     const what = isOtherJob ? "a different command" : status.isOurs ? "this job" : "the job that was due before";
     this.#reason = isOverdue
       ? silenceNotice(holder, instanceNumber, this.#election, this.options)
-      : `${holder} runs ${isService ? "a service" : what}`;
+      : `${holder} runs ${what}`;
     if (claim?.keyLease !== undefined) this.#reason = keyLeaseNotice(claim.keyLease);
     log(`candidate: ${this.#reason}`, isOverdue);
+  }
+
+  #refuse(notice: string): void {
+    this.options.log(notice, true);
+    this.#exitCode = ELECT_EXIT.wrongKey;
   }
 
   /** Logs why the command did not start in time, and returns the exit code. */
@@ -249,7 +259,6 @@ export class Job implements Contender {
     const { record = null, instanceNumber = null, status, isOtherJob } = this.#lastRead ?? {};
     const { isSuspect, isOverdue, holderTtlMs } = this.#election;
     if (status?.kind === "busy" && record !== null) {
-      if (isOtherJob) log(otherJobNotice("was skipped", record.name, this.options), true);
       // A short wait may end before the holder has missed a renewal. The age of its record can still show that it has
       // stopped renewing.
       if (!isOverdue && (isSuspect || this.#classifier.isOlderThan(record, holderTtlMs, nowMs))) {
@@ -258,7 +267,7 @@ export class Job implements Contender {
       if (status.isOurs && !this.#needsRead && !isOverdue) return 0;
     }
     // If the previous run overran, only its host warns, to avoid duplicate cron mail.
-    const isElsewhere = !this.#needsRead && record !== null && record.name !== name;
+    const isElsewhere = !this.#needsRead && record !== null && record.name !== name && !isOtherJob;
     const where = this.#lastRead === null && !this.#wasReadRefused ? `; ${configHint}` : "";
     log(`the command was not started in time: ${this.#reason}${where}`, !isElsewhere);
     return ELECT_EXIT.notStarted;

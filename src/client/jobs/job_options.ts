@@ -15,8 +15,6 @@ export interface JobOptions extends ContenderOptions, ClassifierOptions {
    * one.
    */
   readonly unlabelled?: string;
-  /** What to type if another job uses the same key. */
-  readonly keyAdvice: string;
   /** Random ID by which this process recognizes its own writes. */
   readonly token: string;
 }

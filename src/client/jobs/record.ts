@@ -7,8 +7,7 @@ export interface JobRecord {
   /** How long `paxos elect` has been running on the holder, in milliseconds. */
   readonly ageMs: number;
   readonly name: string;
-  /** `null` for a stored record without a due time and a token. */
-  readonly run: RunId | null;
+  readonly run: RunId;
 }
 
 /** Identifies a run and the process that runs it. */
@@ -21,8 +20,7 @@ export interface RunId {
 
 /** Formats a record, such as `running 12 web-1 2026-01-31T03:00:00Z 5f3a91c2`. The age is in seconds. */
 export function formatRecord({ state, ageMs, name, run }: JobRecord): string {
-  const id = run === null ? "" : ` ${formatTime(run.dueMs)} ${run.token}`;
-  return `${state} ${Math.round(ageMs / 1000)} ${name}${id}`;
+  return `${state} ${Math.round(ageMs / 1000)} ${name} ${formatTime(run.dueMs)} ${run.token}`;
 }
 
 /** Formats a time, such as `2026-01-31T03:00:00Z`. */
@@ -30,14 +28,15 @@ export function formatTime(wallMs: number): string {
   return new Date(wallMs).toISOString().replace(".000Z", "Z");
 }
 
+const RECORD = /^(running|done|over|failed) (\d+) (.*) (\d{4}-\d\d-\d\dT[\d:.]+Z) ([0-9a-f]{8})$/s;
+
 /** Parses a record; `null` if the value is something else. */
 export function parseRecord(value: string): JobRecord | null {
-  const [, state, seconds, rest] = /^(running|done|over|failed) (\d+) (.*)$/s.exec(value) ?? [];
-  if (state === undefined) return null;
-  const [, name, time, token] = /^(.*) (\d{4}-\d\d-\d\dT[\d:.]+Z) ([0-9a-f]{8})$/s.exec(rest!) ?? [];
+  const [, state, seconds, name, time, token] = RECORD.exec(value) ?? [];
   const dueMs = Date.parse(time ?? "");
-  const run = Number.isNaN(dueMs) ? null : { dueMs, token: token! };
-  return { state: state as JobRecord["state"], ageMs: Number(seconds) * 1000, name: run ? name! : rest!, run };
+  if (Number.isNaN(dueMs)) return null;
+  const run = { dueMs, token: token! };
+  return { state: state as JobRecord["state"], ageMs: Number(seconds) * 1000, name: name!, run };
 }
 
 /** Cron starts jobs in the first seconds of a minute. */

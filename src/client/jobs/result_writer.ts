@@ -57,7 +57,7 @@ export class ResultWriter {
       return;
     }
     const record = recordOf(found);
-    if (record?.run?.token !== this.ended.run.token) {
+    if (record?.run.token !== this.ended.run.token) {
       this.#reason = `${record?.name ?? "another host"} has taken over`;
       this.warnIfUnrecorded();
       this.#isOver = true;

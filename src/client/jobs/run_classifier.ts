@@ -24,6 +24,12 @@ export type RunStatus =
   /** The last run is dated in the future, so a clock is wrong. */
   | { readonly kind: "ahead"; readonly dueMs: number };
 
+/** Whether the record is that of the run for which this invocation was started. */
+export function isSameRun(status: RunStatus): boolean {
+  if (status.kind === "busy") return status.isOurs;
+  return status.kind === "done" || (status.kind === "free" && status.dueMs !== null);
+}
+
 /** Decides whether a stored job record refers to the same run as this invocation. */
 export class RunClassifier {
   /** Due time of this invocation's run. */
@@ -37,10 +43,6 @@ export class RunClassifier {
     if (value === null) return { kind: "free", dueMs: null };
     const record = parseRecord(value);
     if (record === null) return { kind: "busy", isOurs: false };
-    if (record.run === null) {
-      // A stored record without a due time cannot show that this run is done.
-      return record.state === "running" ? { kind: "busy", isOurs: true } : { kind: "free", dueMs: null };
-    }
     const { onceMs, retries, wallMs } = this.options;
     const { state, run: { dueMs } } = record;
     const isAhead = dueMs > wallMs + nowMs + onceMs;
@@ -70,6 +72,6 @@ export class RunClassifier {
    * time.
    */
   isOlderThan({ run, ageMs }: JobRecord, ms: number, nowMs: number): boolean {
-    return run !== null && this.options.wallMs + nowMs > run.dueMs + this.options.onceMs + ageMs + ms + CLOCK_SKEW_MS;
+    return this.options.wallMs + nowMs > run.dueMs + this.options.onceMs + ageMs + ms + CLOCK_SKEW_MS;
   }
 }

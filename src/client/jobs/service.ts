@@ -2,14 +2,12 @@ import type { ProposeOutcome } from "../client.ts";
 import type { ClaimRead } from "../leases/claim.ts";
 import { type Contender, type ContenderOptions, ELECT_EXIT, type Step, withinWait } from "./contender.ts";
 import { DISPLACED, Election, keyLeaseNotice, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
-import { clearingNotice, keyOfJobNotice, silenceNotice } from "./notices.ts";
-import { parseRecord } from "./record.ts";
+import { clearingNotice, silenceNotice, wrongKeyNotice } from "./notices.ts";
+import { foreignContent } from "./last_read.ts";
 
 export interface ServiceOptions extends ContenderOptions {
   /** The value stored while this host holds the lease. */
   readonly value: string;
-  /** What to type if the holder is a different service. Only given where that is likely. */
-  readonly keyAdvice?: string;
 }
 
 /** Election logic for a long-running command that runs on the host that holds the lease. */
@@ -21,8 +19,6 @@ export class Service implements Contender {
   #code = 0;
   #isInterrupted = false;
   #hasRead = false;
-  #hasAdvised = false;
-  #hasSeenJob = false;
   #isLate = false;
   /** `null` if the key is free or could not be read. */
   #holder: string | null = null;
@@ -78,6 +74,12 @@ export class Service implements Contender {
   }
 
   onRead(found: ClaimRead, nowMs: number): void {
+    const foreign = foreignContent(found, "service");
+    if (foreign !== null) {
+      this.#phase = "over";
+      this.#code = ELECT_EXIT.wrongKey;
+      return this.options.log(wrongKeyNotice(foreign, found, this.options), true);
+    }
     this.#hasRead = true;
     this.#holder = found.outcome === "value" ? found.value : null;
     if (found.outcome !== "value") {
@@ -88,17 +90,6 @@ export class Service implements Contender {
     }
     const { value, instanceNumber } = found;
     this.#election.observed(instanceNumber, nowMs, value === null, found.claim);
-    const { key, keyAdvice } = this.options;
-    const record = parseRecord(value ?? "");
-    if (record?.run) {
-      if (!this.#hasSeenJob) this.options.log(keyOfJobNotice(key, record), true);
-      this.#hasSeenJob = true;
-      this.#holder = `a job on ${record.name}`;
-    }
-    if (keyAdvice !== undefined && value !== null && !this.#hasAdvised) {
-      this.#hasAdvised = true;
-      this.options.log(`standing by, even if the holder runs a different command. ${keyAdvice}`, false);
-    }
     this.#reason = this.#election.isOverdue
       ? silenceNotice(this.#holder!, instanceNumber, this.#election, this.options)
       : `${this.#holder === "" ? "an empty value" : this.#holder ?? "nobody"} holds the lease`;

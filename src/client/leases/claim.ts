@@ -19,8 +19,8 @@ export interface Claim extends HolderTtl {
 export type ClaimRead = GetOutcome & {
   readonly claim?: Claim | undefined;
   readonly sinceMs?: number;
-  /** Set when a write without a claim is first read. */
-  readonly unclaimedRevision?: number;
+  /** Set if the value is data, which no contender may overwrite. */
+  readonly isOrdinary?: boolean;
 };
 
 const FINGERPRINTS = 100_000;

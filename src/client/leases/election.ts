@@ -50,7 +50,7 @@ export function renewalMs(ttlMs: number): number {
 
 /** What a holder reports if its key changes under a valid lease. */
 export const DISPLACED =
-  "the key changed while the lease was valid: it was written or deleted, its key lease was revoked, or the cluster was recovered. If another holder took over, the two may have overlapped";
+  "the key changed while the lease was valid: it was deleted or taken, its key lease was revoked, or the cluster was recovered. If another holder took over, the two may have overlapped";
 
 /** Why a contender waits without a limit. */
 export function keyLeaseNotice(id: string): string {

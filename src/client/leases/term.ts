@@ -7,6 +7,7 @@ import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../api/options.ts";
 import type { WatchEvent } from "../api/outcomes.ts";
 import { type ValueCalls, withinOneCluster } from "../calls/same_cluster.ts";
 import { within } from "../../system/platform/within.ts";
+import { foreignContent } from "../jobs/last_read.ts";
 import { Deadline } from "./clock.ts";
 import { type Condition, DISPLACED, Election, keyLeaseNotice, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
 import type { KvClient } from "../kv/kv.ts";
@@ -24,12 +25,12 @@ interface Calls extends ValueCalls {
   watch(options: WatchOptions): AsyncIterable<WatchEvent>;
 }
 
-/** A program may take thousands of locks, so it is warned once about each topic. */
-const warned = new Set<string>();
+/** A program may take thousands of locks, so it is warned only once. */
+let hasWarned = false;
 
-function warnOnce(text: string, topic: "ttl" | "timeout" = "ttl"): void {
-  if (!warned.has(topic)) console.warn(`paxos: ${text}`);
-  warned.add(topic);
+function warnOnce(text: string): void {
+  if (!hasWarned) console.warn(`paxos: ${text}`);
+  hasWarned = true;
 }
 
 /**
@@ -43,7 +44,7 @@ export function warnOfMisspeltTimeout(options: LeaseOptions): () => void {
     ) ?? [];
   if (options.timeoutMs !== undefined || name === undefined || ms > MAX_TIMER_MS) return () => {};
   const text = `acquire is still waiting, because it ignores the option ${name}: to limit the wait, use timeoutMs`;
-  return platform.startTimer(ms, () => warnOnce(text, "timeout"));
+  return platform.startTimer(ms, () => warnOnce(text));
 }
 
 /** One lease from contention to release. */
@@ -86,7 +87,7 @@ export class Term {
     }
     this.#value = String(value);
     this.#timeoutMs = Math.max(timeoutMs, 0);
-    this.#calls = withinOneCluster(new HolderWrites(client, ttlMs > TTL_MS.usual ? warnOnce : undefined, lastReads));
+    this.#calls = withinOneCluster(new HolderWrites(client, lastReads));
     this.#election = new Election(ttlMs);
     this.#deadline = new Deadline(leaseMs(ttlMs).stopMs);
     open.add(this);
@@ -157,6 +158,8 @@ export class Term {
     const found = await this.#calls.get({ key: this.key, timeoutMs: this.#election.ttlMs });
     if (this.#isOver) return;
     if (found.outcome === "refused" && found.denied) return this.abandon(found.reason);
+    const foreign = foreignContent(found, "service");
+    if (foreign !== null) return this.abandon(`its key holds ${foreign}; use another key, or delete this one`);
     if (isRefusedByMachine(found)) return this.abandon(NEEDS_VALUES);
     if (found.outcome !== "value") {
       this.#obstacle = found.reason;

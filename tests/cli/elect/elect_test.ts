@@ -35,7 +35,8 @@ class Contender {
   readonly #read: Promise<void>;
 
   constructor(cluster: Cluster, name: string, command: readonly string[]) {
-    const elect = ["elect", name, "--config", cluster.configFile, "--ttl", String(TTL_MS / 1000), "--", ...command];
+    const options = ["--config", cluster.configFile, "--key", "", "--ttl", String(TTL_MS / 1000)];
+    const elect = ["elect", name, ...options, "--", ...command];
     const { command: self, args } = selfCommand(elect, ["--allow-run"]);
     const pipes = { stdin: "null", stdout: "null", stderr: "piped" } as const;
     this.child = new Deno.Command(self, { args: [...args], ...pipes }).spawn();
@@ -219,67 +220,27 @@ systemTest(
   },
 );
 
-longTest("elect without --key warns before it replaces the unnamed value", async () => {
-  await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
-  await cluster.start();
-  assertEquals((await cluster.client.propose("my data", { timeoutMs: 30_000 })).outcome, "chosen");
-  const elect = async (...options: string[]) => {
-    const line = ["elect", "--config", cluster.configFile, "--wait", "0", ...options, "--", "true"];
-    const { command, args } = selfCommand(line, ["--allow-run"]);
-    const { code, stderr } = await new Deno.Command(command, { args: [...args] }).output();
-    return { code, stderr: new TextDecoder().decode(stderr) };
-  };
-  const [unnamed, named] = await Promise.all([elect(), elect("--key", "web")]);
-  assertMatch(unnamed.stderr, /warning: without --key, elect replaces the unnamed value "my data"/);
-  assertEquals([unnamed.code, named.code, named.stderr.includes("warning")], [124, 0, false]);
-});
-
-longTest("elect says how to get back the data that it overwrites, but not a holder's value", async () => {
+systemTest("elect exits with code 125 on the key of another job, and on an ordinary value", async () => {
   await using servers = await startStore();
-  const { kv } = await servers.client();
-  const undoOf = async (key: string, ...options: string[]): Promise<string[]> => {
-    const line = ["elect", "--config", `${servers.directory}/paxos.json`, "--key", key, "--ttl=2", ...options];
-    const { command, args } = selfCommand([...line, "--wait=30", "--", "true"], ["--allow-run"]);
-    const { code, stderr } = await new Deno.Command(command, { args: [...args] }).output();
-    assertEquals(code, 0);
-    return /will overwrite.* run: (.*)/.exec(new TextDecoder().decode(stderr))?.[1]?.split("; ") ?? [];
+  await (await servers.client()).kv.put("data", "my data");
+  const run = async (key: string, word: string) => {
+    const line = ["elect", "--config", `${servers.directory}/paxos.json`, "--key", key, "--once", "1h"];
+    const { command, args } = selfCommand([...line, "--", "echo", word], ["--allow-run"]);
+    const { code, stdout } = await new Deno.Command(command, { args: [...args] }).output();
+    return [code, new TextDecoder().decode(stdout)];
   };
-  await Promise.all([["service"], ["job", "--once=1"]].map(async ([key = "", ...options]) => {
-    await kv.put(key, "my data");
-    for (const line of await undoOf(key, ...options)) {
-      assertEquals((await paxos(line.split(" ").slice(1))).code, 0, line);
-    }
-    const found = await kv.get(key);
-    assertEquals(found.outcome === "value" && found.entry?.text, "my data", key);
-  }));
-  await kv.put("record", "running 3 web-1");
-  await kv.put("own", "web-1");
-  assertEquals(await Promise.all([undoOf("record"), undoOf("own", "web-1"), undoOf("new")]), [[], [], []]);
+  assertEquals(await run("nightly", "backup"), [0, "backup\n"]);
+  assertEquals(await Promise.all([run("nightly", "invoices"), run("data", "backup")]), [[125, ""], [125, ""]]);
 });
 
-longTest("elect warns at once of a binary value under its key, and does not blame the configuration", async () => {
-  await using servers = await startStore();
-  await (await servers.client()).kv.put("data", new Uint8Array([255, 0]));
-  await Promise.all([[], ["--once=1"]].map(async (options) => {
-    const line = ["elect", "--config", `${servers.directory}/paxos.json`, "--key=data", "--wait=1", ...options];
-    const { command, args } = selfCommand([...line, "--", "true"], ["--allow-run"]);
-    const { code, stderr } = await new Deno.Command(command, { args: [...args] }).output();
-    const text = new TextDecoder().decode(stderr);
-    assertEquals(
-      [code, text.match(/holds a binary value/g)?.length, text.includes("asked the")],
-      [124, 1, false],
-      text,
-    );
-  }));
-});
-
-Deno.test("elect exits with code 2 on a missing command, an invalid duration or an oversized name", async () => {
+Deno.test("elect exits with code 2 on a missing command or key, an invalid duration or an oversized name", async () => {
   for (
     const [args, message] of [
       [["elect", "x"], "COMMAND is missing: write it after --"],
       [["elect", "x", "--ttl", "0.9", "--", "true"], '--ttl is "0.9": use a time from 1 s'],
       [["elect", "x", "--once", "soon", "--", "true"], '--once is "soon"'],
-      [["elect", "\u0001".repeat(400_000), "--", "true"], "is the limit"],
+      [["elect", "--once", "1h", "--", "true"], "--key is missing"],
+      [["elect", "\u0001".repeat(400_000), "--key=k", "--", "true"], "is the limit"],
     ] as const
   ) {
     const { code, noted } = await paxos(args);

@@ -171,7 +171,7 @@ export class Hosts implements AsyncDisposable {
 
   async #start(elect: Elect, contender: Job | Service): Promise<Candidate> {
     const client = elect.clientOf(
-      new HolderWrites(await this.runtime.run(this.servers.client()), (text) => elect.log(text, true)),
+      new HolderWrites(await this.runtime.run(this.servers.client())),
     );
     const candidacy = new Candidacy({ client, key: "it", contender, log: elect.log, start: elect.start });
     const left = candidacy.run().then((code) => elect.code = code);

@@ -72,7 +72,6 @@ export const JOB: Omit<JobOptions, "name" | "token" | "wallMs" | "log"> = {
   waitMs: 600_000,
   retries: true,
   identity: "backup",
-  keyAdvice: "Give each job its own --key",
   deleteCommand: "paxos propose A --delete --key backup",
   configHint: "asked the nodes of paxos.json",
 };

@@ -4,6 +4,7 @@ import { awaitRenewals, findElected } from "../../../src/cli/jobs/survey.ts";
 import { LeaseError } from "../../../src/client/client.ts";
 import { DISPLACED } from "../../../src/client/leases/election.ts";
 import { ELECTION_FLAGS, HolderWrites } from "../../../src/client/leases/holder_writes.ts";
+import { isElectionFlags } from "../../../src/node/state/store/row.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { Hosts } from "./hosts.ts";
@@ -38,7 +39,7 @@ systemTest("a contender with the default TTL spares a live holder, and a displac
   await hosts.service("b");
   await hosts.advance(25_000);
   assertEquals(hosts.started(), ["a"]);
-  await hosts.run(hosts.client.propose("by hand", { key: "it" }));
+  await hosts.run(hosts.client.propose(null, { key: "it" }));
   await hosts.advance(10_000);
   assert(holder.infos.includes(DISPLACED));
 });
@@ -72,19 +73,93 @@ systemTest("acquire honours a longer TTL in a full store, keeps value and flags,
   assertEquals(left.outcome === "value" && left.leases, []);
 });
 
-systemTest("a claim has its TTL even if the key is released between its transaction and its plain write", async () => {
+systemTest("a claim fails if the table of leases has no room for its TTL", async () => {
+  await using hosts = await start();
+  const { client, run } = hosts;
+  for (let count = 0, size = 64; size >= 1;) {
+    const steps = Array.from({ length: size }, () => ({ op: "grant", lease: `${count++}`.padEnd(40, "x") } as const));
+    if ((await run(client.kv.txn(steps))).outcome !== "chosen") size = Math.floor(size / 2);
+  }
+  await assertRejects(() => run(client.acquire("it", { ttlMs: 60_000 })), LeaseError, "all leases together");
+  const service = await hosts.service("a", {}, { ttlMs: 60_000, waitMs: 3000 });
+  assertEquals([await run(service.left), hosts.started()], [124, []]);
+  assertEquals(await run(client.get({ key: "it" })).then((found) => found.outcome === "value" && found.value), null);
+});
+
+for (const kind of ["job", "service"] as const) {
+  systemTest(`a ${kind} starts in a full store, and its key stays marked while it runs`, async () => {
+    await using hosts = await start();
+    const { client, run } = hosts;
+    await run(client.kv.put("data", "x".repeat(2000)));
+    await run(client.setQuota(1000));
+    await hosts[kind]("a");
+    await hosts.advance(120_000);
+    const found = await run(client.kv.get("it"));
+    assert(found.outcome === "value" && isElectionFlags(found.entry?.flags));
+    assertEquals(hosts.runs.map(({ endMs }) => endMs), [Infinity]);
+  });
+
+  systemTest(`no write replaces the key of a running ${kind}, but a deletion evicts it`, async () => {
+    await using hosts = await start();
+    const { client, client: { kv }, run } = hosts;
+    await hosts[kind]("a", {}, { ttlMs: 10_000 });
+    await hosts.advance(1000);
+    await run(kv.txn([{ op: "grant", lease: "session" }]));
+    const writes = [
+      () => client.propose("data", { key: "it" }),
+      () => kv.put("it", "data"),
+      () => kv.put("it", "data", { ifExists: true, ttlMs: 60_000 }),
+      () => kv.txn([{ op: "set", key: "it", value: "data", lease: "session", acquire: true }]),
+    ];
+    const codes = [];
+    for (const write of writes) {
+      const { code, failure } = Object(await run(write()));
+      codes.push(code ?? failure);
+    }
+    assertEquals(codes, ["election_key", "election_key", "election_key", "locked"]);
+    await hosts.advance(20_000);
+    assertEquals(hosts.runs.map(({ endMs }) => endMs), [Infinity]);
+    assertEquals((await run(kv.delete("it"))).outcome, "chosen");
+    await hosts.advance(5000);
+    assertEquals([hosts.runs[0]!.endMs < Infinity, hosts.runs[0]!.code], [true, null]);
+  });
+}
+
+systemTest("no contender overwrites an ordinary value, even one that resembles its name or a record", async () => {
+  await using hosts = await start();
+  const { client, run } = hosts;
+  for (const value of ["my data", "", "a", "failed 3 times", new Uint8Array([255])]) {
+    const { revision } = Object(await run(client.kv.put("it", value)));
+    for (const kind of ["job", "service"] as const) {
+      const contender = await hosts[kind]("a");
+      assertEquals(await run(contender.left), 125);
+      assertMatch(
+        contender.warnings.join("\n"),
+        /^the command was not started.* value\. Use another --key.*--delete.*$/,
+      );
+    }
+    await assertRejects(() => run(client.acquire("it")), LeaseError, "value; use another key");
+    assertEquals(Object(await run(client.kv.get("it"))).entry.revision, revision);
+  }
+  assertEquals(hosts.started(), []);
+});
+
+systemTest("a read returns a value with its own claim, although the key changes meanwhile", async () => {
   await using hosts = await start();
   const { client, run } = hosts;
   const key = "it";
-  const claim = { ttlMs: 60_000 };
-  await run(client.propose("other", { key }));
+  await run(client.propose("data", { key }));
   const writes = new HolderWrites({
     kv: client.kv,
-    get: (options) => client.get(options),
-    propose: (value, options) => client.propose(null, { key }).then(() => client.propose(value, options)),
+    propose: (value, options) => client.propose(value, options),
+    async get(options) {
+      const found = await client.get(options);
+      await client.kv.txn([{ op: "set", key, value: "holder", flags: ELECTION_FLAGS }]);
+      return found;
+    },
   });
-  await run(writes.propose("me", { key, expect: null, claim }));
-  assertEquals((await run(writes.get({ key }))).claim, claim);
+  const { value, isOrdinary, claim } = Object(await run(writes.get({ key })));
+  assertEquals([value, isOrdinary, claim?.ttlMs], ["holder", false, 10_000]);
 });
 
 systemTest("a job's default wait outlasts a dead holder's longer TTL", async () => {
@@ -101,7 +176,7 @@ systemTest("a job's default wait outlasts a dead holder's longer TTL", async () 
 });
 
 systemTest(
-  "a different job is skipped with a warning during and after a run, and the same job in silence",
+  "a different job fails during and after a run, and the same job is skipped in silence",
   async () => {
     await using hosts = await start();
     await hosts.job("a", { tookMs: 5000 });
@@ -113,8 +188,8 @@ systemTest(
       }
       await hosts.advance(10_000);
       for (const [same, other] of skipped) {
-        assertEquals([same!.code, same!.warnings, other!.code], [0, [], 0]);
-        assertMatch(other!.warnings.at(-1)!, /^warning: the command was skipped.*its own --key.*$/);
+        assertEquals([same!.code, same!.warnings, other!.code], [0, [], 125]);
+        assertMatch(other!.warnings.at(-1)!, /^the command was not started.*its own --key.*$/);
       }
     }
     assertEquals(hosts.started(), ["a"]);
@@ -233,17 +308,6 @@ systemTest(
   },
 );
 
-systemTest("a job runs after a stored record without a due time, and waits a TTL if that says running", async () => {
-  for (const [state, waitsMs] of [["over", 0], ["done", 0], ["failed", 0], ["running", 10_000]] as const) {
-    await using hosts = await start();
-    await hosts.run(hosts.client.propose(`${state} 10 b`, { key: "it" }));
-    const beganMs = hosts.runtime.nowMs;
-    assertEquals(await hosts.run((await hosts.job("a", { tookMs: 100 }, { ttlMs: 10_000 })).left), 0);
-    const waitedMs = hosts.runs[0]!.startMs - beganMs;
-    assert(waitedMs >= waitsMs && waitedMs < waitsMs + 2000, `${state}: ${waitedMs} ms`);
-  }
-});
-
 systemTest("a job is skipped after a stored record of its run that says done, and has no flags", async () => {
   await using hosts = await start();
   await hosts.run(hosts.client.propose("done 10 b 2026-01-31T00:00:00Z 5f3a91c2", { key: "it" }));
@@ -251,33 +315,38 @@ systemTest("a job is skipped after a stored record of its run that says done, an
   assertEquals([await hosts.run(skipped.left), skipped.warnings, hosts.started()], [0, [], []]);
 });
 
-systemTest(
-  "a different job warns as soon as it waits or retries",
-  async () => {
-    await using hosts = await start();
-    const { run } = hosts;
-    await hosts.job("a", { tookMs: 5000, code: 1 });
-    await hosts.advance(1000);
-    const waiting = await hosts.job("b", { tookMs: 100, code: 1 }, { identity: "report" });
-    await hosts.advance(3000);
-    assertMatch(waiting.warnings.join("\n"), /^warning: the command must wait.*$/);
-    await run(waiting.left);
-    const retrying = await hosts.job("c", { tookMs: 100 }, { identity: "cleanup" });
-    await run(retrying.left);
-    assertMatch(retrying.warnings.join("\n"), /^warning: the command counts as a retry.*$/);
-  },
-);
-
-systemTest("a job and a service on one key warn once each, but a label on the same command is silent", async () => {
+systemTest("a different job does not retry a failed run, but may take the key for the next run", async () => {
   await using hosts = await start();
-  await hosts.run((await hosts.job("a", { tookMs: 100 }, { identity: "command" })).left);
+  const { run } = hosts;
+  await run((await hosts.job("a", { tookMs: 100, code: 1 })).left);
+  assertEquals(await run((await hosts.job("b", {}, { identity: "changed" })).left), 125);
+  await hosts.advance(20_000);
+  const next = await hosts.job("c", { tookMs: 100 }, { identity: "changed", onceMs: 1000 });
+  assertEquals([await run(next.left), next.warnings, hosts.started()], [0, [], ["a", "c"]]);
+});
+
+systemTest("a different job fails after a contender has freed the key of a dead holder", async () => {
+  await using hosts = await start();
+  const holder = await hosts.job("a", {}, { ttlMs: 20_000 });
+  await hosts.advance(2000);
+  holder.die();
+  await hosts.run((await hosts.job("b", {}, { ttlMs: 4000, waitMs: 8000, onceMs: 1000 })).left);
+  assertEquals(await hosts.run((await hosts.job("c", {}, { identity: "report", retries: false })).left), 125);
+});
+
+systemTest("a job and a service refuse each other's key, but a label on the same command is silent", async () => {
+  await using hosts = await start();
+  const { client, run } = hosts;
+  await run((await hosts.job("a", { tookMs: 100 }, { identity: "command" })).left);
   const labelled = await hosts.job("b", {}, { identity: "label", unlabelled: "command" });
-  assertEquals([await hosts.run(labelled.left), labelled.warnings], [0, []]);
-  const service = await hosts.service("c", {}, { key: "it" });
-  await hosts.advance(12_000);
-  assertMatch(service.warnings.join("\n"), /^warning: the key it belongs to a job.*--once.*$/);
-  assertEquals(service.infos[0], "candidate: a job on a holds the lease");
+  assertEquals([await run(labelled.left), labelled.warnings], [0, []]);
+  const service = await hosts.service("c");
+  assertEquals(await run(service.left), 125);
+  assertMatch(service.warnings.join(), /holds the record of a job/);
+  await assertRejects(() => run(client.acquire("it")), LeaseError, "the record of a job");
+  await run(client.kv.delete("it"));
+  await run(client.acquire("it"));
   const job = await hosts.job("d");
-  await hosts.advance(5000);
-  assertMatch(job.warnings.join("\n"), /^warning: .* belongs to a service.*"c".*$/);
+  assertEquals([await run(job.left), hosts.started()], [125, ["a"]]);
+  assertMatch(job.warnings.join(), /holds a service or a lock/);
 });

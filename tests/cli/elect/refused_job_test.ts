@@ -5,7 +5,7 @@ Deno.test("a job whose renewals are refused reports that, although its last requ
   const lines: string[] = [];
   const job = new Job({
     ...{ ttlMs: 6000, waitMs: 1000, onceMs: 60_000, wallMs: 0, retries: false },
-    ...{ name: "a", token: "t", identity: "", keyAdvice: "", deleteCommand: "", configHint: "" },
+    ...{ name: "a", token: "t", identity: "", deleteCommand: "", configHint: "" },
     log: (text) => lines.push(text),
   });
   job.onWrite({ outcome: "chosen", instanceNumber: 1, result: null, node: "A" }, 0, 0);

@@ -34,7 +34,7 @@ Deno.test("a service that cannot claim a free key within --wait reports why the 
 
 Deno.test("an unanswered claim ends with --wait, for a service and for a job", () => {
   const options = { ttlMs: 60_000, waitMs: 8000, ...OPTIONS };
-  const run = { name: "a", identity: "x", keyAdvice: "", token: "t", onceMs: 3_600_000, retries: true, wallMs: 1e12 };
+  const run = { name: "a", identity: "x", token: "t", onceMs: 3_600_000, retries: true, wallMs: 1e12 };
   const source = { node: "A", nodeInstanceNumber: 1, read: "linearizable" } as const;
   for (const contender of [new Service(options), new Job({ ...options, ...run })]) {
     contender.onRead({ outcome: "value", value: null, instanceNumber: null, ...source }, 1000);

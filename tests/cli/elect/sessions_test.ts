@@ -53,10 +53,9 @@ systemTest("contenders that give up name the session, and its release frees the 
   await acquire();
 });
 
-systemTest("acquire replaces a value that has a TTL, but is no lock", async () => {
+systemTest("acquire refuses a value that has a TTL, but is no lock", async () => {
   await using hosts = await startLocked("release");
   const { client, run } = hosts;
   await run(client.kv.put("native", "x", { ttlMs: 60_000, ifRevision: 0 }));
-
-  await run(client.acquire("native", { ttlMs, timeoutMs: 5000 }));
+  await assertRejects(() => run(client.acquire("native", { ttlMs })), LeaseError, "holds an ordinary value");
 });

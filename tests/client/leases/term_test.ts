@@ -126,9 +126,9 @@ Deno.test(
     const fences = [];
     for await (const { fence, signal } of ann.terms("k")) {
       if (fences.push(fence) === 2) break;
-      store.apply({ key: "k", value: "by hand" });
+      store.apply({ key: "k", value: null });
       await aborted(signal);
-      assertStringIncludes(signal.reason.message, "decided the value");
+      assertStringIncludes(signal.reason.message, "the key changed while the lease was valid");
     }
     assert(fences[0]! < fences[1]!);
     assertEquals(holder(), null);
