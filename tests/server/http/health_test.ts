@@ -10,6 +10,7 @@ import { encodePeerMessage } from "../../../src/node/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { until } from "../consul/programs.ts";
 import { systemTest } from "../../permissions.ts";
+import { BEARER, TOKEN } from "../../support/tokens.ts";
 import { HttpCluster } from "./service.ts";
 
 type Peer = "votes" | "waits" | "is down";
@@ -224,7 +225,7 @@ async function assertStaysHealthy(cluster: HttpCluster, send: () => Promise<unkn
   // The health check uses the node's UDP socket too, so earlier datagrams have been processed when it returns.
   assertEquals((await cluster.ask("GET", "/healthz")).slice(0, 3), [200, null, "ok\n"]);
   assert(traffic.received > received);
-  assertEquals(JSON.parse((await cluster.ask("GET", "/status"))[2]).troubles, []);
+  assertEquals(JSON.parse((await cluster.ask("GET", "/status", BEARER))[2]).troubles, []);
 }
 
 systemTest("malformed and foreign datagrams do not affect a node's health", async () => {
@@ -251,7 +252,7 @@ systemTest("a client with a stale secret does not affect a node's health", async
   const directory = Deno.makeTempDirSync();
   const [secretFile, old] = ["secret", "old"].map((name) => `${directory}/${name}`);
   for (const path of [secretFile!, old!]) Deno.writeTextFileSync(path, newSecret(), { mode: 0o600 });
-  await using cluster = await HttpCluster.start({ config: { secretFile } });
+  await using cluster = await HttpCluster.start({ config: { secretFile }, token: TOKEN });
   const { nodes } = cluster.servers;
   const client = await PaxosClient.open({ cluster: "test", nodes, secretFile: old! });
   await assertStaysHealthy(cluster, async () => assertEquals(await client.status("A", { timeoutMs: 100 }), null));
