@@ -6,7 +6,7 @@ import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 const KEYS = ["app.x", "app/a", "app/sub/b", "app2/c", "prod/a", "prod/b", "test/old"];
 
-async function start(isAttended = false) {
+async function start() {
   // The command decides what to delete, so two nodes are enough.
   const servers = await startStore("test", false, 2);
   const { kv } = await servers.client();
@@ -14,7 +14,7 @@ async function start(isAttended = false) {
   const run = (line: string, input = "") =>
     paxos(
       [...line.split(" "), ...config],
-      Object.assign(new FakeTerminal(new TextEncoder().encode(input)), { isAttended: () => isAttended }),
+      new FakeTerminal(new TextEncoder().encode(input)),
     );
   const fill = () => kv.txn(KEYS.map((key) => ({ op: "set", key, value: "1" })));
   /** Returns the created and deleted keys, such as `+a -b`, and undoes that. */
@@ -77,12 +77,12 @@ systemTest("--delete spares the originals of an edited export, and accepts consi
     await refuses(line, withKeys(file, "prod-eu/a", "prod-eu/b"), "add --force");
     await refuses(line, edited(file, { prefix: "test/" }), "would remove test/old");
     await refuses(line, file.slice(0, -5), "ends too early");
-    await changes(line, withKeys(file, "prod/a", "shared/smtp_b"), "+shared/smtp_b -prod/b", "removes prod/b");
-    await changes(
+    await needsForce(line, withKeys(file, "prod/a", "shared/smtp_b"), "would remove prod/b", "-prod/b");
+    await needsForce(
       line,
       edited(file, { values: { "prod/a": "1", "shared/b": "2" } }),
-      "+shared/b -prod/b",
-      "removes prod/b",
+      "would remove prod/b",
+      "-prod/b",
     );
     await changes(line, withKeys(file), "-prod/a -prod/b");
     await changes(line, file.replaceAll("prod", "test"), "+test/a +test/b -test/old");
@@ -90,7 +90,7 @@ systemTest("--delete spares the originals of an edited export, and accepts consi
   await refuses("restore - --delete --prefix prod/", withKeys(saved, "test/a"), "would remove 2 keys");
   await needsForce("restore - --delete --prefix test/", withKeys(saved, "test/a"), "cannot apply", "-test/old");
   const others = "-app.x -app/a -app/sub/b -app2/c -test/old";
-  await changes("restore - --delete", edited(saved, { prefix: undefined }), others, "--prefix prod/");
+  await changes("restore - --delete", edited(saved, { prefix: undefined }), others);
 });
 
 systemTest("--delete rolls back copies and moves with an unedited file", async () => {
@@ -116,22 +116,22 @@ systemTest("--delete needs --force if the input is empty or has lost text", asyn
   }
 });
 
-systemTest("a prefix without a slash deletes in other folders only if the file may cover them, and warns", async () => {
+systemTest("a prefix without a slash needs --force to delete outside its folder", async () => {
   await using store = await start();
   const { kv, output, changes, needsForce } = store;
   const line = "restore - --prefix app --delete";
   const advice = "use --prefix app/";
   for (const file of foreignFiles("app/a")) {
-    await needsForce(line, file, "would remove app2/c", "-app.x -app/sub/b -app2/c");
+    await needsForce(line, file, "would delete or replace 2 keys, such as app.x", "-app.x -app/sub/b -app2/c");
   }
-  for (const file of foreignFiles("app/a", "app.x")) await changes(line, file, "-app/sub/b -app2/c", advice);
+  for (const file of foreignFiles("app/a", "app.x")) await needsForce(line, file, advice, "-app/sub/b -app2/c");
   await changes(line, await output("backup -"), "");
   await kv.txn([{ op: "delete", key: "app.x" }, { op: "delete", key: "app2/c" }]);
   const backup = await output("backup -");
   const saved = await output("kv export app");
-  await kv.put("app2/c", "1");
-  await changes(line, backup, "-app.x -app2/c", advice);
-  await changes("kv import - --delete", saved, "-app.x -app2/c", "use --strip-prefix app/ --prefix app/");
+  for (const key of ["app.x", "app2/c"]) await kv.put(key, "1");
+  await needsForce(line, backup, advice, "-app.x -app2/c");
+  await needsForce("kv import - --delete", saved, "use --strip-prefix app/ --prefix app/", "-app.x -app2/c");
 });
 
 systemTest("--strip-prefix renames the keys of every format, and moves --delete with them", async () => {
@@ -159,61 +159,50 @@ systemTest("--strip-prefix renames the keys of every format, and moves --delete 
   }
 });
 
-systemTest("a doubtful deletion needs --force on a terminal, and only warns in a script", async () => {
-  for (const isAttended of [true, false]) {
-    await using store = await start(isAttended);
-    const backup = await store.output("backup -");
-    const saved = await store.output("kv export prod/");
-    const summed = await store.output("kv export prod/ --checksum");
-    const cases = [
-      [" --prefix app", withKeys(backup, "app.x", "app/a", "app/sub/b"), "use --prefix app/", "-app2/c"],
-      ["", withKeys(saved, "prod/a", "app.x"), "but has app.x", "-prod/b"],
-      ["", withKeys(summed, "prod/a"), "checksum", "-prod/b"],
-    ] as const;
-    for (const [options, file, note, deleted] of cases) {
-      if (isAttended) await store.needsForce(`restore - --delete${options}`, file, note, deleted);
-      else await store.changes(`restore - --delete${options}`, file, deleted, note);
-    }
-    await store.changes("restore - --delete", withKeys(saved, "prod/a"), "-prod/b");
+systemTest("a doubtful deletion needs --force, also in a script", async () => {
+  await using store = await start();
+  const backup = await store.output("backup -");
+  const saved = await store.output("kv export prod/");
+  const summed = await store.output("kv export prod/ --checksum");
+  const cases = [
+    ["restore - --prefix app", withKeys(backup, "app.x", "app/a", "app/sub/b"), "use --prefix app/", "-app2/c"],
+    ["restore -", withKeys(saved, "prod/a", "app.x"), "but has app.x", "-prod/b"],
+    ["restore -", withKeys(summed, "prod/a"), "checksum", "-prod/b"],
+    ["kv import - --prefix test/", await store.output("kv export old"), "has no keys in old", "-test/old"],
+  ] as const;
+  for (const [line, file, note, deleted] of cases) await store.needsForce(`${line} --delete`, file, note, deleted);
+  await store.changes("restore - --delete", withKeys(saved, "prod/a"), "-prod/b");
+  await store.changes(
+    "restore - --delete",
+    withKeys(backup, "app/a", "app/sub/b"),
+    "-app.x -app2/c -prod/a -prod/b -test/old",
+  );
+});
+
+systemTest("a prefix without a slash needs --force to replace a value outside its folder", async () => {
+  await using store = await start();
+  const file = edited(await store.output("kv export app"), {
+    values: { ...valuesOf(...KEYS.slice(0, 3)), "app2/c": "2" },
+  });
+  await store.refuses("restore - --delete --overwrite", file, "would delete or replace app2/c");
+});
+
+systemTest("another cluster's backup needs --force to empty a prefix, and for nothing else", async () => {
+  await using store = await start();
+  const backup = withKeys(await store.output("backup -"), "app/a", "prod/a");
+  const line = "restore - --overwrite --delete --prefix";
+  for (const origin of [{ cluster: "staging", cluster_id: undefined }, { cluster_id: "other" }]) {
+    const foreign = edited(backup, origin);
+    await store.needsForce(`${line} test/`, foreign, "from another cluster", "-test/old");
+    await store.changes(`${line} prod/`, foreign, "-prod/b");
+    await store.changes(`${line} unused/`, foreign, "", "no key");
+  }
+  for (const own of [backup, edited(backup, { cluster_id: undefined })]) {
+    await store.changes(`${line} test/`, own, "-test/old", "no key");
   }
 });
 
-systemTest(
-  "--delete needs no --force on a terminal if an unedited file shows that the keys did not exist",
-  async () => {
-    await using store = await start(true);
-    const { kv, output, changes } = store;
-    const backup = withKeys(await output("backup -"), "app/a", "app/sub/b");
-    const empty = await output("kv export old");
-    await changes("restore - --delete", backup, "-app.x -app2/c -prod/a -prod/b -test/old", "beyond app/");
-    await changes("restore - --delete --prefix test/", backup, "-test/old", "no key");
-    await changes("kv import - --delete --prefix test/", empty, "-test/old", "--delete empties test/old");
-    await kv.put("db.host", "1");
-    const dotted = await output("kv export db");
-    for (const line of ["restore - --delete", "kv import - --delete"]) {
-      await kv.txn([{ op: "delete", key: "db.host" }, { op: "set", key: "db.old.port", value: "1" }]);
-      await changes(line, dotted, "+db.host", "deletes or replaces db.old.port");
-    }
-  },
-);
-
-systemTest("another cluster's backup needs --force on a terminal to empty a prefix, and for nothing else", async () => {
-  for (const isAttended of [true, false]) {
-    await using store = await start(isAttended);
-    const backup = withKeys(await store.output("backup -"), "app/a", "prod/a");
-    const line = "restore - --overwrite --delete --prefix";
-    for (const origin of [{ cluster: "staging", cluster_id: undefined }, { cluster_id: "other" }]) {
-      const foreign = edited(backup, origin);
-      if (isAttended) await store.needsForce(`${line} test/`, foreign, "from another cluster", "-test/old");
-      else await store.changes(`${line} test/`, foreign, "-test/old", "no key");
-      await store.changes(`${line} prod/`, foreign, "-prod/b");
-      await store.changes(`${line} unused/`, foreign, "", "no key");
-    }
-    await store.changes(`${line} test/`, edited(backup, { cluster_id: undefined }), "-test/old", "no key");
-  }
-});
-
-systemTest("a backup from before a recovery empties a prefix on a terminal without --force", async () => {
+systemTest("a backup from before a recovery empties a prefix without --force", async () => {
   await using old = await start();
   await using servers = new Servers("renamed");
   const { cluster, nodes, directory: stateDir } = servers;
@@ -225,19 +214,18 @@ systemTest("a backup from before a recovery empties a prefix on a terminal witho
   await servers.start("A", { join: true });
   const { kv } = await servers.client();
   assertEquals((await kv.put("new/a", "1")).outcome, "chosen");
-  const terminal = Object.assign(new FakeTerminal(), { isAttended: () => true });
-  const { code } = await paxos(["restore", file, "--prefix", "new/", "--delete", "--config", config], terminal);
+  const { code } = await paxos(["restore", file, "--prefix", "new/", "--delete", "--config", config]);
   assertEquals([code, Object(await kv.list("new/")).entries], [0, []]);
 });
 
-systemTest("--strip-prefix leaves out a job's record, and --prefix alone copies it with warnings", async () => {
+systemTest("a copy to another prefix leaves out a job's record, which could make a job skip its run", async () => {
   await using store = await start();
   const values = { "prod/a": "1", "prod/job": "over 10 h 2026-01-31T03:00:00Z 5f3a91c2" };
   const line = "kv import - --prefix test/";
   const file = edited(await store.output("kv export prod/"), { values });
   await store.changes(`${line} --strip-prefix prod/`, file, "+test/a", "prod/job is left out");
-  for (const note of ["may skip a run", "add --strip-prefix prod/"]) {
-    await store.changes(line, file, "+test/prod/a +test/prod/job", note);
+  for (const note of ["prod/job is left out", "add --strip-prefix prod/"]) {
+    await store.changes(line, file, "+test/prod/a", note);
   }
   await store.refuses("kv import - --delete", "A=1", "such as --prefix app/");
 });

@@ -1,4 +1,4 @@
-import { isOfOtherCluster } from "../../src/cli/backup/save_command.ts";
+import { isSuperseded } from "../../src/cli/backup/save_command.ts";
 import { assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
@@ -34,7 +34,26 @@ systemTest("backup and export keep each file of another cluster once, beside the
   }
 });
 
-systemTest("the header of a file decides whether it is a backup of another cluster", () => {
+systemTest("backup and export do not replace a file that they may not read", async () => {
+  await using servers = await startStore();
+  const file = `${servers.directory}/values.json`;
+  const lost = backupOf({ cluster_id: "lost", instance: 1 });
+  Deno.writeTextFileSync(file, lost);
+  // A mode would not stop root, who runs the tests in containers.
+  const { openSync } = Deno;
+  using _ = { [Symbol.dispose]: () => void Object.assign(Deno, { openSync }) };
+  Deno.openSync = (path, options) => {
+    if (path === file) throw new Deno.errors.PermissionDenied("Permission denied (os error 13)");
+    return openSync(path, options);
+  };
+  for (const command of [["backup"], ["kv", "export", "--output"]]) {
+    const { code, noted } = await paxos([...command, file, "--config", `${servers.directory}/paxos.json`]);
+    assertEquals([code, Deno.readTextFileSync(file)], [2, lost]);
+    assertStringIncludes(noted.join(), "so it is not replaced");
+  }
+});
+
+systemTest("the header of a file decides whether it must be kept", () => {
   const path = Deno.makeTempFileSync();
   using _ = { [Symbol.dispose]: () => Deno.removeSync(path) };
   const old = backupOf({ cluster_id: "old", instance: 9 });
@@ -49,10 +68,15 @@ systemTest("the header of a file decides whether it is a backup of another clust
     [backupOf({ instance: 6 }), undefined, true],
     [backupOf({ cluster_id: "old" }), "new", true],
     ['{"values": {"a": "1"}, "cluster_id": "old", "instance": 9}', "new", true],
-    ...["", "text", "[]", "\x1f\x8b\0\0"].map((text) => [text, "new", false] as const),
+    ["", "new", false],
+    ...["text", "[]", '{"a": "1"}', "\x1f\x8b\0\0", old.slice(1)].map((text) => [text, "old", true] as const),
   ] as const;
-  for (const [text, id, isOther] of cases) {
+  for (const [text, id, isKept] of cases) {
     Deno.writeTextFileSync(path, text);
-    assertEquals(isOfOtherCluster(path, { instance: 5, ...(id && { cluster_id: id }) }), isOther, `${id}: ${text}`);
+    assertEquals(isSuperseded(path, { instance: 5, ...(id && { cluster_id: id }) }), !isKept, `${id}: ${text}`);
   }
+  // A mistyped prefix must not replace a good export with an empty one.
+  Deno.writeTextFileSync(path, backupOf({ cluster_id: "old", prefix: "app/" }));
+  const supersedes = (prefix: string) => isSuperseded(path, { cluster_id: "old", prefix });
+  assertEquals(["", "app/", "apq/", "app/a"].map(supersedes), [true, true, false, false]);
 });

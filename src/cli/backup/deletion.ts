@@ -1,6 +1,6 @@
 // Decides which keys `--delete` may remove: only those under the prefix that the file covers.
 // The rules guess what the user meant, so `--force` overrides each of them.
-import type { Backup, Item, Items } from "../../client/backup/item.ts";
+import type { Backup, Item, Items, ReadOptions } from "../../client/backup/item.ts";
 import { type Action, fingerprintOf, type Plan } from "../../client/backup/plan.ts";
 import { Spool } from "../../client/backup/spool.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
@@ -11,9 +11,6 @@ import { lacksSeparator, renamed, type Selection } from "./selection.ts";
 export interface DeletionOptions {
   readonly command: "restore" | "kv import";
   readonly force: boolean;
-  /** Whether a person runs the command, rather than a script. */
-  readonly isAttended: boolean;
-  warn(text: string): void;
 }
 
 export class Deletion {
@@ -47,15 +44,14 @@ export class Deletion {
     if (this.prefix !== this.#covered) this.#checkCopy(plan);
     else if (saved) this.#checkExport(plan, saved);
     this.#checkNeighbours(plan);
-    // The reader has already warned that the checksum does not match, so a script gets no second message.
     if (isIntact === false) {
-      this.#refuseIfAttended(
+      this.#refuseAny(
         plannedKeys(plan, "delete"),
         `${name} has changed since it was saved`,
         "Check that it lacks no keys",
       );
     }
-    if (this.source.count > 0 || !this.options.isAttended) return;
+    if (this.source.count > 0) return;
     if (this.selection.strip !== "") {
       this.#refuseAny(plannedKeys(plan, "delete"), `${name} has no keys in ${this.#covered}`, "Check --prefix");
     } else if (this.selection.only !== "" && !await isOwnBackup()) {
@@ -71,12 +67,6 @@ export class Deletion {
   #checkCopy(plan: Plan): void {
     const from = this.#covered;
     const to = this.prefix;
-    // An empty export may empty the target, with a warning. Without --strip-prefix, a misspelled folder is misspelled
-    // in the target too.
-    if (this.file.count === 0 && from !== "" && this.selection.strip === "") {
-      const warning = `warning: ${this.file.source} has no keys in ${from}, so --delete empties ${to}`;
-      return void (plan.counts.delete > 0 && this.options.warn(warning));
-    }
     if (!keysOf(this.source).some((key) => key.startsWith(to))) {
       const problem = `${this.file.source} has no keys${from && ` in ${from}`}`;
       this.#refuseAny(plannedKeys(plan, "delete"), problem, "Check the prefix that was exported");
@@ -113,34 +103,19 @@ export class Deletion {
     this.#refuseAny(originals, `${problem}: its keys look renamed`, advice);
     // A renamed key whose value was edited too cannot be told from a new one.
     if (hasKeyIn(folder) && !isEdited) return;
-    this.#refuseIfAttended(plannedKeys(plan, "delete"), problem, advice);
-    this.options.warn(`warning: ${problem}, and --delete removes ${describe(plannedKeys(plan, "delete"))}`);
+    this.#refuseAny(plannedKeys(plan, "delete"), problem, advice);
   }
 
-  /**
-   * Checks deletions outside the file's only folder. Just a real backup shows that other folders did not exist; other
-   * files do not.
-   */
+  /** Checks whether a prefix without a separator reaches its neighbours, as `app` does `app2/`. */
   #checkNeighbours(plan: Plan): void {
-    const { prefix, source, file: { source: name, origin } } = this;
-    if (prefix !== "" && !lacksSeparator(prefix)) return;
-    const [first = ""] = keysOf(source);
-    const folder = prefix === "" ? first.slice(0, first.indexOf("/", 1) + 1) : `${prefix}/`;
-    const isOneFolder = keysOf(source).every((key) => key.startsWith(folder));
-    if (prefix === "" && !isOneFolder) return;
+    const { prefix } = this;
+    if (!lacksSeparator(prefix)) return;
+    const folder = `${prefix}/`;
     const isNeighbour = (key: string) => key.startsWith(prefix) && key !== prefix && !key.startsWith(folder);
-    const problem = `${prefix ? `the prefix ${prefix}` : "a backup of the whole store"} reaches beyond ${folder}`;
+    const problem = `the prefix ${prefix} reaches beyond ${folder}`;
     const advice = `To change only ${folder}, use ${this.#optionsFor(folder)}`;
-    if (isOneFolder && origin.instance === undefined && !origin.prefix) {
-      const others = plannedKeys(plan, "delete").filter((key) => isNeighbour(key) && key.includes("/", prefix.length));
-      this.#refuseAny(others, `${problem}, the only folder in ${name}`, advice);
-    }
-    // Only a prefix that names a folder may lack its slash by mistake.
-    const isFolder = prefix !== "" &&
-      [keysOf(source), plannedKeys(plan, "delete")].some((keys) => keys.some((key) => key.startsWith(folder)));
-    if (isFolder) this.#refuseIfAttended(plannedKeys(plan, "delete").filter(isNeighbour), problem, advice);
     const reached = describe(plannedKeys(plan, "delete", "shrink", "replace").filter(isNeighbour));
-    if (reached !== null) this.options.warn(`warning: ${problem}, and deletes or replaces ${reached}. ${advice}`);
+    if (reached !== null) this.#refuse(`${problem}, and would delete or replace ${reached}`, advice);
   }
 
   /**
@@ -152,14 +127,6 @@ export class Deletion {
     const inFile = quoted(isRenamed ? `${this.#covered}/` : folder);
     if (this.options.command === "restore") return `--prefix ${inFile}`;
     return `--strip-prefix ${inFile} --prefix ${quoted(folder)}`;
-  }
-
-  /**
-   * Refuses the deletions only if a person runs the command, for whom a warning would come too late. A script only gets
-   * the warning.
-   */
-  #refuseIfAttended(deleted: Iterable<string>, problem: string, advice: string): void {
-    if (this.options.isAttended) this.#refuseAny(deleted, problem, advice);
   }
 
   #refuseAny(deleted: Iterable<string>, problem: string, advice: string): void {
@@ -174,7 +141,7 @@ export class Deletion {
 }
 
 /** Announces the deletions of an import without `--delete`, because the report of a large import names no keys. */
-export function warnOfReplacedLists(plan: Plan, warn: DeletionOptions["warn"]): void {
+export function warnOfReplacedLists(plan: Plan, warn: ReadOptions["warn"]): void {
   const keys = describe(plannedKeys(plan, "delete"));
   if (keys !== null) warn(`warning: --overwrite replaces each list as a whole, which removes ${keys}`);
 }

@@ -61,7 +61,7 @@ export class LoadCommand implements ReadOptions, Disposable {
   }
 
   deletionOptions(command: DeletionOptions["command"]): DeletionOptions {
-    return { command, force: this.given.force, isAttended: this.terminal.isAttended?.() ?? false, warn: this.warn };
+    return { command, force: this.given.force };
   }
 
   /** Compares, writes and reports. Returns the exit code. */

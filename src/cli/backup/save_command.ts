@@ -3,6 +3,8 @@ import { isArchive } from "../../client/backup/archive/database.ts";
 import { decodeChunks, fileInput } from "../../client/backup/input.ts";
 import { JsonScanner } from "../../system/config/json_scanner.ts";
 import type { PaxosClient } from "../../client/client.ts";
+import { explained } from "../../system/config/text_file.ts";
+import { absentAsNull } from "../../system/storage/atomic_file.ts";
 import { ConfigurationError, osReason, ReportedError, UsageError } from "../../system/platform/errors.ts";
 import { checksumOf } from "../../client/backup/checksum.ts";
 import type { Item, Origin } from "../../client/backup/item.ts";
@@ -53,11 +55,7 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
   if (given.quiet && STANDARD_OUTPUT.includes(file)) {
     throw new UsageError("--quiet would discard the values: name a file with --output, or leave --quiet out");
   }
-  if (!STANDARD_OUTPUT.includes(file) && isArchive(file)) {
-    throw new ConfigurationError(
-      `${file} is an archive, and is not replaced. Name another file, or continue it with backup --follow.`,
-    );
-  }
+  if (!STANDARD_OUTPUT.includes(file)) checkReplaceable(file);
   using progress = new TaskProgress();
   const note = progress.around((text) => terminal.note(escapeForTerminal(text)));
   const adviceFor = (failure: Failure): string =>
@@ -89,9 +87,13 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
       return EXIT.done;
     }
     const keep = (old: string) => {
-      if (!isOfOtherCluster(old, origin)) return;
+      if (isSuperseded(old, origin)) return;
       const advice = "If this cluster has lost its values, restore that file; otherwise you can delete it";
-      note(`warning: ${file} is not known to be of this cluster, so it is kept as ${keepFile(old)}. ${advice}`);
+      note(
+        `warning: ${file} is not known to be an earlier copy of these keys, so it is kept as ${
+          keepFile(old)
+        }. ${advice}`,
+      );
     };
     const count = await writeFile(file, (add) => writeBackup(origin, items, (text) => add(`${text}\n`)), Deno, keep);
     const from = local ? `node ${copy.node}, which may lack the last changes` : "the cluster";
@@ -136,6 +138,16 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
   }, { taskTimeoutMs: waitMs });
 }
 
+/** Refuses an archive, and a file that may not be read, which could be one. */
+function checkReplaceable(file: string): void {
+  const advice = "It may hold other data, so it is not replaced: name another file, or move this one away";
+  explained(file, advice, () => absentAsNull(() => Deno.statSync(file).isFile && Deno.openSync(file).close()));
+  if (!isArchive(file)) return;
+  throw new ConfigurationError(
+    `${file} is an archive, and is not replaced. Name another file, or continue it with backup --follow.`,
+  );
+}
+
 /** Returns the node whose local copy has the highest instance number. Throws a `ReadError`. */
 async function newestNode(client: PaxosClient, timeoutMs: number): Promise<string> {
   const results = await Promise.allSettled(
@@ -149,28 +161,26 @@ async function newestNode(client: PaxosClient, timeoutMs: number): Promise<strin
 }
 
 /**
- * Returns whether a regular file may be a backup or an export of another cluster than `origin`. Reads only its header.
- * Protects the last backup of a lost cluster from the scheduled backup of the empty one that has taken its place.
+ * Returns whether a regular file is empty, or a copy of keys of the same cluster that `origin` covers. Reads its
+ * header. Protects the last backup of a lost cluster from the scheduled backup of the empty one that has taken its
+ * place.
  */
-export function isOfOtherCluster(path: string, origin: Origin): boolean {
+export function isSuperseded(path: string, origin: Origin): boolean {
+  if (Deno.statSync(path).size === 0) return true;
   const header = new Map<string, unknown>();
   try {
     using text = decodeChunks(fileInput(path, "the backup", ""));
     const scanner = new JsonScanner(text, path);
     for (const [name] of scanner.members().take(HEADER_FIELDS)) {
-      // The values come before any header. Assume another cluster: keeping the file once is cheaper than reading
-      // through it.
-      if (scanner.peek() === "{") {
-        if (!header.has("instance") && !header.has("cluster_id")) return true;
-        break;
-      }
+      // A header after the values is missed: keeping the file once is cheaper than reading through it.
+      if (scanner.peek() === "{") break;
       header.set(name, scanner.value());
     }
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
   }
-  const id = header.get("cluster_id");
-  const instance = header.get("instance");
+  const { cluster_id: id, instance, prefix = "" } = Object.fromEntries(header);
+  if (!String(prefix).startsWith(origin.prefix ?? "")) return false;
   // Some backups have no cluster ID, but the instance number of a cluster never falls.
-  return id === undefined ? typeof instance === "number" && instance > origin.instance! : id !== origin.cluster_id;
+  return id === undefined ? typeof instance === "number" && instance <= origin.instance! : id === origin.cluster_id;
 }

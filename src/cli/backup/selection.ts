@@ -1,7 +1,6 @@
 // Which keys of a file are loaded, and under which names.
 import { isHeld } from "../../client/backup/holders.ts";
 import type { Backup, Item, Items, ReadOptions } from "../../client/backup/item.ts";
-import { parseRecord } from "../../client/jobs/record.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { counted } from "../../system/platform/counted.ts";
@@ -41,8 +40,8 @@ export function selectItems(file: Backup, selection: Selection, { warn }: ReadOp
   if (file.peer === "etcd") warnOfSlashes(file, selection, warn);
   if (only + add === "") return file;
   const isSelected = ({ key }: Item) => key !== "" && key.startsWith(only) && renamed(key, selection) !== "";
-  // Do not copy locks or job records: a copied record would make a job skip its run. --prefix alone copies them.
-  const isLeftOut = (item: Item) => strip !== "" && strip !== add && isHeld(item);
+  // Do not copy locks or job records: a copied record would make a job skip its run.
+  const isLeftOut = (item: Item) => strip !== add && isHeld(item);
   let count = 0;
   let others = 0;
   let example = "";
@@ -50,11 +49,8 @@ export function selectItems(file: Backup, selection: Selection, { warn }: ReadOp
     const { key } = item;
     if (isSelected(item) && isLeftOut(item)) {
       warn(`warning: ${key} is left out, because it belongs to an election or a lock`);
-    } else if (isSelected(item)) {
-      count++;
-      if (strip === add || parseRecord(item.value) === null) continue;
-      warn(`warning: ${key} is a job's record, so a job with the key ${add}${key} may skip a run: delete the copy`);
-    } else if (only === "") warn("warning: the unnamed value is left out, because --prefix needs a key");
+    } else if (isSelected(item)) count++;
+    else if (only === "") warn("warning: the unnamed value is left out, because --prefix needs a key");
     else if (key === only) warn(`warning: ${key} is left out, because --strip-prefix leaves nothing of its name`);
     else [others, example] = [others + 1, example || key];
   }

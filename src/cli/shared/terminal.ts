@@ -13,8 +13,6 @@ export interface Terminal {
   readonly isInteractive: boolean;
   /** Set for the nodes of `demo`, `bench` and `lab`, whose state is deleted when the command ends. */
   readonly hasTemporaryState?: boolean;
-  /** Whether standard input and standard error are terminals, so that a person can react to a refusal. */
-  isAttended?(): boolean;
   env(name: string): string | undefined;
   /**
    * Writes to standard output synchronously. Bytes get no `end`. `isRaw` lets controls reach a terminal. Returns
@@ -59,7 +57,6 @@ const isInteractive = Deno.stdout.isTerminal();
 
 export const systemTerminal: Terminal = {
   isInteractive,
-  isAttended: () => Deno.stdin.isTerminal() && Deno.stderr.isTerminal(),
   env: platform.env,
   print(line, end = "\n", isRaw = false) {
     try {
