@@ -48,12 +48,12 @@ export const get: Command = command({
   return await withClient(terminal, given, async (client, { explained }) => {
     const wanted = all ? ALL_VALUES : key;
     const options = { local, timeoutMs: waitMs, ...(node && { node }), ...(wanted !== undefined && { key: wanted }) };
-    let found = await explained(client.get(options)).catch(hintKey("get", node, given.key));
+    let found = await explained(client.getOrQuery(options)).catch(hintKey("get", node, given.key));
     for (let call = key ?? null; found.outcome === "value";) {
       call = nextPageCall("query", call, found.value);
       if (call === null) break;
       if (!terminal.print(json ? toJson(found) : found.value!)) return EXIT.unknown;
-      found = await explained(client.get({ ...options, key: call }));
+      found = await explained(client.getOrQuery({ ...options, key: call }));
     }
     if (found.outcome !== "value") {
       const code = reportFailedRead(found, terminal);

@@ -30,12 +30,12 @@ export const COVERED: Readonly<Record<string, Covered>> = {
   "kv del": {
     by: ["[JSON](json.md#commands)", "[Many keys](../guides/keys.md#many-keys)"],
     paragraphs: ["With --prefix or --all"],
-    sentences: ["A prefix is deleted", "In that case"],
+    sentences: ["A prefix is deleted"],
   },
   "kv list": {
     by: ["[Many keys](../guides/keys.md#many-keys)"],
     paragraphs: ["Control characters"],
-    sentences: ["Keys may change"],
+    sentences: ["The list shows"],
   },
   "kv watch": {
     by: ["[Keys](../guides/keys.md#watch-for-changes)"],

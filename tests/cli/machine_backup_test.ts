@@ -150,7 +150,7 @@ systemTest("a machine's items are loaded as a whole", async (t) => {
   await t.step("a prefix deletion that needs batches and includes the machine deletes nothing", async () => {
     const keys = Array.from({ length: 2500 }, (_, index) => [`${index}`.padEnd(900, "x"), ""]);
     await restore(0, JSON.stringify(Object.fromEntries(keys)));
-    assertStringIncludes(await run(1, ["kv", "del", "--all"]), "delete narrower prefixes");
+    assertStringIncludes(await run(1, ["kv", "del", "--all", "--batches"]), "delete narrower prefixes");
     assertEquals(Object.keys(await values()).length, 2505);
   });
 

@@ -24,7 +24,7 @@ const STEP = { id: "2 1/1 each orders", version: 2, kind: "each", target: "order
 systemTest("a machine with versions is restored and repaired in place", async (t) => {
   await using cluster = await start(ByPrice);
   const { servers, client, run, restore, restorer } = cluster;
-  const read = async (key: string) => Object(await client.get({ key })).value;
+  const read = async (key: string) => Object(await client.getOrQuery({ key })).value;
   const ask = async (...call: unknown[]) => JSON.parse(await read(JSON.stringify(call)));
   const revision = async () => Object(await client.kv.list("")).revision;
   const running = async () => (await client.status("A"))!.machine!;
@@ -123,7 +123,8 @@ systemTest("a machine with versions is restored and repaired in place", async (t
 systemTest("a restore ignores the stored indexes of a backup, and the nodes compute their own", async (t) => {
   await using cluster = await start(ByPrice);
   const { client, restore } = cluster;
-  const ask = async (...call: unknown[]) => JSON.parse(Object(await client.get({ key: JSON.stringify(call) })).value);
+  const ask = async (...call: unknown[]) =>
+    JSON.parse(Object(await client.getOrQuery({ key: JSON.stringify(call) })).value);
   // An index that was read from these rows would be wrong.
   const rows = {
     "_machine/.index/orders/byEmail/zoe!#a1!": "#a1",

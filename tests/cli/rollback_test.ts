@@ -150,7 +150,7 @@ systemTest(
     const { client } = store;
     const items = [{ key: "a", value: "1" }, { key: "b", value: "2" }, { key: "c", value: "x" }];
     for (const overwrite of [false, true]) {
-      await client.kv.delete("", { prefix: true });
+      await client.kv.txn([{ op: "delete", key: "", prefix: true }]);
       const granted = await client.kv.grant({ behavior: "release" });
       assert(granted.outcome === "chosen");
       await client.kv.txn([{ op: "set", key: "y", value: "free" }, {

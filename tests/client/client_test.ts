@@ -165,17 +165,31 @@ Deno.test("the client refuses an oversized value or key without sending it", asy
   assertEquals(network.tags("A"), []);
 });
 
-Deno.test("an option that would be ignored is refused if it means a condition, an expiry or a prefix", async () => {
+Deno.test("a write refuses every option that it would ignore, and a read refuses a prefix", async () => {
   using network = new VirtualNetwork({ A: () => value("hello") });
   const client = await network.client();
   const calls = [
-    ...["ifRevision", "ifExists", "ttl", "cas", "lease", "expected", "prefix"]
+    ...[
+      "ifRevision",
+      "ifExists",
+      "ttl",
+      "ttlMs",
+      "cas",
+      "lease",
+      "expected",
+      "prefix",
+      "idempotencyKey",
+      "signal",
+      "Key",
+    ]
       .map((name) => () => client.propose("x", { [name]: 1 })),
-    () => client.update(() => "x", { ttl: 1 } as never),
+    ...["ttlMs", "expect"].map((name) => () => client.update(() => "x", { [name]: 1 })),
+    () => Promise.try(() => client.connect({ version: 1, key: "k" } as never)),
     () => client.propose("x", { ifExists: false } as never),
     () => client.get({ prefix: "l/" } as never),
     () => client.get({ prefix: true } as never),
     () => client.kv.get("l/", { prefix: true } as never),
+    () => client.kv.txn([], { prefix: "l/" } as never),
     () => client.kv.txn([], { ifRevision: 1 } as never),
     () => client.kv.renew("l", { ttlMs: 1 } as never),
   ];
@@ -187,7 +201,7 @@ Deno.test("an option that would be ignored is refused if it means a condition, a
   client.close();
 });
 
-Deno.test("calls ignore the options that they share with other calls, or with the program", async () => {
+Deno.test("reads ignore the options that they share with other calls, or with the program", async () => {
   const updates = { result: "updates", from: 1, next: 2, updates: [[1, "x"]] } as const;
   using network = new VirtualNetwork({
     A: withSessions(({ operation }) => operation === "get" ? value("hello") : operation === "watch" ? updates : CHOSEN),
@@ -201,12 +215,9 @@ Deno.test("calls ignore the options that they share with other calls, or with th
   ];
   for (const more of shared) {
     const options = { key: "k", timeoutMs: 1000, ...more };
-    assertEquals((await network.run(client.propose("x", options))).outcome, "chosen");
-    assertEquals((await network.run(client.update(() => "x", options))).outcome, "chosen");
     assertEquals((await network.run(client.get(options))).outcome, "value");
     assertEquals((await network.run(client.watch(options as never).next())).value?.kind, "update");
   }
-  assertEquals((await network.run(client.update(() => "x", { prefix: "app/" } as never))).outcome, "chosen");
   client.close();
 });
 

@@ -40,7 +40,7 @@ for (const master of [false, true]) {
     const { client } = halted;
     const refused = await client.propose('["remove",1]', { timeoutMs: 200 });
     assert(refused.outcome === "not_chosen" && refused.cause === "busy", JSON.stringify(refused));
-    const calls = Promise.all([client.propose('["remove",1]'), client.get({ key: '["cents"]' })]);
+    const calls = Promise.all([client.propose('["remove",1]'), client.getOrQuery({ key: '["cents"]' })]);
     const listed = await client.kv.list("_machine/orders/", { keysOnly: true });
     assert(listed.outcome === "value");
     await client.propose(JSON.stringify([".repair", { key: listed.entries.at(-1)!.key, value: null }]));

@@ -73,7 +73,7 @@ class Board implements AsyncDisposable {
 
   /** Returns the number of entries, or why there is none. */
   async count(index: "risky" | "plain"): Promise<unknown> {
-    const result = await this.cluster.client.get({ key: JSON.stringify(["count", index]) });
+    const result = await this.cluster.client.getOrQuery({ key: JSON.stringify(["count", index]) });
     return result.outcome === "value" ? Number(result.value) : result.reason;
   }
 

@@ -136,7 +136,7 @@ systemTest("an embedded node without a log prints the cause of a query's bug", a
   using _ = { [Symbol.dispose]: () => console.error = error };
   console.error = (line) => void printed.push(line);
   await using node = await runNode({ machine: Shop, temporary: true });
-  await node.client.get({ key: '["broken"]' });
+  await node.client.getOrQuery({ key: '["broken"]' });
   await node.stop();
   assertStringIncludes(printed.join(), "headline");
 });

@@ -21,18 +21,14 @@ export function previewDeletion(
   given: Given<{ options: typeof COMMON & typeof NODE }>,
   terminal: Terminal,
 ): Promise<number> {
-  const options = { ...callOf(given), keysOnly: isPrefix };
+  const options = { ...callOf(given), keysOnly: isPrefix, timesEachRequest: true };
   const matches = ({ text, revision }: KvEntry): boolean =>
     text === (ifValue ?? text) && revision === (ifRevision ?? revision);
   return withClient(terminal, given, async ({ kv }) => {
-    const keys: string[] = [];
-    for await (const page of isPrefix ? kv.pages(key, options) : [await kv.get(key, options)]) {
-      if (page.outcome !== "value") return reportFailedRead(page, terminal);
-      for (const entry of page.entries) {
-        if (matches(entry)) keys.push(entry.key);
-        else terminal.note("the key exists, but does not meet the condition");
-      }
-    }
+    const found = await (isPrefix ? kv.list(key, options) : kv.get(key, options));
+    if (found.outcome !== "value") return reportFailedRead(found, terminal);
+    const keys = found.entries.filter(matches).map(({ key }) => key);
+    if (keys.length < found.entries.length) terminal.note("the key exists, but does not meet the condition");
     const lines = given.json ? [JSON.stringify({ dry_run: true, deleted: keys, deleted_count: keys.length })] : [
       ...keys.map((key) => `would delete ${textField(key || null, terminal.isInteractive, "the unnamed value")}`),
       `dry run: would delete ${counted(keys.length, "key")}`,

@@ -1,4 +1,6 @@
-import type { KvEntry, KvListOptions, PaxosClient } from "../../client/client.ts";
+import type { KvEntry } from "../../client/client.ts";
+import { entryWith } from "../../client/kv/encoding.ts";
+import { DECODE, type Decoding } from "../../client/kv/lists.ts";
 import { entryToJson } from "../../server/http/store_json.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
@@ -10,11 +12,15 @@ import { counted } from "../../system/platform/counted.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { entryLine, textField } from "../shared/listing.ts";
 import { Progress } from "../shared/progress.ts";
-import { failureText, reportFailedRead } from "../shared/requests.ts";
+import { reportFailedRead } from "../shared/requests.ts";
 import { COMMON, LOCAL } from "./shared.ts";
 
-/** A quicker list shows no progress, which would mix with the output of `| head`. */
+/** A quicker list shows no progress. */
 const PROGRESS_AFTER_MS = 500;
+/** The number of keys in one write to standard output. */
+const SLICE_KEYS = 1000;
+/** The whole list is held in memory, and text is printed without its bytes. */
+const NO_BYTES = new Uint8Array();
 
 export const list: Command = command({
   name: "kv list",
@@ -34,8 +40,7 @@ export const list: Command = command({
   help: [
     "Control characters are escaped. On a terminal, a key or value that would make its line ambiguous is printed " +
     "as a JSON string. Scripts should use --json.",
-    "A list of more than 500 kB is read in pages, each with its own timeout. Keys may change between two pages. " +
-    "Exit code 3 means that the list is incomplete.",
+    "The list shows the keys at one moment, so it is printed only once all of it is in memory.",
   ],
   examples: { "paxos kv list flags/": "one line per key: KEY VALUE; exit code 1 if there are none" },
 }, (given, terminal) => {
@@ -43,7 +48,7 @@ export const list: Command = command({
   const { PREFIX: prefix = "", json } = given;
   const after = afterOf(given.after, given["after-json"]);
   const limit = given.limit === undefined ? Infinity : integerInRange("--limit", given.limit, 1, 2 ** 52);
-  const options = { ...callOf(given), local: given.local, keysOnly: given.keys, limit, after };
+  const options = { ...callOf(given), local: given.local, keysOnly: given.keys, limit, after, timesEachRequest: true };
   const { isInteractive } = terminal;
   const toJson = (entry: KvEntry) => ({
     ...entryToJson(entry),
@@ -54,49 +59,32 @@ export const list: Command = command({
   return withClient(terminal, given, async (client, { explained }) => {
     using progress = new Progress();
     const startedMs = performance.now();
-    const pages = client.kv.pages(prefix, options);
-    let page = (await explained(pages.next())).value!;
-    if (page.outcome !== "value") return reportFailedRead(page, terminal);
-    const isOnePage = !page.more || page.entries.length === limit;
-    const total = progress.isShown && !isOnePage ? await totalOf(client, page.node, prefix, options) : undefined;
-    const { resumeRevision } = page;
-    // With several pages, report the resume revision: any change to a key that is already listed gets a higher one.
-    const revision = isOnePage ? page.revision : resumeRevision;
-    const start = `{"revision":${revision},"resume_revision":${resumeRevision},"entries":[`;
     let count = 0;
-    while (true) {
-      const { entries, more } = page;
-      const text = json
-        ? (count === 0 ? start : entries.length > 0 ? "," : "") +
-          JSON.stringify(entries.map(toJson)).slice(1, -1)
-        : entries.map(lineOf).join("");
-      count += entries.length;
-      const isLast = !more || count === limit;
-      const end = json && isLast ? `],"more":${more}}\n` : "";
-      if (isInteractive || isLast) progress.clear();
-      if (text + end !== "" && !await terminal.write(text + end)) return EXIT.unknown;
-      if (count === 0) {
-        terminal.note(escapeForTerminal(nothingFound(prefix, after)));
-        if (prefix.endsWith("*")) terminal.note("PREFIX is no pattern: leave out the *");
-        return EXIT.no;
-      }
-      if (!more) return EXIT.done;
-      const advice = `continue with ${afterOption(entries.at(-1)!.key)}`;
-      if (isLast) {
-        if (!json) terminal.note(`there are more keys: ${advice}`);
-        return EXIT.done;
-      }
-      // On the same terminal, the bar would overwrite the unfinished line of JSON.
-      if (performance.now() - startedMs > PROGRESS_AFTER_MS && !(json && isInteractive)) {
-        progress.bar(count, total, counted(count, "key"));
-      }
-      page = (await pages.next()).value!;
-      if (page.outcome === "value") continue;
-      progress.clear();
-      // The JSON stays unfinished, so that no program takes it for the whole list.
-      terminal.note(`${failureText(page)}\nthe list is incomplete after ${counted(count, "key")}: ${advice}`);
-      return EXIT.unknown;
+    const decoding: Decoding = {
+      [DECODE](rows) {
+        count += rows.length;
+        if (performance.now() - startedMs > PROGRESS_AFTER_MS) progress.show(`read ${counted(count, "key")}`);
+        return Promise.resolve(rows.map((row) => entryWith(row, () => NO_BYTES)));
+      },
+    };
+    const found = await explained(client.kv.list(prefix, { ...options, ...decoding }));
+    progress.clear();
+    if (found.outcome !== "value") return reportFailedRead(found, terminal);
+    const { entries, revision, resumeRevision, more } = found;
+    for (let at = 0; at === 0 || at < entries.length; at += SLICE_KEYS) {
+      const slice = entries.slice(at, at + SLICE_KEYS);
+      const start = at === 0 ? `{"revision":${revision},"resume_revision":${resumeRevision},"entries":[` : ",";
+      const end = at + SLICE_KEYS >= entries.length ? `],"more":${more}}\n` : "";
+      const text = json ? start + JSON.stringify(slice.map(toJson)).slice(1, -1) + end : slice.map(lineOf).join("");
+      if (text !== "" && !await terminal.write(text)) return EXIT.unknown;
     }
+    if (entries.length === 0) {
+      terminal.note(escapeForTerminal(nothingFound(prefix, after)));
+      if (prefix.endsWith("*")) terminal.note("PREFIX is no pattern: leave out the *");
+      return EXIT.no;
+    }
+    if (more && !json) terminal.note(`there are more keys: continue with ${afterOption(entries.at(-1)!.key)}`);
+    return EXIT.done;
   }, { taskTimeoutMs: options.timeoutMs });
 });
 
@@ -115,18 +103,6 @@ function afterOf(key: string | undefined, json: string | undefined): string {
   const parsed = tryParse(json);
   if (typeof parsed === "string") return parsed;
   throw new UsageError(`--after-json takes a JSON string, such as '"a\\tb"'`);
-}
-
-/** Returns at most how many keys will be listed, if that is known. Nodes do not count the keys of a prefix. */
-async function totalOf(
-  client: PaxosClient,
-  node: string,
-  prefix: string,
-  { after, limit = Infinity }: KvListOptions,
-): Promise<number | undefined> {
-  const status = prefix === "" && after === "" ? await client.status(node, { timeoutMs: PROGRESS_AFTER_MS }) : null;
-  const total = Math.min(status?.usage?.keys ?? Infinity, limit);
-  return total < Infinity ? total : undefined;
 }
 
 function nothingFound(prefix: string, after: string): string {

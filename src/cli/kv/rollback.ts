@@ -1,6 +1,7 @@
 import { isHeld } from "../../client/backup/holders.ts";
 import { itemOf } from "../../client/backup/store_contents.ts";
 import type { KvEntry } from "../../client/client.ts";
+import { withoutStep } from "../../client/kv/prefix_deletion.ts";
 import { pickContent } from "../../node/state/store/row.ts";
 import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { type Command, command, QUIET } from "../shared/command.ts";
@@ -22,7 +23,8 @@ export const rollback: Command = command({
 }, (given, terminal) => {
   const key = checkKey(given.KEY);
   const revision = checkRevision("REVISION", given.REVISION);
-  const options = { ...conditionsOf(given), ...writeTimeout(given.timeout) };
+  const conditions = conditionsOf(given);
+  const call = writeTimeout(given.timeout);
   return write(given, terminal, async (client, { timeoutMs }) => {
     const found = await readVersion(client, key, revision, timeoutMs);
     if (found.outcome !== "value") return { outcome: "not_chosen", reason: found.reason, node: null };
@@ -31,7 +33,9 @@ export const rollback: Command = command({
     if (reason !== null) return { outcome: "not_chosen", reason, node: null };
     const item = itemOf(entry);
     const fields = { ...pickContent(item), keepLease: true, ifRevision: current?.revision ?? 0 };
-    const outcome = await client.kv.put(key, item.value, { ...fields, ...options });
+    const outcome = withoutStep(
+      await client.kv.txn([{ op: "set", key, value: item.value, ...fields, ...conditions }], call),
+    );
     if (outcome.outcome === "chosen" && entry.lease !== current?.lease) {
       terminal.note(`the lease is not rolled back: the key ${current?.lease ? "keeps its present one" : "has none"}`);
     }

@@ -33,7 +33,7 @@ export const ask: Command = command({
 }, async (given, terminal) => {
   const key = await callText(given.QUERY, given.ARGUMENT, given["machine-version"], terminal);
   return await withMachine(given, terminal, async (session) => {
-    const found = await session.client.get({ ...session.call, key });
+    const found = await session.client.getOrQuery({ ...session.call, key });
     if (found.outcome === "refused" && !given.json && await notesUnknownName(session, found, "ask", given.QUERY)) {
       return EXIT.no;
     }

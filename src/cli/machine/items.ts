@@ -78,9 +78,8 @@ async function read(
   const entries: KvEntry[] = [];
   for (const prefix of prefixesFor(search)) {
     if (entries.length >= limit) break;
-    for await (const page of client.kv.pages(start + prefix, { ...call, ...from, limit: limit - entries.length })) {
-      for (const entry of orThrow(page).entries) entries.push(entry);
-    }
+    const options = { ...call, ...from, limit: limit - entries.length, timesEachRequest: true };
+    for (const entry of orThrow(await client.kv.list(start + prefix, options)).entries) entries.push(entry);
   }
   return entries;
 }

@@ -33,7 +33,7 @@ export class MachineSession {
   ) {}
 
   async query<Answer>(name: string, argument: object = {}): Promise<Answer> {
-    const { value } = orThrow(await this.client.get({ ...this.call, key: JSON.stringify([name, argument]) }));
+    const { value } = orThrow(await this.client.getOrQuery({ ...this.call, key: JSON.stringify([name, argument]) }));
     return fromJson(value ?? "null");
   }
 

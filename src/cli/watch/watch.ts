@@ -116,7 +116,7 @@ export async function queryAdvice(
   if (!key) return `commands cannot be watched. For a query: paxos watch --key '["NAME",ARGUMENT]'`;
   const note = "this watches a key of the store";
   if (isQuery(key)) {
-    const found = await client.get({ key, ...(target.node && { node: target.node }) });
+    const found = await client.getOrQuery({ key, ...(target.node && { node: target.node }) });
     return found.outcome === "refused" ? `${note}. If you meant a query: ${found.reason}` : null;
   }
   if (!await namesQuery(routerOf(client), `["${key}"]`, target)) return null;

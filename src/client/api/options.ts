@@ -120,13 +120,6 @@ export function readOptions(options: GetOptions, timeoutMs: number): GetOptions 
 }
 
 /**
- * Matches the option names for conditions in this API and in similar ones. Even the values `null` and `false` make a
- * condition.
- */
-const CONDITION =
-  /^(if(Revision|Instance|Version|Value|Lease|(Not)?Exists|Absent|(None)?Match)|expect(ed)?(Value|Instance|Revision|Version)?)$/;
-const EXPIRY = /^(ttl(Ms|Sec|Seconds)?|TTL|expir(e|es|y|ation)(At|In|Ms|Ttl)?)$/;
-/**
  * Matches whole names only, because `cacheTtl` or `throttle` is the program's own setting. `lease` alone belongs to
  * other calls.
  */
@@ -141,21 +134,6 @@ export function asksForPrefix({ key, prefix }: { readonly key?: unknown; readonl
   return Boolean(prefix) && (typeof prefix !== "string" || key === undefined);
 }
 
-/** Returns whether the option selects other data than the current value of one key. */
-function isFilter(name: string, value: unknown, options: object): boolean {
-  return name === "revision" ? typeof value === "number" : name === "prefix" && asksForPrefix(options);
-}
-
-/** Returns whether the option restricts a write, or limits how long it lasts. */
-function isRestriction(name: string, value: unknown): boolean {
-  if (CONDITION.test(name)) return value !== undefined;
-  if (name === "cas" || name === "revision") return typeof value === "number" || (name === "cas" && Boolean(value));
-  // An object is the result of `acquire`, not the ID of a lease.
-  if (name === "lease") return Boolean(value) && typeof value !== "object";
-  if (name === "prefix") return Boolean(value) && typeof value !== "string";
-  return (name === "condition" || EXPIRY.test(name)) && Boolean(value);
-}
-
 /** Throws a `TypeError` for a key or a node in place of the options. The call would otherwise use the empty key. */
 export function requireOptions(method: string, options: unknown): void {
   if (typeof options === "object" && options !== null) return;
@@ -163,21 +141,20 @@ export function requireOptions(method: string, options: unknown): void {
 }
 
 /**
- * Throws a `TypeError` if a call would ignore a condition, an expiry or a filter. JavaScript callers get no type error.
- * Programs share one object between calls, so all other unknown options are harmless, and so are those in `allowed`.
+ * Throws a `TypeError` for an option that is neither `known` nor one of `CallOptions`. It may be meant as a condition
+ * or an expiry, so a write must not go ahead without it. JavaScript callers get no type error.
  */
-export function refuseIgnored(
-  kind: "read" | "write",
-  method: string,
-  options: object,
-  advice: string,
-  ...allowed: string[]
-): void {
-  const matters = kind === "read" ? isFilter : isRestriction;
+export function refuseUnknown(method: string, options: object, ...known: string[]): void {
+  const names = [...known, "node", "timeoutMs"];
   for (const [name, value] of Object.entries(options)) {
-    if (allowed.includes(name) || !matters(name, value, options)) continue;
-    throw new TypeError(`${method} does not support the option ${name}: ${advice}`);
+    if (value === undefined || names.includes(name)) continue;
+    throw new TypeError(`${method} does not support the option ${name}: it takes only ${names.join(", ")}`);
   }
+}
+
+/** Throws a `TypeError` if the read of one key is asked for a prefix. */
+export function refusePrefix(method: string, options: object): void {
+  if (asksForPrefix(options)) throw new TypeError(`${method} does not support the option prefix: use kv.list`);
 }
 
 /**

@@ -6,6 +6,7 @@ import {
   type GetOptions,
   type ProposeOptions,
   refuseMisspeltTtl,
+  refuseUnknown,
   type UpdateOptions,
   type WatchOptions,
 } from "../api/options.ts";
@@ -54,10 +55,11 @@ export abstract class ComposedCalls {
    * if (counted.outcome === "chosen") console.log(counted.value); // 1
    * ```
    *
-   * @throws {TypeError} If `change` returns neither a string nor `null`.
+   * @throws {TypeError} If `change` returns neither a string nor `null`, or an option is unknown.
    */
-  update(change: ValueChange, options: UpdateOptions = {}): Promise<UpdateOutcome> {
-    return this.#compoundWrite(options, (options) => this.#updates.add(change, options));
+  async update(change: ValueChange, options: UpdateOptions = {}): Promise<UpdateOutcome> {
+    refuseUnknown("update", options, "key");
+    return await this.#compoundWrite(options, (options) => this.#updates.add(change, options));
   }
 
   /**

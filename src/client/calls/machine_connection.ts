@@ -5,7 +5,7 @@ import { bind } from "../../node/state/calls.ts";
 import { fromJson } from "../../node/state/json.ts";
 import type { Handler } from "../actions/attempt.ts";
 import type { WorkOptions } from "../actions/types.ts";
-import type { CallOptions, WatchOptions } from "../api/options.ts";
+import { type CallOptions, refuseUnknown, type WatchOptions } from "../api/options.ts";
 import { FAILED_READ, WatchRefusedError } from "../api/outcomes.ts";
 import { kindOf } from "../transport/answers.ts";
 import { callErrorOf } from "./call_error.ts";
@@ -53,6 +53,7 @@ export class MachineConnection {
     this.#definition = definition;
     this.#version = version;
     this.#batchesCommands = batchCommands ?? true;
+    refuseUnknown("connect", options, "version", "batchCommands");
     this.#options = options;
   }
 

@@ -23,7 +23,7 @@ export type Stop =
   | { readonly kind: "replaced" }
   | { readonly kind: "refused"; readonly reason: string };
 /** The nodes are busy or silent. */
-type Stall = { readonly kind: "stalled"; readonly failure: ReadFailure };
+export type Stall = { readonly kind: "stalled"; readonly failure: ReadFailure };
 type Batch = { readonly kind: "changes"; readonly changes: readonly KeyChange[] };
 type Call = Omit<ChangesOptions, "key" | "prefix" | "after">;
 

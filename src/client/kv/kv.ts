@@ -3,15 +3,15 @@ import type { KeyLeaseOptions } from "../../node/state/store/steps.ts";
 import { refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
 import { COMPLETES, withTimeLeft } from "../api/on_behalf.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../api/options.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS, refusePrefix, refuseUnknown } from "../api/options.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import { writeTimeoutMs } from "../transport/large_writes.ts";
 import { pause } from "../transport/call_timers.ts";
+import type { ChangeSource } from "./change_cursor.ts";
 import { encodeValue } from "./encoding.ts";
 import { LeaseLists } from "./lease_lists.ts";
-import { Lists } from "./lists.ts";
-import { deleteInBatches } from "./prefix_deletion.ts";
-import { withoutFailedStep } from "../../node/protocol/result_text.ts";
+import { type Ask, Lists } from "./lists.ts";
+import { deleteInBatches, withoutStep } from "./prefix_deletion.ts";
 import { BUSY_PAUSE_MS } from "../transport/retry_timing.ts";
 import type { Transport } from "./transport.ts";
 import { KvWatch } from "./watch.ts";
@@ -21,13 +21,12 @@ import type * as Kv from "./types.ts";
 const FIRST_GRACE_MS = 250;
 
 const CONDITIONS = ["ifRevision", "ifValue", "ifExists", "ifLease"];
-const USE_CONDITIONS = `the conditions are ${CONDITIONS.join(", ")}`;
 
 /**
  * The methods of `client.kv`.
  *
- * `put`, `delete` and `grant` return `not_chosen` for an option that they do not know. An `undefined` option counts as
- * absent, but is refused if it is a condition or the `ttlMs` of a grant. A lease that never expires takes `grant({})`.
+ * A write throws a `TypeError` for an option that it does not know. An `undefined` option counts as absent, but is
+ * `not_chosen` if it is a condition or the `ttlMs` of a grant. A lease that never expires takes `grant({})`.
  *
  * In the examples, `client` is an open {@link PaxosClient}, and its cluster is empty.
  */
@@ -59,9 +58,8 @@ export interface KvClient {
     options?: Kv.KvReadOptions,
   ): Promise<Kv.KvReadOutcome<Kv.KvListing & { readonly entry: Kv.KvEntry | null }>>;
   /**
-   * Reads the keys that begin with the prefix. Up to 2 MB, or 500 kB with `limit`, that is one linearizable read. More
-   * are read as by {@link KvClient.pages}, and then reflect at least the instances before `nodeInstanceNumber`. The
-   * default timeout counts for each page.
+   * Reads the keys that begin with the prefix, as they are at one moment during the call. A long list is read in pages,
+   * together with the changes between them. The default timeout counts for each request.
    *
    * ```ts
    * for (const key of ["app/b", "app/a", "other"]) await client.kv.put(key, "1");
@@ -85,14 +83,15 @@ export interface KvClient {
    */
   pages(prefix?: string, options?: Kv.KvListOptions): AsyncGenerator<Kv.KvReadOutcome<Kv.KvPage>, void, void>;
   /**
-   * Deletes a key or a prefix. It also succeeds if there is nothing to delete, unless `ifExists` is set. The empty
-   * prefix deletes every key.
+   * Deletes a key or a prefix. It also succeeds if there is nothing to delete, unless `ifExists` is set.
    *
    * ```ts
    * await client.kv.put("cache/a", "1");
    * console.log((await client.kv.delete("cache/", { prefix: true })).outcome); // chosen
    * console.log((await client.kv.delete("cache/a", { ifExists: true })).outcome); // not_chosen
    * ```
+   *
+   * @throws {TypeError} If the prefix is empty. Only a step of `txn` can delete every key.
    */
   delete(key: string, options?: Kv.KvDeleteOptions): Promise<Kv.KvWriteOutcome>;
   /**
@@ -206,9 +205,15 @@ export interface KvClient {
 export function createKvClient(transport: Transport): KvClient {
   let hasSeenCluster = false;
   const isBootstrapped = () => hasSeenCluster || transport.tracker.id !== undefined;
-  const lists = new Lists((request, options, judge) =>
-    onceBootstrapped(options, (options) => transport.ask(request(options.timeoutMs), options, judge))
-  );
+  const source: ChangeSource = {
+    changes: (options) => transport.changes(options),
+    get clusterId() {
+      return transport.tracker.epoch;
+    },
+  };
+  const ask: Ask = (request, options, judge) =>
+    onceBootstrapped(options, (options) => transport.ask(request(options.timeoutMs), options, judge));
+  const lists = new Lists(ask, source);
   const leases = new LeaseLists(lists);
 
   /**
@@ -247,7 +252,7 @@ export function createKvClient(transport: Transport): KvClient {
   }
 
   async function txn(steps: readonly Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {
-    refuseIgnored("write", "this method", options, "conditions and ttlMs belong to kv.put, kv.grant or a step");
+    refuseUnknown("this method", options);
     const encoded = steps.map(withoutUndefined).map((step) =>
       step.op === "set" ? { ...step, ...encodeValue(step.value) } : step
     );
@@ -264,10 +269,7 @@ export function createKvClient(transport: Transport): KvClient {
 
   /** Runs a transaction whose steps the caller has not written, so a failure does not name one. */
   async function write(steps: readonly Kv.KvStep[], options?: CallOptions): Promise<Kv.KvWriteOutcome> {
-    const outcome = await txn(steps, options);
-    if (outcome.outcome !== "not_chosen") return outcome;
-    const { failedStep, reason, ...rest } = outcome;
-    return { ...rest, reason: failedStep === undefined ? reason : withoutFailedStep(reason) };
+    return withoutStep(await txn(steps, options));
   }
 
   async function withNewLease(settings: KeyLeaseOptions, steps: (lease: string) => Kv.KvStep[], options?: CallOptions) {
@@ -290,8 +292,7 @@ export function createKvClient(transport: Transport): KvClient {
   const kv: KvClient = {
     txn,
     async put(key, value, options = {}) {
-      const advice = `use ttlMs or lease for expiry; ${USE_CONDITIONS}`;
-      refuseIgnored("write", "kv.put", options, advice, "ttlMs", "lease", ...CONDITIONS);
+      refuseUnknown("kv.put", options, "ttlMs", "lease", "keepLease", "flags", ...CONDITIONS);
       const [call, { ttlMs, ...fields }] = split(options);
       const step = { ...fields, op: "set", key, value } as const;
       if (ttlMs === undefined) return await write([step], call);
@@ -301,7 +302,7 @@ export function createKvClient(transport: Transport): KvClient {
       return await withNewLease({ ttlMs, endsWhenEmpty: true }, (lease) => [{ ...step, lease }], call);
     },
     async get(key, options = {}) {
-      refuseIgnored("read", "kv.get", options, "it reads one key; for a prefix, use kv.list");
+      refusePrefix("kv.get", options);
       const found = await lists.read({ key, prefix: false }, options);
       if (found.outcome !== "value") return found;
       const { outcome, entries, revision, nodeInstanceNumber, node } = found;
@@ -310,7 +311,12 @@ export function createKvClient(transport: Transport): KvClient {
     list: (prefix = "", options = {}) => lists.list(prefix, options),
     pages: (prefix = "", options = {}) => lists.pages(prefix, options),
     async delete(key, options = {}) {
-      refuseIgnored("write", "kv.delete", options, USE_CONDITIONS, "prefix", ...CONDITIONS);
+      refuseUnknown("kv.delete", options, "prefix", "atomic", ...CONDITIONS);
+      if (options.prefix && !key) {
+        throw new TypeError(
+          "the prefix is empty, which would delete every key: if you mean that, use a step of kv.txn",
+        );
+      }
       const [call, { atomic = true, ...fields }] = split(options);
       // Delete in batches only for a plain prefix deletion. Any further option goes into the step, where validation
       // refuses it.
@@ -321,7 +327,7 @@ export function createKvClient(transport: Transport): KvClient {
     },
     watch: watch as KvClient["watch"],
     async grant(settings, options) {
-      refuseIgnored("write", "kv.grant", settings ?? {}, "the lifetime is ttlMs", "ttlMs", "lease");
+      refuseUnknown("kv.grant", settings ?? {}, "ttlMs", "behavior", "lockDelayMs", "endsWhenEmpty", "name", "note");
       return await withNewLease(settings, () => [], options);
     },
     renew: (lease, options) => write([{ op: "renew", lease }], options),
@@ -332,9 +338,7 @@ export function createKvClient(transport: Transport): KvClient {
   return kv;
 }
 
-/**
- * Separates the options of the call. The rest go into the step, so that a misspelled condition is refused, not ignored.
- */
+/** Separates the options of the call from the fields of the step. */
 function split<Options extends CallOptions>(
   { node, timeoutMs, ...fields }: Options,
 ): [CallOptions, Omit<Options, keyof CallOptions>] {

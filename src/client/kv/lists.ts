@@ -2,15 +2,20 @@
 import { CALL_TIMEOUT, withTimeLeft } from "../api/on_behalf.ts";
 import type { ClientResponse, LeasesResult, ListedResult } from "../../node/protocol/requests.ts";
 import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
-import { MAX_LIST_BYTES, type Selection } from "../../node/state/store/listing.ts";
-import { revisionAt, type Row } from "../../node/state/store/steps.ts";
+import type { KeyChange } from "../../node/state/store/changes.ts";
+import { compareKeys } from "../../node/state/store/key_order.ts";
+import { folderOf, MAX_LIST_BYTES, type Selection } from "../../node/state/store/listing.ts";
+import { withValue } from "../../node/state/store/row.ts";
+import { revisionAt, revisionOf, type Row } from "../../node/state/store/steps.ts";
 import { nodeTimeoutMs, refusedRead } from "../transport/answers.ts";
 import type { Question } from "../transport/exchange.ts";
 import type { Verdict } from "../transport/failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import { pause } from "../transport/call_timers.ts";
+import { ChangeCursor, type ChangeSource, type Stall, type Stop } from "./change_cursor.ts";
 import { entryOf } from "./encoding.ts";
+import { Mirror } from "./mirror.ts";
 import type * as Kv from "./types.ts";
 
 /** The key of an internal option that replaces the conversion of rows to entries. */
@@ -46,8 +51,18 @@ export const REPLACED: ReadFailure = {
   reason: "the cluster was recovered or re-created between two pages: list again",
 };
 
+const CHANGES_MISSED: ReadFailure = {
+  outcome: "refused",
+  cause: "busy",
+  reason: "the changes between two pages are not available: list again, or use a longer prefix",
+};
+const MAX_ATTEMPTS = 3;
+/** The changes between two pages are read in one part for this many instances, up to `MAX_PARTS`. */
+const PART_INSTANCES = 4;
+const MAX_PARTS = 8;
+
 export class Lists {
-  constructor(private readonly ask: Ask) {}
+  constructor(private readonly ask: Ask, private readonly source: ChangeSource) {}
 
   /** Reads a key or a prefix with one request. Without a limit, that is refused as `too_large` above 2 MB. */
   async read(selection: Selection, options: Options): Promise<Page> {
@@ -69,24 +84,95 @@ export class Lists {
     } while (last.more && left > 0);
   }
 
-  async list(prefix: string, options: Kv.KvListOptions): Promise<Page> {
-    const timed = withDeadline(options);
+  async list(prefix: string, options: Kv.KvListOptions & Options): Promise<Page> {
+    const timed = options.timesEachRequest ? options : withDeadline(options);
     const selection = selectionOf(prefix, options);
-    if (selection.limit === undefined || options.atomic) {
+    if (options.atomic) return await this.read(selection, timed);
+    if (selection.separator !== undefined) {
+      // The pages of a snapshot must have all keys of each folder, so first try a request that skips them.
       const whole = await this.read(selection, timed);
-      if (!isTooLarge(whole) || options.atomic) return whole;
+      const isCut = whole.outcome === "value"
+        ? whole.more && whole.entries.length !== selection.limit
+        : isTooLarge(whole);
+      if (!isCut) return whole;
     }
-    const entries: Kv.KvEntry[] = [];
-    let all: Extract<Page, { outcome: "value" }> | undefined;
-    for await (const page of this.pages(prefix, timed)) {
-      if (page.outcome === "unknown" && all !== undefined && timed.timeoutMs === 0) {
-        return { ...page, reason: `the time ran out after ${entries.length} keys: raise timeoutMs, or use kv.pages` };
-      }
+    for (let attempt = 1;; attempt++) {
+      const found = await this.#snapshot(selection, timed);
+      if (found !== CHANGES_MISSED || attempt === MAX_ATTEMPTS) return found;
+    }
+  }
+
+  /**
+   * After each page, reads the changes up to its instance, and applies them to the earlier pages. The result is the
+   * selection at the instance of the last page, however many writes there were meanwhile.
+   */
+  async #snapshot(selection: Selection, options: Options): Promise<Page> {
+    const { key, after, limit = MAX_LIMIT } = selection;
+    let answer = await this.#rows({ key, prefix: true, limit, ...(after !== undefined && { after }) }, options);
+    if (answer.outcome !== "value") return answer;
+    // The local copy of another node may be older.
+    const node = options.local ? answer.node : options.node;
+    const read: Kv.KvEntry[] = [];
+    const latest = new Map<string, Row | null>();
+    let revision = 0;
+    const call = () => {
+      const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options;
+      return { timeoutMs, ...(node !== undefined && { node }), ...(signal && { signal }) };
+    };
+    const explained = (failure: ReadFailure): ReadFailure =>
+      failure.outcome === "unknown" && options.timeoutMs === 0
+        ? { ...failure, reason: `the time ran out after ${read.length} keys: raise timeoutMs, or use kv.pages` }
+        : failure;
+    while (true) {
+      const page = await pageOf(answer, options);
       if (page.outcome !== "value") return page;
-      for (const entry of page.entries) entries.push(entry);
-      all = { ...page, ...spanOf(all, page), resumeRevision: (all ?? page).resumeRevision, entries };
+      for (const entry of page.entries) read.push(entry);
+      revision = Math.max(revision, page.revision);
+      if (!page.more || read.length >= limit) {
+        const entries = firstOfFolders(withChanges(read, latest, options), selection);
+        const more = page.more || entries.length > limit;
+        if (!page.more || entries.length >= limit) return { ...page, entries: entries.slice(0, limit), revision, more };
+      }
+      const last: Answer<ListedResult> = answer;
+      const end = last.rows.at(-1)![0];
+      answer = await this.#rows({ key, prefix: true, limit, after: end }, { ...options, ...call() });
+      if (answer.outcome !== "value") return explained(answer);
+      if (isReplaced(last, answer)) return REPLACED;
+      if (answer.nodeInstanceNumber < last.nodeInstanceNumber) return CHANGES_MISSED;
+      const found = await this.#changes(key, last.nodeInstanceNumber, answer.nodeInstanceNumber, call());
+      if ("kind" in found) {
+        if (found.kind === "refused") return { outcome: "refused", cause: "refused", reason: found.reason };
+        return found.kind === "stalled" ? explained(found.failure) : CHANGES_MISSED;
+      }
+      for (const change of found) {
+        const [name, value] = change;
+        revision = Math.max(revision, revisionOf(change));
+        const isRead = compareKeys(name, end) <= 0 && (after === undefined || compareKeys(name, after) > 0);
+        if (isRead) latest.set(name, value === null ? null : change as Row);
+      }
     }
-    return all!;
+  }
+
+  /**
+   * Returns the changes of a prefix in the instances from `from` to before `to`. It reads several parts at once,
+   * because one request at a time would fall behind many writers, until the changes have left the history.
+   */
+  async #changes(
+    key: string,
+    from: number,
+    to: number,
+    call: CallOptions & { readonly timeoutMs: number },
+  ): Promise<KeyChange[] | Stop | Stall> {
+    const count = Math.min(Math.ceil((to - from) / PART_INSTANCES), MAX_PARTS);
+    const endOf = (parts: number): number => revisionAt(from + Math.floor((to - from) * parts / count)) - 1;
+    const parts = Array.from({ length: count }, (): KeyChange[] => []);
+    const stops = await Promise.all(
+      parts.map((part, at) =>
+        new ChangeCursor(this.source, { key, prefix: true }, endOf(at))
+          .advanceTo(endOf(at + 1), { ...call, retryMs: call.timeoutMs }, (change) => part.push(change))
+      ),
+    );
+    return stops.find((stop) => stop !== null) ?? parts.flat();
   }
 
   #rows(selection: Selection, options: Options): Promise<Answer<ListedResult> | ReadFailure> {
@@ -118,6 +204,27 @@ export class Lists {
       await pause(BUSY_MS);
     }
   }
+}
+
+/** In `latest`, `null` stands for a deletion. */
+function withChanges(
+  entries: readonly Kv.KvEntry[],
+  latest: ReadonlyMap<string, Row | null>,
+  { keysOnly }: Options,
+): readonly Kv.KvEntry[] {
+  const mirror = new Mirror(entries);
+  const rows = [...latest.values()].filter((row) => row !== null);
+  const written = rows.map((row) => entryOf(keysOnly ? withValue(row, "") : row));
+  mirror.apply({ written, deleted: [...latest.keys()].filter((key) => latest.get(key) === null) });
+  return mirror.view()();
+}
+
+/** Applies `separator` as a node does. */
+function firstOfFolders(entries: readonly Kv.KvEntry[], { key, after = "", separator }: Selection): Kv.KvEntry[] {
+  return entries.filter((entry, at) => {
+    const folder = folderOf(entry.key, key, separator);
+    return folder === null || folder !== folderOf(entries[at - 1]?.key ?? after, key, separator);
+  });
 }
 
 /**

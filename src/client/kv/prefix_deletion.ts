@@ -1,9 +1,9 @@
 // Deletes more keys than one update may change.
+import { withoutFailedStep } from "../../node/protocol/result_text.ts";
 import type { CallOptions } from "../api/options.ts";
-import type { KvDeleteOptions, KvListOptions, KvPage, KvReadOutcome, KvStep, KvWriteOutcome } from "./types.ts";
+import type { KvListOptions, KvPage, KvReadOutcome, KvStep, KvWriteOutcome } from "./types.ts";
 
 interface Keys {
-  delete(key: string, options: KvDeleteOptions): Promise<KvWriteOutcome>;
   list(prefix: string, options: KvListOptions): Promise<KvReadOutcome<KvPage>>;
   txn(steps: readonly KvStep[], options: CallOptions): Promise<KvWriteOutcome>;
 }
@@ -15,6 +15,18 @@ interface Keys {
 const BATCH_KEYS = 1000;
 /** Clients that keep writing could otherwise keep the deletion going forever. */
 const MAX_PASSES = 3;
+
+/** Removes the number of the failed step, for a caller who has not written the steps. */
+export function withoutStep(outcome: KvWriteOutcome): KvWriteOutcome {
+  if (outcome.outcome !== "not_chosen") return outcome;
+  const { failedStep, reason, ...rest } = outcome;
+  return { ...rest, reason: failedStep === undefined ? reason : withoutFailedStep(reason) };
+}
+
+/** Unlike `kv.delete`, this accepts the empty prefix. */
+export async function deleteAtomically(kv: Keys, prefix: string, options: CallOptions): Promise<KvWriteOutcome> {
+  return withoutStep(await kv.txn([{ op: "delete", key: prefix, prefix: true }], options));
+}
 
 /**
  * Deletes a prefix: atomically if possible, and otherwise in batches. The last update deletes the prefix as a whole, so
@@ -38,7 +50,7 @@ export async function deleteInBatches(
     node: null,
   });
   for (let pass = 0;; pass++) {
-    const whole = await kv.delete(prefix, { ...options, prefix: true });
+    const whole = await deleteAtomically(kv, prefix, options);
     if (whole.outcome === "chosen") {
       const { deletedCount = NaN, ...rest } = whole;
       exactCount += deletedCount;

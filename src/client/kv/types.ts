@@ -114,14 +114,20 @@ export interface KvListOptions extends KvReadOptions {
    */
   readonly separator?: string;
   /**
-   * Return only these keys and prefixes, for Consul's read transactions.
+   * Return only these keys and prefixes, for Consul's read transactions. `list` needs `atomic` for this.
    *
    * @internal
    */
   readonly within?: readonly (readonly [key: string, prefix: boolean])[];
   /**
-   * Make `list` one linearizable read. It then returns one page if it has a `limit`, and is otherwise refused as
-   * `too_large` above 2 MB.
+   * Whether `timeoutMs` counts for each request of `list`, as the default does.
+   *
+   * @internal
+   */
+  readonly timesEachRequest?: boolean;
+  /**
+   * Make `list` a single request. It then returns one page if it has a `limit`, and is otherwise refused as `too_large`
+   * above 2 MB.
    */
   readonly atomic?: boolean;
 }
@@ -140,10 +146,7 @@ export interface KvPutOptions extends CallOptions, KeyConditions {
 
 /** Options for deleting keys. */
 export interface KvDeleteOptions extends CallOptions, KeyConditions {
-  /**
-   * Delete all keys that begin with the given one, which for the empty one is every key. Conditions are not allowed
-   * then.
-   */
+  /** Delete all keys that begin with the given one, which cannot be empty. Conditions are not allowed then. */
   readonly prefix?: boolean;
   /**
    * With `false`, a prefix that is too large for one update is deleted in batches instead of being refused as

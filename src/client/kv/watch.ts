@@ -117,43 +117,20 @@ export class KvWatch {
 
   /** Returns the keys at one revision, which becomes the position. */
   async #list(): Promise<Mirror> {
-    while (true) {
-      try {
-        const mirror = await this.#retry(() => this.#readPages());
-        // Make sure that the cluster is surveyed, because the first node to answer may be left over from an earlier
-        // cluster.
-        if (!this.transport.tracker.hasSurveyed) this.transport.tracker.doubt();
-        return mirror;
-      } catch (error) {
-        if (!(error instanceof WatchGapError)) throw error;
-      }
-    }
+    const mirror = await this.#retry(() => this.#readKeys());
+    // Make sure that the cluster is surveyed, because the first node to answer may be left over from an earlier
+    // cluster.
+    if (!this.transport.tracker.hasSurveyed) this.transport.tracker.doubt();
+    return mirror;
   }
 
-  /**
-   * Reads all pages, and applies the changes made meanwhile. Those are fetched after each page, before they leave the
-   * history.
-   */
-  async #readPages(): Promise<Mirror | ReadFailure> {
+  async #readKeys(): Promise<Mirror | ReadFailure> {
     const { key, lists } = this;
     this.#cursor = this.#newCursor();
-    const pages: (readonly Kv.KvEntry[])[] = [];
-    const latest = new Map<string, Kv.KvEntry | null>();
-    for await (
-      const page of this.#prefix ? lists.pages(key, this.#call) : [lists.read({ key, prefix: false }, this.#call)]
-    ) {
-      if (page.outcome !== "value") return page;
-      if (pages.push(page.entries) === 1) [this.#cursor.position, this.#revision] = [page.resumeRevision, 0];
-      this.#revision = Math.max(this.#revision, page.revision);
-      for (const { written, deleted } of await this.#receiveUpTo(page.resumeRevision)) {
-        for (const entry of written) latest.set(entry.key, entry);
-        for (const key of deleted) latest.set(key, null);
-      }
-    }
-    const mirror = new Mirror(pages.flat());
-    const deleted = [...latest.keys()].filter((key) => latest.get(key) === null);
-    mirror.apply({ written: [...latest.values()].filter((entry) => entry !== null), deleted });
-    return mirror;
+    const found = await (this.#prefix ? lists.list(key, this.#call) : lists.read({ key, prefix: false }, this.#call));
+    if (found.outcome !== "value") return found;
+    [this.#cursor.position, this.#revision] = [found.resumeRevision, found.revision];
+    return new Mirror(found.entries);
   }
 
   /** Returns a revision that includes every acknowledged write. */

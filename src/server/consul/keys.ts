@@ -6,6 +6,7 @@ import { entriesOf, jsonElements, pagesOfRows } from "../http/slices.ts";
 import { TIMEOUT_MS } from "../http/store.ts";
 import { keyError } from "../../node/state/limits.ts";
 import { folderOf, MAX_PARTS } from "../../node/state/store/listing.ts";
+import { deleteAtomically } from "../../client/kv/prefix_deletion.ts";
 import { revisionAt, type Step } from "../../node/state/store/steps.ts";
 import { execute, selectionOf } from "./operations.ts";
 import { cleanPath, readEither, redirectTo } from "./paths.ts";
@@ -137,14 +138,14 @@ async function write(access: Access, key: string, request: HttpRequest, query: U
   return booleanResponse(outcome.outcome === "chosen");
 }
 
-/**
- * Deletes in batches if necessary, because Consul's clients cannot ask for that and must be able to empty a full store.
- */
 async function deleteTree(access: Access, key: string): Promise<HttpResponse> {
   const outcome = await access.write(
     validate<Step[]>("operation", steps, [{ op: "delete", key, prefix: true }]),
-    ({ client }) => client.kv.delete(key, { prefix: true, atomic: false, timeoutMs: TIMEOUT_MS }),
+    ({ client }) => deleteAtomically(client.kv, key, { timeoutMs: TIMEOUT_MS }),
   );
+  if (outcome.outcome === "not_chosen" && outcome.cause === "too_large") {
+    throw failureOf({ ...outcome, reason: `${outcome.reason}, or use paxos kv del with --batches` });
+  }
   if (outcome.outcome !== "chosen") throw failureOf(outcome);
   return booleanResponse(true);
 }

@@ -41,15 +41,15 @@ export class DirectReads {
 
   constructor(
     private readonly node: LocalNode,
-    private readonly client: Pick<PaxosClient, "get" | "kv" | "clusterId" | "preferredNode">,
+    private readonly client: Pick<PaxosClient, "getOrQuery" | "kv" | "clusterId" | "preferredNode">,
     private readonly timeoutMs: number,
   ) {
     this.#send = node.connect((response) => this.#waiting.get(response.requestId)?.settle(response));
   }
 
-  /** Like `client.get`. */
+  /** Like `client.getOrQuery`. */
   text(key: string, local: boolean, options: object = {}): Promise<GetOutcome> {
-    const askClient = () => this.client.get({ key, ...this.#callOptions(local), ...options });
+    const askClient = () => this.client.getOrQuery({ key, ...this.#callOptions(local), ...options });
     return this.#read({ operation: "get", key, local, ...tokenIn(options) }, textOf, askClient);
   }
 

@@ -113,7 +113,7 @@ systemTest("a connection to an embedded node", async (test) => {
   await test.step("the calls for timers follow all pages", async () => {
     const seats = Array.from({ length: 10 }, () => "x".repeat(9000));
     for (let batch = 0; batch < 5; batch++) await shop.do("plan", { seats, inMs: 3_600_000 });
-    const firstPage = await node.client.get({ key: '[".timers"]' });
+    const firstPage = await node.client.getOrQuery({ key: '[".timers"]' });
     assert("after" in JSON.parse(Object(firstPage).value));
     assertEquals(new Set((await shop.timers.list()).map(({ id }) => id)).size, 50);
     assertEquals(await shop.timers.retry({ name: "remind", as: "forget" }), { retried: 50, skipped: [] });

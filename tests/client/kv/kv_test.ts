@@ -64,9 +64,10 @@ for (const master of [false, true]) {
       chosen(await kv.delete("u", { prefix: undefined } as never));
     });
 
-    await t.step("an unsupported condition or expiry is a TypeError", async () => {
+    await t.step("an unknown option of a write is a TypeError", async () => {
       const calls = [
         () => kv.put("k", "v", { ttl: 5 } as never),
+        () => kv.put("k", "v", { ifvalue: "x" } as never),
         () => kv.put("k", "v", { expect: "x" } as never),
         () => kv.put("k", "v", { ttlMs: 5, keepLease: true }),
         () => kv.delete("k", { cas: 5 } as never),
@@ -75,6 +76,14 @@ for (const master of [false, true]) {
       for (const call of calls) {
         assert(await Promise.try<unknown, []>(call).catch((error) => error) instanceof TypeError, `${call}`);
       }
+    });
+
+    await t.step("the empty prefix is not deleted", async () => {
+      chosen(await kv.put("kept", "v"));
+      for (const [key, atomic] of [["", true], ["", false], [undefined as never, true]] as const) {
+        assert(await kv.delete(key, { prefix: true, atomic }).catch((error) => error) instanceof TypeError);
+      }
+      chosen(await kv.delete("kept", { ifExists: true }));
     });
 
     await t.step("lists and watches ignore the other options of a shared object", async () => {
@@ -98,7 +107,6 @@ for (const master of [false, true]) {
     await t.step("invalid arguments are refused as such, and not as busy", async () => {
       for (
         const outcome of [
-          await kv.put("k", "v", { ifvalue: "x" } as never),
           await kv.put("k", 5 as never),
           await kv.put("k", "v", { ttlMs: 0 }),
           await client.propose({ a: 1 } as never, { key: "o" }),

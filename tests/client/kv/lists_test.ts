@@ -1,7 +1,10 @@
 // Lists and prefix deletions, against scripted nodes.
 import { type Ask, Lists } from "../../../src/client/kv/lists.ts";
 import { deleteInBatches } from "../../../src/client/kv/prefix_deletion.ts";
-import type { ClientResponse } from "../../../src/node/protocol/requests.ts";
+import type { ClientResponse, ListRequest } from "../../../src/node/protocol/requests.ts";
+import type { KeyChange } from "../../../src/node/state/store/changes.ts";
+import { seekIn, type Selection, takeRows } from "../../../src/node/state/store/listing.ts";
+import { revisionAt, revisionOf, type Row } from "../../../src/node/state/store/steps.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 
 /** Returns lists whose requests get these responses. */
@@ -9,7 +12,7 @@ function scripted(...responses: object[]): Lists {
   const ask: Ask = (_request, _options, judge) => {
     return Promise.resolve(judge({ node: "A", requestId: "r", ...responses.shift() } as ClientResponse).value);
   };
-  return new Lists(ask);
+  return new Lists(ask, { clusterId: 0, changes: () => Promise.reject(new Error("nothing has changed")) });
 }
 
 const listed = (keys: string, more?: object) => ({
@@ -38,10 +41,85 @@ Deno.test("a list waits for a busy node, and fails as a whole if the cluster is 
   assertMatch(await summary(lists, { limit: 5 }), /recovered or re-created/);
 });
 
+/** A store with pages of a few keys, in which several keys are written or deleted before each request. */
+class ChangingStore {
+  readonly #states: Row[][] = [[]];
+  readonly #log: KeyChange[] = [];
+  /** How many further requests for changes get a gap. */
+  gaps = 0;
+  readonly lists = new Lists((request, _options, judge) => {
+    const selection = request(0) as ListRequest;
+    const nodeInstanceNumber = this.#change(3);
+    const { items: rows, next } = this.select(nodeInstanceNumber, selection as Selection, 60);
+    const isRefused = next !== undefined && selection.limit === undefined;
+    const response = isRefused
+      ? refused("too_large")
+      : listed("", { rows, more: next !== undefined, nodeInstanceNumber });
+    return Promise.resolve(judge(response as never).value);
+  }, {
+    clusterId: 0,
+    changes: ({ after }) => {
+      if (this.gaps-- > 0) return Promise.resolve({ outcome: "gap", oldest: after + 1 });
+      const through = revisionAt(this.#change(3)) - 1;
+      return Promise.resolve({ outcome: "value", through, changes: this.#log.filter((it) => revisionOf(it) > after) });
+    },
+  });
+
+  constructor(private seed: number) {
+    this.#change(100);
+  }
+
+  select(nodeInstanceNumber: number, selection: Selection, maxBytes = Infinity) {
+    return takeRows(seekIn(this.#states[nodeInstanceNumber]!), selection, maxBytes);
+  }
+
+  #random(limit: number): number {
+    return (this.seed = this.seed * 48_271 % 2_147_483_647) % limit;
+  }
+
+  /** Applies one instance for each change, and returns the number of the next. */
+  #change(count: number): number {
+    while (count-- > 0) {
+      const instance = this.#states.length - 1;
+      const key = `${"abcdefghijkl"[this.#random(12)]}${["", "/1", "/2"][this.#random(3)]}`;
+      const change: KeyChange = [key, this.#random(3) === 0 ? null : `v${instance}`, instance] as never;
+      this.#log.push(change);
+      const others = this.#states.at(-1)!.filter((row) => row[0] !== key);
+      this.#states.push(change[1] === null ? others : [...others, change]);
+    }
+    return this.#states.length - 1;
+  }
+}
+
+Deno.test("a list of several pages is the store at one instance, whatever it selects", async () => {
+  const selections = [{}, { keysOnly: true }, { after: "c/1" }, { separator: "/" }, { separator: "/", after: "c/1" }];
+  for (let seed = 1; seed <= 40; seed++) {
+    for (const options of selections.flatMap((it) => [it, { ...it, limit: 1 + seed % 25 }])) {
+      const store = new ChangingStore(seed);
+      const found = await store.lists.list("", options);
+      if (found.outcome !== "value") throw new Error(found.reason);
+      const { items, next } = store.select(found.nodeInstanceNumber, { key: "", prefix: true, ...options });
+      const name = `seed ${seed}, ${JSON.stringify(options)}`;
+      assertEquals(found.entries.map(({ key, text }) => [key, text]), items.map(([key, value]) => [key, value]), name);
+      // The keys that remain may all be in the last folder.
+      if (next !== undefined || !("separator" in options)) assertEquals(found.more, next !== undefined, name);
+    }
+  }
+});
+
+Deno.test("a list starts again if it has missed changes, and fails if that keeps happening", async () => {
+  const outcomeAfter = async (gaps: number) =>
+    (await Object.assign(new ChangingStore(1), { gaps }).lists.list("", {})).outcome;
+  assertEquals([await outcomeAfter(2), await outcomeAfter(3)], ["value", "refused"]);
+});
+
 Deno.test("a deletion that stops between batches is unknown, because some keys are gone", async () => {
-  const outcomes = [{ outcome: "chosen" }, { outcome: "not_chosen", cause: "busy", reason: "busy" }];
+  const outcomes = [{ outcome: "not_chosen", cause: "too_large" }, { outcome: "chosen" }, {
+    outcome: "not_chosen",
+    cause: "busy",
+    reason: "busy",
+  }];
   const kv = {
-    delete: () => Promise.resolve({ outcome: "not_chosen", cause: "too_large" }),
     list: () => Promise.resolve({ outcome: "value", entries: [{ key: "a" }, { key: "b" }], more: true }),
     txn: () => Promise.resolve(outcomes.shift()),
   };
@@ -50,11 +128,13 @@ Deno.test("a deletion that stops between batches is unknown, because some keys a
 
 Deno.test("a deletion in batches adds up what the nodes have counted, or gives no count", async () => {
   const countOf = async (batch: object) => {
-    const wholes = [{ outcome: "not_chosen", cause: "too_large" }, { outcome: "chosen", deletedCount: 5 }];
+    const outcomes = [{ outcome: "not_chosen", cause: "too_large" }, { outcome: "chosen", ...batch }, {
+      outcome: "chosen",
+      deletedCount: 5,
+    }];
     const kv = {
-      delete: () => Promise.resolve(wholes.shift()),
       list: () => Promise.resolve({ outcome: "value", entries: [{ key: "a" }, { key: "b" }], more: false }),
-      txn: () => Promise.resolve({ outcome: "chosen", ...batch }),
+      txn: () => Promise.resolve(outcomes.shift()),
     };
     return Object(await deleteInBatches(kv as never, "", {})).deletedCount;
   };

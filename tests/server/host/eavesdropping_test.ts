@@ -110,7 +110,7 @@ async function record(
     assertEquals(changed.outcome, "chosen");
     for await (const event of client.watch({ key: key!, from: 0 })) if (event.kind === "update") break;
   }
-  assertEquals((await connected.get({ key: createMachine ? '["last"]' : key! })).outcome, "value");
+  assertEquals((await connected.getOrQuery({ key: createMachine ? '["last"]' : key! })).outcome, "value");
   assert(recorder.lines > 0, "something went over a connection");
   for (const one of [client, connected]) one.close();
   return recorder.has([...VALUES, ...COMMANDS, ...WORDS]);

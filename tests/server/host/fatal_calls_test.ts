@@ -152,7 +152,7 @@ systemTest("a node without peers runs its suspects one by one, and answers them 
     await using node = await runNode({ machine: Marks, stateDir: directory.path });
     const results = [1, 2].flatMap((
       index,
-    ) => [node.client.get({ key: `["look",${index}]`, local: true }), node.client.propose(`["mark",${index}]`)]);
+    ) => [node.client.getOrQuery({ key: `["look",${index}]`, local: true }), node.client.propose(`["mark",${index}]`)]);
     assertEquals((await Promise.all(results)).map(({ outcome }) => outcome), ["value", "chosen", "value", "chosen"]);
     assertEquals(marks.some((text) => JSON.parse(text.split("\n")[0]!).trial !== null), hasDied);
   }

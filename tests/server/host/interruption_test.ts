@@ -70,7 +70,7 @@ for (const next of ["query", "stop"]) {
     await using node = await runNode({ machine: bank, stateDir: directory.path, log() {} });
     await node.client.propose("move");
     const answers: Promise<unknown>[] = [];
-    const query = () => node.client.get({ key: '["total"]', local: true }).then((found) => Object(found).value);
+    const query = () => node.client.getOrQuery({ key: '["total"]', local: true }).then((found) => Object(found).value);
     const interrupted = new Promise<void>((resolve) =>
       steps.arm(() => {
         answers.push(Promise.resolve(ignoreErrors(() => bank.ask("total")) ?? undefined));
@@ -86,7 +86,7 @@ for (const next of ["query", "stop"]) {
     assertEquals((await moved).outcome, "unknown");
     assertThrows(() => bank.ask("total"), Error, "in the middle of a step");
     await using restarted = await runNode({ machine: Bank, stateDir: directory.path });
-    assertEquals(Object(await restarted.client.get({ key: '["total"]' })).value, "100");
+    assertEquals(Object(await restarted.client.getOrQuery({ key: '["total"]' })).value, "100");
   });
 }
 

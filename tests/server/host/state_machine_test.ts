@@ -19,6 +19,6 @@ longTest("three processes replicate a state machine and lose no update when each
     await cluster.start(name);
   }
   assertEquals(results, ["5", "3", "8", "6", "11", "9"]);
-  const read = await client.get({ node: "C", key: '["left","chair"]' });
+  const read = await client.getOrQuery({ node: "C", key: '["left","chair"]' });
   assertEquals(read.outcome === "value" && read.value, "9");
 });

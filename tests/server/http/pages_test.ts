@@ -99,7 +99,11 @@ longTest("a store above 2 MB is listed in pages or refused, and can be emptied",
   assertEquals([after.json.at(-1), after.index > before.index], ["t/new", true]);
 
   assertMatch((await http.ask("DELETE", "/values?prefix=t/")).join(), /^413,.*atomic=false/);
-  assertEquals((await ask(a, "DELETE", "kv/t/?recurse")).text, "true");
+  assertMatch((await http.ask("DELETE", "/v1/kv/t/?recurse")).join(), /^413,.*--batches/);
+  assertEquals(Object(await kv.delete("t/", { prefix: true })).cause, "too_large");
+  const refused = await run("kv del t/ --prefix");
+  assertMatch(`${refused.code} ${refused.printed}`, /^1 .*add --batches/);
+  assertEquals((await run("kv del t/ --prefix --batches")).noted, ["deleted 2401 keys"]);
   assertEquals((await run("kv list --keys")).printed, ["elsewhere"]);
 
   const ids = Array.from({ length: 4500 }, (_, index) => `${9999 - index}`);
@@ -108,6 +112,33 @@ longTest("a store above 2 MB is listed in pages or refused, and can be emptied",
   const found = await kv.leases();
   assert(found.outcome === "value" && found.leases.length === ids.length);
   assertEquals(found.leases[0]!.id, "9000", "the oldest come first");
+});
+
+systemTest("a list of several pages is a snapshot under steady writes, in the library and the command", async () => {
+  const { http, kv, write, run } = await start();
+  await using _ = http;
+  for (const name of "bcdefg") await write([{ op: "set", key: `s/${name}`, value: "v".repeat(400_000) }]);
+  // Each transaction moves a key from one end of the list to the other.
+  const move = (turn: number) =>
+    write([{ op: "delete", key: `s/${"az"[turn % 2]}`, prefix: true }, {
+      op: "set",
+      key: `s/${"za"[turn % 2]}${turn}`,
+      value: "",
+    }]);
+  await move(0);
+  let isWriting = true;
+  const writing = (async () => {
+    for (let turn = 1; isWriting; turn++) await move(turn);
+  })();
+  try {
+    for (let round = 0; round < 5; round++) {
+      assertEquals(Object(await kv.list("s/")).entries.length, 7);
+      assertEquals(JSON.parse((await run("kv list s/ --json")).printed.join("")).entries.length, 7);
+    }
+  } finally {
+    isWriting = false;
+    await writing;
+  }
 });
 
 Deno.test("a streamed list breaks off if a page fails, and gives its place to the next", async () => {

@@ -100,7 +100,7 @@ systemTest("a machine of 0.7 keeps its index, its kept answer, its recurrence an
   assert(await shop.do("buy", 2, { idempotencyKey: "second" }) >= Date.UTC(2100, 0));
   assertEquals(Object(await assertRejects(() => shop.do("buy", 2), CallError)).data, { taken: 2 });
   assertEquals(await shop.ask("prices", "ada@example.com"), [250, 1200]);
-  const { value } = Object(await node.client.get({ key: '[".timers",{"state":"all"}]' }));
+  const { value } = Object(await node.client.getOrQuery({ key: '[".timers",{"state":"all"}]' }));
   const timers: { state: string; call: unknown[] }[] = JSON.parse(value).timers;
   assertEquals(timers.map(({ state, call }) => `${call[0]} ${state}`).sort(), ["mail failed", "report pending"]);
 });
