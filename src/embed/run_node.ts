@@ -58,7 +58,7 @@ import { ClusterLog } from "../server/host/cluster_log.ts";
 import { Server } from "../server/host/server.ts";
 import type { PaxosClient } from "../client/client.ts";
 import { drain, routerOf } from "../client/calls/drain.ts";
-import { withoutValues } from "../server/logs/without_values.ts";
+import { withoutValues } from "../server/host/without_values.ts";
 import { Counts } from "../server/http/counts.ts";
 import { monitoringOf } from "./monitoring.ts";
 import { catchingErrors, openLocalClient, untilIndexed, untilReady } from "./own_node.ts";

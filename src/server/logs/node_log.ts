@@ -19,7 +19,7 @@ import { HIDDEN_NOTICE, IdleFilter } from "./idle_filter.ts";
 import { START_NOTICE, StartFilter } from "./start_filter.ts";
 import { describeTransfer } from "../../node/service/capacity.ts";
 import { TransferFilter } from "./transfer_filter.ts";
-import { withoutValues } from "./without_values.ts";
+import { withoutValues } from "../host/without_values.ts";
 
 export interface LogStyle {
   readonly name: string;

@@ -3,7 +3,7 @@ import type { Update } from "../../node/state/entry.ts";
 import { utf8Bytes } from "../../node/state/limits.ts";
 import type { UpdateResult } from "../../node/state/sessions.ts";
 import type { Step } from "../../node/state/store/steps.ts";
-import type { NodeEvent } from "../host/log.ts";
+import type { NodeEvent } from "./log.ts";
 
 /** Returns the event with sizes in place of values and arguments; `null` if it is a copy of the state. */
 export function withoutValues(event: NodeEvent): NodeEvent | null {
