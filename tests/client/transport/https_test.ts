@@ -3,6 +3,7 @@ import { run } from "../../../src/cli/run.ts";
 import { pause } from "../../../src/client/transport/call_timers.ts";
 import { ConfigurationError, LeaseError, PaxosClient, WatchRefusedError } from "../../../src/client/client.ts";
 import { checkedUrl } from "../../../src/client/transport/https/credentials.ts";
+import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
 import { Service } from "../../../src/client/jobs/service.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../assert.ts";
 import { FakeTerminal } from "../../cli/fake_terminal.ts";
@@ -143,7 +144,7 @@ longTest("a rotated token fails no call, and a removed one ends watches, leases 
   const log = () => {};
   const elect = (key = "app/service") =>
     new Candidacy({
-      ...{ client, key, log },
+      ...{ client: new HolderWrites(client), key, log },
       contender: new Service({ ttlMs: 4000, value: "a", waitMs: Infinity, deleteCommand: "", configHint: "", log }),
       start: () => (http.tokens.replace({}), { ended, extend() {}, signal() {}, stop: () => resolve(null) }),
     }).run();
