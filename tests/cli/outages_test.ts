@@ -5,6 +5,7 @@ import { withClient } from "../../src/cli/shared/cluster.ts";
 import type { Command } from "../../src/cli/shared/command.ts";
 import { watch } from "../../src/cli/watch/watch.ts";
 import { ReportedError, UsageError } from "../../src/system/platform/errors.ts";
+import { ELECTION_FLAGS } from "../../src/node/state/store/row.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { CLUSTER, Site } from "../operator/site.ts";
 import { longTest, systemTest } from "../permissions.ts";
@@ -65,7 +66,7 @@ longTest(
     await site.sleep(900_000);
     for (const name of ["B", "C"]) await site.start(name);
     await site.healthy();
-    await client.propose("next", { key: "web" });
+    await client.kv.txn([{ op: "set", key: "web", value: "next", flags: ELECTION_FLAGS }]);
     const written = await client.propose("on", { key: "mode" });
     assert(written.outcome === "chosen");
     await site.sleep(10_000);

@@ -91,9 +91,10 @@ systemTest("restore neither replaces nor deletes the key of an election or a loc
     "later",
     "moved",
     "semaphore",
+    "clobbered",
     "lock",
   ]]);
-  assertEquals(await values(client), { ...before, clobbered: "data" });
+  assertEquals(await values(client), before);
   await run(["restore", "-"], `{"values": {"stopped": "old"}, "flags": {"stopped": "${ELECTION_FLAGS}"}}`);
   assertEquals((await values(client)).stopped, undefined);
   assertEquals([moved.signal.aborted, later.signal.aborted], [false, false]);
@@ -111,7 +112,8 @@ systemTest("an election's writes are flagged from the takeover on, and keep thei
   const taken = await holder.propose("new", { key, expectInstance: old.instanceNumber });
   assert(taken.outcome === "chosen");
   assertEquals((await entries(client)).web!.flags, ELECTION_FLAGS);
-  await client.propose("other", { key, expectInstance: taken.instanceNumber });
+  await client.propose(null, { key, expectInstance: taken.instanceNumber });
+  await client.propose("other", { key });
   const lost = await holder.propose("new", { key, expectInstance: taken.instanceNumber });
   assertEquals([lost.outcome === "not_chosen" && lost.cause, await values(client)], ["condition", { web: "other" }]);
 });

@@ -1,9 +1,9 @@
 import type { ProposeOutcome } from "../client.ts";
-import { type Claim, type ClaimRead, fingerprintOf } from "../leases/claim.ts";
+import { type Claim, type ClaimRead, fingerprintOf, foreignContent } from "../leases/claim.ts";
 import { type Contender, ELECT_EXIT, type Step, withinWait } from "./contender.ts";
 import { DISPLACED, Election, keyLeaseNotice, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
 import type { JobOptions } from "./job_options.ts";
-import { belongsToOtherJob, foreignContent, type LastRead, recordOf } from "./last_read.ts";
+import { belongsToOtherJob, type LastRead, recordOf } from "./last_read.ts";
 import {
   clearingNotice,
   futureRunNotice,

@@ -1,4 +1,4 @@
-// What a contender has found under its key.
+// What a job has found under its key.
 import { type Claim, type ClaimRead, fingerprintOf } from "../leases/claim.ts";
 import type { JobOptions } from "./job_options.ts";
 import { type JobRecord, parseRecord } from "./record.ts";
@@ -17,18 +17,6 @@ export interface LastRead {
 /** A session that locks the key may keep the last record as its value, which then says nothing about the holder. */
 export function recordOf({ value, claim }: ClaimRead & { outcome: "value" }): JobRecord | null {
   return value === null || claim?.keyLease !== undefined ? null : parseRecord(value);
-}
-
-/** Describes what a key holds if this kind of contender must not take it; otherwise returns `null`. */
-export function foreignContent(found: ClaimRead, kind: "job" | "service"): string | null {
-  if (found.outcome !== "value") {
-    return found.outcome === "refused" && found.code === "binary_value" ? "a binary value" : null;
-  }
-  if (found.isOrdinary) return "an ordinary value";
-  // Without a claim, the key is free. A key lease or Consul session releases it by itself, so contenders wait for that.
-  if (found.claim === undefined || found.claim.keyLease !== undefined) return null;
-  if (recordOf(found) === null) return kind === "job" ? "a service or a lock, which was started without --once" : null;
-  return kind === "service" ? "the record of a job, which was started with --once" : null;
 }
 
 export function belongsToOtherJob(record: JobRecord | null, claim: Claim | undefined, options: JobOptions): boolean {

@@ -1,4 +1,5 @@
 // The value stored under a job's key. It is human-readable because `paxos get --all` shows it.
+import { JOB_RECORD } from "../leases/claim.ts";
 
 /** A run of a job, as its holder reports it. */
 export interface JobRecord {
@@ -28,11 +29,9 @@ export function formatTime(wallMs: number): string {
   return new Date(wallMs).toISOString().replace(".000Z", "Z");
 }
 
-const RECORD = /^(running|done|over|failed) (\d+) (.*) (\d{4}-\d\d-\d\dT[\d:.]+Z) ([0-9a-f]{8})$/s;
-
 /** Parses a record; `null` if the value is something else. */
 export function parseRecord(value: string): JobRecord | null {
-  const [, state, seconds, name, time, token] = RECORD.exec(value) ?? [];
+  const [, state, seconds, name, time, token] = JOB_RECORD.exec(value) ?? [];
   const dueMs = Date.parse(time ?? "");
   if (Number.isNaN(dueMs)) return null;
   const run = { dueMs, token: token! };

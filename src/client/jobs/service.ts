@@ -1,9 +1,8 @@
 import type { ProposeOutcome } from "../client.ts";
-import type { ClaimRead } from "../leases/claim.ts";
+import { type ClaimRead, foreignContent } from "../leases/claim.ts";
 import { type Contender, type ContenderOptions, ELECT_EXIT, type Step, withinWait } from "./contender.ts";
 import { DISPLACED, Election, keyLeaseNotice, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
 import { clearingNotice, silenceNotice, wrongKeyNotice } from "./notices.ts";
-import { foreignContent } from "./last_read.ts";
 
 export interface ServiceOptions extends ContenderOptions {
   /** The value stored while this host holds the lease. */

@@ -26,7 +26,8 @@ export type ClaimRead = GetOutcome & {
 const FINGERPRINTS = 100_000;
 const NO_EXIT_CODE = 999;
 const LEASE_ID = /^(elect|acquire)-ttl-(\d{1,8})ms-/;
-const RUNNING_JOB = /^running \d+ .*Z [0-9a-f]{8}$/s;
+/** The value of a job's key: state, age, host, due time and token. */
+export const JOB_RECORD = /^(running|done|over|failed) (\d+) (.*) (\d{4}-\d\d-\d\dT[\d:.]+Z) ([0-9a-f]{8})$/s;
 /** A key lease outlasts the ttl by this much. Without an expiry, those of abandoned locks would fill the table. */
 const LEASE_MARGIN_MS = 3_600_000;
 
@@ -60,6 +61,20 @@ export function keyLeaseOf({ lease }: KeyAttributes): string | undefined {
   return LEASE_ID.test(lease ?? "") ? undefined : lease;
 }
 
+/** Describes what a key holds if this kind of contender must not take it; otherwise returns `null`. */
+export function foreignContent(found: ClaimRead, kind: "job" | "service"): string | null {
+  if (found.outcome !== "value") {
+    return found.outcome === "refused" && found.code === "binary_value" ? "a binary value" : null;
+  }
+  if (found.isOrdinary) return "an ordinary value";
+  // Without a claim, the key is free. A key lease or Consul session releases it by itself, so contenders wait for that.
+  if (found.claim === undefined || found.claim.keyLease !== undefined) return null;
+  if (!JOB_RECORD.test(found.value!)) {
+    return kind === "job" ? "a service or a lock, which was started without --once" : null;
+  }
+  return kind === "service" ? "the record of a job, which was started with --once" : null;
+}
+
 /** Returns a key's claim; `undefined` for ordinary data. */
 export function claimOf(value: string, { flags = "", lease = "" }: KeyAttributes): Claim | undefined {
   const [, seconds, fingerprint, exitCode] = JOB_FLAGS.exec(flags)?.map(Number) ?? [];
@@ -70,7 +85,7 @@ export function claimOf(value: string, { flags = "", lease = "" }: KeyAttributes
       ...(exitCode !== NO_EXIT_CODE && { exitCode: exitCode! }),
     };
   }
-  if (RUNNING_JOB.test(value)) return { ttlMs: TTL_MS.job, isAssumed: true };
+  if (JOB_RECORD.exec(value)?.[1] === "running") return { ttlMs: TTL_MS.job, isAssumed: true };
   if (flags !== ELECTION_FLAGS) return undefined;
   const [, owner, ttlMs] = LEASE_ID.exec(lease) ?? [];
   if (ttlMs === undefined) return { ttlMs: TTL_MS.usual, isAssumed: true };

@@ -6,8 +6,7 @@ import type { KvClient } from "../kv/kv.ts";
 import { DEFAULT_TIMEOUT_MS, type GetOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import { OTHER_CLUSTER, type ValueCalls } from "../calls/same_cluster.ts";
-import { parseRecord } from "../jobs/record.ts";
-import { type Claim, claimOf, type ClaimRead, flagsFor, grantFor, keyLeaseOf } from "./claim.ts";
+import { type Claim, claimOf, type ClaimRead, flagsFor, grantFor, JOB_RECORD, keyLeaseOf } from "./claim.ts";
 
 export { ELECTION_FLAGS };
 
@@ -78,7 +77,7 @@ export class HolderWrites implements ValueCalls {
     // A key that merely expires is ordinary data. One that was ever locked stays a lock while it is free.
     const keyLease = entry.lockIndex ? keyLeaseOf(entry) : undefined;
     let claim: Claim | undefined = keyLease === undefined ? claimOf(value, entry) : { ttlMs: 0, keyLease };
-    const isOrdinary = claim === undefined && !entry.lockIndex && parseRecord(value) === null;
+    const isOrdinary = claim === undefined && !entry.lockIndex && !JOB_RECORD.test(value);
     // Keep the ttl that was read earlier for this holder. Revoking the key lease erases it, but the holder may still
     // rely on it.
     if (last?.holder === holder && claim?.isAssumed && (last.claim?.ttlMs ?? 0) > claim.ttlMs) claim = last.claim;

@@ -7,7 +7,7 @@ import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../api/options.ts";
 import type { WatchEvent } from "../api/outcomes.ts";
 import { type ValueCalls, withinOneCluster } from "../calls/same_cluster.ts";
 import { within } from "../../system/platform/within.ts";
-import { foreignContent } from "../jobs/last_read.ts";
+import { foreignContent } from "./claim.ts";
 import { Deadline } from "./clock.ts";
 import { type Condition, DISPLACED, Election, keyLeaseNotice, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
 import type { KvClient } from "../kv/kv.ts";

@@ -74,11 +74,17 @@ for (const recording of stateRecordings().filter(opensInPlace)) {
     const createMachine = MACHINES[recording];
     const names = [...files.keys()].slice(-2);
     for (const name of names) await servers.start(name, createMachine && { createMachine });
-    const read = await (await servers.client()).get({ key: "any", node: "C", timeoutMs: 30_000 });
+    const client = await servers.client();
+    const read = await client.get({ key: "any", node: "C", timeoutMs: 30_000 });
     assertEquals(read.outcome, "value");
     const { rows, leases } = servers.running.get("C")!.node.state.contents!;
     const expected = expectedOf(recording);
     assertEquals([rows.list, leases.list], [expected.rows, expected.leases]);
+    // The first new entry switches the cluster to today's rules.
+    await client.kv.delete("any");
+    for (const { node } of servers.running.values()) {
+      await servers.until("the node has today's protocol", () => node.state.save().version === PROTOCOL_VERSION);
+    }
   });
 }
 
