@@ -5,6 +5,7 @@ import { withClient } from "../../src/cli/shared/cluster.ts";
 import type { Command } from "../../src/cli/shared/command.ts";
 import { watch } from "../../src/cli/watch/watch.ts";
 import { ReportedError, UsageError } from "../../src/system/platform/errors.ts";
+import { ELECTION_FLAGS } from "../../src/node/state/store/row.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { CLUSTER, Site } from "../operator/site.ts";
 import { longTest, systemTest } from "../permissions.ts";
@@ -65,7 +66,7 @@ longTest(
     await site.sleep(900_000);
     for (const name of ["B", "C"]) await site.start(name);
     await site.healthy();
-    await client.propose("next", { key: "web" });
+    await client.kv.txn([{ op: "set", key: "web", value: "next", flags: ELECTION_FLAGS }]);
     const written = await client.propose("on", { key: "mode" });
     assert(written.outcome === "chosen");
     await site.sleep(10_000);
@@ -86,7 +87,7 @@ longTest(
     const reason = /no node with a quorum has answered for 6\d s; check the addresses with paxos doctor/;
     const fails = async (command: Command, ...args: string[]) =>
       assertMatch((await assertRejects(() => start(command, ...limit, ...args).ended, ReportedError)).message, reason);
-    const service = start(elect, "me", "--ttl", "1h", ...limit, "--", "true");
+    const service = start(elect, "me", "--key", "web", "--ttl", "1h", ...limit, "--", "true");
     const startMs = performance.now();
     await Promise.all([fails(watch), fails(watch, "--", "true"), fails(kvWatch, "mode"), service.ended]);
     assert(performance.now() - startMs < 80_000);
@@ -105,7 +106,7 @@ systemTest(
     Deno.writeTextFileSync(config, JSON.stringify({ cluster: "former", nodes: site.config.nodes }));
     const reason = /node \w belongs to cluster "\w+", and the request is for "former"/;
     const terminal = new FakeTerminal();
-    assertEquals(await elect.run(["me", "--config", config, "--", "true"], terminal), 124);
+    assertEquals(await elect.run(["me", "--key", "web", "--config", config, "--", "true"], terminal), 124);
     assertMatch(terminal.noted.at(-1)!, reason);
   }),
 );

@@ -91,9 +91,10 @@ systemTest("restore neither replaces nor deletes the key of an election or a loc
     "later",
     "moved",
     "semaphore",
+    "clobbered",
     "lock",
   ]]);
-  assertEquals(await values(client), { ...before, clobbered: "data" });
+  assertEquals(await values(client), before);
   await run(["restore", "-"], `{"values": {"stopped": "old"}, "flags": {"stopped": "${ELECTION_FLAGS}"}}`);
   assertEquals((await values(client)).stopped, undefined);
   assertEquals([moved.signal.aborted, later.signal.aborted], [false, false]);
@@ -111,7 +112,8 @@ systemTest("an election's writes are flagged from the takeover on, and keep thei
   const taken = await holder.propose("new", { key, expectInstance: old.instanceNumber });
   assert(taken.outcome === "chosen");
   assertEquals((await entries(client)).web!.flags, ELECTION_FLAGS);
-  await client.propose("other", { key, expectInstance: taken.instanceNumber });
+  await client.propose(null, { key, expectInstance: taken.instanceNumber });
+  await client.propose("other", { key });
   const lost = await holder.propose("new", { key, expectInstance: taken.instanceNumber });
   assertEquals([lost.outcome === "not_chosen" && lost.cause, await values(client)], ["condition", { web: "other" }]);
 });
@@ -150,7 +152,7 @@ systemTest(
     const { client } = store;
     const items = [{ key: "a", value: "1" }, { key: "b", value: "2" }, { key: "c", value: "x" }];
     for (const overwrite of [false, true]) {
-      await client.kv.delete("", { prefix: true });
+      await client.kv.txn([{ op: "delete", key: "", prefix: true }]);
       const granted = await client.kv.grant({ behavior: "release" });
       assert(granted.outcome === "chosen");
       await client.kv.txn([{ op: "set", key: "y", value: "free" }, {

@@ -10,8 +10,7 @@ export interface LastRead {
   readonly status: RunStatus;
   /** Whether the record is known to belong to a different job. */
   readonly isOtherJob: boolean;
-  /** Whether a service or a lock holds the key. */
-  readonly isService: boolean;
+  readonly claim: Claim | undefined;
   readonly atMs: number;
 }
 
@@ -21,7 +20,7 @@ export function recordOf({ value, claim }: ClaimRead & { outcome: "value" }): Jo
 }
 
 export function belongsToOtherJob(record: JobRecord | null, claim: Claim | undefined, options: JobOptions): boolean {
-  if (!record?.run || claim?.fingerprint === undefined) return false;
+  if (record === null || claim?.fingerprint === undefined) return false;
   const { token } = record.run;
   const { identity, unlabelled = identity } = options;
   return [identity, unlabelled].every((own) => fingerprintOf(own, token) !== claim.fingerprint);
