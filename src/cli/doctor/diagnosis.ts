@@ -107,9 +107,6 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
       const members = membersOf(reports);
       const doctor = commandLine("doctor", { config: options.config });
       const voters = answersOf(reports).filter(({ votes }) => votes).length;
-      if (voters > members.length / 2 && members.some((member) => member.name === name && member.memory === null)) {
-        return ["not_running", `node ${name} is not running, and has never joined the cluster`, `start it: ${start}`];
-      }
       const next = voters > members.length / 2
         ? `start it with the --state-dir that it had; if its state is lost, the others readmit it: ${start}`
         : members.some(({ memory }) => memory !== null)

@@ -366,7 +366,7 @@ function judgeJoined(response: ClientResponse): Verdict<ReadFailure | null> {
   const { node, clusterId, transfer } = response;
   if (clusterId !== undefined) return { kind: "final", value: null };
   const reason = transfer === undefined
-    ? `no quorum has admitted node ${node} yet: start the other nodes, or see paxos status`
+    ? `node ${node} belongs to no cluster yet: see paxos status`
     : `node ${node} is still receiving the store: try again later, or ask another node`;
   return { kind: "refusal", value: { outcome: "refused", reason, cause: "busy" } };
 }

@@ -23,7 +23,7 @@ export class RelayRequests {
   prepares(mayHaveLeader: boolean): void {
     const { node, node: { instanceNumber, peers } } = this;
     if (this.#lastInstance === instanceNumber) return;
-    if (peers.length === 0 || node.state.clusterId === undefined || !node.mayVoteFor(node.name)) return;
+    if (peers.length === 0 || !node.mayVoteFor(node.name)) return;
     this.#lastInstance = instanceNumber;
     if (++this.#attempts <= LOST_INSTANCES[mayHaveLeader ? "withLeader" : "withoutLeader"]) return;
     node.proposals.dropForwarded();

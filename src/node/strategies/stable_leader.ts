@@ -136,8 +136,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     }
 
     get #mayHaveLeader(): boolean {
-      const stays = this.settings.keepsLeader === true && this.state.clusterId !== undefined;
-      return (stays || this.isUnderLoad()) && this.mayVoteFor(this.name);
+      return (this.settings.keepsLeader || this.isUnderLoad()) && this.mayVoteFor(this.name);
     }
 
     forwardsTo(): string | null {

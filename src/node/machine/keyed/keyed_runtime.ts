@@ -75,8 +75,6 @@ export class KeyedRuntime implements Runtime {
   }
 
   complete(entry: Entry, maxBytes: number): Entry {
-    // The commands in a cluster's first entry stay pending, because the members' files are not compared before that.
-    if (this.node.state.clusterId === undefined) return entry;
     return this.calls.execution.complete(entry, maxBytes, this.#source);
   }
 
