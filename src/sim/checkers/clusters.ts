@@ -151,6 +151,8 @@ export class ClustersChecker implements Checker {
     const isFirst = this.#clusters.size === 0 && names.join() === this.first.chain.state.members.names.join();
     const cluster = isFirst ? this.first : this.create(names);
     this.#clusters.set(clusterId, cluster);
+    // A single node is its own quorum, and saves instance 0 only with its first value.
+    if (names.length === 1) this.#liveId = clusterId;
     if (isFirst) return cluster;
     this.#all.push(cluster);
     for (const request of this.#requests) this.#run(cluster, request);

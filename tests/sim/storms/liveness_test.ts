@@ -1,10 +1,8 @@
 import { FollowingNode } from "../../../src/mod.ts";
 import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
-import { REPLACING } from "../../../src/sim/bugs/bug.ts";
 import { linksExcept } from "../../../src/sim/faults/connections.ts";
 import { isConnected } from "../../../src/sim/faults/losses.ts";
 import { Replay, replay } from "../../../src/sim/shrink/replay.ts";
-import { Storm } from "../../../src/sim/storms/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { scheduleOf, type Step, write } from "../shrink/schedule_builder.ts";
@@ -27,7 +25,7 @@ class NeverAdmitsNode extends FollowingNode {
 }
 
 /** Delivers the datagrams that each step causes, and then checks liveness. D and E are not initial members. */
-function violationAfter(steps: readonly Step[], nodeClass: typeof FollowingNode) {
+function worldAfter(steps: readonly Step[], nodeClass: typeof FollowingNode) {
   const base = scheduleOf(steps, "liveness");
   const newcomers = ["D", "E"].map((name, at) => ({ ...base.hosts[0]!, name, seed: 3 + at, joins: true }));
   const played = new Replay({ ...base, hosts: [...base.hosts, ...newcomers], shortcuts: ["saves"] }, { nodeClass });
@@ -38,9 +36,9 @@ function violationAfter(steps: readonly Step[], nodeClass: typeof FollowingNode)
       played.step({ ...event, act: { kind: "deliver", letter, again: false } });
     }
   }
-  const violation = played.finish();
+  played.finish();
   assert(played.world.isCut("A", "D"), "the partition must last");
-  return violation?.kind;
+  return played.world;
 }
 
 const cutFromD = (...names: string[]) => names.map((from): Step => ({ kind: "cut", from, to: "D" }));
@@ -51,23 +49,25 @@ const joinThrough = (node: string, other: string): Step[] => [
   { kind: "configure", node, founders: [other, node] },
 ];
 
+/** D gets the member list from A, and is cut off from all in it. Then E is admitted. */
+const D_REACHES_ONLY_E: Step[] = [
+  ...joinThrough("D", "A"),
+  ...cutFromD("A", "B", "C"),
+  ...joinThrough("E", "A"),
+  "E:join",
+  // The checker counts E as a member only once its disk records that.
+  write(0, "A", "x"),
+];
+
 const REACHABLE: Record<string, Step[]> = {
   "member list": [...joinThrough("D", "A"), ...cutFromD("A")],
-  "configuration": [
-    ...joinThrough("D", "A"),
-    ...cutFromD("A", "B", "C"),
-    ...joinThrough("E", "A"),
-    "E:join",
-    // The checker counts E as a member only once its disk records that.
-    write(0, "A", "x"),
-    ...joinThrough("D", "E"),
-  ],
+  "configuration": [...D_REACHES_ONLY_E, ...joinThrough("D", "E")],
 };
 
 for (const [list, steps] of Object.entries(REACHABLE)) {
   Deno.test(`a node must join during a lasting partition if it reaches a member in its ${list}`, () => {
-    assertEquals(violationAfter(steps, FollowingNode), undefined);
-    assertEquals(violationAfter(steps, NeverAdmitsNode), "liveness");
+    assertEquals(worldAfter(steps, FollowingNode).violation, null);
+    assertEquals(worldAfter(steps, NeverAdmitsNode).violation?.kind, "liveness");
   });
 }
 
@@ -102,13 +102,13 @@ longTest(
   },
 );
 
-longTest("a node is not expected to join if it reaches only a member that is in neither of its lists", () => {
-  const storm = new Storm({ seed: 142948, forks: [] }, REPLACING);
-  assertEquals(storm.run().violation, null);
-  const membersAt = (name: string) => storm.world.hosts.get(name)!.node!.state.members.names;
-  assertEquals([membersAt("C"), membersAt("D"), storm.world.isCut("A", "C")], [["A"], ["A", "D"], true]);
-  const { joins, node } = storm.world.hosts.get("C")!;
-  assert(joins && !node!.voter.wasMember && isConnected(storm.world, "C", "D"));
+Deno.test("a node is not expected to join if it reaches only a member that is in neither of its lists", () => {
+  const world = worldAfter(D_REACHES_ONLY_E, FollowingNode);
+  assertEquals(world.violation, null);
+  const membersAt = (name: string) => world.hosts.get(name)!.node!.state.members.names.join("");
+  assertEquals([membersAt("D"), membersAt("E")], ["ABC", "ABCE"]);
+  const { joins, node } = world.hosts.get("D")!;
+  assert(joins && node!.instanceNumber > 0 && !node!.voter.wasMember && isConnected(world, "D", "E"));
 });
 
 longTest("working off a storm's queued writes does not count as a livelock", () => {
