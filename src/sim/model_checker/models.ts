@@ -80,7 +80,7 @@ export const STANDARD: readonly Plan[] = [
     bootstraps: true,
     bounds: {
       ...TWO_INSTANCES,
-      reach: { prepare: ["C"], accept: ["C"], accepted: ["A"], nack: [], sync: [], snapshot: ["C"], join: [] },
+      reach: { prepare: ["C"], accept: ["C"], accepted: [], nack: [], sync: [], snapshot: ["C"], join: [] },
       losses: { A: 1, B: 1, C: 1 },
     },
     compose: chain,
