@@ -103,7 +103,8 @@ longTest(
 );
 
 Deno.test("a node is not expected to join if it reaches only a member that is in neither of its lists", () => {
-  const world = worldAfter(D_REACHES_ONLY_E, FollowingNode);
+  const mute = [..."ABC"].map((to): Step => ({ kind: "cut", from: "D", to }));
+  const world = worldAfter([...D_REACHES_ONLY_E, ...mute], FollowingNode);
   assertEquals(world.violation, null);
   const membersAt = (name: string) => world.hosts.get(name)!.node!.state.members.names.join("");
   assertEquals([membersAt("D"), membersAt("E")], ["ABC", "ABCE"]);
