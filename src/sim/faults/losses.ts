@@ -56,7 +56,7 @@ export function newestMembers(world: World): readonly Member[] {
  * Returns every member list that may still define a quorum, newest last. A lagging node needs a quorum of its own list,
  * and a crash can lose a decision that depended on an unsaved vote.
  */
-function activeMemberLists(world: World): readonly MemberList[] {
+export function activeMemberLists(world: World): readonly MemberList[] {
   const known: (readonly [instanceNumber: number, members: MemberList])[] = [];
   const add = (state: Pick<NodeState, "instanceNumber" | "snapshot"> | null | undefined) =>
     state && known.push([state.instanceNumber, state.snapshot.members.members]);

@@ -10,6 +10,7 @@ import { finalDeploys, lacksRoomToMigrate, unfinishedMigration } from "../faults
 import { StatusCheck } from "../checkers/status.ts";
 import { resumeBootstrap, wipeStrandedMembers } from "../faults/bootstrap.ts";
 import {
+  activeMemberLists,
   chainOf,
   connectedMajority,
   hasHealthyQuorum,
@@ -304,15 +305,17 @@ export class LivenessPhase implements Scheduler {
     for (const node of this.world.hosts.keys()) if (!this.#hung.has(node)) this.#step({ kind: "mend_disk", node });
   }
 
-  /** Whether a majority of the members still has its storage. */
+  /**
+   * Whether a majority of the members still has its storage. If no node has learned the last change of the members, it
+   * takes a majority of the earlier ones too.
+   */
   #hasQuorum(): boolean {
     const { world } = this;
-    const members = newestMembers(world);
     const isIntact = ({ name, memory }: Member) => {
       const node = world.hosts.get(name)?.node;
       return node === null || (node?.voter.storageId === memory && !isForeign(node.state.clusterId, world));
     };
-    return 2 * members.filter(isIntact).length > members.length;
+    return activeMemberLists(world).slice(-2).every((members) => 2 * members.filter(isIntact).length > members.length);
   }
 
   #beginWrites(count: number): () => boolean {
