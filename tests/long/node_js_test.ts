@@ -192,6 +192,8 @@ systemTest("the others carry on while an application blocks its event loop, and 
 /** Runs a program with a one-node cluster `node`, whose events are in `texts`, and returns what it prints. */
 async function withNode(command: string, body: string): Promise<string> {
   await using project = await Project.create();
+  // `runNode` would find the shop's configuration.
+  Deno.removeSync(`${project.directory}/paxos.json`);
   project.write(
     "program.js",
     `import { runNode } from "@paxos/client/server";
