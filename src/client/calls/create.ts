@@ -5,8 +5,11 @@ import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
 import type { CreateOutcome } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
 
-/** How long one request may take, so that a silent node does not use up the whole timeout. */
-const ANSWER_MS = 1000;
+/**
+ * How long one request may take, so that a silent node does not use up the whole timeout. A distant node needs several
+ * round trips, and polls its peers before it answers.
+ */
+const ANSWER_MS = 3000;
 const PAUSE_MS = 50;
 
 type Status = StatusResult & Pick<ClientResponse, "clusterId" | "node">;
@@ -15,7 +18,7 @@ export async function createCluster(router: Router, options: CallOptions): Promi
   const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const untilMs = performance.now() + timeoutMs;
   let hasAsked = false;
-  let reason = "no node answers";
+  let reason: string | undefined;
   do {
     const answerMs = Math.max(Math.min(ANSWER_MS, untilMs - performance.now()), PAUSE_MS);
     const { statuses, silent } = await askAll(router, answerMs);
@@ -29,7 +32,10 @@ export async function createCluster(router: Router, options: CallOptions): Promi
     if (member !== undefined) {
       reason = `node ${member.node} belongs to the cluster with ID ${member.clusterId}, which has no quorum`;
     } else if (silent.length > 0) {
-      reason = `all initial members must be running, and there is no answer from ${silent.join(", ")}`;
+      // The last requests may have had too little time, so their silence must not hide the real reason.
+      if (answerMs === ANSWER_MS || reason === undefined) {
+        reason = `all initial members must be running, and there is no answer from ${silent.join(", ")}`;
+      }
     } else {
       const { node, memory } = statuses[0]!;
       const response = await router.exchange.ask(node, { operation: "create", memory: memory! }, {
@@ -40,7 +46,7 @@ export async function createCluster(router: Router, options: CallOptions): Promi
     }
     await sleep(PAUSE_MS);
   } while (performance.now() < untilMs && !router.exchange.closed);
-  return { outcome: "unknown", reason };
+  return { outcome: "unknown", reason: reason ?? "the nodes have not confirmed it in time" };
 }
 
 async function askAll(router: Router, timeoutMs: number): Promise<{ statuses: Status[]; silent: string[] }> {
