@@ -1,6 +1,7 @@
 // Storms shrink to short counterexamples, which are harmless when replayed without the bug.
 import { paxos } from "../cli/fake_terminal.ts";
 import { findBug } from "../../src/sim/bugs/index.ts";
+import type { Subject } from "../../src/sim/storms/subject.ts";
 import { assert } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { findPin } from "../sim/bugs/find_pin.ts";
@@ -14,7 +15,6 @@ const SAMPLES = {
   "rolled-back files": "trusts-old-copy",
   "old nodes": "ignores-cluster-id",
   "an operator": "skips-without-decision",
-  "differing configurations": "mixes-foundings",
   "transactions": "shared-revision",
 };
 
@@ -23,6 +23,13 @@ for (const [what, name] of Object.entries(SAMPLES)) {
     assert(findPin(findBug(name)!).pin.story !== undefined, name);
   });
 }
+
+longTest(`a storm with differing configurations shrinks to at most ${MAX_STORY_EVENTS} events`, () => {
+  const bug = findBug("bootstraps-without-request")!;
+  const withFiles = (subject: Subject): Subject => ({ ...subject, nodes: 5, faults: ["files"] });
+  const { pin } = findPin({ ...bug, subject: withFiles(bug.subject), control: withFiles(bug.control) });
+  assert(pin.story !== undefined);
+});
 
 longTest("shrinking trusts-old-copy keeps a schedule that a correct node survives", async () => {
   const { printed } = await paxos(["sim", "--bug", "trusts-old-copy"]);

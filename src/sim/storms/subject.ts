@@ -2,7 +2,7 @@
 import type { NodeOptions } from "../../node/replica/ports.ts";
 import type { Checker } from "../checkers/checker.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
-import type { Creation } from "../world/cluster.ts";
+import type { Creation } from "../world/bootstrap.ts";
 import type { Violation } from "../world/events.ts";
 import type { ExtraFault } from "../faults/extra_faults.ts";
 import type { Host, NodeClass } from "../world/host.ts";

@@ -4,6 +4,12 @@ import type { NodeState } from "../../node/replica/node_state.ts";
 import { ChainState, type Snapshot } from "../../node/apply/chain_state.ts";
 import type { Replicable } from "../../node/machine/replicated/program.ts";
 
+/**
+ * How empty nodes create a cluster: by themselves once all are running, only at a `create` request, or as on one host,
+ * where a majority of the files that were created together is enough.
+ */
+export type Creation = "waitForAll" | "request" | "siblings";
+
 /** Returns each initial member's state after instance 0 has admitted them all and chosen the cluster ID. */
 export function bootstrappedStates(names: readonly string[], createMachine?: () => Replicable): Map<string, NodeState> {
   const members = new Members(names.map((name) => [name, name]));

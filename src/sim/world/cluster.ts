@@ -16,7 +16,7 @@ import { InvariantChecker } from "../checkers/invariant.ts";
 import { RollbackChecker } from "../checkers/promises.ts";
 import { TrueChain } from "../checkers/true_chain.ts";
 import type { Logging } from "./logging.ts";
-import { bootstrappedStates, siblingStates } from "./bootstrap.ts";
+import { bootstrappedStates, type Creation, siblingStates } from "./bootstrap.ts";
 import { type Clock, DEFAULT_NODE } from "./host.ts";
 import { hasBulkWork, machineView } from "../storms/machine_view.ts";
 import type { Subject } from "../storms/subject.ts";
@@ -38,12 +38,6 @@ export interface Machine {
   /** The initial members according to this host's configuration, if it is misconfigured. */
   readonly file?: readonly string[];
 }
-
-/**
- * How empty nodes create a cluster: by themselves once all are running, only at a `create` request, or as on one host,
- * where a majority of the files that were created together is enough.
- */
-export type Creation = "waitForAll" | "request" | "siblings";
 
 /** A cluster, as plain data. */
 export interface Cluster {

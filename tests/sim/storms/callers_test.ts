@@ -3,7 +3,7 @@ import { findBug } from "../../../src/sim/bugs/index.ts";
 import { nodeWithProgram } from "../../../src/sim/bugs/migrations.ts";
 import { runStorm, type Subject } from "../../../src/sim/storms/storm.ts";
 import type { NodeClass } from "../../../src/sim/world/host.ts";
-import { assertEquals, assertMatch } from "../../assert.ts";
+import { assertEquals } from "../../assert.ts";
 import { longTest, repeatedTest } from "../../permissions.ts";
 import { CALLER_SUBJECTS, LEDGERS } from "./caller_subjects.ts";
 import { LedgerChecker } from "./ledger_checker.ts";
@@ -71,8 +71,9 @@ for (const [name, [nodeClass, subject]] of Object.entries(PLANTED)) {
     for (let seed = 0; seed < MAX_SEEDS; seed++) {
       const violation = violationIn(seed, { ...LEDGERS[subject], nodeClass });
       if (violation === null) continue;
-      assertMatch(violation.message, / is \[.*, not \[/);
-      return assertEquals(violationIn(seed, LEDGERS[subject]), null);
+      assertEquals(violationIn(seed, LEDGERS[subject]), null);
+      // An unconverted call may also fail outright. The checker must notice one that returns a wrong result.
+      if (/ is \[.*, not \[/.test(violation.message)) return;
     }
     throw new Error(`${MAX_SEEDS} storms have missed it`);
   });
