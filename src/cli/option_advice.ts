@@ -104,7 +104,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
     [ANY, "without a quorum, you can read keys with `paxos kv list --local` and save them with `paxos backup --local`"],
   ],
   "--node": [
-    [/^(doctor|explain|secret)$/, "it asks all nodes; to see one, use `paxos status NODE`"],
+    [/^(create|doctor|explain|secret)$/, "it asks all nodes; to see one, use `paxos status NODE`"],
     [/^(kv history|kv rollback)$/, "it finds the node with the longest history, so leave the option out"],
     [/^(restore|kv import|elect|bench)$/, "it uses any node that answers, so leave the option out"],
     [/^(demo|check)$/, "--nodes sets the number of nodes, and `paxos sim --node FILE.ts` tests your own class"],

@@ -20,6 +20,7 @@ import { escapeForTerminal } from "../system/platform/escape.ts";
 import { commandLine } from "../client/diagnosis/findings.ts";
 import { answersOf, askNodes } from "../client/diagnosis/reports.ts";
 import { asTyped } from "./shared/self.ts";
+import { checkProject, projectOf } from "../server/host/project_file.ts";
 import { stateDirectory } from "./shared/state_directory.ts";
 import { isFile } from "./shared/hints.ts";
 
@@ -83,6 +84,8 @@ export const recover: Command = command(
       const { cluster, nodes } = configuration;
       const address = writeAddress(nodeAddress(configuration, name));
       const stateDir = stateDirectory(directory, configuration, terminal);
+      const project = projectOf(configuration, directory);
+      if (project) { for (const node of nodes.keys()) checkProject(statePath(stateDir, cluster, node), project); }
       const next = given.node === undefined ? undefined : await loadNextMachine(given.node);
       // The files are read afterwards, because a node that stops in between could have voted once more.
       const running = answersOf(await askNodes(client, { timeoutMs: STATUS_MS, reach: false }));

@@ -38,6 +38,7 @@ import {
   builtInConfiguration,
   type ClusterConfiguration,
   defaultStateDir,
+  INLINE_SOURCE,
   loadConfiguration,
   parseConfiguration,
 } from "../system/config/configuration.ts";
@@ -50,11 +51,11 @@ import { platform } from "../system/platform/platform.ts";
 import { Resources } from "../system/platform/resources.ts";
 import { absolutePath } from "../system/platform/runtime.ts";
 import { serverPlatform } from "../system/platform/server_platform.ts";
-import { exists } from "../system/storage/atomic_file.ts";
-import { REAL_HOST, statePath } from "../system/storage/state_store.ts";
+import { clustersIn } from "../system/storage/state_store.ts";
 import { temporaryDirectory } from "../system/storage/temporary_directory.ts";
 import { MACHINE_NOTICE } from "../server/host/capacity_monitor.ts";
 import { ClusterLog } from "../server/host/cluster_log.ts";
+import { projectOf } from "../server/host/project_file.ts";
 import { Server } from "../server/host/server.ts";
 import type { PaxosClient } from "../client/client.ts";
 import { drain, routerOf } from "../client/calls/drain.ts";
@@ -129,28 +130,27 @@ export function runNode(options: RunOptions = {}): Promise<EmbeddedNode> {
 function configurationOf(options: RunOptions): ClusterConfiguration {
   const { config, stateDir, temporary } = options;
   const parse = (cluster: ClusterDescription): ClusterConfiguration =>
-    parseConfiguration(JSON.stringify(cluster), "the given configuration", { allowsAnyPort: true });
+    parseConfiguration(JSON.stringify(cluster), INLINE_SOURCE, { allowsAnyPort: true });
   if (temporary) return parse(SINGLE_NODE);
   if (typeof config === "object") return parse(config);
   const found = loadConfiguration({ configFile: config, env: forNode(platform.env), allowsAnyPort: true });
   // A name from an unset environment variable must not turn a member into a cluster of its own.
   if ("name" in options || "config" in options) return found;
-  if (found === builtInConfiguration) {
-    if (stateDir) return parse(SINGLE_NODE);
+  if (found === builtInConfiguration && !stateDir) {
     throw new ConfigurationError(
       "runNode has found no paxos.json, so it has no place for its data: pass stateDir or config. " +
         "For a node that deletes its data when it stops, pass temporary: true.",
     );
   }
-  // A configuration that appears later must not hide the data of the node that ran without one.
-  const isSame = found.cluster === SINGLE_NODE.cluster && found.nodes.has("A");
-  if (stateDir && !isSame && exists(REAL_HOST, statePath(stateDir, SINGLE_NODE.cluster, "A"))) {
-    throw new ConfigurationError(
-      `${stateDir} has the data of a node that ran without a configuration, but ${found.source} describes another. ` +
-        `To keep using that data, pass config: ${JSON.stringify(SINGLE_NODE)}. Otherwise, pass name.`,
-    );
-  }
-  return found;
+  const configuration = found === builtInConfiguration ? parse(SINGLE_NODE) : found;
+  // A configuration that appears later, or is missed in another working directory, must not hide the data.
+  const clusters = stateDir ? clustersIn(stateDir) : [];
+  if (clusters.length === 0 || clusters.includes(configuration.cluster)) return configuration;
+  const needed = clusters.includes(SINGLE_NODE.cluster) ? JSON.stringify(SINGLE_NODE) : "the path of its paxos.json";
+  throw new ConfigurationError(
+    `${stateDir} has the data of the cluster ${clusters.join(", ")}, and this node would start the cluster ` +
+      `${configuration.cluster}. To keep using that data, pass config: ${needed}. Otherwise, pass name.`,
+  );
 }
 
 async function start(options: RunOptions, resources: Resources): Promise<EmbeddedNode> {
@@ -210,7 +210,7 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
     configuration,
     // The application may change its working directory.
     stateDir: await absolutePath(stateDir),
-    isDefaultStateDir: (options.stateDir ?? configuration.stateDir) === undefined,
+    project: projectOf(configuration, options.stateDir, true),
     isTemporary,
     isEmbedded: true,
     aroundStep: withoutContext,

@@ -1,12 +1,13 @@
 // How `serve` and `create` start a cluster, and where they keep its state.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
+import { runNode } from "../../src/embed/run_node.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { serveHere, type Serving } from "../support/serve_here.ts";
 import { HANG_MS, until } from "../support/until.ts";
-import { paxos } from "./fake_terminal.ts";
+import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 const PATIENT = ["--timeout", `${HANG_MS}ms`];
 
@@ -36,7 +37,7 @@ function project({ apart = false, names = "ABC", keys = { cluster: "test", state
   }
   owned.defer(() => stop(running.keys()));
   async function run(code: number, ...args: string[]): Promise<string> {
-    const found = await paxos([...args, "--config", config]);
+    const found = await paxos([...args, "--config", config], new FakeTerminal(null, env));
     const text = [...found.printed, ...found.noted].join("\n");
     assertEquals(found.code, code, text);
     return text;
@@ -64,6 +65,7 @@ systemTest("on one host, a majority without its files waits, and only a deleted 
   site.remove("state/test/A.json", "state/test/B.json");
   await site.start("AB");
   await site.run(3, "propose", "A", "sold again", "--timeout", "1s");
+  assertStringIncludes(await site.run(1, "get", "A", "--local"), "has not joined its cluster");
   assertStringIncludes(await site.run(3, "create", "--timeout", "1s"), "no answer from C");
   await site.start("C");
   await until("the loss is reported", async () => (await site.run(1, "status")).includes("have lost their state"));
@@ -81,10 +83,15 @@ systemTest("on one host, nodes with separate state directories create the cluste
   await until("A says why", async () => (await site.run(1, "status")).includes("waits for all initial members"));
   await site.start("C");
   await site.run(0, "propose", "A", "x", ...PATIENT);
+  // The unused files of B and C would be a majority without data.
+  const stateFiles = (name: string) =>
+    [...Deno.readDirSync(`${site.path}/${name}/test`)].map(({ name }) => name).filter((name) => name.endsWith(".json"));
+  assertEquals(stateFiles("A"), ["A.json"]);
   await site.stop("C");
   site.remove("C");
   await site.start("C");
   assertEquals((await site.run(0, "get", "C", ...PATIENT)).split("\n")[0], "x");
+  await until("C has removed the unused files", () => stateFiles("C").join() === "C.json");
 });
 
 systemTest("nodes on several hosts wait for create, which needs all of them and can be repeated", async () => {
@@ -134,6 +141,7 @@ systemTest("a project without names cannot use the state of another, and both ca
   await first.run(0, "kv", "put", "k", "first", ...PATIENT);
   await first.stop("A");
   const { message } = await assertRejects(() => second.start("A"), Error, `it belongs to ${first.path}`);
+  assertStringIncludes(await second.run(2, "recover", "A"), "it belongs to");
 
   second.configure({ cluster: "second" });
   await second.start("A");
@@ -147,4 +155,15 @@ systemTest("a project without names cannot use the state of another, and both ca
   second.configure({ stateDir: JSON.parse(/"stateDir" to (".*")/.exec(message)![1]!) });
   await second.start("A");
   assertEquals(await second.run(0, "kv", "get", "k", ...PATIENT), "first");
+});
+
+systemTest("a node that lists only itself is not ready while the cluster that it has left still lists it", async () => {
+  await using site = project({ apart: true });
+  await site.start("ABC");
+  await site.run(0, "propose", "A", "x", ...PATIENT);
+  await site.stop("A");
+  site.remove("A");
+  site.configure({ cluster: "test", nodes: { A: site.nodes.A } });
+  await using lone = await runNode({ config: `${site.path}/paxos.json`, stateDir: `${site.path}/A` });
+  await until("A is not ready", async () => (await lone.health("readyz")).status === 503);
 });

@@ -410,7 +410,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Wait, or run `paxos restore` again.",
   },
   separate_clusters: {
-    meaning: "The nodes form several clusters with the same name.",
+    meaning: "The nodes form several clusters with the same name. A cluster of one node then also fails `/readyz`.",
     fails: PROBLEM,
     next: "Keep all state files until you know which cluster has your data, and follow `doctor`.",
   },

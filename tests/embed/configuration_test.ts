@@ -44,3 +44,24 @@ systemTest("a new configuration does not hide the data of a node that ran withou
   assertStringIncludes(await countStart(path, { stateDir: "state" }), `pass config: ${JSON.stringify(config)}`);
   assertEquals(await countStart(path, { stateDir: "state", config }), "2");
 });
+
+systemTest("a node that misses its configuration does not start empty beside its data", async () => {
+  using directory = temporaryDirectory("paxos test ");
+  const { path } = directory;
+  Deno.writeTextFileSync(`${path}/paxos.json`, CONFIGURATION);
+  assertEquals(await countStart(path, { stateDir: "state" }), "1");
+  Deno.renameSync(`${path}/paxos.json`, `${path}/elsewhere.json`);
+  assertStringIncludes(await countStart(path, { stateDir: "state" }), "has the data of the cluster clinic");
+  assertEquals(await countStart(path, { stateDir: "state", config: "elsewhere.json" }), "2");
+});
+
+systemTest("two programs with unnamed inline configurations do not share a state", async () => {
+  using home = temporaryDirectory("paxos test ");
+  using first = temporaryDirectory("paxos test ");
+  using second = temporaryDirectory("paxos test ");
+  const env = { HOME: home.path, XDG_STATE_HOME: home.path, LOCALAPPDATA: home.path };
+  const start = (cwd: string) => countStart(cwd, { config: { nodes: NODES } }, env);
+  assertEquals(await start(first.path), "1");
+  assertStringIncludes(await start(second.path), "program.js, and neither project names its cluster");
+  assertEquals(await start(first.path), "2");
+});

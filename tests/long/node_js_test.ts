@@ -112,7 +112,8 @@ systemTest("a node leaves handlers, globals and descriptors as they were, with i
       const { ConfigurationError, PaxosClient } = await import("@paxos/client");
       const { runNode } = await import("@paxos/client/server");
       await assert.rejects(runNode({ name: "A", config: "missing.json" }), ConfigurationError);
-      await assert.rejects(runNode({ stateDir: "/proc/paxos" }), { name: "StateError" });
+      const config = { cluster: "embedded", nodes: { A: { host: "127.0.0.1", port: 0 } } };
+      await assert.rejects(runNode({ config, stateDir: "/proc/paxos" }), { name: "StateError" });
       const descriptors = [];
       for (const _ of [1, 2, 3]) {
         const node = await runNode({ temporary: true });
@@ -198,7 +199,8 @@ async function withNode(command: string, body: string): Promise<string> {
     "program.js",
     `import { runNode } from "@paxos/client/server";
     const texts = [];
-    const node = await runNode({ stateDir: "state", log: ({ text }) => text && texts.push(text) });
+    const config = { cluster: "embedded", nodes: { A: { host: "127.0.0.1", port: 0 } } };
+    const node = await runNode({ config, stateDir: "state", log: ({ text }) => text && texts.push(text) });
     ${body}
     await node.stop();`,
   );

@@ -107,7 +107,7 @@ async function readTrace(path: string, number: number, terminal: Terminal): Prom
 }
 
 function unexplainedReason(number: number, reached: number, otherwise: string): string {
-  if (number === 0 && reached > 0) return "instance 0 created the cluster, and needed no vote: try `explain 1`";
+  if (number === 0 && reached > 0) return "instance 0 created the cluster, and needed no vote";
   if (number < reached) return `instance ${number} is decided, but ${otherwise}`;
   const reason = `instance ${number} is not decided yet: the nodes are at instance ${reached}`;
   // The number may be a revision. Only suggest its instance: a script may be waiting for this one, and must not get

@@ -6,6 +6,7 @@ import { ConfigurationError, NetworkError, osCode, ReportedError, UsageError } f
 import { logLine } from "../../server/http/event_json.ts";
 import { blameNodeFile } from "../../server/user_code/node_file.ts";
 import { ClusterLog } from "../../server/host/cluster_log.ts";
+import { projectOf } from "../../server/host/project_file.ts";
 import { Server } from "../../server/host/server.ts";
 import { temporaryDirectory } from "../../system/storage/temporary_directory.ts";
 import type { Given } from "../shared/arguments.ts";
@@ -146,7 +147,7 @@ async function runNode(
     name,
     configuration,
     stateDir: stateDirectory(given["state-dir"], configuration, terminal),
-    isDefaultStateDir: (given["state-dir"] ?? configuration.stateDir) === undefined,
+    project: projectOf(configuration, given["state-dir"]),
     isTemporary: given.dev || terminal.hasTemporaryState === true,
     showsErrors: given.dev,
     join: given.join,

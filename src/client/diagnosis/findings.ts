@@ -175,17 +175,20 @@ function lostMajority(reports: readonly NodeReport[], options: StartOptions): Fi
     lost.join(" and ")
   } have lost their state, so the other members have no quorum that could admit them again`;
   const recovery = recoverySteps(reports, options);
-  const next = `if their state still exists, as on an unmounted volume, restart them with it; otherwise ${recovery}`;
+  const next = `if their state still exists, as on an unmounted volume, restart them with it; otherwise ${recovery}. ` +
+    "To discard the data instead, stop all nodes, and then move all their state files away";
   return [{ kind: "majority_lost", node: null, text, next }];
 }
 
 /**
- * Returns how to rebuild the cluster from the node that is furthest ahead, preferring one that is not outvoted. At
+ * Returns how to rebuild the cluster from the node that is furthest ahead, preferring one that is not outvoted, and
+ * then one that still has its votes. At
  * least one must have answered.
  */
 export function recoverySteps(reports: readonly NodeReport[], options: StartOptions): string {
+  const isSeated = ({ members, memory }: Answer) => members.some((member) => member.memory === memory);
   const { name } = answersOf(reports).sort((a, b) =>
-    +!b.outvoted - +!a.outvoted || b.nodeInstanceNumber - a.nodeInstanceNumber || +b.votes - +a.votes
+    +!b.outvoted - +!a.outvoted || b.nodeInstanceNumber - a.nodeInstanceNumber || +isSeated(b) - +isSeated(a)
   )[0]!;
   return `stop all nodes; on the host of ${name}, run ` +
     `\`${commandLine(`recover ${name}`, options)}\` and start ${name}; ` +

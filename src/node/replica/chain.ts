@@ -221,8 +221,8 @@ export class Chain extends Parts {
     if (history.latest === instanceNumber) history.assertInOrder(instanceNumber);
     this.decisions.applied(entry, this.#results);
     const next = instanceAfter(entry, instanceNumber);
-    // A record without changes marks the skip in the history (see `isSkip`).
-    if (next > instanceNumber + 1) this.state.contents.record([next - 1, []]);
+    // A record without changes marks the skip in the history (see `isSkip`). A new cluster has missed nothing.
+    if (next > instanceNumber + 1 && instanceNumber > 0) this.state.contents.record([next - 1, []]);
     history.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);
     this.runtime.applied(entry, this.#results);

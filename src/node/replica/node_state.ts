@@ -18,7 +18,7 @@ export interface InitialMember {
   readonly name: string;
   readonly address: string;
   readonly memory: string;
-  /** The lowest instance at which it wants the cluster to start. */
+  /** The instance at which it would start the cluster. */
   readonly firstInstance: number;
 }
 

@@ -157,8 +157,8 @@ export function answerCreate(node: ChainView, { memory }: CreateRequest): Client
   // A delayed request must not replace a cluster whose disks were lost since.
   if (memory === node.voter.storageId) node.bootstrap.create();
   if (node.state.clusterId !== undefined) return chosen(0);
-  const { text, next } = [...node.bootstrap.troubles, ...node.machines.troubles][0] ?? node.bootstrap.whyWaiting;
-  return refused(next === undefined ? text : `${text}: ${next}`);
+  const [reason = node.bootstrap.whyWaiting] = [...node.bootstrap.troubles, ...node.machines.troubles];
+  return refused(reason.text);
 }
 
 function chosen(instanceNumber: number): ClientResult {

@@ -54,8 +54,8 @@ export interface ServerOptions {
   readonly name: string;
   readonly configuration: ClusterConfiguration;
   readonly stateDir: string;
-  /** Whether the user has named no state directory, so that other projects use the same. */
-  readonly isDefaultStateDir?: boolean;
+  /** See `projectOf`. */
+  readonly project?: string | undefined;
   /** Whether the state is not meant to last. */
   readonly isTemporary?: boolean;
   /** See `NodeOptions.showsErrors`. */
@@ -178,7 +178,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   }
   const store = openStateStore(options.stateDir, owner, options.machine);
   const saver = resources.adopt(new StateSaver(node, store, owner), (saver) => saver.close());
-  if (options.isDefaultStateDir) claimState(store, configuration);
+  if (options.project !== undefined) claimState(path, options.project);
   const sourcePath = options.sourcePath ?? process.argv[1] ?? "";
   servedBuilds?.open(program, sourcePath);
   const large = largeStoreOf(path);

@@ -93,7 +93,9 @@ export class Health {
     const reasons = publicStatus(status).troubles.map((trouble) => this.#reason(trouble)).join("\n");
     // `majority_unknown` does not fail the check: this node's state may be right, and failing would take every node out
     // of service.
-    const isWrong = status.outvoted || status.troubles.some(isDivergence);
+    // A lone member that another cluster lists has lost its disk, and its configuration has named no peer.
+    const isStray = status.members.length === 1 && status.troubles.some(({ code }) => code === "separate_clusters");
+    const isWrong = status.outvoted || status.troubles.some(isDivergence) || isStray;
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) {
       const awaitsUpgrade = check === "readyz" && awaitsUpgradeOfPeers(status, this.name);

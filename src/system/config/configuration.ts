@@ -65,6 +65,9 @@ export interface LoadOptions {
 /** The name of a cluster whose configuration gives none. */
 export const UNNAMED = "unnamed";
 
+/** The `source` of a configuration that a program has passed as an object. */
+export const INLINE_SOURCE = "the given configuration";
+
 /** Three local nodes: A, B, C on 127.0.0.1:1234, 1235, 1236. */
 export const builtInConfiguration: ClusterConfiguration = {
   source: "built-in configuration",
@@ -106,7 +109,7 @@ export function loadConfiguration(options: LoadOptions = {}): ClusterConfigurati
 
 /** Returns the file that a configuration came from, if any. */
 export function fileOf({ source }: Pick<ClusterConfiguration, "source">): string | undefined {
-  return source === builtInConfiguration.source || source === ENVIRONMENT_SOURCE ? undefined : source;
+  return [builtInConfiguration.source, ENVIRONMENT_SOURCE, INLINE_SOURCE].includes(source) ? undefined : source;
 }
 
 /** Reads the addresses again from the same file. Returns none if the file now describes another cluster. */

@@ -2,8 +2,19 @@
 import { rmSync } from "node:fs";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import { randomId } from "../../node/replica/storage_id.ts";
+import type { Members } from "../../node/state/members.ts";
+import { ignoreErrors } from "../platform/errors.ts";
 import { dirname, join } from "../platform/paths.ts";
-import { cleanUp, exists, explained, type Machine, syncDirectory, temporaryPath } from "./atomic_file.ts";
+import {
+  cleanUp,
+  exists,
+  explained,
+  type Machine,
+  removeIfExists,
+  syncDirectory,
+  temporaryPath,
+} from "./atomic_file.ts";
+import { readState } from "./saved_state.ts";
 import { REAL_HOST, statePath, StateStore } from "./state_store.ts";
 
 export interface SiblingOptions {
@@ -39,6 +50,26 @@ export function createSiblingFiles({ stateDir, cluster, founders, empty, machine
     moveUnlessPresent(machine, join(stateDir, unfinished), directory);
   } finally {
     cleanUp(() => rmSync(join(stateDir, unfinished), { recursive: true, force: true }));
+  }
+}
+
+/**
+ * Deletes the files that were created with this node's, but have no seat in the cluster that it has entered. Their nodes
+ * keep their state elsewhere, and could otherwise be started from them, as a majority without data.
+ */
+export function removeUnusedSiblings({ path, machine }: StateStore, names: readonly string[], members: Members): void {
+  for (const name of names) {
+    const file = join(dirname(path), `${name}.json`);
+    const isUnused = () => {
+      const state = readState(file)?.state;
+      return state?.instanceNumber === 0 && !members.isVoter(name, state.memory);
+    };
+    // A running node holds the lock, and its file stays.
+    ignoreErrors(() => {
+      if (!isUnused()) return;
+      const store = StateStore.open(file, machine);
+      cleanUp(() => isUnused() && removeIfExists(machine, file), () => store.close());
+    });
   }
 }
 

@@ -1,3 +1,4 @@
+import { readdirSync } from "node:fs";
 import {
   cleanUp,
   exists,
@@ -16,7 +17,7 @@ import {
   writeAt,
   writeAtomically,
 } from "./atomic_file.ts";
-import { detailOf, StateError } from "../platform/errors.ts";
+import { detailOf, ignoreErrors, StateError } from "../platform/errors.ts";
 import type { NodeState, Owner } from "../../node/replica/node_state.ts";
 import { COPIES, pairOf } from "../../node/replica/state_copies.ts";
 import { dirname, join } from "../platform/paths.ts";
@@ -34,6 +35,15 @@ export const REAL_HOST: Machine = { files: serverPlatform.files, os: platform.os
 /** Returns the path of a state file. Each cluster has a directory, and each node a file. */
 export function statePath(stateDir: string, cluster: string, name: string): string {
   return join(stateDir, cluster, `${name}.json`);
+}
+
+/** Returns the clusters that have a node's state file and lock file in this directory. */
+export function clustersIn(stateDir: string): string[] {
+  const namesIn = (path: string): string[] => ignoreErrors(() => readdirSync(path)) ?? [];
+  return namesIn(stateDir).filter((cluster) => {
+    const names = namesIn(join(stateDir, cluster));
+    return names.some((name) => name.endsWith(".lock") && names.includes(name.replace(/lock$/, "json")));
+  });
 }
 
 /**

@@ -44,7 +44,8 @@ export class MachineCheck {
     if (hello === null || hello.machine === this.#own) return null;
     const { name } = this.node;
     const text = `node ${peer} runs ${describe(hello.machine)}, and this node, ${name}, ${describe(this.#own)}`;
-    return diagnostic("other_machine", name, text, advice(hello.machine));
+    const isNew = this.node.state.clusterId === undefined;
+    return diagnostic("other_machine", name, text, isNew ? "start all with the same --node" : advice(hello.machine));
   }
 
   #stateMismatch({ runs }: Snapshot): Diagnostic | null {

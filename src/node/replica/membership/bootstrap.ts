@@ -27,7 +27,8 @@ import type { Transfer } from "../transfer/transfer.ts";
 export function firstEntry(initial: readonly InitialMember[]): Entry {
   const members = initial.toSorted((a, b) => a.name < b.name ? -1 : 1)
     .map(({ name, address, memory }) => ({ kind: "admit", name, address, memory, instead: UNFILLED_SEAT } as const));
-  const skipTo = Math.max(...initial.map(({ firstInstance }) => firstInstance));
+  // An earlier cluster has ended when a majority was empty. The median also ignores one wrong clock.
+  const skipTo = initial.map(({ firstInstance }) => firstInstance).sort((a, b) => a - b)[(initial.length - 1) >> 1]!;
   const entry = { members, ...(skipTo > 1 && { skipTo }) };
   const text = JSON.stringify(entry);
   // Two hashes, because 32 bits are too few for an ID.

@@ -274,7 +274,14 @@ export class Transfer {
     const { timeouts, trailing, stage: { restarts } } = this.#receiving;
     if (timeouts >= STALLED_TIMEOUTS) {
       const text = `node ${name} is receiving the store, but no member sends the rest`;
-      return [diagnostic("waiting", name, text, "start the members, and open their TCP ports")];
+      return [
+        diagnostic(
+          "waiting",
+          name,
+          text,
+          "start the members, and open their TCP ports; if their cluster is gone, restart this node",
+        ),
+      ];
     }
     if (restarts === 0 && trailing.slices < MAX_TRAILING_SLICES) return [];
     const text = `node ${name} receives the store more slowly than it changes`;

@@ -146,8 +146,8 @@ Deno.test("sibling files create no cluster with members that are no longer confi
   assertEquals([voters(cluster), cluster.node("A").state.members.names], ["ABD", ["A", "B", "D"]]);
 });
 
-Deno.test("with startsAtClock, a cluster starts at the latest clock that its members have saved", () => {
-  const wallMs = (name: string) => 1.8e12 + (name === "B" ? 60_000 : 0);
+Deno.test("with startsAtClock, a cluster starts at the median of its members' clocks, and its history has no gap", () => {
+  const wallMs = (name: string) => 1.8e12 + { A: 0, B: 60_000, C: 1e12 }[name]!;
   const cluster = newCluster({ wallMs });
   const options = { ...ON_REQUEST, startsAtClock: true };
   start(cluster, "ABC", options);
@@ -157,8 +157,10 @@ Deno.test("with startsAtClock, a cluster starts at the latest clock that its mem
   cluster.run(1000);
   const first = clockInstance(wallMs("B"));
   assertEquals(cluster.nodes.map(({ instanceNumber }) => instanceNumber), [first, first, first]);
-  choose(cluster, "C", "x");
+  choose(cluster, "A", "x");
   assertEquals([...cluster.chain.keys()], [0, first]);
+  const [changes] = cluster.request("A", { operation: "watch", requestId: "w", key: "", from: 0, timeoutMs: 0 });
+  assertEquals(changes?.result === "updates" && [changes.from, changes.updates], [0, [[first, "x"]]]);
 });
 
 Deno.test("nodes with different initial members create no cluster, and report both lists (M4)", () => {
