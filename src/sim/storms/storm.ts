@@ -1,32 +1,23 @@
 import { EventQueue } from "../world/event_queue.ts";
-import { drawClocksAtBound, drawMildProfile, LeaseTargeting, preferMaster } from "../faults/targeted_faults.ts";
+import { drawMildProfile, LeaseTargeting, preferMaster } from "../faults/targeted_faults.ts";
 import { LIVENESS_CLIENTS, LivenessPhase } from "./liveness.ts";
 import type { ClientOperation } from "../checkers/history.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Planned, Scheduler, WorldEvent } from "../world/events.ts";
 import { type Cluster, worldOf } from "../world/cluster.ts";
-import { drawStormLogging } from "./storm_logging.ts";
-import { drawConfigurations } from "../faults/extra_faults.ts";
+import { drawCluster, losesAnyDisk } from "./storm_cluster.ts";
 import { ActionWorkers } from "./action_workers.ts";
 import { BatchWorkload, sendsBatches } from "./batch_workload.ts";
 import { CustomCommands } from "./custom_commands.ts";
 import { drawIndependentFaults } from "./independent_faults.ts";
-import { CREATIONS, drawCreateRequests, drawInterruptions, drawLosses } from "../faults/bootstrap.ts";
+import { drawCreateRequests, drawInterruptions, drawLosses } from "../faults/bootstrap.ts";
 import { drawDeploys } from "../faults/deploys.ts";
 import { drawRefills } from "../faults/refills.ts";
 import { SlowLinks } from "../faults/slow_links.ts";
 import { drawFastProfile, drawStreams, eventOf } from "../faults/steady_load.ts";
 import { FaultInjector } from "../faults/injector.ts";
 import { Random } from "../../machine/random.ts";
-import {
-  drawClocks,
-  drawPlan,
-  drawProfile,
-  type FaultProfile,
-  type Plan,
-  type Span,
-  STORM_MS,
-} from "../faults/fault_profile.ts";
+import { drawPlan, drawProfile, type FaultProfile, type Plan, type Span, STORM_MS } from "../faults/fault_profile.ts";
 import { StoreWorkload } from "./store_workload.ts";
 import type { Genes, StormResult, Subject } from "./subject.ts";
 import { World } from "../world/world.ts";
@@ -37,11 +28,6 @@ export type { Genes, StormResult, Subject } from "./subject.ts";
 const NODE_COUNTS = [3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 7];
 
 const JOIN_RATE = 0.2;
-
-const BOOTSTRAPPED_RATE = 0.7;
-
-/** Fraction of storms with the fault `store` whose session table is soon full. */
-const CROWDED_RATE = 0.2;
 
 const CLIENTS = 4;
 /** The mean duration of a slow command. */
@@ -93,33 +79,7 @@ export class Storm implements Scheduler {
     this.#hasLoad = !subject.createMachine && subject.faults?.[genes.seed % subject.faults.length] === "load";
     if (this.#hasLoad) this.#profile = drawFastProfile(this.#random);
     this.#targeting = subject.aimed ? new LeaseTargeting(this.#random, this.nodes, subject.lateVotes) : null;
-    const clocks = (subject.aimed ? drawClocksAtBound : drawClocks)(this.#random, this.nodes.length);
-    const files = !subject.earlierBuilds && subject.faults?.includes("files") &&
-      drawConfigurations(genes.seed, this.nodes.slice(0, initialCount));
-    const isBootstrapped = subject.founded ?? (subject.aimed || this.#random.chance(BOOTSTRAPPED_RATE));
-    // Small session tables make evictions frequent.
-    const maxSessions = this.#random.pick(subject.bare ? [2, 4, null] : [2, 4, null, null, null, null]);
-    const crowded = subject.faults?.includes("store") &&
-      (subject.crowded ?? (!subject.bare && new Random(genes.seed, 95).chance(CROWDED_RATE)));
-    const logging = drawStormLogging(genes.seed, subject, this.nodes);
-    const founded = subject.earlierBuilds !== undefined || (isBootstrapped && !files);
-    const creation = (!founded || this.#losesAnyDisk) &&
-      (subject.creation ?? new Random(genes.seed, 123).pick(CREATIONS));
-    this.cluster = {
-      ...(logging && { logging }),
-      ...(!subject.bare && new Random(genes.seed, 121).chance(0.5) && { keepsLeader: true }),
-      founded,
-      ...(creation && { creation }),
-      ...(crowded ? { crowded } : maxSessions !== null && { maxSessions }),
-      recalls: !subject.bare || (subject.faults ?? []).some((fault) => fault === "copies" || fault === "hosts"),
-      hosts: this.nodes.map((name, index) => ({
-        name,
-        clock: clocks[index]!,
-        seed: genes.seed * 8 + index,
-        joins: index >= initialCount,
-        ...(files && files[index] && { file: files[index] }),
-      })),
-    };
+    this.cluster = drawCluster(this.#random, genes.seed, subject, this.nodes, initialCount);
     this.world = new World({
       ...worldOf(this.cluster, subject),
       clients: CLIENTS + LIVENESS_CLIENTS,
@@ -229,11 +189,6 @@ export class Storm implements Scheduler {
     return faults;
   }
 
-  /** A new cluster would start with the data of whichever build its nodes have, so deploys keep their disks. */
-  get #losesAnyDisk(): boolean {
-    return this.subject.faults?.includes("losses") === true && this.subject.earlierBuilds === undefined;
-  }
-
   #planBootstraps(seed: number, span: Span): Plan["faults"] {
     const { nodes, cluster: { founded, creation } } = this;
     if (creation === undefined) return [];
@@ -242,7 +197,7 @@ export class Storm implements Scheduler {
     return [
       ...(founded ? [] : drawInterruptions(random, nodes, span.fromMs, delayMs)),
       ...(creation === "request" ? drawCreateRequests(random, nodes, span) : []),
-      ...(this.#losesAnyDisk ? drawLosses(random, nodes, span, delayMs) : []),
+      ...(losesAnyDisk(this.subject) ? drawLosses(random, nodes, span, delayMs) : []),
     ];
   }
 
