@@ -199,8 +199,7 @@ async function withNode(command: string, body: string): Promise<string> {
     "program.js",
     `import { runNode } from "@paxos/client/server";
     const texts = [];
-    const config = { cluster: "embedded", nodes: { A: { host: "127.0.0.1", port: 0 } } };
-    const node = await runNode({ config, stateDir: "state", log: ({ text }) => text && texts.push(text) });
+    const node = await runNode({ stateDir: "state", log: ({ text }) => text && texts.push(text) });
     ${body}
     await node.stop();`,
   );
