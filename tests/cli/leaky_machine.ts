@@ -21,8 +21,23 @@ export default machine({
       throw new Error(`${password} is taken`);
     },
     later: (_, password: string, { now, timers }) => void timers.schedule(now, "refuse", password),
+    lockLater: (_, __, { now, timers }) => void timers.schedule(now, "lock"),
+    growLater: (_, password: string, { now, timers }) => void timers.schedule(now, "grow", password),
+    grow: ({ logins }, password: string) => void logins.set("long", { password: password.repeat(100_000) }),
+    misuse: ({ logins }, what: string, { now, timers }) => {
+      const login = logins.get("db")!;
+      const password = login.password as never;
+      if (what === "key") logins.set(login as never, login);
+      if (what === "size") logins.set(password, { password: "x".repeat(2_100_000) });
+      if (what === "limit") logins.scan({ limit: password });
+      if (what === "reverse") logins.scan({ reverse: password });
+      if (what === "option") logins.scan({ [login.password]: 1 });
+      if (what === "time") timers.schedule(password, "lock");
+      if (what === "call") timers.schedule(now, password);
+    },
   },
   queries: {
     number: ({ logins }) => Number(BigInt(logins.get("db")!.password)),
+    badKey: ({ logins }) => logins.get(logins.get("db") as never),
   },
 });

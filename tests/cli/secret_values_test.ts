@@ -2,6 +2,8 @@
 import type { PaxosClient } from "../../src/client/client.ts";
 import { type NodeEvent, runNode } from "../../src/embed/run_node.ts";
 import { diagnostic } from "../../src/node/protocol/diagnostic.ts";
+import { describeWithoutValues } from "../../src/node/state/machine_errors.ts";
+import { withoutValues } from "../../src/server/host/without_values.ts";
 import { Health } from "../../src/server/http/health.ts";
 import { fromFileUrl } from "../../src/system/platform/paths.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
@@ -52,6 +54,56 @@ systemTest("with a secret, the log has keys and sizes, and neither it nor a misf
     assertStringIncludes(misfit, "does not fit the schema of logins");
     assert(!misfit.includes(PASSWORD), misfit);
   }
+});
+
+systemTest(
+  "with a secret, the library's errors quote no value to callers or the log, which has their place",
+  async () => {
+    await using cluster = await Cluster.create({ names: ["A"], secret: true });
+    await using node = await serveHere(["A", "--config", cluster.configFile, "--node", MACHINE]);
+    const logins = cluster.client.connect(Logins);
+    await logins.do("add", PASSWORD);
+    const misuses = ["key", "size", "limit", "reverse", "option", "time", "call"];
+    for (const what of [...misuses, "query"]) {
+      const call: Promise<unknown> = what === "query" ? logins.ask("badKey") : logins.do("misuse", what);
+      const error = await call.then(() => "it has succeeded", Deno.inspect);
+      assert(error.includes("<hidden>") && !error.includes(PASSWORD), `${what}: ${error}`);
+    }
+    const places = () => node.log.match(/(misuse|badKey): .*<hidden>.* at .*leaky_machine\.ts:\d+/g)?.length;
+    await until("each mistake is logged with its place", () => places() === misuses.length + 1);
+    assert(!node.log.includes(PASSWORD), node.log);
+  },
+);
+
+systemTest(
+  "with a secret, a failed timer keeps its whole error, and the log has only the commands of timers",
+  async () => {
+    await using cluster = await Cluster.create({ names: ["A"], secret: true });
+    await using node = await serveHere(["A", "--config", cluster.configFile, "--node", MACHINE]);
+    const run = (...args: string[]) => paxos([...args, "--config", cluster.configFile]);
+    const logins = cluster.client.connect(Logins);
+    await logins.do("add", PASSWORD);
+    assertEquals((await run("quota", "300kB")).code, 0);
+    await logins.do("lockLater");
+    await logins.do("growLater", PASSWORD);
+    for (const line of ["(lock) has failed", "(grow) waits for room"]) await until(line, () => node.log.includes(line));
+    assert(!node.log.includes(PASSWORD), node.log);
+    assertStringIncludes((await run("machine", "timers", "--json")).printed.join(), "isLocked is invalid");
+  },
+);
+
+Deno.test("an error without its values keeps its type and place", () => {
+  class LoginError extends Error {
+    override name = "LoginError";
+  }
+  assertMatch(describeWithoutValues(new LoginError(PASSWORD)), /^LoginError: \.{3} at .*secret_values_test\.ts:\d+/);
+  assertEquals(describeWithoutValues(PASSWORD), "a thrown string");
+});
+
+Deno.test("the log of a cluster with a secret omits unknown fields of a decision", () => {
+  const entry = { now: 5, future: PASSWORD };
+  const event = { kind: "chosen", instanceNumber: 1, entry, results: [], future: PASSWORD } as const;
+  assertEquals(withoutValues(event), { kind: "chosen", instanceNumber: 1, entry: { now: 5 }, results: [] });
 });
 
 systemTest("the log has values without a secret, and with --verbose", async () => {

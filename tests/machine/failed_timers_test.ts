@@ -19,6 +19,10 @@ const MAIL = machineOptions({
       counts.set("sent", counts.get("sent")! + 1);
     },
     repair: ({ counts }) => counts.set("sent", 0),
+    count: ({ counts }, sent: number) => counts.set("sent", sent),
+    fail() {
+      throw new Error("the customer does not exist any more, so the reminder cannot be sent");
+    },
     idle() {},
   },
   queries: { sent: ({ counts }) => counts.get("sent") },
@@ -102,6 +106,16 @@ Deno.test("failed timers are never dropped: they wait in a full store, which can
   assertEquals(findingsOf(cluster).map(({ code }) => code), ["waiting_timers", "failed_timers"]);
   assertEquals(pages(cluster, ".timers.cancel", { state: "failed" }), [300]);
   assertEquals(counts(), [5, 0]);
+});
+
+Deno.test("failed timers leave the reserve of a full store to commands", () => {
+  const cluster = new MachineCluster(Mail);
+  cluster.command("repair");
+  plan(cluster, 300, 10_000, "fail");
+  cluster.write({ value: null, steps: [], quota: cluster.node("A").state.store.bytes });
+  cluster.run(30_000);
+  assertEquals(findingsOf(cluster).map(({ code }) => code), ["waiting_timers"]);
+  assertEquals(cluster.command("count", 1e15).outcome, "chosen");
 });
 
 Deno.test("a store that is loaded from disk counts its failed timers", () => {

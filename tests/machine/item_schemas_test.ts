@@ -76,9 +76,9 @@ Deno.test("the redacted text of a misfit has neither the schema's message nor th
   const issues = [{ message: "received hunter2", path: ["seats", "ann"] }];
   const error = assertThrows(() => billing(schema(() => ({ issues }))).do("put", ["a", { seats: { ann: 1 } }]), Error);
   assertMatch(error.message, /seats\.ann is invalid \(received hunter2\)/);
-  assertEquals(
+  assertMatch(
     describeWithoutValues(error),
-    "the item does not fit the schema of orgs: correct the item or the schema",
+    /^the item does not fit the schema of orgs, because <hidden>: correct the item or the schema at .*item_schemas_test/,
   );
 });
 

@@ -3,7 +3,7 @@
 import { fromJson } from "../../node/state/json.ts";
 import type { Key } from "../keyed/definition.ts";
 import { decodeKey, encodeIndexPart, encodeKey } from "../keyed/key_encoding.ts";
-import { machineFailure } from "../../node/state/refusals.ts";
+import { failureQuoting, machineFailure } from "../../node/state/refusals.ts";
 import { synchronous } from "../handlers.ts";
 import { findNonJson } from "../keyed/plain_json.ts";
 
@@ -38,9 +38,11 @@ export function entryOf({ fullName, keyOf }: DeclaredIndex, id: string, text: st
   const parts = synchronous(`the index ${fullName}`, keyOf(fromJson(text), key), "write") ?? null;
   if (parts === null) return null;
   if (!Array.isArray(parts) || !parts.every(isIndexPart)) {
-    throw machineFailure(
-      `the index ${fullName} must return a list of text, finite numbers and booleans, ` +
-        `or undefined to leave the item out, not ${describeInvalid(parts)}`,
+    throw failureQuoting(
+      describeInvalid(parts),
+      (it) =>
+        `the index ${fullName} must return a list of text, finite numbers and booleans, ` +
+        `or undefined to leave the item out, not ${it}`,
     );
   }
   // `+` would build a rope, which takes more memory.

@@ -1,5 +1,5 @@
 import type { IndexFunction, IndexReader } from "../../node/machine/replicated/program.ts";
-import { machineFailure } from "../../node/state/refusals.ts";
+import { failureQuoting } from "../../node/state/refusals.ts";
 import { type DeclaredIndex, entryOf } from "../indexes/index_entry.ts";
 import { readerOrDefer } from "../indexes/indexes.ts";
 import { refuseDuplicate } from "../indexes/unique.ts";
@@ -42,7 +42,6 @@ export class IndexedItems implements ItemWriter {
 export function checkSchemas({ name, schemas }: DeclaredCollection, id: string, text: string): void {
   const misfit = schemas && misfitOf(schemas, id, text);
   if (misfit === null) return;
-  const problem = `the item does not fit the schema of ${name}`;
   const next = "correct the item or the schema";
-  throw machineFailure(`${problem}, because ${misfit}: ${next}`, `${problem}: ${next}`);
+  throw failureQuoting(misfit, (why) => `the item does not fit the schema of ${name}, because ${why}: ${next}`);
 }

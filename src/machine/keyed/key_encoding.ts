@@ -3,7 +3,7 @@
 // "!" ends each part of a list, and "#" starts a number. Text escapes every character up to "%", so it sorts after
 // both. A letter gives a number's length: [42, "a b"] becomes `#b42!a%20b!`. A negative number has a capital letter and
 // complemented digits.
-import { machineFailure } from "../../node/state/refusals.ts";
+import { failureQuoting } from "../../node/state/refusals.ts";
 import type { Key } from "./definition.ts";
 
 export type PartEncoder = (part: unknown) => string;
@@ -20,7 +20,7 @@ function encodePart(part: unknown): string {
   if (typeof part === "string") return ESCAPED.test(part) ? part.replace(/[^&-\uffff]/g, escape) : part;
   if (typeof part !== "number" || !Number.isSafeInteger(part)) {
     const given = typeof part === "object" ? JSON.stringify(part) : String(part);
-    throw machineFailure(`a key must be text, a whole number or a list of them, not ${given}`);
+    throw failureQuoting(given, (it) => `a key must be text, a whole number or a list of them, not ${it}`);
   }
   const digits = String(Math.abs(part));
   const letter = String.fromCharCode(part < 0 ? 91 - digits.length : 96 + digits.length);
@@ -36,7 +36,10 @@ export function encodeIndexPart(part: unknown): string {
   if (typeof part === "boolean") return part ? "#1" : "#0";
   if (typeof part !== "number" || Number.isNaN(part)) {
     const given = typeof part === "object" ? JSON.stringify(part) : String(part);
-    throw machineFailure(`a key of an index must be a list of text, numbers and booleans, and cannot have ${given}`);
+    throw failureQuoting(
+      given,
+      (it) => `a key of an index must be a list of text, numbers and booleans, and cannot have ${it}`,
+    );
   }
   FLOAT.setFloat64(0, part);
   const bits = FLOAT.getBigUint64(0) ^ (part < 0 ? 2n ** 64n - 1n : 2n ** 63n);

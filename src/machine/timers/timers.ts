@@ -6,7 +6,7 @@ import type { CommandPlace } from "../../node/state/state_machine.ts";
 import { revisionAt } from "../../node/state/store/steps.ts";
 import { toJson } from "../keyed/plain_json.ts";
 import type { Timers } from "../keyed/definition.ts";
-import { machineFailure } from "../../node/state/refusals.ts";
+import { failureQuoting, machineFailure } from "../../node/state/refusals.ts";
 import { parseCommands } from "../calls.ts";
 import { ACTION_PREFIX, addAction } from "../../node/machine/actions/replicated/rows.ts";
 import { cancelAction, endRecording } from "../../node/machine/actions/replicated/lifecycle.ts";
@@ -37,7 +37,10 @@ export function timersOf(
       // Reject a delay that was passed as a time, which looks like a date in the 1970s, unless the clock is that early
       // too, as in a unit test.
       if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
-        throw machineFailure(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
+        throw failureQuoting(
+          `${at}`,
+          (it) => `the time of a timer is ${it}: use Unix milliseconds, such as now + 60_000`,
+        );
       }
       const { version, deploy } = versionOf();
       const policy = catalog.calls.actions.get(name);
@@ -80,7 +83,7 @@ export function timerCall(name: string, argument: unknown, commands: readonly st
     parseCommands({ value }, commands);
   } catch (error) {
     // The machine's code has built this call, so the error is the machine's, and not the client's.
-    const failure = machineFailure((error as Error).message);
+    const failure = failureQuoting((error as Error).message, (why) => `the call of a timer is invalid: ${why}`);
     // The text may be replicated, so the simulator gets the cause separately.
     throw commands.includes(name) ? failure : Object.assign(failure, { unknownTimer: name });
   }

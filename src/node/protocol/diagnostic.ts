@@ -136,6 +136,11 @@ export function isDivergence({ code }: Diagnostic): boolean {
   return code === "diverged";
 }
 
+/** Returns the text of a problem with items, without their keys and errors, which it has in parentheses. */
+export function withoutItems(text: string): string {
+  return text.replace(/\(.*\)/s, "(see paxos status, with the right to read every key)");
+}
+
 /** Returns whether a rollout must stop at this problem, before it replaces the nodes that still work. */
 export function stopsRollout({ code }: Diagnostic): boolean {
   return code === "migration_mistake" || code === "older_majority" || code === "switch_due" ||

@@ -6,8 +6,10 @@ import { isMarked, markOf, type Refusal, REFUSALS } from "./refusals.ts";
 const BUILT_IN = [AggregateError, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError];
 const BUILT_IN_PROTOTYPES: readonly unknown[] = BUILT_IN.map(({ prototype }) => prototype);
 
-/** A stack frame in a module of Deno or Node.js. */
-const RUNTIME_FRAME = /[ (](ext|node):\S+$/;
+/** A stack frame in a module of Deno or Node.js, or in the script that enforces the time limit. */
+const RUNTIME_FRAME = /[ (](ext:|node:|evalmachine\.)\S+$/;
+/** What precedes and follows the library's folder in a stack frame of `refusals.ts`, or of a bundle. */
+const AROUND_LIBRARY_FOLDER = /^\s+at (\S+ \()?|(node[\\/]state[\\/])?[^\\/]+$/g;
 
 /** The codes of system calls, zlib and Brotli. Applications use such codes too, but without a negative `errno`. */
 const SYSTEM_CODE = /^(E[A-Z0-9]+|Z_\w+|ERR__\w+)$/;
@@ -53,9 +55,15 @@ export function describeToCaller(error: unknown): string {
   return describeBuiltInError(error, ({ message }) => message) ?? reasonOf(error);
 }
 
-/** Describes an error without its message, which can quote a value. */
+/** Describes an error by its type and position, because its message can quote a value. */
 export function describeWithoutValues(error: unknown): string {
-  return describeBuiltInError(error, () => "...") ?? markOf(error).redactedText ?? "an error";
+  if (!(error instanceof Error) && !isBuiltIn(error) && !isFromRuntime(error)) return `a thrown ${typeof error}`;
+  const { redactedText } = markOf(error);
+  const frames = framesOf(error);
+  if (redactedText === undefined) return withPlace(`${error.name}: ...`, frames);
+  // The library has created this error, so the first frame shows its folder, and the mistake is outside of that.
+  const library = frames[0]?.replace(AROUND_LIBRARY_FOLDER, "") ?? "";
+  return withPlace(redactedText, frames.filter((frame) => !frame.includes(library)));
 }
 
 /**
@@ -67,8 +75,12 @@ export function describeBuiltInError(
   textOf = (error: Error): string => explain(error, MAX_DESCRIPTION),
 ): string | null {
   if (!isBuiltIn(error) && !isFromRuntime(error)) return null;
-  const place = framesOf(error).find((frame) => !RUNTIME_FRAME.test(frame))?.trim();
-  return `${error.name}: ${textOf(error)}${place === undefined ? "" : ` ${place}`}`;
+  return withPlace(`${error.name}: ${textOf(error)}`, framesOf(error));
+}
+
+function withPlace(text: string, frames: readonly string[]): string {
+  const place = frames.find((frame) => !RUNTIME_FRAME.test(frame));
+  return place === undefined ? text : `${text} ${place.trim()}`;
 }
 
 /** Returns the text of a refusal with the message of a built-in error, or `null` for any other value. */

@@ -93,7 +93,7 @@ const MARK: unique symbol = Symbol.for("paxos.refusal") as never;
 interface Mark extends Omit<Refusal, "text"> {
   /** The value that `data` encodes, for `sim` to check. */
   readonly original?: unknown;
-  /** The text without what it quotes of a stored item. */
+  /** For a mistake in the machine's code: the text without the data that it quotes. */
   readonly redactedText?: string;
 }
 
@@ -123,9 +123,14 @@ export function invalidArgument(text: string): Error {
   return new RefusalError({ code: "argument", text });
 }
 
-/** Returns the error for a mistake in the machine's code. */
-export function machineFailure(text: string, redactedText?: string): Error {
-  return new RefusalError({ code: "machine_failed", text, ...(redactedText && { redactedText }) });
+/** Returns the error for a mistake in the machine's code. Everyone may see the text, so it must quote no data. */
+export function machineFailure(text: string): Error {
+  return failureQuoting("", () => text);
+}
+
+/** Like `machineFailure`, for a text that quotes what the machine has passed, which may come from a stored item. */
+export function failureQuoting(data: string, textWith: (data: string) => string): Error {
+  return new RefusalError({ code: "machine_failed", text: textWith(data), redactedText: textWith("<hidden>") });
 }
 
 /** The result of an update refused by a full session table. It is short because sessions may cache it. */

@@ -1,9 +1,15 @@
-// What the log of a cluster with a secret shows. Fields are listed one by one, so that a new one stays hidden.
-import type { Update } from "../../node/state/entry.ts";
+// What the log of a cluster with a secret shows. The fields of a decision are listed one by one, so that a new one
+// stays hidden. Other events pass, so a warning that quotes data needs a `redactedText`, and a notice must quote none.
+import type { Entry, Update } from "../../node/state/entry.ts";
 import { utf8Bytes } from "../../node/state/limits.ts";
 import type { UpdateResult } from "../../node/state/sessions.ts";
 import type { Step } from "../../node/state/store/steps.ts";
 import type { NodeEvent } from "./log.ts";
+
+const SHOWN_OF_ENTRY: readonly string[] = [
+  ...["version", "members", "lease", "idleUpTo", "shortage", "reservedBy"] as const,
+  ...["expired", "leaseClockMs", "now", "clusterId", "skipTo"] as const,
+] satisfies (keyof Entry)[];
 
 /** Returns the event with sizes in place of values and arguments; `null` if it is a copy of the state. */
 export function withoutValues(event: NodeEvent): NodeEvent | null {
@@ -13,9 +19,10 @@ export function withoutValues(event: NodeEvent): NodeEvent | null {
     return { kind: "trouble", text, ...(event.code && { code: event.code }) };
   }
   if (event.kind !== "chosen") return event;
-  const { updates, outputs: _, ...rest } = event.entry;
-  const entry = { ...rest, ...(updates && { updates: updates.map(outlineOfUpdate) }) };
-  return { ...event, entry, results: event.results.map(outlineOfResult) };
+  const { kind, instanceNumber, entry: { updates }, results } = event;
+  const shown = Object.entries(event.entry).filter(([name]) => SHOWN_OF_ENTRY.includes(name));
+  const entry = { ...Object.fromEntries(shown), ...(updates && { updates: updates.map(outlineOfUpdate) }) };
+  return { kind, instanceNumber, entry, results: results.map(outlineOfResult) };
 }
 
 function outlineOfUpdate({ session, key, value, steps, quota }: Update): Update {

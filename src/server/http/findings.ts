@@ -1,5 +1,10 @@
 // All that one node knows to be wrong, for `/status`, `/ui` and the metrics.
-import type { Diagnostic, DiagnosticCode, ShortageReport } from "../../node/protocol/diagnostic.ts";
+import {
+  type Diagnostic,
+  type DiagnosticCode,
+  type ShortageReport,
+  withoutItems,
+} from "../../node/protocol/diagnostic.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import { timeAheadNotice } from "../../node/protocol/time_ahead.ts";
 import { shortageFindings } from "./node_view.ts";
@@ -78,10 +83,7 @@ export function publicStatus<T extends StatusResult>(status: T): T {
         text: `a migration of the state machine cannot go on: ${SEE_STATUS}`,
       };
     }
-    if (NAMES_ITEMS.includes(trouble.code)) {
-      return { ...trouble, text: trouble.text.replace(/\(.*\)/s, `(${SEE_STATUS})`) };
-    }
-    return trouble;
+    return NAMES_ITEMS.includes(trouble.code) ? { ...trouble, text: withoutItems(trouble.text) } : trouble;
   });
   return { ...status, value: null, troubles };
 }

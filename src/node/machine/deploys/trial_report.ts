@@ -1,5 +1,11 @@
-// Reports how a node's file fits the stored items. The keys of items are in parentheses, which `publicStatus` removes.
-import { type Diagnostic, diagnostic, type ShortageCode, type ShortageReport } from "../../protocol/diagnostic.ts";
+// Reports how a node's file fits the stored items. The keys of items are in parentheses, which `withoutItems` removes.
+import {
+  type Diagnostic,
+  diagnostic,
+  type ShortageCode,
+  type ShortageReport,
+  withoutItems,
+} from "../../protocol/diagnostic.ts";
 import type { Misfits } from "../indexes/derived/misfits.ts";
 import type { KeyedNode } from "../runtime_node.ts";
 import type { BuildTrial } from "./build_trial.ts";
@@ -58,7 +64,7 @@ export class TrialLog {
     if (last !== undefined && (last.text === text || env.now() < last.atMs + LOG_INTERVAL_MS)) return;
     this.#logged.set(first.code, { text, atMs: env.now() });
     for (const { text } of troubles) {
-      out.put({ kind: "trouble", code: "misfit", text, redactedText: text.replace(/\(.*\)/s, "(see paxos status)") });
+      out.put({ kind: "trouble", code: "misfit", text, redactedText: withoutItems(text) });
     }
   }
 }

@@ -1,5 +1,6 @@
 import { isResultKey } from "../actions/replicated/rows.ts";
 import type { Hello } from "../../protocol/messages.ts";
+import { commandOf } from "../timers/timer_queue.ts";
 import { describeText } from "../../state/entry_text.ts";
 import { expiryUpdate } from "../replicated/kept_answers.ts";
 import { recurrenceUpdate } from "../timers/replicated/recurrences.ts";
@@ -110,7 +111,7 @@ export class Maintenance {
       out.put({
         kind: "trouble",
         text: `${subject} ${call} has failed: ${result}`,
-        redactedText: `${subject} ${timer} has failed`,
+        redactedText: `${subject} ${timer} (${commandOf(update)}) has failed`,
       });
     }
     if (count > MAX_LINES) out.put({ kind: "trouble", text: `${count} timers have failed at once: see paxos status` });

@@ -124,6 +124,9 @@ Deno.test("a vote of 0.9 may use the room of failed timers, and drops a failure 
   };
   assertEquals(keysAfter(vote), ["_machine/", "_machine/.dropped_timers", "_machine/.timers_failed/f", "k"]);
   assertEquals(keysAfter({ ...vote, version: PROTOCOL_VERSION }), machine.map(([key]) => key));
+  const inReserve = { updates: vote.updates.slice(1), outputs: [{ refusal: "x".repeat(5000) }] };
+  assertEquals(keysAfter(inReserve), ["_machine/", "_machine/.timers_failed/f", "_machine/.timers_failed/t"]);
+  assertEquals(keysAfter({ ...inReserve, version: PROTOCOL_VERSION }), machine.map(([key]) => key));
 });
 
 Deno.test("a vote whose effect depends on old code or old rules is refused", () => {
