@@ -23,7 +23,9 @@ export async function createCluster(router: Router, options: CallOptions): Promi
     const answerMs = Math.max(Math.min(ANSWER_MS, untilMs - performance.now()), PAUSE_MS);
     const { statuses, silent } = await askAll(router, answerMs);
     const clusterIds = new Set(statuses.flatMap(({ clusterId }) => clusterId ?? []));
-    const serving = statuses.find(({ voters = [], members }) => 2 * voters.length > members.length);
+    // A distant node may know only of its own vote, because its poll ends too soon.
+    const voters = new Set(statuses.flatMap(({ voters = [] }) => voters));
+    const serving = statuses.find(({ votes, members }) => votes && 2 * voters.size > members.length);
     if (clusterIds.size > 1) {
       return { outcome: "refused", reason: `the nodes belong to ${clusterIds.size} different clusters` };
     }

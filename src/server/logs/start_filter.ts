@@ -4,7 +4,7 @@ import type { Entry } from "../../node/state/entry.ts";
 import type { Member } from "../../node/state/members.ts";
 
 /** Printed in place of the hidden messages. */
-export const START_NOTICE = "new node: it asks its peers for admission; --verbose shows those messages";
+export const START_NOTICE = "new node: it looks for its cluster; --verbose shows those messages";
 
 /** How long messages stay hidden. A normal admission takes less time. */
 const SETTLE_MS = 5000;
