@@ -212,7 +212,7 @@ export class Job implements Contender {
     const before = this.#lastRead;
     this.#lastRead = { instanceNumber, record, status, isOtherJob, claim, atMs: nowMs };
     // The record of an earlier run is no obstacle, so a job's command may change between two runs.
-    if (isOtherJob && isSameRun(status)) return this.#refuse(otherJobNotice(record!));
+    if (isOtherJob && isSameRun(status)) return this.#refuse(otherJobNotice(record!, instanceNumber, this.options));
     if (status.kind === "done") {
       log(`${record!.name} has the job`, false);
       // Only the holder's host warns, to avoid duplicate cron mail.

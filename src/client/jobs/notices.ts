@@ -37,10 +37,11 @@ export function wrongKeyNotice(
     `Use another --key. If nothing needs this one any more, delete it with: ${command}`;
 }
 
-export function otherJobNotice({ name }: JobRecord): string {
+export function otherJobNotice({ name }: JobRecord, instance: number | null, options: JobOptions): string {
   return `the command was not started, because the host ${JSON.stringify(name)} has used its key for this run ` +
     "with a different command line or --job option. Give each job its own --key. " +
-    "If both are one job, add the same --job LABEL on all its hosts";
+    "If both are one job, add the same --job LABEL on all its hosts between two runs. " +
+    `To run it again now, as after a correction, delete the key with: ${deletionCommand(options, instance)}`;
 }
 
 export function lostRunNotice({ name, run }: JobRecord, claimedMs: number): string {

@@ -63,9 +63,7 @@ export function keyLeaseOf({ lease }: KeyAttributes): string | undefined {
 
 /** Describes what a key holds if this kind of contender must not take it; otherwise returns `null`. */
 export function foreignContent(found: ClaimRead, kind: "job" | "service"): string | null {
-  if (found.outcome !== "value") {
-    return found.outcome === "refused" && found.code === "binary_value" ? "a binary value" : null;
-  }
+  if (found.outcome !== "value") return null;
   if (found.isOrdinary) return "an ordinary value";
   // Without a claim, the key is free. A key lease or Consul session releases it by itself, so contenders wait for that.
   if (found.claim === undefined || found.claim.keyLease !== undefined) return null;

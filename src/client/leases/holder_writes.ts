@@ -1,16 +1,16 @@
 // Writes and reads the key of an election with its `Claim`, whose flags also let `paxos restore` tell a holder from
 // data.
 import { withTimeLeft } from "../api/on_behalf.ts";
-import { ELECTION_FLAGS } from "../../node/state/store/row.ts";
+import { toBase64 } from "../kv/encoding.ts";
 import type { KvClient } from "../kv/kv.ts";
 import { DEFAULT_TIMEOUT_MS, type GetOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import { OTHER_CLUSTER, type ValueCalls } from "../calls/same_cluster.ts";
 import { type Claim, claimOf, type ClaimRead, flagsFor, grantFor, JOB_RECORD, keyLeaseOf } from "./claim.ts";
 
-export { ELECTION_FLAGS };
-
 const MAX_LAST_READS = 1000;
+/** Consul's clients set these flags on a lock, and leave its value behind when they release it. */
+const CONSUL_LOCK_FLAGS = String(0x2ddccbc058a50c18n);
 
 const KEY_CHANGED: ProposeOutcome = {
   outcome: "not_chosen",
@@ -46,7 +46,7 @@ export class HolderWrites implements ValueCalls {
    * holder.
    */
   constructor(
-    private readonly client: ValueCalls & { readonly kv: Pick<KvClient, "get" | "txn"> },
+    private readonly client: Omit<ValueCalls, "get"> & { readonly kv: Pick<KvClient, "get" | "txn"> },
     private readonly lastReads: Map<string, LastRead> = new Map(),
   ) {}
 
@@ -54,36 +54,36 @@ export class HolderWrites implements ValueCalls {
     return this.client.clusterId;
   }
 
-  /** Reads the key, and for each new write also its claim. That takes a second read, which returns the attributes. */
-  async get(options: GetOptions): Promise<ClaimRead> {
-    const left = countDown(options);
-    const found = await this.client.get(options);
-    if (found.outcome !== "value" || found.value === null || found.instanceNumber === null) return found;
-    const { client: { kv }, clusterId, lastReads } = this;
-    const { key = "" } = options;
+  /** Reads the key with its claim. */
+  async get({ key = "", ...options }: GetOptions): Promise<ClaimRead> {
+    const row = await this.client.kv.get(key, options);
+    if (row.outcome !== "value") return row;
+    const { outcome, entry, nodeInstanceNumber, node } = row;
+    const read = options.local ? "local" : "linearizable";
+    const absent = { outcome, value: null, instanceNumber: null, nodeInstanceNumber, node, read } as const;
+    if (entry === null) return absent;
+    const { clusterId, lastReads } = this;
+    const { instanceNumber } = entry;
+    const value = entry.text ?? toBase64(entry.bytes);
+    const found = { ...absent, value, instanceNumber };
     const last = lastReads.get(key) ?? null;
-    if (this.#isVersionAt(last, found.instanceNumber)) {
+    if (this.#isVersionAt(last, instanceNumber)) {
       return { ...found, claim: last!.claim, isOrdinary: last!.isOrdinary, sinceMs: last!.sinceMs };
     }
-    const row = await kv.get(key, left());
-    // Without the claim, this contender might wait less than the holder's ttl, or overwrite data.
-    if (row.outcome !== "value") return row;
-    // The row may be from a later write than `found`, so it replaces that: a claim fits only its own value.
-    const { entry } = row;
-    if (entry === null) return { ...found, value: null, instanceNumber: null };
-    const { instanceNumber } = entry;
-    const value = entry.text ?? "";
     const holder = `${entry.createRevision} ${value}`;
-    // A key that merely expires is ordinary data. One that was ever locked stays a lock while it is free.
+    // A key that merely expires is ordinary data.
     const keyLease = entry.lockIndex ? keyLeaseOf(entry) : undefined;
     let claim: Claim | undefined = keyLease === undefined ? claimOf(value, entry) : { ttlMs: 0, keyLease };
-    const isOrdinary = claim === undefined && !entry.lockIndex && !JOB_RECORD.test(value);
+    // A key keeps its lock index when it is reused for data, so that alone does not show a released lock.
+    const isLockValue = value === "" || entry.flags === CONSUL_LOCK_FLAGS ||
+      (last?.holder === holder && !last.isOrdinary);
+    const isOrdinary = claim === undefined && !(entry.lockIndex && isLockValue) && !JOB_RECORD.test(value);
     // Keep the ttl that was read earlier for this holder. Revoking the key lease erases it, but the holder may still
     // rely on it.
     if (last?.holder === holder && claim?.isAssumed && (last.claim?.ttlMs ?? 0) > claim.ttlMs) claim = last.claim;
     lastReads.set(key, { instanceNumber, clusterId, holder, claim, isOrdinary, sinceMs: performance.now() });
     if (lastReads.size > MAX_LAST_READS) lastReads.delete(lastReads.keys().next().value!);
-    return { ...found, value, instanceNumber, claim, isOrdinary };
+    return { ...found, claim, isOrdinary };
   }
 
   async propose(value: string | null, { claim, ...options }: WriteOptions): Promise<ProposeOutcome> {

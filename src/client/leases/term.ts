@@ -18,7 +18,6 @@ import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
 const SUSPEND_CHECK_MS = 100;
 /** Longer delays overflow the timers of all runtimes. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
-const NEEDS_VALUES = "a lease needs a named value, whose key is not a query of the state machine";
 
 interface Calls extends ValueCalls {
   readonly kv: Pick<KvClient, "get" | "txn">;
@@ -157,16 +156,14 @@ export class Term {
   async #poll(): Promise<void> {
     const found = await this.#calls.get({ key: this.key, timeoutMs: this.#election.ttlMs });
     if (this.#isOver) return;
-    if (found.outcome === "refused" && found.denied) return this.abandon(found.reason);
+    if (found.outcome === "refused" && (found.denied || isRefusedByMachine(found))) return this.abandon(found.reason);
     const foreign = foreignContent(found, "service");
     if (foreign !== null) return this.abandon(`its key holds ${foreign}; use another key, or delete this one`);
-    if (isRefusedByMachine(found)) return this.abandon(NEEDS_VALUES);
     if (found.outcome !== "value") {
       this.#obstacle = found.reason;
       return this.#election.notObserved(performance.now());
     }
     const { value, instanceNumber, nodeInstanceNumber } = found;
-    if (value !== null && instanceNumber === null) return this.abandon(NEEDS_VALUES);
     if (found.sinceMs !== undefined) this.#election.observed(instanceNumber, found.sinceMs, false, found.claim);
     this.#election.observed(instanceNumber, performance.now(), value === null, found.claim);
     const holder = JSON.stringify(value !== null && value.length > 100 ? excerptOf(value) : value);

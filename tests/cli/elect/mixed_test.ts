@@ -3,8 +3,8 @@ import { electedToJson } from "../../../src/client/jobs/elected.ts";
 import { awaitRenewals, findElected } from "../../../src/cli/jobs/survey.ts";
 import { LeaseError } from "../../../src/client/client.ts";
 import { DISPLACED } from "../../../src/client/leases/election.ts";
-import { ELECTION_FLAGS, HolderWrites } from "../../../src/client/leases/holder_writes.ts";
-import { isElectionFlags } from "../../../src/node/state/store/row.ts";
+import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
+import { ELECTION_FLAGS, isElectionFlags } from "../../../src/node/state/store/row.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { Hosts } from "./hosts.ts";
@@ -144,22 +144,30 @@ systemTest("no contender overwrites an ordinary value, even one that resembles i
   assertEquals(hosts.started(), []);
 });
 
-systemTest("a read returns a value with its own claim, although the key changes meanwhile", async () => {
+systemTest("one read returns a value with its claim", async () => {
   await using hosts = await start();
   const { client, run } = hosts;
   const key = "it";
-  await run(client.propose("data", { key }));
+  await run(client.kv.txn([{ op: "set", key, value: "holder", flags: ELECTION_FLAGS }]));
+  let reads = 0;
   const writes = new HolderWrites({
-    kv: client.kv,
+    kv: { ...client.kv, get: (key, options) => (reads++, client.kv.get(key, options)) },
     propose: (value, options) => client.propose(value, options),
-    async get(options) {
-      const found = await client.get(options);
-      await client.kv.txn([{ op: "set", key, value: "holder", flags: ELECTION_FLAGS }]);
-      return found;
-    },
   });
   const { value, isOrdinary, claim } = Object(await run(writes.get({ key })));
-  assertEquals([value, isOrdinary, claim?.ttlMs], ["holder", false, 10_000]);
+  assertEquals([value, isOrdinary, claim?.ttlMs, reads], ["holder", false, 10_000, 1]);
+});
+
+systemTest("a corrected job runs after the deletion that its refusal advises", async () => {
+  await using hosts = await start();
+  const { client, run } = hosts;
+  await run((await hosts.job("a", { tookMs: 100, code: 1 })).left);
+  const corrected = () => hosts.job("a", { tookMs: 100 }, { identity: "corrected" });
+  const refused = await corrected();
+  assertEquals(await run(refused.left), 125);
+  const expectInstance = Number(/--delete.* --expect-instance (\d+)$/.exec(refused.warnings.at(-1)!)?.[1]);
+  assertEquals((await run(client.propose(null, { key: "it", expectInstance }))).outcome, "chosen");
+  assertEquals([await run((await corrected()).left), hosts.started()], [0, ["a", "a"]]);
 });
 
 systemTest("a job's default wait outlasts a dead holder's longer TTL", async () => {

@@ -59,3 +59,25 @@ systemTest("acquire refuses a value that has a TTL, but is no lock", async () =>
   await run(client.kv.put("native", "x", { ttlMs: 60_000, ifRevision: 0 }));
   await assertRejects(() => run(client.acquire("native", { ttlMs })), LeaseError, "holds an ordinary value");
 });
+
+systemTest("acquire takes a released lock, but not data that has replaced it", async () => {
+  await using hosts = await startLocked("release");
+  const { client, run } = hosts;
+  const cases = [
+    { key: "empty", value: "", isTaken: true },
+    { key: "flagged", value: "host", flags: "3304740253564472344", isTaken: true },
+    { key: "seen", value: "host", isSeenLocked: true, isTaken: true },
+    { key: "unseen", value: "host" },
+    { key: "replaced", value: "data", isSeenLocked: true },
+    { key: "binary", value: new Uint8Array([255]), isSeenLocked: true },
+  ];
+  for (const { key, value, flags, isSeenLocked, isTaken } of cases) {
+    const acquire = () => run(client.acquire(key, { ttlMs, timeoutMs: 3000 }));
+    await run(client.kv.txn([{ op: "set", key, value: "host", lease: "session", acquire: true }]));
+    if (isSeenLocked) await assertRejects(acquire, LeaseError, "lease session holds");
+    await run(client.kv.txn([{ op: "set", key, value, ...(flags && { flags }), ifLease: "session" }]));
+    if (isTaken) await run((await acquire()).release());
+    else await assertRejects(acquire, LeaseError, "holds an ordinary value");
+    assertEquals(Object(await run(client.kv.get(key))).entry === null, isTaken ?? false, key);
+  }
+});

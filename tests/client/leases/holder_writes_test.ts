@@ -9,7 +9,6 @@ function createHolder() {
   const full = { outcome: "not_chosen", reason: "", node: "A", cause: "no_room" } as const;
   const unexpected = () => Promise.reject(new Error("a holder knows the revision of its own write"));
   const writes = new HolderWrites({
-    get: unexpected,
     propose: () => Promise.resolve((cluster.calls.push("plain"), chosen)),
     kv: {
       get: unexpected,

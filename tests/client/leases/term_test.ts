@@ -171,7 +171,7 @@ Deno.test(
       await assertRejects(() => ann.acquire("k", { ttlMs }), RangeError, "ttlMs");
     }
     await assertRejects(() => ann.acquire("k".repeat(1025)), RangeError, "1024 characters");
-    await assertRejects(() => ann.acquire("*"), LeaseError, "a named value");
+    await assertRejects(() => ann.acquire("*"), LeaseError, "is reserved");
     await assertRejects(() => ann.acquire("k", { value: "x".repeat(2e6) }), LeaseError, "is the limit");
     network.nodes.A = (request) => {
       if (request.operation === "propose") network.nowMs += 400;
@@ -180,7 +180,7 @@ Deno.test(
     await assertRejects(() => ann.acquire("k", { ttlMs: 1000 }), LeaseError, "a write takes 400 ms");
     assertEquals(holder(), null);
     network.nodes.A = () => ({ result: "refused", reason: "the state machine cannot read it", cause: "refused" });
-    await assertRejects(() => ann.terms("k").next(), LeaseError, "not a query");
+    await assertRejects(() => ann.terms("k").next(), LeaseError, "cannot read it");
   }),
 );
 
