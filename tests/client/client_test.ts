@@ -165,7 +165,7 @@ Deno.test("the client refuses an oversized value or key without sending it", asy
   assertEquals(network.tags("A"), []);
 });
 
-Deno.test("a write refuses every option that it would ignore, and a read refuses a prefix", async () => {
+Deno.test("a write refuses every option that it would ignore, and a read refuses a prefix or a revision", async () => {
   using network = new VirtualNetwork({ A: () => value("hello") });
   const client = await network.client();
   const calls = [
@@ -189,6 +189,12 @@ Deno.test("a write refuses every option that it would ignore, and a read refuses
     () => client.get({ prefix: "l/" } as never),
     () => client.get({ prefix: true } as never),
     () => client.kv.get("l/", { prefix: true } as never),
+    () => client.get({ revision: 1 } as never),
+    () => Promise.try(() => client.watch({ revision: 1 } as never)),
+    () => client.kv.get("k", { revision: 1 } as never),
+    () => client.kv.list("l/", { revision: 1 } as never),
+    () => client.kv.pages("l/", { revision: 1 } as never).next(),
+    () => Promise.try(() => client.kv.watch("k", { revision: 1 } as never)),
     () => client.kv.txn([], { prefix: "l/" } as never),
     () => client.kv.txn([], { ifRevision: 1 } as never),
     () => client.kv.renew("l", { ttlMs: 1 } as never),
@@ -196,6 +202,10 @@ Deno.test("a write refuses every option that it would ignore, and a read refuses
   for (const call of calls) {
     const error = await network.run(call().catch((error) => error));
     assertEquals(error instanceof TypeError && /does not support the option/.test(error.message), true, `${error}`);
+  }
+  for (const method of ["txn", "grant", "renew", "revoke"] as const) {
+    const error = await client.kv[method]([] as never, { ttl: 1 } as never).catch((error) => error);
+    assertEquals(error.message.split(":")[0], `kv.${method} does not support the option ttl`);
   }
   assertEquals((await network.run(client.get({ label: "harmless" } as never))).outcome, "value");
   client.close();

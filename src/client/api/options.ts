@@ -157,6 +157,12 @@ export function refusePrefix(method: string, options: object): void {
   if (asksForPrefix(options)) throw new TypeError(`${method} does not support the option prefix: use kv.list`);
 }
 
+/** Throws a `TypeError` if a read is asked for a revision. A string is taken to be the program's own setting. */
+export function refuseRevision(method: string, options: object): void {
+  if (!("revision" in options) || typeof options.revision !== "number") return;
+  throw new TypeError(`${method} does not support the option revision: for earlier changes, pass from to kv.watch`);
+}
+
 /**
  * Throws if an option of `acquire` or `terms` looks like a misspelt `ttlMs`. Beside `ttlMs`, it is assumed to be for
  * another call.

@@ -3,7 +3,7 @@ import type { KeyLeaseOptions } from "../../node/state/store/steps.ts";
 import { refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
 import { COMPLETES, withTimeLeft } from "../api/on_behalf.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS, refusePrefix, refuseUnknown } from "../api/options.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS, refusePrefix, refuseRevision, refuseUnknown } from "../api/options.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import { writeTimeoutMs } from "../transport/large_writes.ts";
 import { pause } from "../transport/call_timers.ts";
@@ -252,7 +252,7 @@ export function createKvClient(transport: Transport): KvClient {
   }
 
   async function txn(steps: readonly Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {
-    refuseUnknown("this method", options);
+    refuseUnknown("kv.txn", options);
     const encoded = steps.map(withoutUndefined).map((step) =>
       step.op === "set" ? { ...step, ...encodeValue(step.value) } : step
     );
@@ -268,17 +268,19 @@ export function createKvClient(transport: Transport): KvClient {
   }
 
   /** Runs a transaction whose steps the caller has not written, so a failure does not name one. */
-  async function write(steps: readonly Kv.KvStep[], options?: CallOptions): Promise<Kv.KvWriteOutcome> {
+  async function write(method: string, steps: Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {
+    refuseUnknown(method, options);
     return withoutStep(await txn(steps, options));
   }
 
   async function withNewLease(settings: KeyLeaseOptions, steps: (lease: string) => Kv.KvStep[], options?: CallOptions) {
     const lease = crypto.randomUUID();
-    const outcome = await write([{ ...settings, op: "grant", lease }, ...steps(lease)], options);
+    const outcome = await write("kv.grant", [{ ...settings, op: "grant", lease }, ...steps(lease)], options);
     return outcome.outcome === "chosen" ? { ...outcome, lease } : outcome;
   }
 
   function watch(key: string, options: Kv.KvWatchOptions & { readonly from?: number } = {}) {
+    refuseRevision("kv.watch", options);
     const { from } = options;
     if (from !== undefined && !(Number.isSafeInteger(from) && from >= 0)) {
       throw new RangeError(`from is ${from}: use a revision, or 0 to begin with the existing keys`);
@@ -295,7 +297,7 @@ export function createKvClient(transport: Transport): KvClient {
       refuseUnknown("kv.put", options, "ttlMs", "lease", "keepLease", "flags", ...CONDITIONS);
       const [call, { ttlMs, ...fields }] = split(options);
       const step = { ...fields, op: "set", key, value } as const;
-      if (ttlMs === undefined) return await write([step], call);
+      if (ttlMs === undefined) return await write("kv.put", [step], call);
       if (fields.lease !== undefined || fields.keepLease) {
         throw new TypeError("use only one of ttlMs, lease and keepLease");
       }
@@ -303,6 +305,7 @@ export function createKvClient(transport: Transport): KvClient {
     },
     async get(key, options = {}) {
       refusePrefix("kv.get", options);
+      refuseRevision("kv.get", options);
       const found = await lists.read({ key, prefix: false }, options);
       if (found.outcome !== "value") return found;
       const { outcome, entries, revision, nodeInstanceNumber, node } = found;
@@ -323,15 +326,15 @@ export function createKvClient(transport: Transport): KvClient {
       if (!atomic && fields.prefix === true && Object.keys(fields).length === 1) {
         return await deleteInBatches(kv, key, call);
       }
-      return await write([{ ...fields, op: "delete", key }], call);
+      return await write("kv.delete", [{ ...fields, op: "delete", key }], call);
     },
     watch: watch as KvClient["watch"],
     async grant(settings, options) {
       refuseUnknown("kv.grant", settings ?? {}, "ttlMs", "behavior", "lockDelayMs", "endsWhenEmpty", "name", "note");
       return await withNewLease(settings, () => [], options);
     },
-    renew: (lease, options) => write([{ op: "renew", lease }], options),
-    revoke: (lease, options) => write([{ op: "revoke", lease }], options),
+    renew: (lease, options) => write("kv.renew", [{ op: "renew", lease }], options),
+    revoke: (lease, options) => write("kv.revoke", [{ op: "revoke", lease }], options),
     leases: (options = {}) => leases.list(options),
     leasePages: (options = {}) => leases.pages(options),
   };

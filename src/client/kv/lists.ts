@@ -10,7 +10,7 @@ import { revisionAt, revisionOf, type Row } from "../../node/state/store/steps.t
 import { nodeTimeoutMs, refusedRead } from "../transport/answers.ts";
 import type { Question } from "../transport/exchange.ts";
 import type { Verdict } from "../transport/failover.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseRevision } from "../api/options.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import { pause } from "../transport/call_timers.ts";
 import { ChangeCursor, type ChangeSource, type Stall, type Stop } from "./change_cursor.ts";
@@ -70,7 +70,7 @@ export class Lists {
   }
 
   async *pages(prefix: string, options: Kv.KvListOptions): AsyncGenerator<Page, void, void> {
-    const selection = selectionOf(prefix, options);
+    const selection = selectionOf("kv.pages", prefix, options);
     let left = selection.limit ?? MAX_LIMIT;
     let last: Answer<ListedResult> | undefined;
     do {
@@ -86,11 +86,14 @@ export class Lists {
 
   async list(prefix: string, options: Kv.KvListOptions & Options): Promise<Page> {
     const timed = options.timesEachRequest ? options : withDeadline(options);
-    const selection = selectionOf(prefix, options);
+    const selection = selectionOf("kv.list", prefix, options);
     if (options.atomic) return await this.read(selection, timed);
-    if (selection.separator !== undefined) {
-      // The pages of a snapshot must have all keys of each folder, so first try a request that skips them.
-      const whole = await this.read(selection, timed);
+    const { limit: _limit, ...unlimited } = selection;
+    const isLimited = Number.isFinite(options.limit);
+    // One request needs no changes, and can skip the keys within folders. With a limit it returns only a page, which
+    // the snapshot would read again.
+    if (!isLimited || selection.separator !== undefined) {
+      const whole = await this.read(isLimited ? selection : unlimited, timed);
       const isCut = whole.outcome === "value"
         ? whole.more && whole.entries.length !== selection.limit
         : isTooLarge(whole);
@@ -107,8 +110,11 @@ export class Lists {
    * selection at the instance of the last page, however many writes there were meanwhile.
    */
   async #snapshot(selection: Selection, options: Options): Promise<Page> {
-    const { key, after, limit = MAX_LIMIT } = selection;
-    let answer = await this.#rows({ key, prefix: true, limit, ...(after !== undefined && { after }) }, options);
+    // The pages have all keys of each folder, because its first one may be deleted meanwhile.
+    const { separator: _separator, ...range } = selection;
+    const { key, after, within, limit = MAX_LIMIT } = selection;
+    let wanted = limit;
+    let answer = await this.#rows({ ...range, limit }, options);
     if (answer.outcome !== "value") return answer;
     // The local copy of another node may be older.
     const node = options.local ? answer.node : options.node;
@@ -128,14 +134,16 @@ export class Lists {
       if (page.outcome !== "value") return page;
       for (const entry of page.entries) read.push(entry);
       revision = Math.max(revision, page.revision);
-      if (!page.more || read.length >= limit) {
+      if (!page.more || read.length >= wanted) {
         const entries = firstOfFolders(withChanges(read, latest, options), selection);
         const more = page.more || entries.length > limit;
         if (!page.more || entries.length >= limit) return { ...page, entries: entries.slice(0, limit), revision, more };
+        // Each check takes time for all keys so far, so checking after every page would be quadratic.
+        wanted = 2 * read.length;
       }
       const last: Answer<ListedResult> = answer;
       const end = last.rows.at(-1)![0];
-      answer = await this.#rows({ key, prefix: true, limit, after: end }, { ...options, ...call() });
+      answer = await this.#rows({ ...range, limit: wanted, after: end }, { ...options, ...call() });
       if (answer.outcome !== "value") return explained(answer);
       if (isReplaced(last, answer)) return REPLACED;
       if (answer.nodeInstanceNumber < last.nodeInstanceNumber) return CHANGES_MISSED;
@@ -148,7 +156,8 @@ export class Lists {
         const [name, value] = change;
         revision = Math.max(revision, revisionOf(change));
         const isRead = compareKeys(name, end) <= 0 && (after === undefined || compareKeys(name, after) > 0);
-        if (isRead) latest.set(name, value === null ? null : change as Row);
+        const isSelected = within?.some(([part, prefix]) => prefix ? name.startsWith(part) : name === part) ?? true;
+        if (isRead && isSelected) latest.set(name, value === null ? null : change as Row);
       }
     }
   }
@@ -227,26 +236,15 @@ function firstOfFolders(entries: readonly Kv.KvEntry[], { key, after = "", separ
   });
 }
 
-/**
- * Returns the position of a listing that continues with another page. A key may have changed after its page was read,
- * so the revision stays below every change since the first page. Waiting for a higher one then misses nothing.
- */
-export function spanOf(earlier: Span | undefined, page: Span): Span {
-  if (earlier === undefined) return { revision: page.revision, nodeInstanceNumber: page.nodeInstanceNumber };
-  const nodeInstanceNumber = Math.min(earlier.nodeInstanceNumber, page.nodeInstanceNumber);
-  const revision = Math.min(Math.max(earlier.revision, page.revision), revisionAt(nodeInstanceNumber) - 1);
-  return { revision, nodeInstanceNumber };
-}
-
-export type Span = Pick<ListedResult, "revision" | "nodeInstanceNumber">;
-
 /** Throws a `RangeError` unless the option is absent, infinite, or a whole number from `min`. */
 export function checkCount(name: string, count: number | undefined, min: number): void {
   if (count === undefined || (count >= min && (Number.isInteger(count) || count === Infinity))) return;
   throw new RangeError(`${name} is ${count}: use a whole number from ${min}, or omit it`);
 }
 
-function selectionOf(key: string, { limit, after, separator, within }: Kv.KvListOptions): Selection {
+function selectionOf(method: string, key: string, options: Kv.KvListOptions): Selection {
+  const { limit, after, separator, within } = options;
+  refuseRevision(method, options);
   checkCount("limit", limit, 1);
   if (after !== undefined && typeof after !== "string") {
     throw new TypeError("after must be a key: the last one that was listed");

@@ -114,7 +114,7 @@ export interface KvListOptions extends KvReadOptions {
    */
   readonly separator?: string;
   /**
-   * Return only these keys and prefixes, for Consul's read transactions. `list` needs `atomic` for this.
+   * Return only these keys and prefixes, for Consul's API. With `separator`, `list` needs `atomic` for this.
    *
    * @internal
    */

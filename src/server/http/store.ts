@@ -7,10 +7,9 @@ import type {
   ProposeOutcome,
   RefusalCause,
 } from "../../client/client.ts";
-import { type Span, spanOf } from "../../client/kv/lists.ts";
 import type { ReadFailure } from "../../client/api/outcomes.ts";
 import { excerptOf } from "../../node/state/limits.ts";
-import { instanceOf } from "../../node/state/store/steps.ts";
+import { instanceOf, revisionAt } from "../../node/state/store/steps.ts";
 import type { DirectReads } from "./direct_reads.ts";
 import { outcomeToJson } from "./json.ts";
 import { type LongPolls, mayBeForeign } from "./long_polls.ts";
@@ -146,6 +145,19 @@ async function readPrefix<View>(
   }
   return { outcome: "value", revision: 0, nodeInstanceNumber: 0, ...span, view: whenTooLarge };
 }
+
+/**
+ * Returns the position of a listing that continues with another page. A key may have changed after its page was read,
+ * so the revision stays below every change since the first page. Waiting for a higher one then misses nothing.
+ */
+export function spanOf(earlier: Span | undefined, page: Span): Span {
+  if (earlier === undefined) return { revision: page.revision, nodeInstanceNumber: page.nodeInstanceNumber };
+  const nodeInstanceNumber = Math.min(earlier.nodeInstanceNumber, page.nodeInstanceNumber);
+  const revision = Math.min(Math.max(earlier.revision, page.revision), revisionAt(nodeInstanceNumber) - 1);
+  return { revision, nodeInstanceNumber };
+}
+
+type Span = { readonly revision: number; readonly nodeInstanceNumber: number };
 
 /** `advice` says how to ask for less. */
 export function readFailureResponse(failure: ReadFailure, advice?: string): HttpResponse {

@@ -87,7 +87,7 @@ for (const master of [false, true]) {
     });
 
     await t.step("lists and watches ignore the other options of a shared object", async () => {
-      const shared = { revision: 4096, startRevision: 4096, offset: 1, reverse: true, prefix: "own setting" };
+      const shared = { revision: "4f2a", startRevision: 4096, offset: 1, reverse: true, prefix: "own setting" };
       for (const key of ["s/1", "s/2"]) chosen(await kv.put(key, "v"));
       const watch = kv.watch("s/", { ...shared, prefix: true });
       for (const found of [await kv.list("s/", shared as never), (await watch.next()).value!]) {

@@ -87,6 +87,7 @@ function scripted(pages: Row[][], other: (request: ClientRequest) => object | nu
     A(request) {
       if (request.operation === "status") return RESPONSES.status;
       if (request.operation !== "list") return other(request) as null;
+      if (request.limit === undefined && pages.length > 1) return { result: "refused", cause: "too_large", reason: "" };
       const rows = pages[lists++]!;
       const more = lists < pages.length;
       return { result: "listed", rows, revision: 1, nodeInstanceNumber: 1 + lists, read: "linearizable", more };
@@ -152,7 +153,7 @@ Deno.test("a slow loop skips to the latest state although each answer holds one 
 Deno.test("a watch reads the changes after each page, before they leave the history", async () => {
   const pages: Row[][] = ["a", "b", "c", "d"].map((key) => [[key, "old", 1]]);
   using network: VirtualNetwork = scripted(pages, (request) => {
-    const instance = 1 + network.asked.filter(({ request }) => request.operation === "list").length;
+    const instance = 1 + network.asked.filter(({ request }) => request.operation === "list" && request.limit).length;
     const oldest = revisionAt(instance - 1) - 1;
     if ((request as ChangesRequest).after < oldest) return { result: "gap", oldest };
     const changes = [["a", `${instance}`, instance - 1]];

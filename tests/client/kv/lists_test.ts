@@ -92,7 +92,10 @@ class ChangingStore {
 }
 
 Deno.test("a list of several pages is the store at one instance, whatever it selects", async () => {
-  const selections = [{}, { keysOnly: true }, { after: "c/1" }, { separator: "/" }, { separator: "/", after: "c/1" }];
+  const selections = [
+    ...[{}, { keysOnly: true }, { after: "c/1" }, { separator: "/" }, { separator: "/", after: "c/1" }],
+    { within: [["a", true], ["b", false], ["c/", true], ["e", true], ["h", true], ["k", true]] as const },
+  ];
   for (let seed = 1; seed <= 40; seed++) {
     for (const options of selections.flatMap((it) => [it, { ...it, limit: 1 + seed % 25 }])) {
       const store = new ChangingStore(seed);
@@ -105,6 +108,30 @@ Deno.test("a list of several pages is the store at one instance, whatever it sel
       if (next !== undefined || !("separator" in options)) assertEquals(found.more, next !== undefined, name);
     }
   }
+});
+
+/** Lists 4096 keys in the folder `a/` and one in `b/`, in pages of up to `pageBytes`. Returns the requests' limits. */
+async function limitsOf(options: object, pageBytes: number): Promise<(number | undefined)[]> {
+  const keys = [...Array.from({ length: 4096 }, (_, at) => `a/${at}`), "b/1"];
+  const limits: (number | undefined)[] = [];
+  const lists = new Lists((request, _options, judge) => {
+    const selection = request(0) as Selection;
+    // The first answer has room for one key, unless the request has no limit.
+    const maxBytes = selection.limit === undefined ? Infinity : limits.length === 0 ? 1 : pageBytes;
+    limits.push(selection.limit);
+    const { items: rows, next } = takeRows(seekIn(keys.map((key): Row => [key, "", 1])), selection, maxBytes);
+    return Promise.resolve(judge(listed("", { rows, more: next !== undefined }) as never).value);
+  }, { clusterId: 0, changes: () => Promise.reject(new Error("nothing has changed")) });
+  assertEquals(Object(await lists.list("", options)).entries.at(-1).key, "b/1");
+  return limits;
+}
+
+Deno.test("a list without a limit is one request if the node allows that", async () => {
+  for (const options of [{}, { limit: Infinity }]) assertEquals(await limitsOf(options, 1000), [undefined]);
+});
+
+Deno.test("a list of a few folders doubles its pages to cross a large folder", async () => {
+  assertEquals((await limitsOf({ separator: "/", limit: 2 }, Infinity)).length < 15, true);
 });
 
 Deno.test("a list starts again if it has missed changes, and fails if that keeps happening", async () => {

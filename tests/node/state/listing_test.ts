@@ -1,5 +1,5 @@
 // Pages of keys, against a model that filters a sorted list.
-import { spanOf } from "../../../src/client/kv/lists.ts";
+import { spanOf } from "../../../src/server/http/store.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { compareKeys } from "../../../src/node/state/store/key_order.ts";
 import { folderOf, seekIn, type Selection, takeRows } from "../../../src/node/state/store/listing.ts";
