@@ -2,12 +2,13 @@
 import type { KvEntry, KvListing } from "../../client/client.ts";
 import { bodyOf, decodeKey, type HttpRequest, parseNumber, RequestError, validate } from "../http/requests.ts";
 import { type HttpResponse, notAllowed, text } from "../http/responses.ts";
-import { entriesOf, jsonElements, pagesOfRows } from "../http/slices.ts";
+import { jsonElements, withBytes, WITHOUT_BYTES } from "../http/slices.ts";
 import { TIMEOUT_MS } from "../http/store.ts";
 import { keyError } from "../../node/state/limits.ts";
 import { folderOf, MAX_PARTS } from "../../node/state/store/listing.ts";
+import { MAX_LIMIT } from "../../client/kv/lists.ts";
 import { deleteAtomically } from "../../client/kv/prefix_deletion.ts";
-import { revisionAt, type Step } from "../../node/state/store/steps.ts";
+import type { Step } from "../../node/state/store/steps.ts";
 import { execute, selectionOf } from "./operations.ts";
 import { cleanPath, readEither, redirectTo } from "./paths.ts";
 import { booleanResponse, failureOf, pairOf, read, type View, waitOf } from "./protocol.ts";
@@ -109,11 +110,16 @@ function readerOf(access: Access, key: string, query: URLSearchParams): Read {
     const stream = () => {
       const source = local && { local, node: options.name };
       const show = createShow();
+      // The limit skips the single request, which has just failed. `show` applies the separator.
+      const all = { ...within, ...source, ...WITHOUT_BYTES, keysOnly, limit: MAX_LIMIT };
+      async function* snapshot() {
+        yield await options.client.kv.list(common, { ...all, timeoutMs: TIMEOUT_MS, timesEachRequest: true });
+      }
       return streamList(access, {
-        pages: pagesOfRows(options.client.kv, common, { ...page, ...source, keysOnly, timeoutMs: TIMEOUT_MS }),
-        itemsOf: ({ rows }) => rows,
-        show: (rows) => show(entriesOf(rows)),
-        indexOf: ({ nodeInstanceNumber }) => revisionAt(nodeInstanceNumber) - 1,
+        pages: snapshot(),
+        itemsOf: ({ entries }) => entries,
+        show: (entries) => show(entries.map(withBytes)),
+        indexOf: ({ resumeRevision }) => resumeRevision,
       });
     };
     const viewId = `kv ${isRaw} ${key.length}`;

@@ -3,6 +3,8 @@ import type { KvStep } from "../../client/client.ts";
 import type { Access } from "../http/access/access.ts";
 import type { Draft } from "../../node/state/draft.ts";
 import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
+import { isElectionFlags } from "../../node/state/store/row.ts";
+import { RequestError } from "../http/requests.ts";
 import { commitWithLocks } from "./locks.ts";
 import type { Committed } from "./protocol.ts";
 
@@ -78,6 +80,12 @@ export async function execute(
   operations: readonly Operation[],
   keepsRevisions = true,
 ): Promise<Committed> {
+  // The store takes a write with these flags for a contender's. Clients send back the flags that they have read.
+  const marked = operations.find(({ verb, flags }) => SETS.includes(verb) && isElectionFlags(flags));
+  if (marked) {
+    const advice = "use other flags and another key, or delete the key to evict its holder";
+    throw new RequestError(`the flags ${marked.flags} are reserved for paxos elect and acquire: ${advice}`, 403);
+  }
   const steps = operations.map((operation) => stepOf(operation, keepsRevisions));
   while (true) {
     const outcome = await commitWithLocks(access, steps);

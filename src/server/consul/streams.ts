@@ -1,5 +1,5 @@
-// Sends a list that is too large for one read. Consul's clients know no pages, so they get one JSON array, written page
-// by page.
+// Sends a list that is too large for one read. Consul's clients know no pages, so they get one JSON array, written in
+// slices.
 import type { KvReadOutcome } from "../../client/client.ts";
 import { ListPacer } from "../http/list_pacer.ts";
 import { RequestError } from "../http/requests.ts";
@@ -50,7 +50,8 @@ export async function streamList<Page, Item>(
     throw error;
   });
   const index = indexOf(page!);
-  let unsent = [...itemsOf(page!)];
+  let items = itemsOf(page!);
+  let sent = 0;
   let opening = "[";
   let isOpen = true;
   let idleTimer: ReturnType<typeof setTimeout> | undefined;
@@ -81,10 +82,11 @@ export async function streamList<Page, Item>(
       let elements = "";
       while (elements === "") {
         await pacer.giveWay();
-        if (unsent.length > 0) elements = JSON.stringify(show(unsent.splice(0, SLICE_ITEMS))).slice(1, -1);
+        if (sent < items.length) elements = JSON.stringify(show(items.slice(sent, sent += SLICE_ITEMS))).slice(1, -1);
         else if (isOpen) {
           page = await next().catch(abort) ?? null;
-          unsent = page ? [...itemsOf(page)] : [];
+          items = page ? itemsOf(page) : [];
+          sent = 0;
         }
         if (!isOpen) return;
         if (!page) {

@@ -1,6 +1,6 @@
 // Converts a long list over several turns of the event loop, so that other requests are served meanwhile. The list has
 // been read already and its rows never change, so writes between the turns do not show in it.
-import type { KvClient, KvEntry, KvListOptions, KvPage, KvReadOutcome } from "../../client/client.ts";
+import type { KvEntry } from "../../client/client.ts";
 import { entryWith } from "../../client/kv/encoding.ts";
 import { DECODE, type Decoding } from "../../client/kv/lists.ts";
 import type { Row } from "../../node/state/store/steps.ts";
@@ -29,35 +29,26 @@ async function mapSlices<Item, Result>(items: readonly Item[], convert: (slice: 
   return results;
 }
 
-export function entriesOf(rows: readonly Row[]): KvEntry[] {
+function entriesOf(rows: readonly Row[]): KvEntry[] {
   return rows.map((row) => entryWith(row, encodeText));
-}
-
-/**
- * Like `kv.pages`, but with rows instead of entries. A whole page of entries would live long enough to need a major
- * garbage collection, which pauses the node.
- */
-export async function* pagesOfRows(
-  kv: KvClient,
-  prefix: string,
-  options: KvListOptions,
-): AsyncGenerator<KvReadOutcome<Omit<KvPage, "entries"> & { readonly rows: readonly Row[] }>, void, void> {
-  let rows: readonly Row[] = [];
-  const keepRows: Decoding = {
-    [DECODE](found) {
-      rows = found;
-      return Promise.resolve([]);
-    },
-  };
-  for await (const page of kv.pages(prefix, { ...options, ...keepRows })) {
-    yield page.outcome === "value" ? { ...page, rows } : page;
-  }
 }
 
 /** The option that makes `kv.list` decode its rows in slices. */
 export const IN_SLICES: Decoding = {
   [DECODE]: async (rows) => (await mapSlices(rows, entriesOf)).flat(),
 };
+
+const NO_BYTES = new Uint8Array();
+
+/** Like `IN_SLICES`, for a list that stays in memory while it is sent. Text gets its bytes later, from `withBytes`. */
+export const WITHOUT_BYTES: Decoding = {
+  [DECODE]: async (rows) =>
+    (await mapSlices(rows, (slice) => slice.map((row) => entryWith(row, () => NO_BYTES)))).flat(),
+};
+
+export function withBytes(entry: KvEntry): KvEntry {
+  return entry.text === null ? entry : { ...entry, bytes: encodeText(entry.text) as KvEntry["bytes"] };
+}
 
 /** Returns the JSON of the array that `show` makes of the items, without its brackets. */
 export async function jsonElements<Item>(items: readonly Item[], show: (slice: Item[]) => unknown[]): Promise<string> {

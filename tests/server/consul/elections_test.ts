@@ -79,6 +79,12 @@ systemTest("writes and locks fail until client.acquire has released the key", as
   assertEquals((await txn("get", "lock")).json.Errors, [{ OpIndex: 1, What: 'an election holds the key "k"' }]);
   assertEquals([(await ask(a, "PUT", "kv/k")).status, (await txn("set", "lock")).status], [403, 403]);
   assertEquals((await ask(a, "PUT", `kv/k?acquire=${crypto.randomUUID()}`)).status, 500);
+  const Flags = (await ask(a, "GET", "kv/k")).json[0].Flags;
+  for (const flags of [Flags, flagsFor({ ttlMs: 1000, fingerprint: 1 })]) {
+    assertEquals((await ask(a, "PUT", `kv/k?flags=${flags}`)).status, 403);
+  }
+  assertEquals((await ask(a, "PUT", `kv/k?flags=0${Flags}`)).status, 400);
+  assertEquals((await ask(b, "PUT", "txn", [{ KV: { Verb: "set", Key: "k", Flags } }])).status, 403);
   await held.release();
   assertEquals((await txn("set", "lock", "unlock", "lock")).status, 200);
   assertEquals((await ask(a, "PUT", `kv/k?acquire=${Session}`)).text, "true");

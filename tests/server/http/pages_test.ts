@@ -114,7 +114,7 @@ longTest("a store above 2 MB is listed in pages or refused, and can be emptied",
   assertEquals(found.leases[0]!.id, "9000", "the oldest come first");
 });
 
-systemTest("a list of several pages is a snapshot under steady writes, in the library and the command", async () => {
+systemTest("a list of several pages is a snapshot under steady writes, on every interface", async () => {
   const { http, kv, write, run } = await start();
   await using _ = http;
   for (const name of "bcdefg") await write([{ op: "set", key: `s/${name}`, value: "v".repeat(400_000) }]);
@@ -134,6 +134,8 @@ systemTest("a list of several pages is a snapshot under steady writes, in the li
     for (let round = 0; round < 5; round++) {
       assertEquals(Object(await kv.list("s/")).entries.length, 7);
       assertEquals(JSON.parse((await run("kv list s/ --json")).printed.join("")).entries.length, 7);
+      const { json } = await ask(http.urls[0], "GET", "kv/s/?recurse");
+      assertEquals([json.length, atob(json[3].Value).length], [7, 400_000]);
     }
   } finally {
     isWriting = false;
