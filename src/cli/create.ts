@@ -36,7 +36,9 @@ export const create: Command = command({
     }
     const { reason } = result;
     if (json) terminal.print(JSON.stringify({ outcome, cluster_id: null, reason }));
-    else terminal.note(escapeForTerminal(asTyped(`error: cannot create the cluster: ${reason}; see \`paxos doctor\``)));
+    else {terminal.note(
+        escapeForTerminal(asTyped(`error: the cluster does not serve: ${reason}; see \`paxos doctor\``)),
+      );}
     return outcome === "refused" ? EXIT.no : EXIT.unknown;
   });
 });

@@ -149,7 +149,7 @@ function configurationOf(options: RunOptions): ClusterConfiguration {
   const needed = clusters.includes(SINGLE_NODE.cluster) ? JSON.stringify(SINGLE_NODE) : "the path of its paxos.json";
   throw new ConfigurationError(
     `${stateDir} has the data of the cluster ${clusters.join(", ")}, and this node would start the cluster ` +
-      `${configuration.cluster}. To keep using that data, pass config: ${needed}. Otherwise, pass name.`,
+      `${configuration.cluster}. To keep using that data, pass config: ${needed}. To start the other cluster beside it, pass the option name.`,
   );
 }
 

@@ -2,6 +2,7 @@
 import type { KeyedInstance, Schema } from "../machine/keyed/definition.ts";
 import type { Settings } from "../node/replica/ports.ts";
 import type { NodeEvent } from "../server/host/log.ts";
+import { CLUSTER_KEYS } from "../system/config/environment.ts";
 import type { NodeAddress } from "../system/net/addresses.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import { didYouMean } from "../system/platform/spelling.ts";
@@ -102,7 +103,8 @@ export function checkOptions(options: RunOptions): void {
     if (!Object.hasOwn(OPTIONS, option)) {
       // An application's `secure` must not be "corrected" to its opposite.
       const advice = didYouMean(option, Object.keys(OPTIONS).filter((known) => known !== "insecure"));
-      throw new ConfigurationError(`runNode has no option ${option}: ${advice ?? "leave it out."}`);
+      const otherwise = CLUSTER_KEYS.includes(option) ? "put it into config, or into paxos.json." : "leave it out.";
+      throw new ConfigurationError(`runNode has no option ${option}: ${advice ?? otherwise}`);
     }
     const types = OPTIONS[option as keyof RunOptions];
     if (value === undefined || types.includes(typeof value)) continue;

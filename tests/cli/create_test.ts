@@ -152,9 +152,12 @@ systemTest("a project without names cannot use the state of another, and both ca
   await first.stop("A");
 
   // The first project has moved.
-  second.configure({ stateDir: JSON.parse(/"stateDir" to (".*")/.exec(message)![1]!) });
+  second.configure({});
+  Deno.removeSync(/delete (.*\.project)/.exec(message)![1]!);
   await second.start("A");
   assertEquals(await second.run(0, "kv", "get", "k", ...PATIENT), "first");
+  await second.stop("A");
+  await assertRejects(() => first.start("A"), Error, `it belongs to ${second.path}`);
 });
 
 systemTest("a node that lists only itself is not ready while the cluster that it has left still lists it", async () => {

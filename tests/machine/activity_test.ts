@@ -35,7 +35,11 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const cluster = new MachineCluster(Shop, { nodeClass });
     const activities = () => cluster.nodes.map((node) => activityOf(node, () => true)!);
     runs = 0;
-    for (const first of [0, 1, 2]) cluster.submit({ value: '["buy",1]' }, first);
+    // A node that loses a duel may catch up from a snapshot, and would not count that instance.
+    for (const first of [0, 1, 2]) {
+      cluster.submit({ value: '["buy",1]' }, first);
+      cluster.run(50);
+    }
     for (const ms of [100, 10_000, 1e9]) cluster.command("later", ms);
     for (const name of ['odd"\n', "constructor", "x".repeat(500)]) cluster.command(name);
     cluster.run(2000);

@@ -114,7 +114,7 @@ function reportOf(
     : [
       lossReport(path, instanceNumber),
       "this is a disaster recovery, because the files are not from a majority of the members: " +
-      `if you have the state file of ${missing.join(" or ")}, name all files with --from`,
+      `if you have the original state file of ${missing.join(" or ")}, name all files with --from`,
     ];
   if (hasAppliedVote) lines.push(`the writes in the vote of instance ${instanceNumber} are included`);
   if (keptVote !== undefined) {

@@ -4,7 +4,7 @@ import { refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
 import { COMPLETES, withTimeLeft } from "../api/on_behalf.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, refusePrefix, refuseRevision, refuseUnknown } from "../api/options.ts";
-import type { ReadFailure } from "../api/outcomes.ts";
+import type { GetOutcome, ReadFailure } from "../api/outcomes.ts";
 import { writeTimeoutMs } from "../transport/large_writes.ts";
 import { pause } from "../transport/call_timers.ts";
 import type { ChangeSource } from "./change_cursor.ts";
@@ -372,4 +372,16 @@ function judgeJoined(response: ClientResponse): Verdict<ReadFailure | null> {
     ? `node ${node} belongs to no cluster yet: see paxos status`
     : `node ${node} is still receiving the store: try again later, or ask another node`;
   return { kind: "refusal", value: { outcome: "refused", reason, cause: "busy" } };
+}
+
+/** Converts the store's answer for one key to that of `get`. */
+export function asGetOutcome(found: Awaited<ReturnType<KvClient["get"]>>, local = false): GetOutcome {
+  if (found.outcome !== "value") return found;
+  const { outcome, entry, nodeInstanceNumber, node } = found;
+  if (entry?.text === null) {
+    const reason = "the value is binary: read it with kv.get";
+    return { outcome: "refused", cause: "refused", code: "binary_value", reason };
+  }
+  const { text: value = null, instanceNumber = null } = entry ?? {};
+  return { outcome, value, instanceNumber, nodeInstanceNumber, node, read: local ? "local" : "linearizable" };
 }

@@ -4,7 +4,6 @@ import { resolve } from "node:path";
 import process from "node:process";
 import { type ClusterConfiguration, fileOf, UNNAMED } from "../../system/config/configuration.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
-import { dirname } from "../../system/platform/paths.ts";
 import {
   exists,
   readIfExists,
@@ -15,7 +14,8 @@ import {
 import { REAL_HOST } from "../../system/storage/state_store.ts";
 
 /**
- * Returns the path that identifies a project, if it needs one to keep its state apart. Without a configuration file, that is the main module of an application, or else the current directory.
+ * Returns the path that identifies a project, if it needs one to keep its state apart. Without a configuration file,
+ * that is the main module of an application, or else the current directory.
  */
 export function projectOf(
   configuration: ClusterConfiguration,
@@ -36,9 +36,7 @@ export function checkProject(path: string, project: string): void {
   if (owner === project) return;
   throw new ConfigurationError(
     `Cannot use ${path}: it belongs to ${owner}, and neither project names its cluster. For a cluster of its own, ` +
-      `give this one a "cluster". If the project has moved, set its "stateDir" to ${
-        JSON.stringify(dirname(dirname(path)))
-      }.`,
+      `give this one a "cluster". If it has moved from there, delete ${recordOf(path)}.`,
   );
 }
 

@@ -99,7 +99,7 @@ export class Health {
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) {
       const awaitsUpgrade = check === "readyz" && awaitsUpgradeOfPeers(status, this.name);
-      if (!awaitsUpgrade) return text(503, noQuorum(status), TRY_AGAIN);
+      if (!awaitsUpgrade) return text(503, status.nodeInstanceNumber === 0 ? reasons : noQuorum(status), TRY_AGAIN);
       const obstacle = obstacleToUpgrade(publicStatus(status), this.name);
       if (obstacle === null) return text(200, "ok");
       return text(503, this.#reason({ code: "other_protocol", ...obstacle }, obstacle.next), TRY_AGAIN);

@@ -35,7 +35,9 @@ export interface ClusterConfiguration {
   readonly cluster: string;
   /** Whether the nodes only join an existing cluster and never bootstrap one. */
   readonly join: boolean;
-  /** Whether the nodes create the cluster by themselves, once all run and are empty. On one host, they do by default. */
+  /**
+   * Whether the nodes create the cluster by themselves, once all run and are empty. On one host, they do by default.
+   */
   readonly waitForAll?: boolean;
   /** The addresses of the 1 to 31 initial members. After bootstrap, the chain holds the member list. */
   readonly nodes: ReadonlyMap<string, NodeAddress>;

@@ -54,8 +54,8 @@ export function createSiblingFiles({ stateDir, cluster, founders, empty, machine
 }
 
 /**
- * Deletes the files that were created with this node's, but have no seat in the cluster that it has entered. Their nodes
- * keep their state elsewhere, and could otherwise be started from them, as a majority without data.
+ * Deletes the files that were created with this node's, but have no seat in the cluster that it has entered. Their
+ * nodes keep their state elsewhere, and could otherwise be started from them, as a majority without data.
  */
 export function removeUnusedSiblings({ path, machine }: StateStore, names: readonly string[], members: Members): void {
   for (const name of names) {

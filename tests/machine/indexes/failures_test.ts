@@ -55,7 +55,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, "BC ready, status fails: index_failed", "cards.byColumn", BAD_KEY, "private", "--repair");
     const { shown } = await observe(cluster);
     assertStringIncludes(shown, "cards.byColumn");
-    assertEquals(shown.match(/private|very|cards\//), null);
+    assertEquals(shown.match(/private|\bvery|cards\//), null);
     assertEquals(cluster.logged(`has failed on ${BAD_KEY}`).length, 1);
     assertOnlyOneIndexFails(cluster, "A");
     assertEquals(callAt(cluster, "A", "query", "count", "bad").answer, 1);

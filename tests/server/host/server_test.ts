@@ -167,7 +167,7 @@ systemTest(
     const client = await servers.client();
     // One node of three is not a quorum, so the request stays pending.
     const outcome = client.propose("x", { node: "A", timeoutMs: 1000 });
-    assertEquals((await client.get({ node: "A", local: true })).outcome, "value");
+    assertEquals((await client.status("A"))?.votes, false);
     assertEquals(await servers.stop("A"), null);
     assertEquals((await outcome).outcome, "unknown");
   },

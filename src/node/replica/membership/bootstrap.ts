@@ -182,7 +182,8 @@ export class Bootstrap {
     const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
     const start = `node ${name} has no state, and waits`;
     if (!this.#takesPart) return diagnostic("waiting", name, `${start} to be admitted${missing}`);
-    // A silent peer may have the data of an earlier cluster, so removing `join` is not suggested until all have answered.
+    // A silent peer may have the data of an earlier cluster, so removing `join` is not suggested until all have
+    // answered.
     if (joining.length > 0 && silent.length === 0) {
       const text = `${start}, because the option "join" keeps ${joining.join(", ")} out of a new cluster`;
       return diagnostic("waiting", name, text, `if the cluster is new, restart ${joining.join(", ")} without "join"`);

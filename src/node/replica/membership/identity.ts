@@ -141,8 +141,8 @@ export class Identity {
   get troubles(): Diagnostic[] {
     const { name, state: { clusterId } } = this.node;
     const text = `node ${name} has found the cluster with ID ${clusterId}, but no majority of it`;
-    const next = "start its members. " +
-      `If that cluster is obsolete, stop its nodes, and node ${name} turns to a running one in its configuration`;
+    const next = "start its members, or see `paxos doctor` if they have lost their state. " +
+      `If that cluster is obsolete, stop its nodes, and node ${name} joins a running one in its configuration`;
     return [
       ...this.isSearching ? [diagnostic("waiting", name, text, next)] : [],
       ...this.succession.troubles,
