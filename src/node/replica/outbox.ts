@@ -34,7 +34,7 @@ export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
    */
   constructor(
     name: string,
-    readonly maySend: (to: string, message: PeerMessage) => boolean = () => true,
+    readonly maySend: (message: PeerMessage) => boolean = () => true,
     private readonly node: { readonly state: { readonly clusterId?: string | undefined } } = { state: {} },
   ) {
     super(name);
@@ -43,7 +43,7 @@ export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
   /** Sends a message. A message to the node itself is delivered within the same step. */
   override send(to: string, message: PeerMessage, beforeSave = false): void {
     if (to === this.name) super.send(to, message);
-    else if (this.maySend(to, message)) super.send(to, this.#withClusterId(message), beforeSave);
+    else if (this.maySend(message)) super.send(to, this.#withClusterId(message), beforeSave);
   }
 
   /** All recipients of a broadcast get the same object, which hosts encode only once. */

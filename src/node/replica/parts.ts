@@ -69,7 +69,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   /** Effects waiting for the effect loop. */
   override readonly out: Outbox = new Outbox(
     this.name,
-    (to, message) => this.stateChecksums.allows(message) && this.transfer.allows(message),
+    (message) => this.stateChecksums.allows(message) && this.transfer.allows(message),
     this,
   );
   /**
