@@ -209,7 +209,7 @@ longTest("restore fills the store in one commit or not at all, and doctor then w
   assertMatch(`${tooLarge.code} ${tooLarge.noted[0]}`, /^1 the backup was not restored: the store would hold/);
   assertEquals((await run("kv list")).code, 1);
   assertEquals((await run("restore - --timeout 30s", file(5900))).code, 0);
-  const { entries } = JSON.parse((await run("kv list --json")).printed[0]!) as { entries: { revision: number }[] };
+  const { entries } = JSON.parse((await run("kv list --json")).printed.join("")) as { entries: { revision: number }[] };
   assertEquals([entries.length, new Set(entries.map(({ revision }) => revision)).size], [5900, 1]);
   assertMatch((await run("status")).printed.join("\n"), /^store: \d+ of 300000 bytes \(9\d %\), 5900 keys/m);
   const doctor = await run(`doctor --json --state-dir ${servers.directory}`);

@@ -139,7 +139,7 @@ Deno.test("an empty node sends clients elsewhere, blames no peer as its transfer
   cluster.isLost = (from, _to, { type }) => from === "C" && type === "position_request";
   const answers = cluster.request("C", { operation: "status", reach: true, requestId: "status" });
   cluster.fire("C", "fetch");
-  assert(cluster.runUntil(() => !node.state.members.isFounding, 300));
+  assert(cluster.runUntil(() => node.state.clusterId !== undefined, 300));
   assert(cluster.runUntil(() => node.voter.hasVote, 500));
   cluster.run(400);
   cluster.heal();

@@ -75,9 +75,11 @@ async function* life(stateDir) {
   assert.deepEqual([(await node.health()).status, (await node.metrics()).status], [200, 200]);
   yield "advance";
   await client.connect(Alarms).do("set", clock?.hasDate ? 60_000 : 0);
-  const lease = client.acquire("key", { ttlMs: 3_600_000, timeoutMs: clock ? 600_000 : 1 });
+  const held = await client.acquire("held", { ttlMs: 3_600_000 });
+  const lease = client.acquire("held", { ttlMs: 3_600_000, timeoutMs: clock ? 600_000 : 1 });
   clock?.tick(600_000);
   await assert.rejects(lease, /timeoutMs/);
+  await held.release();
   for await (const answer of client.connect(Alarms).watch("hasRung")) if (answer) break;
   yield "stop";
   const [early, , late] = await Promise.all([client.kv.put("key", "early"), node.stop(), client.kv.put("key", "late")]);

@@ -29,7 +29,7 @@ longTest("nodes with --listen and --http start before DNS works, and serve once 
   await Promise.all([serve(1, "0.0.0.0"), serve(2, "10.77.0.2"), serve(3, "::")]);
   for (const host of SERVERS) {
     await until("the node is live", async () => await curl(host, "/livez") === "ok\n");
-    assertMatch(await curl(host, "/readyz"), /reaches no quorum/);
+    assertMatch(await curl(host, "/readyz"), /^not_created: /);
   }
   const names = SERVERS.map((at) => `10.77.0.${at} db${at}\n`).join("");
   for (const host of [...SERVERS, CLIENT]) hosts.writeHostsFile(host, names);

@@ -42,6 +42,8 @@ export function selectionOf(
 function stepOf({ verb, key, value, flags, index, session }: Operation, keepRevision: boolean): KvStep {
   const set: Draft<Extract<KvStep, { op: "set" }>> = { op: "set", key, value };
   if (flags !== "0") set.flags = flags;
+  // The store takes a write with these flags for a contender's, and clients send back the flags that they have read.
+  if (isElectionFlags(flags)) set.ifExists = false;
   if (keepRevision) set.keepRevision = true;
   switch (verb) {
     // Locks are advisory: a plain write succeeds and keeps the holder.
@@ -80,20 +82,18 @@ export async function execute(
   operations: readonly Operation[],
   keepsRevisions = true,
 ): Promise<Committed> {
-  // The store takes a write with these flags for a contender's. Clients send back the flags that they have read.
-  const marked = operations.find(({ verb, flags }) => SETS.includes(verb) && isElectionFlags(flags));
-  if (marked) {
-    const advice = "use other flags and another key, or delete the key to evict its holder";
-    throw new RequestError(`the flags ${marked.flags} are reserved for paxos elect and acquire: ${advice}`, 403);
-  }
   const steps = operations.map((operation) => stepOf(operation, keepsRevisions));
   while (true) {
     const outcome = await commitWithLocks(access, steps);
-    if (outcome.outcome === "chosen" || outcome.failure !== "missing") return outcome;
-    const { verb, key } = operations[outcome.failedStep!]!;
-    if (verb !== "delete-cas") return outcome;
+    if (outcome.outcome === "chosen" || outcome.failedStep === undefined) return outcome;
+    const { verb, key, flags } = operations[outcome.failedStep]!;
+    if (outcome.failure === "mismatch" && SETS.includes(verb) && isElectionFlags(flags)) {
+      const advice = "use other flags and another key, or delete the key to evict its holder";
+      throw new RequestError(`the flags ${flags} are reserved for paxos elect and acquire: ${advice}`, 403);
+    }
+    if (outcome.failure !== "missing" || verb !== "delete-cas") return outcome;
     // In Consul, `delete-cas` succeeds if the key is absent, so retry with a check for absence. If the key has been
     // created meanwhile, it has a new index, and the operation is right to fail.
-    steps[outcome.failedStep!] = { op: "check", key, ifExists: false };
+    steps[outcome.failedStep] = { op: "check", key, ifExists: false };
   }
 }

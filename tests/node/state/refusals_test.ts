@@ -67,12 +67,18 @@ const EXAMPLES: { [K in Kind]: [Parameters<typeof REFUSALS[K]>, cause: string, t
     "refused",
     "the command x was stopped after 1 ms: check it for an endless loop, or raise the machine's timeLimitMs",
   ],
+  electionKey: [
+    ["x"],
+    "refused",
+    'the key "x" belongs to paxos elect or acquire: use another key, or delete it to evict its holder',
+  ],
   fatal: [[], "refused", "a node has crashed twice while it ran: check it for unbounded use of memory"],
 };
 
 const STEP_EXAMPLES: { [K in StepKind]: [Parameters<typeof STEP_FAILURES[K]>, string, string] } = {
   missing: [["x"], "missing", 'the key "x" does not exist'],
   exists: [["x"], "mismatch", 'the key "x" exists'],
+  elected: [["x"], "locked", 'an election holds the key "x"'],
   otherRevision: [["x", 2, 1], "mismatch", 'the key "x" has revision 2, not 1'],
   otherValue: [["x"], "mismatch", 'the key "x" has another value'],
   otherLease: [["x", "l"], "mismatch", 'the key "x" is not attached to lease l'],

@@ -52,7 +52,7 @@ systemTest("recover says whether its files are from a majority", async () => {
     ["B", "BC"].map((names) => succeed(servers, `recover A --dry-run ${from(servers, "cc7f528/killed", names)}`)),
   );
   assertStringIncludes(one!.printed[1]!, "disaster recovery, because the files are not from a majority");
-  assertStringIncludes(one!.printed[1]!, "the state file of A or C");
+  assertStringIncludes(one!.printed[1]!, "the original state file of A or C");
   assertStringIncludes(two!.printed[0]!, "the files of a majority show that the cluster chose nothing later");
 });
 
