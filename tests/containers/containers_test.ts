@@ -117,7 +117,7 @@ longTest(
         nodes.push(new Container(hosts, nodes.length + 1, image, { args, env, mounts }));
         if (nodes.length > 1) continue;
         await until("a lone node is unhealthy", () => check(0), {
-          holds: ({ code, stdout }) => code !== 0 && stdout.includes("no quorum"),
+          holds: ({ code, stdout }) => code !== 0 && stdout.includes(isRestart ? "no quorum" : "not_created"),
           intervalMs: 300,
         });
       }

@@ -69,7 +69,11 @@ export class Identity {
       if (peer?.conflict === "open") peer.conflict = "ended";
       return true;
     }
-    if (own === undefined) return type === "snapshot";
+    if (own === undefined) {
+      // A later member may be the only one in reach, and the node's `join` goes only to those in its configuration.
+      if (type === "sync" && !node.options.founders.has(from)) node.peerIsAhead(from);
+      return type === "snapshot";
+    }
     if (theirs === undefined) {
       if (type === "join" && message.for === undefined) node.sendSnapshot(from, message.memory);
       if (type === "sync") node.peerIsBehind(from);

@@ -163,3 +163,13 @@ Deno.test("the voter status follows a node through bootstrap, restart, disk loss
   assert(cluster.runUntil(() => cluster.retired.has("C")));
   assertEquals([voter.status, voter.hasVote], ["retired", false]);
 });
+
+Deno.test("an empty node is admitted through a member that its configuration does not list (M5)", () => {
+  const cluster = new VirtualCluster();
+  cluster.start("D", { join: true });
+  assert(cluster.runUntil(() => cluster.node("D").hasVote));
+  cluster.wipe("B");
+  for (const other of "AC") cluster.cut("B", other);
+  cluster.start("B");
+  assert(cluster.runUntil(() => cluster.node("B").voter.isMember, 20_000));
+});
