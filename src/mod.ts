@@ -98,7 +98,7 @@
  *
  * @module
  */
-import { ReplicatedValue } from "./node/service/replicated_value.ts";
+import { ReplicatedValue } from "./node/replicated_value.ts";
 import type { Constructor } from "./paxos/strategies/constructor.ts";
 import { type Followed, Following } from "./node/strategies/lease/following.ts";
 import { type Leasing, MasterLease } from "./node/strategies/lease/master_lease.ts";
@@ -108,7 +108,7 @@ import { LeadershipTransfer } from "./node/strategies/lease/leadership_transfer.
 import { type Leading, StableLeader } from "./node/strategies/stable_leader.ts";
 import { Synchronization as synchronization } from "./paxos/strategies/synchronization.ts";
 import { SingleRoundTrip as singleRoundTrip } from "./paxos/strategies/single_round_trip.ts";
-import type { Chain } from "./node/replica/chain.ts";
+import type { Chain } from "./node/chain.ts";
 
 // These three strategies work on any `BaseChain`. Their public types name `Chain`, which programs derive their own
 // types from.
@@ -147,29 +147,29 @@ export class MasterNode extends MasterNodeBase {}
 export { Following, LeadershipTransfer, MasterLease, ReplicatedValue, StableLeader, Thrifty };
 export type { Leading };
 export { DistinguishedLearner } from "./node/strategies/distinguished_learner.ts";
-export { EffectLoop } from "./node/replica/effect_loop.ts";
-export { describeEntry } from "./node/state/entry.ts";
-export { DEFAULT_SETTINGS } from "./node/replica/ports.ts";
+export { EffectLoop } from "./node/effect_loop.ts";
+export { describeEntry } from "./store/entry.ts";
+export { DEFAULT_SETTINGS } from "./node/ports.ts";
 
 // The types that a strategy or a host needs.
 export type * from "./paxos/core.ts";
 export type { BaseChain } from "./paxos/chain/chain.ts";
 export type { BaseSnapshotMessage } from "./paxos/chain/messages.ts";
 export type { Chain };
-export type { ChainState, Snapshot } from "./node/apply/chain_state.ts";
-export type { Replicable } from "./node/machine/replicated/program.ts";
-export type { PeerMessage } from "./node/protocol/messages.ts";
-export type { ClientRequest, ClientResponse } from "./node/protocol/requests.ts";
-export type { NodeState } from "./node/replica/node_state.ts";
-export type { Announcement, Effect, Env, Input, NodeOptions, Outside, Settings, Store } from "./node/replica/ports.ts";
-export type { Entry, Update } from "./node/state/entry.ts";
+export type { ChainState, Snapshot } from "./store/chain_state.ts";
+export type { Replicable } from "./machine/program.ts";
+export type { PeerMessage } from "./protocol/messages.ts";
+export type { ClientRequest, ClientResponse } from "./protocol/requests.ts";
+export type { NodeState } from "./node/node_state.ts";
+export type { Announcement, Effect, Env, Input, NodeOptions, Outside, Settings, Store } from "./node/ports.ts";
+export type { Entry, Update } from "./store/entry.ts";
 export type { Followed } from "./node/strategies/lease/following.ts";
 export type { Leasing } from "./node/strategies/lease/master_lease.ts";
 export type { Constructor } from "./paxos/strategies/constructor.ts";
 export type { Resolving } from "./paxos/strategies/resolution.ts";
 
 // The types that the ones above mention.
-export type { Hello, PeerProgress, Progress, StateChecksum } from "./node/protocol/heartbeat.ts";
+export type { Hello, PeerProgress, Progress, StateChecksum } from "./protocol/heartbeat.ts";
 export type {
   Applicant,
   ChainMessage,
@@ -178,8 +178,8 @@ export type {
   Place,
   SnapshotMessage,
   SyncMessage,
-} from "./node/protocol/messages.ts";
-export type { Position, PositionMessage, PositionRequestMessage } from "./node/protocol/positions.ts";
+} from "./protocol/messages.ts";
+export type { Position, PositionMessage, PositionRequestMessage } from "./protocol/positions.ts";
 export type {
   AdvanceRequest,
   ChangesRequest,
@@ -194,7 +194,7 @@ export type {
   Request,
   StatusRequest,
   WatchRequest,
-} from "./node/protocol/requests.ts";
+} from "./protocol/requests.ts";
 export type {
   ChangesResult,
   ClientResult,
@@ -210,16 +210,16 @@ export type {
   StatusResult,
   UpdatesResult,
   ValueResult,
-} from "./node/protocol/responses.ts";
-export type { Steppable } from "./node/replica/effect_loop.ts";
-export type { LeaseGuard } from "./node/replica/lease_guard.ts";
-export type { Outbox } from "./node/replica/outbox.ts";
-export type { Parts } from "./node/replica/parts.ts";
-export type { ClientAddress, LeaseEvent } from "./node/replica/ports.ts";
-export type { Holder, SessionTag } from "./node/state/entry.ts";
-export type { Member, MemberChange, MemberList, Members } from "./node/state/members.ts";
-export type { SessionsState, SessionState, UpdateResult } from "./node/state/session_records.ts";
-export type { Applied, Command, RunningMachine } from "./node/state/state_machine.ts";
+} from "./protocol/responses.ts";
+export type { Steppable } from "./node/effect_loop.ts";
+export type { LeaseGuard } from "./node/membership/lease_guard.ts";
+export type { Outbox } from "./node/outbox.ts";
+export type { Parts } from "./node/parts.ts";
+export type { ClientAddress, LeaseEvent } from "./node/ports.ts";
+export type { Holder, SessionTag } from "./store/entry.ts";
+export type { Member, MemberChange, MemberList, Members } from "./store/members.ts";
+export type { SessionsState, SessionState, UpdateResult } from "./store/session_records.ts";
+export type { Applied, Command, RunningMachine } from "./store/state_machine.ts";
 export type {
   CheckStep,
   DeleteStep,
@@ -236,7 +236,7 @@ export type {
   Step,
   StepFailure,
   Tombstone,
-} from "./node/state/store/steps.ts";
+} from "./store/steps.ts";
 export type { Lease, LeaseState } from "./node/strategies/lease/lease.ts";
 export type { ReplicatedState } from "./paxos/chain/chain.ts";
 export type { BaseEffectLoop } from "./paxos/chain/effect_loop.ts";
@@ -262,6 +262,6 @@ export type {
   StoreUsage,
   TransferReport,
   VersionReport,
-} from "./node/protocol/status_reports.ts";
-export type { Decision, PromiseRecord } from "./node/protocol/decision.ts";
-export type { Diagnostic, DiagnosticKind } from "./node/protocol/diagnostic.ts";
+} from "./protocol/status_reports.ts";
+export type { Decision, PromiseRecord } from "./protocol/decision.ts";
+export type { Diagnostic, DiagnosticKind } from "./protocol/diagnostic.ts";

@@ -1,5 +1,5 @@
 import type { GetOutcome } from "../client/client.ts";
-import { ALL_VALUES } from "../node/state/limits.ts";
+import { ALL_VALUES } from "../store/limits.ts";
 import { failedQueryToJson } from "../server/http/json.ts";
 import { refuseSeveral, timeoutMs } from "./shared/arguments.ts";
 import { TIMEOUT, withClient } from "./shared/cluster.ts";
@@ -10,8 +10,8 @@ import { keyField, textField } from "./shared/listing.ts";
 import { reportFailedRead } from "./shared/requests.ts";
 import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
-import { fromJson } from "../node/state/json.ts";
-import { nextPageCall } from "../node/state/calls.ts";
+import { fromJson } from "../common/json.ts";
+import { nextPageCall } from "../machine/run/call.ts";
 
 /** How long `--all` may take to look for binary values. */
 const NOTE_MS = 1000;

@@ -1,4 +1,4 @@
-import { DEFAULT_SETTINGS, type Settings } from "../node/replica/ports.ts";
+import { DEFAULT_SETTINGS, type Settings } from "../node/ports.ts";
 import {
   builtInConfiguration,
   type ClusterConfiguration,

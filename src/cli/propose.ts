@@ -1,7 +1,7 @@
 import type { PaxosClient, ProposeOptions, ProposeOutcome } from "../client/client.ts";
 import { textOf } from "../client/kv/encoding.ts";
 import { outcomeToJson, withKind } from "../server/http/json.ts";
-import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../node/state/limits.ts";
+import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../store/limits.ts";
 import { UsageError } from "../system/platform/errors.ts";
 import { integerInRange, LITERAL, refuseGarbled, refuseSeveral } from "./shared/arguments.ts";
 import { withClient, WRITE_TIMEOUT, writeTimeout } from "./shared/cluster.ts";
@@ -11,7 +11,7 @@ import { within } from "../system/platform/within.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
 import type { Terminal } from "./shared/terminal.ts";
-import { nextPageCall } from "../node/state/calls.ts";
+import { nextPageCall } from "../machine/run/call.ts";
 import { idempotencyOptions } from "../client/calls/writes.ts";
 
 const MEMBERS_WRITE_TIMEOUT_MS = 500;

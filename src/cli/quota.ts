@@ -1,5 +1,5 @@
 import type { QuotaOutcome } from "../client/client.ts";
-import { formatBytes } from "../node/state/byte_sizes.ts";
+import { formatBytes } from "../common/byte_sizes.ts";
 import { parseQuota } from "./shared/byte_size.ts";
 import { callOf, TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, QUIET } from "./shared/command.ts";

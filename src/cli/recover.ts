@@ -1,8 +1,8 @@
-import type { OnProgress } from "../client/backup/item.ts";
-import type { Segment } from "../node/replica/log/segment.ts";
+import type { OnProgress } from "../backup/item.ts";
+import type { Segment } from "../node/log/segment.ts";
 import { nodeAddress } from "../system/config/configuration.ts";
 import { writeAddress } from "../system/net/addresses.ts";
-import { instanceAfterRecovery, MAX_SKIP_TO } from "../node/protocol/instance_numbers.ts";
+import { instanceAfterRecovery, MAX_SKIP_TO } from "../protocol/instance_numbers.ts";
 import { ConfigurationError, ignoreErrors, UsageError } from "../system/platform/errors.ts";
 import { exists } from "../system/storage/atomic_file.ts";
 import { installState, recoveredState, type Survivor } from "../system/storage/recovery.ts";

@@ -3,9 +3,9 @@ import { AT, inputOf } from "./backup/open_input.ts";
 import { Deletion } from "./backup/deletion.ts";
 import { parseStrip, selectItems } from "./backup/selection.ts";
 import { LOAD_EXIT_CODES, LOAD_OPTIONS, LoadCommand } from "./backup/load_command.ts";
-import { readIfArchive } from "../client/backup/archive/reader.ts";
-import { exportFormat, readAs } from "../client/backup/import/formats.ts";
-import type { Backup } from "../client/backup/item.ts";
+import { readIfArchive } from "../backup/archive/reader.ts";
+import { exportFormat, readAs } from "../backup/import/formats.ts";
+import type { Backup } from "../backup/item.ts";
 import { type Command, command } from "./shared/command.ts";
 
 export const restore: Command = command({

@@ -1,5 +1,5 @@
 // `paxos status --saved`: prints what a node has on its disk, without asking the node or changing its files.
-import { type Owner, StateDamage } from "../node/replica/node_state.ts";
+import { type Owner, StateDamage } from "../node/node_state.ts";
 import { proposalIdToJson } from "../server/http/field_json.ts";
 import { type ClusterConfiguration, loadConfiguration, nodeAddress } from "../system/config/configuration.ts";
 import { ENVIRONMENT_SOURCE, forNode, readVariable } from "../system/config/environment.ts";

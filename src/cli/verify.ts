@@ -1,11 +1,11 @@
-import { isDatabase, notAnArchive } from "../client/backup/archive/database.ts";
-import { exportFormat, readAs } from "../client/backup/import/formats.ts";
-import { type Backup, quotaFor } from "../client/backup/item.ts";
-import { firstOfMachine, headerProblem, machineOf } from "../client/backup/machine_header.ts";
-import { sizeOf } from "../client/backup/plan.ts";
+import { isDatabase, notAnArchive } from "../backup/archive/database.ts";
+import { exportFormat, readAs } from "../backup/import/formats.ts";
+import { type Backup, quotaFor } from "../backup/item.ts";
+import { firstOfMachine, headerProblem, machineOf } from "../backup/machine_header.ts";
+import { sizeOf } from "../backup/plan.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
-import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../node/state/limits.ts";
-import { REFUSALS } from "../node/state/refusals.ts";
+import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../store/limits.ts";
+import { REFUSALS } from "../store/refusals.ts";
 import { AT, inputOf } from "./backup/open_input.ts";
 import { TaskProgress } from "./backup/task_progress.ts";
 import { verifyArchive } from "./backup/verify_archive.ts";

@@ -38,11 +38,11 @@ export type {
   SetStep,
   Step,
   StepFailure,
-} from "../node/state/store/steps.ts";
+} from "../store/steps.ts";
 export type { UpdateOptions } from "./api/options.ts";
 export type { CreateOutcome, FailureKind, QuotaOutcome, UpdateOutcome } from "./api/outcomes.ts";
 export type { ValueChange } from "./calls/update.ts";
-export type { Answer, Arguments, Names } from "../machine/definition.ts";
+export type { Answer, Arguments, Names } from "../machine/define/definition.ts";
 export type {
   CapacityReport,
   PeerReport,
@@ -52,15 +52,15 @@ export type {
   StoreUsage,
   TransferReport,
   VersionReport,
-} from "../node/protocol/requests.ts";
-export type { Decision, PromiseRecord } from "../node/protocol/decision.ts";
-export type { Member } from "../node/state/members.ts";
-export type { Diagnostic, DiagnosticKind } from "../node/protocol/diagnostic.ts";
+} from "../protocol/requests.ts";
+export type { Decision, PromiseRecord } from "../protocol/decision.ts";
+export type { Member } from "../store/members.ts";
+export type { Diagnostic, DiagnosticKind } from "../protocol/diagnostic.ts";
 export type { ProposalId } from "../paxos/instance/proposal_id.ts";
 export type { HttpAccess } from "../system/config/configuration.ts";
 
 // The types of internal fields. The declarations of a program that spreads options or outcomes must name them.
 export type { LocalNode } from "./api/local_node.ts";
 export type { OutcomeCode } from "./api/outcomes.ts";
-export type { TimerReport } from "../node/protocol/responses.ts";
-export type { Predecessor } from "../node/protocol/successor.ts";
+export type { TimerReport } from "../protocol/responses.ts";
+export type { Predecessor } from "../protocol/successor.ts";

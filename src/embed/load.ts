@@ -1,7 +1,7 @@
-import { readSavedStore } from "../client/backup/saved_store.ts";
-import { standaloneOf } from "../machine/keyed/standalone.ts";
-import { DEFAULT_QUOTA_BYTES } from "../node/state/limits.ts";
-import { PLACE } from "../node/state/state_machine.ts";
+import { readSavedStore } from "../backup/saved_store.ts";
+import { standaloneOf } from "../machine/define/standalone.ts";
+import { DEFAULT_QUOTA_BYTES } from "../store/limits.ts";
+import { PLACE } from "../store/state_machine.ts";
 import type { MachineInstance } from "./run_options.ts";
 
 /**

@@ -32,7 +32,7 @@
  * @module
  */
 import { FollowingNode, MasterNode } from "../mod.ts";
-import { programOf } from "../node/machine/replicated/program.ts";
+import { programOf } from "../machine/program.ts";
 import { type NodeAddress, parseAddress } from "../system/net/addresses.ts";
 import {
   builtInConfiguration,
@@ -67,7 +67,7 @@ import { checkOptions, type ClusterDescription, type MachineInstance, type RunOp
 
 export { load } from "./load.ts";
 export type { ClusterDescription, MachineInstance, RunOptions } from "./run_options.ts";
-export type { KeyedInstance, Schema } from "../machine/keyed/definition.ts";
+export type { KeyedInstance, Schema } from "../machine/define/collection_types.ts";
 export type { Announcement, NodeState, Settings } from "../mod.ts";
 export type { NodeEvent } from "../server/host/log.ts";
 export type { NodeAddress } from "../system/net/addresses.ts";

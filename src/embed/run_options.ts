@@ -1,6 +1,6 @@
 // The options of `runNode`.
-import type { KeyedInstance, Schema } from "../machine/keyed/definition.ts";
-import type { Settings } from "../node/replica/ports.ts";
+import type { KeyedInstance, Schema } from "../machine/define/collection_types.ts";
+import type { Settings } from "../node/ports.ts";
 import type { NodeEvent } from "../server/host/log.ts";
 import { CLUSTER_KEYS } from "../system/config/environment.ts";
 import type { NodeAddress } from "../system/net/addresses.ts";

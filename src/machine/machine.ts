@@ -98,26 +98,26 @@
  *
  * @module
  */
-import { KeyedMachine } from "./keyed/keyed_machine.ts";
-import { Declaration } from "./keyed/declaration.ts";
-import type * as keyed from "./keyed/definition.ts";
-import type * as types from "./option_types.ts";
-import { definitionOf } from "./options.ts";
+import { KeyedMachine } from "./define/keyed_machine.ts";
+import { Declaration } from "./define/declaration.ts";
+import type * as keyed from "./define/collection_types.ts";
+import type * as types from "./define/option_types.ts";
+import { definitionOf } from "./define/options.ts";
 
-export type * from "./definition.ts";
-export type * from "./keyed/definition.ts";
+export type * from "./define/definition.ts";
+export type * from "./define/collection_types.ts";
 export type * from "./actions/definition.ts";
-export type * from "./option_types.ts";
+export type * from "./define/option_types.ts";
 export { action } from "./actions/declaration.ts";
 export { claimActions } from "./actions/testing.ts";
-export { collectionsOf, enforceLimits } from "./keyed/standalone.ts";
+export { collectionsOf, enforceLimits } from "./define/standalone.ts";
 export { migrate, type OldData } from "./migrations/migrate.ts";
 export { each, eachTimer, walk } from "./migrations/steps.ts";
-export { Refusal } from "./refusal.ts";
-export { type StandardSchema, withSchema } from "./schema.ts";
+export { Refusal } from "./define/refusal.ts";
+export { type StandardSchema, withSchema } from "./define/schema.ts";
 export { setTime } from "./timers/set_time.ts";
-export type { Applied, Command } from "../node/state/state_machine.ts";
-export type { Replicable } from "../node/machine/replicated/program.ts";
+export type { Applied, Command } from "../store/state_machine.ts";
+export type { Replicable } from "./program.ts";
 
 /**
  * Declares a {@link Collection}. Give it schemas, as in `collection({ key: z.string(), value: Order })`, so that a node

@@ -105,8 +105,8 @@ export { Search } from "./storms/search.ts";
 export { type SentMessage, TestCluster } from "./world/test_cluster.ts";
 export type { Genes, StormResult, Subject } from "./storms/storm.ts";
 export type { ExtraFault } from "./faults/extra_faults.ts";
-export type { Clocks } from "../node/replica/clock.ts";
-export type { Owner } from "../node/replica/node_state.ts";
+export type { Clocks } from "../node/clock.ts";
+export type { Owner } from "../node/node_state.ts";
 export type { Shortcut } from "./world/world_options.ts";
 export type { Violation, WorldEvent } from "./world/events.ts";
 export type { Creation } from "./world/bootstrap.ts";
@@ -114,7 +114,7 @@ export type { Cluster, Machine } from "./world/cluster.ts";
 export type { Clock, Host, HostOptions, NodeClass } from "./world/host.ts";
 export type { Content, Datagram } from "./world/datagram.ts";
 export type { SimDisk, Writing } from "./world/disk.ts";
-export type { Random } from "../machine/random.ts";
+export type { Random } from "../machine/define/random.ts";
 export type {
   ClientOperation,
   CompareAndSetOperation,
@@ -131,4 +131,4 @@ export type { Style } from "./report/diagram.ts";
 export { traceStorm, type TraceTitle } from "./report/trace.ts";
 export { type Bug, nodeWith, type Roles, type Slip } from "./bugs/bug.ts";
 export { findBug } from "./bugs/index.ts";
-export type { Decoded, Sender } from "../node/wire/datagram.ts";
+export type { Decoded, Sender } from "../protocol/wire/datagram.ts";

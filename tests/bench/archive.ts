@@ -5,12 +5,12 @@
 // It runs with a tenth of the keys, and then with all. Each archive gets ten changes for each key, in random order.
 // Then 64 writers put one key at a time. The follower's CPU time and memory come from /proc, so this needs Linux.
 import { parseArgs } from "node:util";
-import { readArchive } from "../../src/client/backup/archive/database.ts";
-import { readIfArchive } from "../../src/client/backup/archive/reader.ts";
-import { readAs } from "../../src/client/backup/import/formats.ts";
-import { fileInput } from "../../src/client/backup/input.ts";
-import type { Backup } from "../../src/client/backup/item.ts";
-import { Random } from "../../src/machine/random.ts";
+import { readArchive } from "../../src/backup/archive/database.ts";
+import { readIfArchive } from "../../src/backup/archive/reader.ts";
+import { readAs } from "../../src/backup/import/formats.ts";
+import { fileInput } from "../../src/backup/input.ts";
+import type { Backup } from "../../src/backup/item.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { Cluster } from "../support/cluster.ts";
 import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";

@@ -12,7 +12,7 @@
 // them down, and skips the pauses.
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { MAX_KEYS, MAX_QUOTA_BYTES } from "../../src/node/state/limits.ts";
+import { MAX_KEYS, MAX_QUOTA_BYTES } from "../../src/store/limits.ts";
 import { until } from "../support/until.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
 import { CLIENTS, DataSet, KEY_OVERHEAD_BYTES, keyOf } from "./data_set.ts";

@@ -1,6 +1,6 @@
 // paxos and etcd behind one interface. Each has three nodes on loopback, and its clients share one connection per node.
-import type { Update } from "../../src/node/state/entry.ts";
-import type { ClientResponse } from "../../src/node/protocol/requests.ts";
+import type { Update } from "../../src/store/entry.ts";
+import type { ClientResponse } from "../../src/protocol/requests.ts";
 import type { Cluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";

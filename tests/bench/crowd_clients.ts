@@ -1,7 +1,7 @@
 // Simple clients, as a third party would write them from protocol.md: no batching, and one write at a time.
 import { addressAt } from "../../src/cli/bench/baseline_node.ts";
 import type { Question } from "../../src/client/transport/exchange.ts";
-import type { ClientResponse } from "../../src/node/protocol/requests.ts";
+import type { ClientResponse } from "../../src/protocol/requests.ts";
 import { type DatagramSocket, openSocket, receiveAll } from "../../src/system/net/datagram_socket.ts";
 import { call, EtcdConnection, field } from "./etcd_connection.ts";
 

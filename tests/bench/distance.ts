@@ -10,7 +10,7 @@
 // More `--rounds` give more samples: a round has 20 writes in the rows "now and then", three kills in the last row, and
 // 1.5 seconds in the others. `--rtt 0` joins the hosts without a delay.
 import { parseArgs } from "node:util";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { Hosts } from "../network/hosts.ts";
 import { calibrateDelay, measureRoundTrip } from "../network/round_trip.ts";
 import { enterPrivateNetwork } from "../network/shaping.ts";

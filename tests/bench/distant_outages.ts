@@ -1,5 +1,5 @@
 // The row of the distance benchmark in which the leader is killed.
-import type { Random } from "../../src/machine/random.ts";
+import type { Random } from "../../src/machine/define/random.ts";
 import { sleep } from "../support/until.ts";
 import type { DistantCluster } from "./distant_clusters.ts";
 

@@ -9,7 +9,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { parseArgs } from "node:util";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { runOrThrow } from "../network/hosts.ts";
 import { enterPrivateNetwork } from "../network/shaping.ts";
 import { sleep } from "../support/until.ts";

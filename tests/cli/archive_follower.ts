@@ -1,6 +1,6 @@
-import { readArchive } from "../../src/client/backup/archive/database.ts";
-import { Follower, type FollowOptions } from "../../src/client/backup/archive/follower.ts";
-import { ArchiveWriter } from "../../src/client/backup/archive/writer.ts";
+import { readArchive } from "../../src/backup/archive/database.ts";
+import { Follower, type FollowOptions } from "../../src/backup/archive/follower.ts";
+import { ArchiveWriter } from "../../src/backup/archive/writer.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
 import { assert } from "../assert.ts";
 import { until } from "../support/until.ts";

@@ -2,8 +2,8 @@
 import { cpSync, rmSync } from "node:fs";
 import { load } from "../../src/embed/run_node.ts";
 import { collection, collectionsOf, machine } from "../../src/machine/machine.ts";
-import { ReadError } from "../../src/client/backup/store_contents.ts";
-import { revisionAt } from "../../src/node/state/store/steps.ts";
+import { ReadError } from "../../src/backup/store_contents.ts";
+import { revisionAt } from "../../src/store/steps.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
 import { longTest, succeeds, systemTest } from "../permissions.ts";
 import { startWithTokens } from "../server/http/token_cluster.ts";

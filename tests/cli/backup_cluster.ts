@@ -1,4 +1,4 @@
-import { MachineRestore } from "../../src/client/backup/machine_restore.ts";
+import { MachineRestore } from "../../src/backup/machine_restore.ts";
 import { assertEquals } from "../assert.ts";
 import { Servers, type StartOptions } from "../support/servers.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";

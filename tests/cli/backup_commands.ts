@@ -1,7 +1,7 @@
 // Runs `backup`, `restore` and `recover` against servers in this process, and inspects their files.
-import { withContents } from "../../src/node/replica/log/change_log.ts";
-import type { Contents } from "../../src/node/state/store/contents.ts";
-import { type Head, MISSING } from "../../src/node/state/snapshot.ts";
+import { withContents } from "../../src/node/log/change_log.ts";
+import type { Contents } from "../../src/store/rows/contents.ts";
+import { type Head, MISSING } from "../../src/store/snapshot.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";
 import { SegmentStore } from "../../src/system/storage/segment_files.ts";
 import { assertEquals } from "../assert.ts";

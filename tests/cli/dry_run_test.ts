@@ -1,7 +1,7 @@
 // The dry run of `paxos sim --node` finds common state machine bugs and shrinks them to a few commands.
 import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
 import { collection, type CommandContext, machine } from "../../src/machine/machine.ts";
-import type { Replicable } from "../../src/node/machine/replicated/program.ts";
+import type { Replicable } from "../../src/machine/program.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 
 /** Defines a state machine over a list of names, with `more` as the command under test. */

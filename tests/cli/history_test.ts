@@ -1,6 +1,6 @@
 // `kv history`, `kv get --revision` and `kv rollback`.
 import { type KvPutOptions, PaxosClient } from "../../src/client/client.ts";
-import { ELECTION_FLAGS } from "../../src/node/state/store/row.ts";
+import { ELECTION_FLAGS } from "../../src/store/rows/row.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { readFile } from "../support/imported_files.ts";

@@ -1,8 +1,8 @@
 // Input that has passed through a Windows shell, or comes from Consul or etcd.
 import { Buffer } from "node:buffer";
 import { gzipSync } from "node:zlib";
-import { anyFormat, exportFormat, readAs } from "../../src/client/backup/import/formats.ts";
-import { Random } from "../../src/machine/random.ts";
+import { anyFormat, exportFormat, readAs } from "../../src/backup/import/formats.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { ConfigurationError } from "../../src/system/platform/errors.ts";
 import { assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";

@@ -1,5 +1,5 @@
 import { flagsFor } from "../../src/client/leases/claim.ts";
-import { ELECTION_FLAGS } from "../../src/node/state/store/row.ts";
+import { ELECTION_FLAGS } from "../../src/store/rows/row.ts";
 import { assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";

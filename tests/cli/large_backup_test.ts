@@ -1,6 +1,6 @@
 // `backup`, `restore` and `recover` with stores of many pages and segments.
 import { writeFile } from "../../src/cli/backup/output.ts";
-import { copyStore, InconsistentCopy } from "../../src/client/backup/store_copy.ts";
+import { copyStore, InconsistentCopy } from "../../src/backup/store_copy.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
 import { platform } from "../../src/system/platform/platform.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";

@@ -1,5 +1,5 @@
 import { collection, machine } from "@paxos/paxos/machine";
-import { planWrites } from "../../src/client/backup/plan.ts";
+import { planWrites } from "../../src/backup/plan.ts";
 import { Health } from "../../src/server/http/health.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";

@@ -4,7 +4,7 @@ import { boardWith } from "../machine/indexes/boards.ts";
 import { BY_PRICE, Euros } from "../machine/shops.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { fileOf, start } from "./backup_cluster.ts";
-import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
+import { encodeKey } from "../../src/machine/define/key_encoding.ts";
 
 /** An embedded node deploys a version only with a `buildId`. */
 const ByPrice = machine({ ...BY_PRICE, buildId: "by price" });

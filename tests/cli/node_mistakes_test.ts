@@ -203,7 +203,7 @@ systemTest("serve warns of a NaN delay with its line, and carries on", async () 
 Deno.test("an uncaught error from the client library is the state machine's, and one from the node is not", () => {
   const from = (file: string) =>
     Object.assign(new Error("x"), { stack: `Error: x\n    at f (${import.meta.resolve(`../../src/${file}`)}:1:1)` });
-  assertEquals(["client/client.ts", "node/replica/chain.ts"].map((file) => isOurFault(from(file), "/m.ts")), [
+  assertEquals(["client/client.ts", "node/chain.ts"].map((file) => isOurFault(from(file), "/m.ts")), [
     false,
     true,
   ]);

@@ -5,7 +5,7 @@ import { withClient } from "../../src/cli/shared/cluster.ts";
 import type { Command } from "../../src/cli/shared/command.ts";
 import { watch } from "../../src/cli/watch/watch.ts";
 import { ReportedError, UsageError } from "../../src/system/platform/errors.ts";
-import { ELECTION_FLAGS } from "../../src/node/state/store/row.ts";
+import { ELECTION_FLAGS } from "../../src/store/rows/row.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { CLUSTER, Site } from "../operator/site.ts";
 import { longTest, systemTest } from "../permissions.ts";

@@ -1,8 +1,8 @@
 // `paxos quota`, and what a full store answers.
 import { parseQuota } from "../../src/cli/shared/byte_size.ts";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { UsageError } from "../../src/system/platform/errors.ts";
-import { formatBytes } from "../../src/node/state/byte_sizes.ts";
+import { formatBytes } from "../../src/common/byte_sizes.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";

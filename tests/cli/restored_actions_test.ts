@@ -1,6 +1,6 @@
 import { load } from "../../src/embed/run_node.ts";
 import { action, collection, machine, setTime } from "../../src/machine/machine.ts";
-import type { Row } from "../../src/node/state/store/steps.ts";
+import type { Row } from "../../src/store/steps.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { FINAL, Post, recording, StandalonePost, START_MS } from "../machine/actions/post.ts";

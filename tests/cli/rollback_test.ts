@@ -1,9 +1,9 @@
-import { Loader } from "../../src/client/backup/load.ts";
+import { Loader } from "../../src/backup/load.ts";
 import { writeFile } from "../../src/cli/backup/output.ts";
-import { planWrites } from "../../src/client/backup/plan.ts";
+import { planWrites } from "../../src/backup/plan.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
 import { HolderWrites } from "../../src/client/leases/holder_writes.ts";
-import { ELECTION_FLAGS } from "../../src/node/state/store/row.ts";
+import { ELECTION_FLAGS } from "../../src/store/rows/row.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";

@@ -1,7 +1,7 @@
 // `paxos status --saved`, on recorded state files and on those of running nodes.
 import { cpSync, readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import type { NodeState } from "../../src/node/replica/node_state.ts";
+import type { NodeState } from "../../src/node/node_state.ts";
 import { readStoredFile } from "../../src/system/storage/legacy/stored_file.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";
 import { REAL_HOST, StateStore } from "../../src/system/storage/state_store.ts";

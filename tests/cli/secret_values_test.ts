@@ -1,8 +1,8 @@
 // With a secret, values go only to its holders and to tokens. Each HTTP route is checked in routes_test.ts.
 import type { PaxosClient } from "../../src/client/client.ts";
 import { type NodeEvent, runNode } from "../../src/embed/run_node.ts";
-import { diagnostic } from "../../src/node/protocol/diagnostic.ts";
-import { describeWithoutValues } from "../../src/node/state/machine_errors.ts";
+import { diagnostic } from "../../src/protocol/diagnostic.ts";
+import { describeWithoutValues } from "../../src/machine/run/machine_errors.ts";
 import { withoutValues } from "../../src/server/host/without_values.ts";
 import { Health } from "../../src/server/http/health.ts";
 import { fromFileUrl } from "../../src/system/platform/paths.ts";

@@ -2,7 +2,7 @@
 import { boundSampleOf } from "../../src/cli/sim/bound_samples.ts";
 import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
 import { collection, each, machine } from "../../src/machine/machine.ts";
-import type { Replicable } from "../../src/node/machine/replicated/program.ts";
+import type { Replicable } from "../../src/machine/program.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 

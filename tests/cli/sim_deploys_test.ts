@@ -14,7 +14,7 @@ import {
   walk,
   withSchema,
 } from "../../src/machine/machine.ts";
-import type { Replicable } from "../../src/node/machine/replicated/program.ts";
+import type { Replicable } from "../../src/machine/program.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 

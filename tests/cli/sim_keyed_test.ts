@@ -16,11 +16,11 @@ import { replay } from "../../src/sim/shrink/replay.ts";
 import { record } from "../../src/sim/shrink/schedule.ts";
 import { shrink } from "../../src/sim/shrink/shrink.ts";
 import { runStorm, Storm, type Subject } from "../../src/sim/storms/storm.ts";
-import type { Replicable } from "../../src/node/machine/replicated/program.ts";
+import type { Replicable } from "../../src/machine/program.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { addBallast } from "./ballast.ts";
-import { isFetch } from "../../src/node/protocol/sync.ts";
+import { isFetch } from "../../src/protocol/sync.ts";
 
 type MachineClass = new () => Replicable;
 type Counts = typeof Correct.definition.collections;

@@ -7,7 +7,7 @@ import { definitionOf } from "../../src/cli/sim/machine_definition.ts";
 import { collection, each, machine } from "../../src/machine/machine.ts";
 import { PLAIN } from "../../src/sim/bugs/bug.ts";
 import { runStorm } from "../../src/sim/storms/storm.ts";
-import type { Replicable } from "../../src/node/machine/replicated/program.ts";
+import type { Replicable } from "../../src/machine/program.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 

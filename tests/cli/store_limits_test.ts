@@ -1,9 +1,9 @@
 // Commands at the edges of a store: the largest value, unprintable keys, and a store that is written all the time.
-import { copyStore, InconsistentCopy } from "../../src/client/backup/store_copy.ts";
+import { copyStore, InconsistentCopy } from "../../src/backup/store_copy.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
 import { entryOf } from "../../src/client/kv/encoding.ts";
-import { MAX_UPDATE_BYTES } from "../../src/node/state/limits.ts";
-import { revisionAt } from "../../src/node/state/store/steps.ts";
+import { MAX_UPDATE_BYTES } from "../../src/store/limits.ts";
+import { revisionAt } from "../../src/store/steps.ts";
 import { assert, assertEquals, assertRejects } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";

@@ -1,7 +1,7 @@
 import { ConfigurationError, PaxosClient, type ProposeOutcome, type StatusResult } from "../../src/client/client.ts";
-import type { ClientResult } from "../../src/node/protocol/requests.ts";
+import type { ClientResult } from "../../src/protocol/requests.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
-import { RESPONSES } from "../node/wire/samples.ts";
+import { RESPONSES } from "../protocol/samples.ts";
 import { CHOSEN, REFUSED, silent, toMaster, UNKNOWN, value, VirtualNetwork, withSessions } from "./virtual.ts";
 
 const chosenBy = (node: string): ProposeOutcome => ({ outcome: "chosen", instanceNumber: 7, result: null, node });

@@ -1,9 +1,9 @@
 // A scripted node with a small store, for client calls that make several requests.
-import type { ClientRequest, ClientResult } from "../../src/node/protocol/requests.ts";
-import type { Update } from "../../src/node/state/entry.ts";
-import { ALL_VALUES } from "../../src/node/state/limits.ts";
-import { type KeyAttributes, revisionAt, type Row, type SetStep } from "../../src/node/state/store/steps.ts";
-import { RESPONSES } from "../node/wire/samples.ts";
+import type { ClientRequest, ClientResult } from "../../src/protocol/requests.ts";
+import type { Update } from "../../src/store/entry.ts";
+import { ALL_VALUES } from "../../src/store/limits.ts";
+import { type KeyAttributes, revisionAt, type Row, type SetStep } from "../../src/store/steps.ts";
+import { RESPONSES } from "../protocol/samples.ts";
 import { type Script, withSessions } from "./virtual.ts";
 
 type Write = Omit<Update, "session">;

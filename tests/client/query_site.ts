@@ -1,6 +1,6 @@
 // Real servers and clients in virtual time, with queries that block their node and count their runs.
 import { collection, machine } from "../../src/machine/machine.ts";
-import type { NodeOptions } from "../../src/node/replica/ports.ts";
+import type { NodeOptions } from "../../src/node/ports.ts";
 import { Server } from "../../src/server/host/server.ts";
 import { Site } from "../operator/site.ts";
 import type { Volume } from "../operator/volume.ts";

@@ -1,7 +1,7 @@
 // Scripted nodes for client tests, in virtual time.
 import { PaxosClient } from "../../src/client/client.ts";
-import type { ClientRequest, ClientResult } from "../../src/node/protocol/requests.ts";
-import { decodeDatagram, encodeResponses } from "../../src/node/wire/datagram.ts";
+import type { ClientRequest, ClientResult } from "../../src/protocol/requests.ts";
+import { decodeDatagram, encodeResponses } from "../../src/protocol/wire/datagram.ts";
 import { VirtualRuntime } from "../support/virtual_runtime.ts";
 
 const CLUSTER_ID = "0123456789abcdef";

@@ -1,6 +1,6 @@
 import { gzipSync } from "node:zlib";
 import { load, type MachineInstance, runNode } from "../../src/embed/run_node.ts";
-import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
+import { encodeKey } from "../../src/machine/define/key_encoding.ts";
 import {
   action,
   claimActions,
@@ -11,7 +11,7 @@ import {
   machine,
   setTime,
 } from "../../src/machine/machine.ts";
-import type { Row } from "../../src/node/state/store/steps.ts";
+import type { Row } from "../../src/store/steps.ts";
 import { ConfigurationError } from "../../src/system/platform/errors.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";

@@ -1,12 +1,12 @@
 import { decodeEncryptedHeader } from "../../src/system/security/encrypted.ts";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import {
   type Decoded,
   decodeDatagram,
   encodePeerMessage,
   encodeRequests,
   encodeResponses,
-} from "../../src/node/wire/datagram.ts";
+} from "../../src/protocol/wire/datagram.ts";
 import { exampleDatagrams, Mutator } from "./mutation.ts";
 
 export interface CodecReport {

@@ -1,4 +1,4 @@
-import { decodeDatagram } from "../../src/node/wire/datagram.ts";
+import { decodeDatagram } from "../../src/protocol/wire/datagram.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { fuzzCodec } from "./codec.ts";

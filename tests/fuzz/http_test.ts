@@ -3,7 +3,7 @@ import { admit } from "../../src/server/http/admission.ts";
 import { HttpResponse, withBody } from "../../src/server/http/responses.ts";
 import type { Exchange } from "../../src/server/http/connections/exchange.ts";
 import { createShares } from "../../src/server/http/shares.ts";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../assert.ts";
 import * as h2 from "../server/http/frames.ts";
 import { serveInMemory } from "../server/http/memory_connection.ts";

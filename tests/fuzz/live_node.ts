@@ -1,11 +1,11 @@
 import type { StatusResult } from "../../src/client/client.ts";
-import { heartbeatSync, helloOf } from "../../src/node/protocol/sync.ts";
-import { decodeState, ownerOf } from "../../src/node/replica/node_state.ts";
-import { decodeDatagram, encodePeerMessage } from "../../src/node/wire/datagram.ts";
+import { heartbeatSync, helloOf } from "../../src/protocol/sync.ts";
+import { decodeState, ownerOf } from "../../src/node/node_state.ts";
+import { decodeDatagram, encodePeerMessage } from "../../src/protocol/wire/datagram.ts";
 import { compareProposalIds } from "../../src/paxos/instance/proposal_id.ts";
 import { writeAddress } from "../../src/system/net/addresses.ts";
 import { openSocket, receiveAll } from "../../src/system/net/datagram_socket.ts";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { StateStore } from "../../src/system/storage/state_store.ts";
 import { blocksOf, read } from "../support/documents.ts";
 import { Cluster } from "../support/cluster.ts";

@@ -1,5 +1,5 @@
 // Seeded fuzz input: random bytes and mutations of valid datagrams.
-import type { Random } from "../../src/machine/random.ts";
+import type { Random } from "../../src/machine/define/random.ts";
 import { read } from "../support/documents.ts";
 
 const encoder = new TextEncoder();
@@ -25,7 +25,7 @@ const STRINGS = ['""', '"A"', '"B"', '"\\ud800"', '"\\u0000"', '"__proto__"', '"
 
 /** Returns the datagrams of the example conversation, which cover every type, addressed to `cluster`. */
 export function exampleDatagrams(cluster = "test"): Uint8Array[] {
-  const { text } = read("tests/node/wire/conversation.txt");
+  const { text } = read("tests/protocol/conversation.txt");
   return [...text.matchAll(/^\w+ → \w+: (\{.*\})$/gm)].map(([, datagram]) =>
     encoder.encode(datagram!.replace('"cluster":"example"', `"cluster":"${cluster}"`))
   );

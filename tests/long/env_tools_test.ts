@@ -1,6 +1,6 @@
 // Compares the .env parser with Node's dotenv, python-dotenv and Docker Compose. PAXOS_SEED selects the files.
 import { isDeepStrictEqual } from "node:util";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { Programs } from "../server/consul/programs.ts";
 import { succeeds, systemTest } from "../permissions.ts";

@@ -1,5 +1,5 @@
 // Indexes that would end, block or exhaust a real process.
-import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
+import { encodeKey } from "../../src/machine/define/key_encoding.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";

@@ -1,6 +1,6 @@
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assertEquals } from "../assert.ts";
-import { SampleArchive } from "../client/backup/archive/sample.ts";
+import { SampleArchive } from "../backup/archive/sample.ts";
 import { fileOf } from "../cli/backup_cluster.ts";
 import { GIT_CHECKOUT, systemTest } from "../permissions.ts";
 import { findNodeJs, installPackage, NODE_JS } from "../support/node_js.ts";

@@ -1,6 +1,6 @@
 // Compares the .properties reader with Java's. PAXOS_SEED selects the files.
 import { Buffer } from "node:buffer";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { Programs } from "../server/consul/programs.ts";
 import { systemTest } from "../permissions.ts";

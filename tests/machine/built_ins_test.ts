@@ -1,5 +1,5 @@
-import { builtInOf } from "../../src/node/machine/replicated/built_ins.ts";
-import { Call } from "../../src/node/state/calls.ts";
+import { builtInOf } from "../../src/machine/run/built_ins.ts";
+import { Call } from "../../src/machine/run/call.ts";
 import { assert, assertEquals } from "../assert.ts";
 
 Deno.test("only a well-formed, unbound call of the right kind is built in", () => {

@@ -1,7 +1,7 @@
 // How a node uses its host's record of fatal calls.
 import { collection, machine } from "../../src/machine/machine.ts";
-import type { CallGuard } from "../../src/node/replica/call_guard.ts";
-import { REFUSALS } from "../../src/node/state/refusals.ts";
+import type { CallGuard } from "../../src/machine/run/call_guard.ts";
+import { REFUSALS } from "../../src/store/refusals.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";

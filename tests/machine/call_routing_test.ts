@@ -1,9 +1,9 @@
 import { collection, machine } from "../../src/machine/machine.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
-import type { ClientResponse } from "../../src/node/protocol/requests.ts";
+import type { ClientResponse } from "../../src/protocol/requests.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
-import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
+import { keyedRuntimeOf } from "../../src/machine/run/keyed_runtime.ts";
 import { machineOptions } from "./machines.ts";
 
 const FIRST = machineOptions({

@@ -1,8 +1,8 @@
 // Machines without a cluster.
-import { decodeKey, encodeKey } from "../../src/machine/keyed/key_encoding.ts";
+import { decodeKey, encodeKey } from "../../src/machine/define/key_encoding.ts";
 import { type Collection, collection, type Key, machine, type Range, setTime } from "../../src/machine/machine.ts";
-import { Random } from "../../src/machine/random.ts";
-import { compareKeys } from "../../src/node/state/store/key_order.ts";
+import { Random } from "../../src/machine/define/random.ts";
+import { compareKeys } from "../../src/common/key_order.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import Queue from "./examples/queue.ts";

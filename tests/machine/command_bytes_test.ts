@@ -1,7 +1,7 @@
 import { collection, machine } from "../../src/machine/machine.ts";
-import { shortageFindings } from "../../src/node/service/shortages.ts";
-import { bytesByToken, chargeChanges } from "../../src/node/machine/replicated/command_bytes.ts";
-import { type Share, Store } from "../../src/node/state/store/store.ts";
+import { shortageFindings } from "../../src/node/status/shortages.ts";
+import { bytesByToken, chargeChanges } from "../../src/machine/run/commands/command_bytes.ts";
+import { type Share, Store } from "../../src/store/store.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 

@@ -1,5 +1,5 @@
 import { collection, type Key, machine, type Range } from "../../src/machine/machine.ts";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 
 const Files = machine({

@@ -1,11 +1,11 @@
 // The errors that are stored for failed actions, timers and migrations.
 import { endAfterError } from "../../src/machine/actions/attempt_end.ts";
 import { collection, machine, Refusal } from "../../src/machine/machine.ts";
-import { MAX_ACTION_ERROR } from "../../src/node/machine/actions/replicated/worker_protocol.ts";
+import { MAX_ACTION_ERROR } from "../../src/machine/actions/worker_protocol.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 import { systemTest } from "../permissions.ts";
-import { refusalOf } from "../../src/node/state/machine_errors.ts";
+import { refusalOf } from "../../src/machine/run/machine_errors.ts";
 
 const stored = (thrown: unknown): string => endAfterError(thrown).error!;
 const withCode = (error: Error, code: string): Error => Object.assign(error, { code });

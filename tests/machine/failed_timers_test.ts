@@ -1,6 +1,6 @@
-import { nextPageCall } from "../../src/node/state/calls.ts";
+import { nextPageCall } from "../../src/machine/run/call.ts";
 import { collection, machine } from "../../src/machine/machine.ts";
-import { Contents } from "../../src/node/state/store/contents.ts";
+import { Contents } from "../../src/store/rows/contents.ts";
 import { keysOfCalls } from "../../src/server/http/access/calls.ts";
 import { nodeFindings } from "../../src/server/http/findings.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";

@@ -1,7 +1,7 @@
 import { runNode } from "../../src/embed/run_node.ts";
-import type { ProposedResult } from "../../src/node/protocol/requests.ts";
-import { IDEMPOTENCY_PREFIX, KeptAnswers } from "../../src/node/machine/replicated/kept_answers.ts";
-import { programOf } from "../../src/node/machine/replicated/program.ts";
+import type { ProposedResult } from "../../src/protocol/requests.ts";
+import { IDEMPOTENCY_PREFIX, KeptAnswers } from "../../src/machine/run/commands/kept_answers.ts";
+import { programOf } from "../../src/machine/program.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 import { repeatedTest, scaledTest, systemTest } from "../permissions.ts";

@@ -1,9 +1,9 @@
 // Queries must not be able to tell the cache of parsed items from parsing each item again.
 import { collection, each, machine, type Range } from "../../src/machine/machine.ts";
-import { Random } from "../../src/machine/random.ts";
-import { ReadSet } from "../../src/node/machine/replicated/read_set.ts";
-import type { Rows } from "../../src/node/machine/replicated/workspace.ts";
-import { cacheBytesFor } from "../../src/node/service/headroom.ts";
+import { Random } from "../../src/machine/define/random.ts";
+import { ReadSet } from "../../src/machine/run/queries/read_set.ts";
+import type { Rows } from "../../src/machine/run/workspace.ts";
+import { cacheBytesFor } from "../../src/node/status/headroom.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { KeyedReplica } from "./keyed_replica.ts";
 

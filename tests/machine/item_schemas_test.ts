@@ -10,8 +10,8 @@ import {
   type StandardSchema,
   walk,
 } from "../../src/machine/machine.ts";
-import { describeWithoutValues, refusalOf } from "../../src/node/state/machine_errors.ts";
-import { machineFailure } from "../../src/node/state/refusals.ts";
+import { describeWithoutValues, refusalOf } from "../../src/machine/run/machine_errors.ts";
+import { machineFailure } from "../../src/store/refusals.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import { fileOf } from "../cli/backup_cluster.ts";

@@ -1,6 +1,6 @@
-import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
-import { keyText, prefixesFor } from "../../src/machine/keyed/key_search.ts";
-import { Random } from "../../src/machine/random.ts";
+import { encodeKey } from "../../src/machine/define/key_encoding.ts";
+import { keyText, prefixesFor } from "../../src/machine/define/key_search.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../assert.ts";
 
 const PARTS = ["", "a", "a b", "a, b", "7", "007", "-", '"', "[1]", "!", "\n", "\ud800", "é", 7, -7, 0, 70];

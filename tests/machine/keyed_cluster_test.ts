@@ -1,8 +1,8 @@
 // Machines beside the store, on virtual time.
 import { collection, machine, type MigrationStep } from "../../src/machine/machine.ts";
-import type { ProposedResult } from "../../src/node/protocol/requests.ts";
-import type { Update } from "../../src/node/state/entry.ts";
-import type { Step } from "../../src/node/state/store/steps.ts";
+import type { ProposedResult } from "../../src/protocol/requests.ts";
+import type { Update } from "../../src/store/entry.ts";
+import type { Step } from "../../src/store/steps.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";

@@ -1,13 +1,13 @@
 // The store and indexes of one node, for tests that decide when each call, page and slice runs.
-import { type DataVersion, dataVersionReader } from "../../src/node/machine/deploys/replicated/data_version.ts";
-import { DerivedIndexes } from "../../src/node/machine/indexes/derived/derived_indexes.ts";
-import { watchedKey } from "../../src/node/machine/indexes/derived/reader.ts";
-import { headerOf, type Program, programOf } from "../../src/node/machine/replicated/program.ts";
-import type { ReadSet } from "../../src/node/machine/replicated/read_set.ts";
-import { type Rows, Workspace } from "../../src/node/machine/replicated/workspace.ts";
-import type { Write } from "../../src/node/state/entry.ts";
-import type { Row } from "../../src/node/state/store/steps.ts";
-import { Store } from "../../src/node/state/store/store.ts";
+import { type DataVersion, dataVersionReader } from "../../src/machine/deploys/data_version.ts";
+import { DerivedIndexes } from "../../src/machine/indexes/derived_indexes.ts";
+import { watchedKey } from "../../src/machine/indexes/reader.ts";
+import { headerOf, type Program, programOf } from "../../src/machine/program.ts";
+import type { ReadSet } from "../../src/machine/run/queries/read_set.ts";
+import { type Rows, Workspace } from "../../src/machine/run/workspace.ts";
+import type { Write } from "../../src/store/entry.ts";
+import type { Row } from "../../src/store/steps.ts";
+import { Store } from "../../src/store/store.ts";
 import { assert } from "../assert.ts";
 import type { AnyMachine } from "./machines.ts";
 

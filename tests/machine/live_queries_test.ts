@@ -1,8 +1,8 @@
 // Live queries at the nodes, on virtual time.
 import { collection, machine, type Range } from "../../src/machine/machine.ts";
-import { Random } from "../../src/machine/random.ts";
-import { MAX_LIVE_WEIGHT } from "../../src/node/machine/calls/live_queries.ts";
-import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
+import { Random } from "../../src/machine/define/random.ts";
+import { MAX_LIVE_WEIGHT } from "../../src/machine/run/queries/live_queries.ts";
+import { Workspace } from "../../src/machine/run/workspace.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import { MachineCluster, MODES, NAMES, START_MS } from "./machine_cluster.ts";

@@ -1,6 +1,6 @@
 import { collection, machine } from "../../src/machine/machine.ts";
-import { flowOf } from "../../src/node/protocol/sync.ts";
-import { excerptOf } from "../../src/node/state/limits.ts";
+import { flowOf } from "../../src/protocol/sync.ts";
+import { excerptOf } from "../../src/store/limits.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { afterRun, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { machineOptions } from "./machines.ts";

@@ -1,9 +1,9 @@
 // Three nodes that run a state machine on virtual time.
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
-import type { NodeOptions } from "../../src/node/replica/ports.ts";
+import type { NodeOptions } from "../../src/node/ports.ts";
 import { runWithin } from "../../src/system/platform/run_within.ts";
-import type { ProposedResult } from "../../src/node/protocol/requests.ts";
-import type { SessionTag, Update } from "../../src/node/state/entry.ts";
+import type { ProposedResult } from "../../src/protocol/requests.ts";
+import type { SessionTag, Update } from "../../src/store/entry.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
 import type { AnyMachineClass } from "./machines.ts";

@@ -1,6 +1,6 @@
 // For tests that take any machine, or derive one from the options of another.
 import type { CommandsOf, MachineDefinition, QueriesOf, Schema } from "../../src/machine/machine.ts";
-import type { NodeOptions } from "../../src/node/replica/ports.ts";
+import type { NodeOptions } from "../../src/node/ports.ts";
 
 export type AnyMachine = ReturnType<NonNullable<NodeOptions["createMachine"]>>;
 export type AnyMachineClass = new () => AnyMachine;

@@ -1,8 +1,8 @@
 // Runs commands, pages of migrations and deploys in random order, beside a model that converts everything at once.
 import { collection, each, machine, type MigrationStep, walk } from "../../src/machine/machine.ts";
-import { Random } from "../../src/machine/random.ts";
-import { closesMachine, isClosedBy } from "../../src/node/machine/deploys/replicated/layout.ts";
-import { Overlay } from "../../src/node/machine/keyed/overlay.ts";
+import { Random } from "../../src/machine/define/random.ts";
+import { closesMachine, isClosedBy } from "../../src/machine/deploys/layout.ts";
+import { Overlay } from "../../src/machine/run/commands/overlay.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import { KeyedReplica } from "./keyed_replica.ts";

@@ -8,7 +8,7 @@ import {
   setTime,
   walk,
 } from "../../src/machine/machine.ts";
-import { migrationUpdate } from "../../src/node/machine/replicated/maintenance_updates.ts";
+import { migrationUpdate } from "../../src/machine/run/maintenance_updates.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { KeyedReplica } from "./keyed_replica.ts";
 import { ByPrice, CENTS, Cents } from "./shops.ts";

@@ -2,7 +2,7 @@
 import { isAboutSpace } from "../../src/cli/status.ts";
 import { codeOf, findingsOf, noticesOf } from "../../src/client/diagnosis/findings.ts";
 import { summaryOf } from "../../src/client/diagnosis/summary.ts";
-import type { StatusResult } from "../../src/node/protocol/requests.ts";
+import type { StatusResult } from "../../src/protocol/requests.ts";
 import { publicStatus } from "../../src/server/http/findings.ts";
 import { Health } from "../../src/server/http/health.ts";
 import { assert, assertEquals } from "../assert.ts";

@@ -1,7 +1,7 @@
 // The proposer runs a command, and the replicas apply its output.
 import { collection, machine, type MigrationStep } from "../../src/machine/machine.ts";
-import { decodeState, encodeState } from "../../src/node/replica/node_state.ts";
-import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/node/state/limits.ts";
+import { decodeState, encodeState } from "../../src/node/node_state.ts";
+import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/store/limits.ts";
 import { Bandwidth } from "../../src/sim/world/bandwidth.ts";
 import { recoveredState } from "../../src/system/storage/recovery.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";

@@ -1,7 +1,7 @@
-import { Workspace } from "../../src/node/machine/replicated/workspace.ts";
-import { MAX_CHANGE_BYTES, MAX_UPDATE_BYTES } from "../../src/node/state/limits.ts";
-import { outputBytes } from "../../src/node/state/sizes.ts";
-import { Contents } from "../../src/node/state/store/contents.ts";
+import { Workspace } from "../../src/machine/run/workspace.ts";
+import { MAX_CHANGE_BYTES, MAX_UPDATE_BYTES } from "../../src/store/limits.ts";
+import { outputBytes } from "../../src/store/sizes.ts";
+import { Contents } from "../../src/store/rows/contents.ts";
 import { assert } from "../assert.ts";
 
 function fullPage(value: string, pageBytes: number) {

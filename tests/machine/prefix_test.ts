@@ -1,5 +1,5 @@
 import { collection, collectionsOf, machine, migrate, type MigrationStep } from "../../src/machine/machine.ts";
-import { refusalOf } from "../../src/node/state/machine_errors.ts";
+import { refusalOf } from "../../src/machine/run/machine_errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 
 const common = {

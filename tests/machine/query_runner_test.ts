@@ -1,7 +1,7 @@
 import { collection, machine } from "../../src/machine/machine.ts";
-import { SLICE_MS } from "../../src/node/machine/calls/scheduler.ts";
-import type { NodeOptions } from "../../src/node/replica/ports.ts";
-import type { Refusal } from "../../src/node/state/refusals.ts";
+import { SLICE_MS } from "../../src/machine/run/scheduler.ts";
+import type { NodeOptions } from "../../src/node/ports.ts";
+import type { Refusal } from "../../src/store/refusals.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";

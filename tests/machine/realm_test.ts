@@ -2,8 +2,8 @@
 import { runInNewContext } from "node:vm";
 import { encodeValue } from "../../src/client/kv/encoding.ts";
 import { collection, machine, withSchema } from "../../src/machine/machine.ts";
-import { refusalOf } from "../../src/node/state/machine_errors.ts";
-import { REFUSALS } from "../../src/node/state/refusals.ts";
+import { refusalOf } from "../../src/machine/run/machine_errors.ts";
+import { REFUSALS } from "../../src/store/refusals.ts";
 import { asError, osReason } from "../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 

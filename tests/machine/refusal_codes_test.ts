@@ -1,12 +1,12 @@
 // A state machine's errors are its own, even if they read like those of the node.
 import { collection, machine } from "../../src/machine/machine.ts";
-import type { ProposedResult } from "../../src/node/protocol/requests.ts";
-import { OVER_BUDGET } from "../../src/node/service/replies.ts";
-import { REFUSALS, STEP_FAILURES } from "../../src/node/state/refusals.ts";
-import { resultFor } from "../../src/node/state/stand_in.ts";
-import { ASK_OVER_TCP } from "../../src/node/wire/large_answers.ts";
+import type { ProposedResult } from "../../src/protocol/requests.ts";
+import { OVER_BUDGET } from "../../src/node/execution/replies.ts";
+import { REFUSALS, STEP_FAILURES } from "../../src/store/refusals.ts";
+import { resultFor } from "../../src/store/stand_in.ts";
+import { ASK_OVER_TCP } from "../../src/protocol/wire/large_answers.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { Replica } from "../node/state/replica.ts";
+import { Replica } from "../store/replica.ts";
 import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "../server/http/service.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";

@@ -1,5 +1,5 @@
 import { collection, each, eachTimer, machine } from "../../src/machine/machine.ts";
-import { migrationUpdate } from "../../src/node/machine/replicated/maintenance_updates.ts";
+import { migrationUpdate } from "../../src/machine/run/maintenance_updates.ts";
 import { ClusterLog } from "../../src/server/host/cluster_log.ts";
 import { writeResponse } from "../../src/server/http/store.ts";
 import { IdleFilter } from "../../src/server/logs/idle_filter.ts";
@@ -7,11 +7,11 @@ import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { assertSeen, observe } from "./operator_view.ts";
 import { BY_PRICE, CENTS, Cents, EUROS, Euros } from "./shops.ts";
-import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
-import type { Update } from "../../src/node/state/entry.ts";
-import { Call } from "../../src/node/state/calls.ts";
+import { keyedRuntimeOf } from "../../src/machine/run/keyed_runtime.ts";
+import type { Update } from "../../src/store/entry.ts";
+import { Call } from "../../src/machine/run/call.ts";
 import { machineOptions } from "./machines.ts";
-import { stopsRollout } from "../../src/node/protocol/diagnostic.ts";
+import { stopsRollout } from "../../src/protocol/diagnostic.ts";
 
 function deploy(cluster: MachineCluster, Machine: MachineCluster["Machine"], ...names: string[]) {
   cluster.Machine = Machine;

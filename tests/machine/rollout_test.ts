@@ -1,5 +1,5 @@
 import { collection, each, eachTimer, machine, type MigrationStep } from "../../src/machine/machine.ts";
-import { DEFAULT_SIZES } from "../../src/node/replica/sizes.ts";
+import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { ByPrice, Cents, Euros } from "./shops.ts";

@@ -1,10 +1,10 @@
 // Reaches the rows of a machine without a cluster, as a deploy, a repair or a single page of a migration does.
-import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
+import { encodeKey } from "../../src/machine/define/key_encoding.ts";
 import type { Key } from "../../src/machine/machine.ts";
-import { migrationUpdate } from "../../src/node/machine/replicated/maintenance_updates.ts";
-import type { Row } from "../../src/node/state/store/steps.ts";
+import { migrationUpdate } from "../../src/machine/run/maintenance_updates.ts";
+import type { Row } from "../../src/store/steps.ts";
 import type { AnyMachine } from "./machines.ts";
-import type { Update } from "../../src/node/state/entry.ts";
+import type { Update } from "../../src/store/entry.ts";
 
 export function rowsOf(machine: AnyMachine): [key: string, value: string][] {
   return (machine.save() as Row[]).map(([key, value]) => [key, value]);

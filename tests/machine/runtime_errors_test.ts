@@ -7,7 +7,7 @@ import { runInNewContext } from "node:vm";
 import { gunzipSync } from "node:zlib";
 import { runNode } from "../../src/embed/run_node.ts";
 import { collection, machine, Refusal } from "../../src/machine/machine.ts";
-import { describeThrown, refusalOf } from "../../src/node/state/machine_errors.ts";
+import { describeThrown, refusalOf } from "../../src/machine/run/machine_errors.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";

@@ -1,17 +1,17 @@
 import { collection, machine } from "../../src/machine/machine.ts";
 import { FollowingNode } from "../../src/mod.ts";
-import { assertComplete, assertCurrent, assertNoEffect } from "../../src/node/machine/calls/invariants.ts";
-import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
-import { PLAIN_RUNTIME } from "../../src/node/machine/plain_runtime.ts";
-import { migrationUpdate } from "../../src/node/machine/replicated/maintenance_updates.ts";
-import type { Entry, Update } from "../../src/node/state/entry.ts";
+import { assertComplete, assertCurrent, assertNoEffect } from "../../src/machine/run/commands/invariants.ts";
+import { keyedRuntimeOf } from "../../src/machine/run/keyed_runtime.ts";
+import { PLAIN_RUNTIME } from "../../src/machine/run/plain_runtime.ts";
+import { migrationUpdate } from "../../src/machine/run/maintenance_updates.ts";
+import type { Entry, Update } from "../../src/store/entry.ts";
 import { InvariantViolation } from "../../src/paxos/chain/invariant.ts";
 import { withParts } from "../../src/sim/world/with_parts.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { MachineCluster } from "./machine_cluster.ts";
-import { Rollout } from "../../src/node/machine/deploys/rollout.ts";
-import { Call } from "../../src/node/state/calls.ts";
+import { Rollout } from "../../src/machine/deploys/rollout.ts";
+import { Call } from "../../src/machine/run/call.ts";
 
 const Counter = machine({
   name: "counter",

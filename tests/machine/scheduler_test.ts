@@ -2,7 +2,7 @@ import { collection, machine } from "../../src/machine/machine.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
-import { keyedRuntimeOf } from "../../src/node/machine/keyed/keyed_runtime.ts";
+import { keyedRuntimeOf } from "../../src/machine/run/keyed_runtime.ts";
 import { machineOptions } from "./machines.ts";
 
 let runs = 0;

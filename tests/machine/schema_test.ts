@@ -1,7 +1,7 @@
 import { collection, machine, setTime, type StandardSchema, withSchema } from "../../src/machine/machine.ts";
-import { refusalOf } from "../../src/node/state/machine_errors.ts";
+import { refusalOf } from "../../src/machine/run/machine_errors.ts";
 import { assertEquals, assertMatch, assertNotEquals, assertThrows } from "../assert.ts";
-import { programOf } from "../../src/node/machine/replicated/program.ts";
+import { programOf } from "../../src/machine/program.ts";
 
 function schema<Input, Output = Input>(validate: (value: unknown) => unknown): StandardSchema<Input, Output> {
   return { "~standard": { version: 1, validate } };

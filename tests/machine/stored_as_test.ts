@@ -9,7 +9,7 @@ import {
   type Schema,
   walk,
 } from "../../src/machine/machine.ts";
-import { programOf } from "../../src/node/machine/replicated/program.ts";
+import { programOf } from "../../src/machine/program.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { keyOf, repair, rowsOf, takeOver } from "./rows.ts";
 

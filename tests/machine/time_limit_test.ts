@@ -1,8 +1,8 @@
 import vm from "node:vm";
 import { collection, machine } from "../../src/machine/machine.ts";
 import { runWithin } from "../../src/system/platform/run_within.ts";
-import type { Update } from "../../src/node/state/entry.ts";
-import { SortedMap } from "../../src/node/state/store/sorted_map.ts";
+import type { Update } from "../../src/store/entry.ts";
+import { SortedMap } from "../../src/common/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { sampledTest, scaledTest, systemTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";

@@ -1,7 +1,7 @@
 import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
 import { collection, machine, setTime, type Timers } from "../../src/machine/machine.ts";
-import { COMMAND_RESERVE_BYTES } from "../../src/node/state/limits.ts";
-import { clientRequest } from "../../src/node/wire/client_shapes.ts";
+import { COMMAND_RESERVE_BYTES } from "../../src/store/limits.ts";
+import { clientRequest } from "../../src/protocol/wire/client_shapes.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import Holds from "./examples/holds.ts";
 import { InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";

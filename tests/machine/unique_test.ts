@@ -9,7 +9,7 @@ import {
   type MigrationStep,
   Refusal,
 } from "../../src/machine/machine.ts";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import { keyOf, rowsOf, runPage, takeOver } from "./rows.ts";

@@ -1,6 +1,6 @@
 // Nodes with mismatched machines or states.
 import { collection, machine } from "../../src/machine/machine.ts";
-import { CHECKSUM_INSTANCES } from "../../src/node/replica/peers/state_checksums.ts";
+import { CHECKSUM_INSTANCES } from "../../src/node/replication/state_checksums.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";

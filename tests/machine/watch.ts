@@ -1,6 +1,6 @@
 // The client of a live query, on virtual time.
-import { hashOfAnswer } from "../../src/node/protocol/answer_order.ts";
-import type { ValueResult } from "../../src/node/protocol/requests.ts";
+import { hashOfAnswer } from "../../src/protocol/answer_order.ts";
+import type { ValueResult } from "../../src/protocol/requests.ts";
 import { type MachineCluster, NAMES } from "./machine_cluster.ts";
 
 let requests = 0;

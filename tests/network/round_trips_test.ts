@@ -1,6 +1,6 @@
 // The real client and nodes at a range of network latencies, on a virtual clock.
 import { MasterLease, MasterNode, PlainNode } from "../../src/mod.ts";
-import { REACH_MS } from "../../src/node/service/health.ts";
+import { REACH_MS } from "../../src/node/status/health.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { scaledTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";

@@ -1,7 +1,7 @@
 // Real nodes on disks and heaps that are too small for their quota.
-import { DEFAULT_SIZES } from "../../src/node/replica/sizes.ts";
-import { ChainState } from "../../src/node/apply/chain_state.ts";
-import { Members } from "../../src/node/state/members.ts";
+import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
+import { ChainState } from "../../src/store/chain_state.ts";
+import { Members } from "../../src/store/members.ts";
 import { HostGauge } from "../../src/server/host/host_gauge.ts";
 import { StateStore } from "../../src/system/storage/state_store.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";

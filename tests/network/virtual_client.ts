@@ -1,5 +1,5 @@
 import { PaxosClient } from "../../src/client/client.ts";
-import { decodeDatagram, encodeResponses } from "../../src/node/wire/datagram.ts";
+import { decodeDatagram, encodeResponses } from "../../src/protocol/wire/datagram.ts";
 import { assertEquals } from "../assert.ts";
 import type { VirtualCluster } from "../support/virtual_cluster.ts";
 import { VirtualRuntime } from "../support/virtual_runtime.ts";

@@ -2,15 +2,15 @@
 import { PaxosClient } from "../../src/client/client.ts";
 import { ClusterTracker } from "../../src/client/routing/cluster_tracker.ts";
 import { NodeList } from "../../src/client/routing/node_list.ts";
-import { Bootstrap } from "../../src/node/replica/membership/bootstrap.ts";
-import { CopyDetector } from "../../src/node/replica/membership/copy_detector.ts";
-import { Identity } from "../../src/node/replica/membership/identity.ts";
-import { MemberChanges } from "../../src/node/replica/membership/member_changes.ts";
-import type { MemberChange } from "../../src/node/state/members.ts";
-import { RollbackDetector } from "../../src/node/replica/membership/rollback_detector.ts";
+import { Bootstrap } from "../../src/node/membership/bootstrap.ts";
+import { CopyDetector } from "../../src/node/membership/copy_detector.ts";
+import { Identity } from "../../src/node/membership/identity.ts";
+import { MemberChanges } from "../../src/node/membership/member_changes.ts";
+import type { MemberChange } from "../../src/store/members.ts";
+import { RollbackDetector } from "../../src/node/membership/rollback_detector.ts";
 import { Lease } from "../../src/node/strategies/lease/lease.ts";
 import type { Action } from "./mistakes.ts";
-import type { Chain } from "../../src/node/replica/chain.ts";
+import type { Chain } from "../../src/node/chain.ts";
 
 export interface PlantedFault {
   /** The action that reveals it. */

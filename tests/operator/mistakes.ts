@@ -1,10 +1,10 @@
 // What an erratic operator does. Each action begins with a healthy cluster and makes only the copies that safety.md
 // calls detectable.
 import { PaxosClient } from "../../src/client/client.ts";
-import { instanceAfterRecovery } from "../../src/node/protocol/instance_numbers.ts";
-import { decodeState } from "../../src/node/replica/node_state.ts";
+import { instanceAfterRecovery } from "../../src/protocol/instance_numbers.ts";
+import { decodeState } from "../../src/node/node_state.ts";
 import { installState, recoveredState } from "../../src/system/storage/recovery.ts";
-import { segmentNames } from "../../src/node/replica/log/segment.ts";
+import { segmentNames } from "../../src/node/log/segment.ts";
 import { SegmentStore } from "../../src/system/storage/segment_files.ts";
 import { statePath, StateStore } from "../../src/system/storage/state_store.ts";
 import type { Load, Origin } from "./load.ts";

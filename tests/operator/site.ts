@@ -3,10 +3,10 @@ import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
 // Loading it during a run would take real time.
 import "../../src/client/calls/create.ts";
 import { parseConfiguration } from "../../src/system/config/configuration.ts";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { NodeAddress } from "../../src/system/net/addresses.ts";
-import type { NodeOptions, Settings } from "../../src/node/replica/ports.ts";
+import type { NodeOptions, Settings } from "../../src/node/ports.ts";
 import type { NodeEvent } from "../../src/server/host/log.ts";
 import { Server } from "../../src/server/host/server.ts";
 import { Network } from "../support/network.ts";

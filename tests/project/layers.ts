@@ -122,7 +122,7 @@ const USES_NODE_MODULES = [
 
 /** Each package is imported by one typed wrapper, because the npm copy of the standard library has no types. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
-  "src/client/backup/import/yaml_parser.ts": ["npm:js-yaml@5.6.1"],
+  "src/backup/import/yaml_parser.ts": ["npm:js-yaml@5.6.1"],
   "src/cli/shared/arguments.ts": ["@std/cli/parse-args"],
   // The starter files are copied into a user's project.
   "src/learn/exercises/starters/1_acceptor.ts": ["@paxos/paxos/core"],
@@ -146,8 +146,8 @@ const NAME = /^[\w$#]+$/;
 /** A longer file may have more than one job. Comments and blank lines do not count, so that nobody squeezes them. */
 const LONG_FILE_LINES = 250;
 
-/** The only files in `src/node/service` that may import Chain. The others use ChainView. */
-const CHAIN_IMPORTERS: readonly string[] = ["src/node/service/chain_view.ts", "src/node/service/replicated_value.ts"];
+/** The only files in `src/node/execution` that may import Chain. The others use ChainView. */
+const CHAIN_IMPORTERS: readonly string[] = ["src/node/execution/chain_view.ts", "src/node/replicated_value.ts"];
 /** The only part of `src/server/http` that handles sockets, and so may import `node:` modules. */
 const HTTP_SERVER = "src/server/http/connections/";
 const PAGE_SOURCES = "src/server/http/page_sources.ts";
@@ -296,7 +296,7 @@ function checkImport(path: string, specifier: string): string | null {
   const target = new URL(specifier, `file:///${path}`).pathname.slice(1);
   const from = layerOf(path);
   const to = layerOf(target);
-  if (from === "node/service" && target === "src/node/replica/chain.ts" && !CHAIN_IMPORTERS.includes(path)) {
+  if (from === "node/service" && target === "src/node/chain.ts" && !CHAIN_IMPORTERS.includes(path)) {
     return "it imports the whole chain: use ChainView";
   }
   if (from === HTTP && NODE_INTERNALS.test(target) && path !== NODE_VIEW) return "it imports the node: use NodeView";

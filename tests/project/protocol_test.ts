@@ -1,6 +1,6 @@
 // Plays the example conversation, which protocol.md quotes, with a real node, and runs the programs on that page.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { decodeState } from "../../src/node/replica/node_state.ts";
+import { decodeState } from "../../src/node/node_state.ts";
 import { parseConfiguration } from "../../src/system/config/configuration.ts";
 import { openSocket, receiveAll } from "../../src/system/net/datagram_socket.ts";
 import { loadComposition } from "../../src/server/user_code/node_file.ts";
@@ -15,7 +15,7 @@ import { HANG_MS, until } from "../support/until.ts";
 import { signedProtectionOf } from "../system/security/secrets.ts";
 
 const PAGE = "src/docs/internals/protocol.md";
-const CONVERSATION = "tests/node/wire/conversation.txt";
+const CONVERSATION = "tests/protocol/conversation.txt";
 
 /** One datagram of an example exchange. */
 interface Line {

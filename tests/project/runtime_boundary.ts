@@ -1,6 +1,6 @@
 // The chain, the strategies and the service know users' code only as a `Runtime`.
 
-const MACHINE = "src/node/machine/";
+const MACHINE = "src/machine/run/";
 
 /** Returns whether a file belongs to the keyed runtime. What the runtimes share must not depend on it. */
 function isKeyedOnly(path: string): boolean {
@@ -29,7 +29,7 @@ const ENTRANCES: Readonly<Record<string, RegExp>> = {
 };
 
 /** The only file that may use `state.runner`, for the machine's errors. */
-const RUNNER_READER = "src/node/replica/lifecycle.ts";
+const RUNNER_READER = "src/node/lifecycle.ts";
 
 const RUNTIME_ONLY = /^(policyOf|dataVersion|defersCommands|changedIn)$/;
 const HIDDEN_FROM_STRATEGIES = /^(timer|outputs|machine|createMachine|runWithin)$/;
@@ -51,7 +51,7 @@ export function checkMachineImport(path: string, target: string): string | null 
 /** The machine can also be reached without an import. `owner` is the name before a dot. */
 export function bypassesRuntime(path: string, name: string, owner?: string): boolean {
   // A snapshot's shape names its fields, and uses none.
-  if (!isBesideRuntime(path) || path === "src/node/wire/peer_shapes.ts") return false;
+  if (!isBesideRuntime(path) || path === "src/protocol/wire/peer_shapes.ts") return false;
   if (name === "runner") return path !== RUNNER_READER;
   if (owner === "runner") return name !== "takeMistakes";
   return RUNTIME_ONLY.test(name) || (path.startsWith("src/node/strategies/") && HIDDEN_FROM_STRATEGIES.test(name));

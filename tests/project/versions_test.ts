@@ -1,5 +1,5 @@
 // The documents name versions by number, and one table maps the numbers to commits.
-import { PROTOCOL_VERSION } from "../../src/node/state/protocol_version.ts";
+import { PROTOCOL_VERSION } from "../../src/store/protocol_version.ts";
 import { VERSION } from "../../src/version.ts";
 import { assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";

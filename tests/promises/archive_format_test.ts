@@ -1,7 +1,7 @@
 // `archive_1/archive.db` was written when format 1 was introduced, and must never change.
 import { assertEquals } from "../assert.ts";
 import { paxos } from "../cli/fake_terminal.ts";
-import { itemsOf, SampleArchive } from "../client/backup/archive/sample.ts";
+import { itemsOf, SampleArchive } from "../backup/archive/sample.ts";
 import { systemTest } from "../permissions.ts";
 
 systemTest("an archive of format 1 keeps its points and views, and can be continued", async () => {

@@ -1,10 +1,10 @@
 // Beside each recorded state directory or backup `NAME`, `NAME.expected.json` has what a real release made of it. For
 // the recordings that existed then, the last release that could run them all did so on every majority of their files.
-import { withContents } from "../../src/node/replica/log/change_log.ts";
-import { type Head, MISSING } from "../../src/node/state/snapshot.ts";
-import type { StoredLease } from "../../src/node/state/store/changes.ts";
-import type { Contents } from "../../src/node/state/store/contents.ts";
-import type { Row } from "../../src/node/state/store/steps.ts";
+import { withContents } from "../../src/node/log/change_log.ts";
+import { type Head, MISSING } from "../../src/store/snapshot.ts";
+import type { StoredLease } from "../../src/store/rows/changes.ts";
+import type { Contents } from "../../src/store/rows/contents.ts";
+import type { Row } from "../../src/store/steps.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";
 import { SegmentStore } from "../../src/system/storage/segment_files.ts";
 import { here } from "./recordings.ts";

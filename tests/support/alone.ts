@@ -1,9 +1,9 @@
 // Drives a single node without a cluster, and formats its effects as text.
 import type { PaxosMessage } from "../../src/paxos/instance/messages.ts";
-import type { Entry, Update } from "../../src/node/state/entry.ts";
-import type { PeerMessage } from "../../src/node/protocol/messages.ts";
-import { DEFAULT_SETTINGS, type Effect, type NodeOptions } from "../../src/node/replica/ports.ts";
-import type { ReplicatedValue } from "../../src/node/service/replicated_value.ts";
+import type { Entry, Update } from "../../src/store/entry.ts";
+import type { PeerMessage } from "../../src/protocol/messages.ts";
+import { DEFAULT_SETTINGS, type Effect, type NodeOptions } from "../../src/node/ports.ts";
+import type { ReplicatedValue } from "../../src/node/replicated_value.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { formatAnnouncement, formatMessage, formatResult } from "./story.ts";
 

@@ -1,7 +1,7 @@
 // Generates and reads .env files.
 import { Buffer } from "node:buffer";
-import { readAs } from "../../src/client/backup/import/formats.ts";
-import type { Random } from "../../src/machine/random.ts";
+import { readAs } from "../../src/backup/import/formats.ts";
+import type { Random } from "../../src/machine/define/random.ts";
 import { ConfigurationError } from "../../src/system/platform/errors.ts";
 
 const PIECES: readonly string[] = [

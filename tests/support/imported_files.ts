@@ -1,7 +1,7 @@
 // Reads files as `kv import` does, and generates .properties files.
 import { Buffer } from "node:buffer";
-import { anyFormat, type Format, type FormatOptions, readAs } from "../../src/client/backup/import/formats.ts";
-import type { Random } from "../../src/machine/random.ts";
+import { anyFormat, type Format, type FormatOptions, readAs } from "../../src/backup/import/formats.ts";
+import type { Random } from "../../src/machine/define/random.ts";
 import { ConfigurationError } from "../../src/system/platform/errors.ts";
 
 export interface Imported {

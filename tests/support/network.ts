@@ -1,5 +1,5 @@
 // UDP and TCP between simulated processes. No real socket is opened.
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { type DatagramSocket, platform } from "../../src/system/platform/platform.ts";
 import { streamOf } from "../../src/system/platform/deno_streams.ts";
 import type { Process, Scheduler } from "./scheduler.ts";

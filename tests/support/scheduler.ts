@@ -1,6 +1,6 @@
 // Virtual time and seeded randomness for real servers and clients in one process.
 import { nextTick } from "node:process";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { platform } from "../../src/system/platform/platform.ts";
 import { serverPlatform } from "../../src/system/platform/server_platform.ts";
 

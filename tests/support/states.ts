@@ -1,7 +1,7 @@
 // The replicated state, for tests that need no node.
-import { ChainState } from "../../src/node/apply/chain_state.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../src/node/state/limits.ts";
-import { Members } from "../../src/node/state/members.ts";
+import { ChainState } from "../../src/store/chain_state.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../src/store/limits.ts";
+import { Members } from "../../src/store/members.ts";
 
 /** Returns a state with an empty store and no members. */
 export function emptyState(

@@ -1,10 +1,10 @@
 // Formats cluster events as one-line strings for traces and golden tests.
 import { formatProposalId, type ProposalId } from "../../src/paxos/instance/proposal_id.ts";
-import { describeEntry, type Entry } from "../../src/node/state/entry.ts";
-import type { PeerMessage, Place } from "../../src/node/protocol/messages.ts";
-import type { NodeState } from "../../src/node/replica/node_state.ts";
-import type { Announcement } from "../../src/node/replica/ports.ts";
-import type { ClientResult } from "../../src/node/protocol/requests.ts";
+import { describeEntry, type Entry } from "../../src/store/entry.ts";
+import type { PeerMessage, Place } from "../../src/protocol/messages.ts";
+import type { NodeState } from "../../src/node/node_state.ts";
+import type { Announcement } from "../../src/node/ports.ts";
+import type { ClientResult } from "../../src/protocol/requests.ts";
 
 /** Formats type, proposal ID, instance and payload: `promise 2.B @1, accepted 1.A x`. */
 export function formatMessage(message: PeerMessage): string {

@@ -1,11 +1,11 @@
 // A deterministic cluster for scenario tests, with a virtual clock and a scriptable network and disks. Datagrams and
 // saves pass through the real codecs.
 import { FlowLoop } from "../../src/node/flow/flow_loop.ts";
-import { EffectLoop } from "../../src/node/replica/effect_loop.ts";
-import type { Entry, Update } from "../../src/node/state/entry.ts";
-import { ChangeLog } from "../../src/node/replica/log/change_log.ts";
-import type { PeerMessage } from "../../src/node/protocol/messages.ts";
-import { decodeState, encodeState, type NodeState } from "../../src/node/replica/node_state.ts";
+import { EffectLoop } from "../../src/node/effect_loop.ts";
+import type { Entry, Update } from "../../src/store/entry.ts";
+import { ChangeLog } from "../../src/node/log/change_log.ts";
+import type { PeerMessage } from "../../src/protocol/messages.ts";
+import { decodeState, encodeState, type NodeState } from "../../src/node/node_state.ts";
 import {
   type Announcement,
   DEFAULT_SETTINGS,
@@ -13,16 +13,21 @@ import {
   type Outside,
   type Settings,
   type Store,
-} from "../../src/node/replica/ports.ts";
-import { randomId } from "../../src/node/replica/storage_id.ts";
-import type { ReplicatedValue } from "../../src/node/service/replicated_value.ts";
-import type { ClientRequest, ClientResponse } from "../../src/node/protocol/requests.ts";
-import { isFetch } from "../../src/node/protocol/sync.ts";
+} from "../../src/node/ports.ts";
+import { randomId } from "../../src/node/membership/storage_id.ts";
+import type { ReplicatedValue } from "../../src/node/replicated_value.ts";
+import type { ClientRequest, ClientResponse } from "../../src/protocol/requests.ts";
+import { isFetch } from "../../src/protocol/sync.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { EventQueue } from "../../src/sim/world/event_queue.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";
-import { jsonBytes } from "../../src/node/state/limits.ts";
-import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/node/wire/datagram.ts";
+import { jsonBytes } from "../../src/store/limits.ts";
+import {
+  decodeDatagram,
+  encodePeerMessage,
+  encodeRequests,
+  encodeResponses,
+} from "../../src/protocol/wire/datagram.ts";
 import type { Scheduler } from "./scheduler.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";

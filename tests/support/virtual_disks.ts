@@ -1,4 +1,4 @@
-import { checkInvariants, encodeState, type NodeState } from "../../src/node/replica/node_state.ts";
+import { checkInvariants, encodeState, type NodeState } from "../../src/node/node_state.ts";
 import { isLongSuite } from "../permissions.ts";
 
 /** The text of a state file, or a function that encodes it. */

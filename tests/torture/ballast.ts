@@ -1,7 +1,7 @@
 // Keys that a fault test stores first and checks last, so that its faults meet segments and transfers.
 import type { PaxosClient } from "../../src/client/client.ts";
-import { Random } from "../../src/machine/random.ts";
-import { DEFAULT_QUOTA_BYTES, MAX_QUOTA_BYTES } from "../../src/node/state/limits.ts";
+import { Random } from "../../src/machine/define/random.ts";
+import { DEFAULT_QUOTA_BYTES, MAX_QUOTA_BYTES } from "../../src/store/limits.ts";
 import { sleep } from "../support/until.ts";
 
 export const BALLAST_PREFIX = "ballast/";

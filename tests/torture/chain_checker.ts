@@ -1,9 +1,9 @@
 // Checks agreement and exactly-once application from the nodes' logs and the clients' outcomes.
-import { ChainState } from "../../src/node/apply/chain_state.ts";
-import type { Entry, Update } from "../../src/node/state/entry.ts";
-import { Members } from "../../src/node/state/members.ts";
-import type { NodeState } from "../../src/node/replica/node_state.ts";
-import { isCommand } from "../../src/node/state/calls.ts";
+import { ChainState } from "../../src/store/chain_state.ts";
+import type { Entry, Update } from "../../src/store/entry.ts";
+import { Members } from "../../src/store/members.ts";
+import type { NodeState } from "../../src/node/node_state.ts";
+import { isCommand } from "../../src/machine/run/call.ts";
 import type { OperationOutcome } from "../../src/sim/checkers/history.ts";
 import { BALLAST_PREFIX } from "./ballast.ts";
 import type Journal from "./keyed_journal.ts";

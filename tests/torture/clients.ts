@@ -1,6 +1,6 @@
 // The clients of the torture test: the library, and HTTP. Each has one operation at a time, and picks a node for each.
 import type { PaxosClient } from "../../src/client/client.ts";
-import type { Random } from "../../src/machine/random.ts";
+import type { Random } from "../../src/machine/define/random.ts";
 import type { ClientOperation, RecordedOperation } from "../../src/sim/checkers/history.ts";
 import { BEARER } from "../support/tokens.ts";
 import { type HttpApi, outcomeOfRead, outcomeOfWrite, type Version } from "./http_apis.ts";

@@ -1,6 +1,6 @@
 // The load of `torture --commands`. One process hands out all calls, so it knows which outcomes have preceded each.
 import type { PaxosClient } from "../../src/client/client.ts";
-import type { Random } from "../../src/machine/random.ts";
+import type { Random } from "../../src/machine/define/random.ts";
 import type { Cluster } from "../support/cluster.ts";
 import { sleep } from "../support/until.ts";
 import { CallLedger } from "./call_ledger.ts";

@@ -11,7 +11,7 @@
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { join } from "../../src/system/platform/paths.ts";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { Cluster } from "../support/cluster.ts";
 import { sleep, until } from "../support/until.ts";
 import { FAULTY_NODE } from "./node.ts";

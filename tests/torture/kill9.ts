@@ -1,7 +1,7 @@
 // Repeatedly kills one node with SIGKILL while a scripted peer proposes as fast as the node can vote:
 //
 //   deno run -A --import-map=src/npm_import_map.json tests/torture/kill9.ts [KILLS]
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { Cluster } from "../support/cluster.ts";
 import { sleep } from "../support/until.ts";
 import { ScriptedProposer } from "./scripted_proposer.ts";

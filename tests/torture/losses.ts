@@ -1,6 +1,6 @@
 // Decides which disk losses the cluster must tolerate: the simulator's rule, applied to real state files.
-import { withContents } from "../../src/node/replica/log/change_log.ts";
-import { decodeState, type NodeState, StateDamage } from "../../src/node/replica/node_state.ts";
+import { withContents } from "../../src/node/log/change_log.ts";
+import { decodeState, type NodeState, StateDamage } from "../../src/node/node_state.ts";
 import { SegmentStore } from "../../src/system/storage/segment_files.ts";
 import { newestText } from "../../src/system/storage/state_slots.ts";
 import type { Cluster } from "../support/cluster.ts";

@@ -1,6 +1,6 @@
 // Chooses between Deno and Node.js each time that a node of the torture test starts.
 import { join } from "node:path";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import type { Program } from "../support/paxos_process.ts";
 import { FAULTY_NODE } from "./node.ts";
 import { createNodeJsProject, EMBEDDED_NODE } from "./node_js_project.ts";

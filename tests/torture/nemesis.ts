@@ -1,4 +1,4 @@
-import type { Random } from "../../src/machine/random.ts";
+import type { Random } from "../../src/machine/define/random.ts";
 import type { Cluster } from "../support/cluster.ts";
 import { sleep } from "../support/until.ts";
 import { NO_FAULTS } from "./faulty_socket.ts";

@@ -1,5 +1,5 @@
 // A planted bug that the torture test must detect: only a node's first batch of queries waits for a read barrier.
-import { Clients } from "../../src/node/service/clients.ts";
+import { Clients } from "../../src/node/execution/clients.ts";
 
 const { receive } = Clients.prototype;
 let hasBarrier = false;

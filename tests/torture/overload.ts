@@ -12,7 +12,7 @@
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
-import { OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/replica/idle_sessions.ts";
+import { OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/replication/idle_sessions.ts";
 import { createShares } from "../../src/server/http/shares.ts";
 import { TIMEOUT_MS as HTTP_TIMEOUT_MS } from "../../src/server/http/store.ts";
 import { openSocket } from "../../src/system/net/datagram_socket.ts";

@@ -4,9 +4,9 @@
 //
 // Prints the number of responses of each kind as one line of JSON.
 import type { NodeAt } from "../../src/cli/bench/load.ts";
-import type { ClientRequest, ClientResponse } from "../../src/node/protocol/requests.ts";
+import type { ClientRequest, ClientResponse } from "../../src/protocol/requests.ts";
 import { openSocket, receiveAll } from "../../src/system/net/datagram_socket.ts";
-import { decodeDatagram, encodeRequests } from "../../src/node/wire/datagram.ts";
+import { decodeDatagram, encodeRequests } from "../../src/protocol/wire/datagram.ts";
 
 const TICK_MS = 5;
 const VALUE = "v".repeat(200);

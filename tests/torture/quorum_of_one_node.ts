@@ -1,6 +1,6 @@
 // A planted bug that the torture test must detect: a quorum of one.
 import { PlainNode } from "../../src/mod.ts";
-import type { Entry } from "../../src/node/state/entry.ts";
+import type { Entry } from "../../src/store/entry.ts";
 import type { AcceptorState } from "../../src/paxos/instance/acceptor.ts";
 import { PaxosInstance } from "../../src/paxos/instance/instance.ts";
 

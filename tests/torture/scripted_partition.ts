@@ -1,7 +1,7 @@
 // One scripted round of torture, which shows that its clients and checkers detect planted bugs. Every step waits for an
 // event, so the result does not depend on the speed of the host.
 import { PaxosClient } from "../../src/client/client.ts";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { writeAddress } from "../../src/system/net/addresses.ts";
 import { Cluster } from "../support/cluster.ts";
 import { HANG_MS, until } from "../support/until.ts";

@@ -1,8 +1,8 @@
 // A scripted proposer that runs instances through the node under test and checks that it keeps its promises.
-import type { Hello, PeerMessage } from "../../src/node/protocol/messages.ts";
+import type { Hello, PeerMessage } from "../../src/protocol/messages.ts";
 import { compareProposalIds, type ProposalId } from "../../src/paxos/instance/proposal_id.ts";
 import { type DatagramSocket, openSocket, receiveAll } from "../../src/system/net/datagram_socket.ts";
-import { decodeDatagram, encodePeerMessage } from "../../src/node/wire/datagram.ts";
+import { decodeDatagram, encodePeerMessage } from "../../src/protocol/wire/datagram.ts";
 
 /** Interval between prepares with a higher ID, which restore progress after the node is killed. */
 const RETRY_MS = 20;

@@ -1,6 +1,6 @@
 // A planted bug that the torture test must detect: reads return local state without consulting a quorum.
 import { PlainNode } from "../../src/mod.ts";
-import { Reads } from "../../src/node/service/reads.ts";
+import { Reads } from "../../src/node/execution/reads.ts";
 
 class StaleReads extends Reads {
   protected override isCurrent(): boolean {

@@ -11,7 +11,7 @@
 import { signalProcess } from "../../src/system/processes/process_group.ts";
 import { listProcesses } from "../../src/system/processes/process_list.ts";
 import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { join } from "../../src/system/platform/paths.ts";
 import { Cluster } from "../support/cluster.ts";
 import { sleep, until } from "../support/until.ts";

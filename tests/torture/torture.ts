@@ -31,7 +31,7 @@
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { writeAddress } from "../../src/system/net/addresses.ts";
-import { Random } from "../../src/machine/random.ts";
+import { Random } from "../../src/machine/define/random.ts";
 import { enterPrivateNetwork } from "../network/shaping.ts";
 import { Cluster } from "../support/cluster.ts";
 import { HANG_MS } from "../support/until.ts";

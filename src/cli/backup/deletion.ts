@@ -1,8 +1,8 @@
 // Decides which keys `--delete` may remove: only those under the prefix that the file covers.
 // The rules guess what the user meant, so `--force` overrides each of them.
-import type { Backup, Item, Items, ReadOptions } from "../../client/backup/item.ts";
-import { type Action, fingerprintOf, type Plan } from "../../client/backup/plan.ts";
-import { Spool } from "../../client/backup/spool.ts";
+import type { Backup, Item, Items, ReadOptions } from "../../backup/item.ts";
+import { type Action, fingerprintOf, type Plan } from "../../backup/plan.ts";
+import { Spool } from "../../backup/spool.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { counted } from "../../system/platform/counted.ts";

@@ -1,7 +1,7 @@
 // What `backup --follow` does.
-import { Follower } from "../../client/backup/archive/follower.ts";
-import { ArchiveWriter } from "../../client/backup/archive/writer.ts";
-import { ReadError } from "../../client/backup/store_contents.ts";
+import { Follower } from "../../backup/archive/follower.ts";
+import { ArchiveWriter } from "../../backup/archive/writer.ts";
+import { ReadError } from "../../backup/store_contents.ts";
 import { ConfigurationError, ReportedError, UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { refuseSeveral } from "../shared/arguments.ts";

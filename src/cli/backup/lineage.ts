@@ -1,7 +1,7 @@
 // Tells whether a backup shows the past of a running cluster.
 import type { PaxosClient } from "../../client/client.ts";
 import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
-import type { Origin } from "../../client/backup/item.ts";
+import type { Origin } from "../../backup/item.ts";
 
 const STATUS_MS = 1000;
 

@@ -2,9 +2,9 @@
 import { EXIT } from "../shared/command.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { textField } from "../shared/listing.ts";
-import type { LoadListener } from "../../client/backup/load.ts";
-import type { Action, Change } from "../../client/backup/plan.ts";
-import type { ActionCounts } from "../../client/backup/restored_work.ts";
+import type { LoadListener } from "../../backup/load.ts";
+import type { Action, Change } from "../../backup/plan.ts";
+import type { ActionCounts } from "../../backup/restored_work.ts";
 
 export interface Wording {
   /** Such as "the backup". */

@@ -1,4 +1,4 @@
-import { chunksOf, fileInput, type Input } from "../../client/backup/input.ts";
+import { chunksOf, fileInput, type Input } from "../../backup/input.ts";
 import { explained } from "../../system/config/text_file.ts";
 import { readInput, STANDARD_INPUT } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";

@@ -1,5 +1,5 @@
 // Tells the operator about the actions that `restore`, `kv import` and `recover` bring back.
-import type { ActionCounts } from "../../client/backup/restored_work.ts";
+import type { ActionCounts } from "../../backup/restored_work.ts";
 import { commandLine } from "../../client/diagnosis/findings.ts";
 import { asTyped } from "../shared/self.ts";
 

@@ -1,19 +1,19 @@
 // What `backup` and `kv export` do.
-import { isArchive } from "../../client/backup/archive/database.ts";
-import { decodeChunks, fileInput } from "../../client/backup/input.ts";
+import { isArchive } from "../../backup/archive/database.ts";
+import { decodeChunks, fileInput } from "../../backup/input.ts";
 import { JsonScanner } from "../../system/config/json_scanner.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { explained } from "../../system/config/text_file.ts";
 import { absentAsNull } from "../../system/storage/atomic_file.ts";
 import { ConfigurationError, osReason, ReportedError, UsageError } from "../../system/platform/errors.ts";
-import { checksumOf } from "../../client/backup/checksum.ts";
-import type { Item, Origin } from "../../client/backup/item.ts";
-import { firstOfMachine, headerProblem } from "../../client/backup/machine_header.ts";
+import { checksumOf } from "../../backup/checksum.ts";
+import type { Item, Origin } from "../../backup/item.ts";
+import { firstOfMachine, headerProblem } from "../../backup/machine_header.ts";
 import { keepFile, writeFile } from "./output.ts";
-import { type Failure, ReadError, readPage } from "../../client/backup/store_contents.ts";
-import { copyStore, InconsistentCopy, type StoreCopy } from "../../client/backup/store_copy.ts";
+import { type Failure, ReadError, readPage } from "../../backup/store_contents.ts";
+import { copyStore, InconsistentCopy, type StoreCopy } from "../../backup/store_copy.ts";
 import { TaskProgress } from "./task_progress.ts";
-import { asciiJson, writeBackup } from "../../client/backup/writer.ts";
+import { asciiJson, writeBackup } from "../../backup/writer.ts";
 import { TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
 import { CONNECTION, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { counted } from "../../system/platform/counted.ts";

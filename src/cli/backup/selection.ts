@@ -1,6 +1,6 @@
 // Which keys of a file are loaded, and under which names.
-import { isHeld } from "../../client/backup/holders.ts";
-import type { Backup, Item, Items, ReadOptions } from "../../client/backup/item.ts";
+import { isHeld } from "../../backup/holders.ts";
+import type { Backup, Item, Items, ReadOptions } from "../../backup/item.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { counted } from "../../system/platform/counted.ts";

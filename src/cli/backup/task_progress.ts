@@ -1,5 +1,5 @@
 import { Progress } from "../shared/progress.ts";
-import type { OnProgress } from "../../client/backup/item.ts";
+import type { OnProgress } from "../../backup/item.ts";
 
 /** How long to wait before showing the bar. Most stores are small, and it would only flicker. */
 const DELAY_MS = 300;

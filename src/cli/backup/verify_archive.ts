@@ -1,11 +1,11 @@
 // What `verify` does with an archive.
-import { readArchive, UnreadableArchive } from "../../client/backup/archive/database.ts";
-import { checkArchive, type Delay, delaysOf } from "../../client/backup/archive/inspection.ts";
-import { describePoint, endOf, LIVE_MS, type PeriodSpan, PointFinder } from "../../client/backup/archive/points.ts";
-import { itemsAt } from "../../client/backup/archive/reader.ts";
-import { formatTime } from "../../client/backup/archive/times.ts";
-import type { ReadOptions } from "../../client/backup/item.ts";
-import { roughly } from "../../node/protocol/time_ahead.ts";
+import { readArchive, UnreadableArchive } from "../../backup/archive/database.ts";
+import { checkArchive, type Delay, delaysOf } from "../../backup/archive/inspection.ts";
+import { describePoint, endOf, LIVE_MS, type PeriodSpan, PointFinder } from "../../backup/archive/points.ts";
+import { itemsAt } from "../../backup/archive/reader.ts";
+import { formatTime } from "../../backup/archive/times.ts";
+import type { ReadOptions } from "../../backup/item.ts";
+import { roughly } from "../../protocol/time_ahead.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { EXIT } from "../shared/command.ts";
 

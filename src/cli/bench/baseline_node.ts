@@ -1,14 +1,14 @@
 // The benchmark's baseline: minimal replication with a fixed leader, two followers and one disk write per batch. It has
 // no elections or catch-up. Each level adds one guarantee, using the real node's code.
-import type { Update } from "../../node/state/entry.ts";
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import type { ClientRequest, ClientResponse, ProposeRequest } from "../../node/protocol/requests.ts";
+import type { Update } from "../../store/entry.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { ClientRequest, ClientResponse, ProposeRequest } from "../../protocol/requests.ts";
 import { type DatagramSocket, receiveAll } from "../../system/net/datagram_socket.ts";
 import { StateStore } from "../../system/storage/state_store.ts";
-import { decodeDatagram, encodePeerMessage, encodeResponses } from "../../node/wire/datagram.ts";
-import { ChainState } from "../../node/apply/chain_state.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import { Members } from "../../node/state/members.ts";
+import { decodeDatagram, encodePeerMessage, encodeResponses } from "../../protocol/wire/datagram.ts";
+import { ChainState } from "../../store/chain_state.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import { Members } from "../../store/members.ts";
 
 /** Each level includes the guarantees of the previous ones. `fair` adds the complete state file. */
 const LEVELS = ["bare", "checks", "sessions", "fair"] as const;

@@ -1,8 +1,8 @@
 // A closed-loop load generator. It is lighter than the real client, so that the cluster is the bottleneck.
-import type { ClientRequest, ClientResponse, OpenedResult } from "../../node/protocol/requests.ts";
+import type { ClientRequest, ClientResponse, OpenedResult } from "../../protocol/requests.ts";
 import { type DatagramSocket, receiveAll } from "../../system/net/datagram_socket.ts";
 import type { MessageSecurity } from "../../system/security/message_security.ts";
-import { decodeDatagram, encodeRequests } from "../../node/wire/datagram.ts";
+import { decodeDatagram, encodeRequests } from "../../protocol/wire/datagram.ts";
 import { pollUntil } from "../shared/poll.ts";
 
 const MIN_BACKOFF_MS = 50;

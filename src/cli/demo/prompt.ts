@@ -1,6 +1,6 @@
 // The interactive demo: set values, kill nodes and restart them.
 import type { PaxosClient } from "../../client/client.ts";
-import { describeText } from "../../node/state/entry_text.ts";
+import { describeText } from "../../store/entry_text.ts";
 import { explainInstance } from "../explain/explain.ts";
 import type { LocalCluster } from "../shared/local_cluster.ts";
 import { askNodes } from "../../client/diagnosis/reports.ts";

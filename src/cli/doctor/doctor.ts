@@ -1,4 +1,4 @@
-import { descriptionOf } from "../../node/protocol/diagnostic.ts";
+import { descriptionOf } from "../../protocol/diagnostic.ts";
 import { PaxosClient } from "../../client/client.ts";
 import { parseAddress, resolveAddress } from "../../system/net/addresses.ts";
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";

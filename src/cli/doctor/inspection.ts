@@ -1,5 +1,5 @@
 // Inspects a local node through the operating system: its port, lock, process and state file.
-import { StateDamage } from "../../node/replica/node_state.ts";
+import { StateDamage } from "../../node/node_state.ts";
 import { dirname, join } from "../../system/platform/paths.ts";
 import { osCode, osReason } from "../../system/platform/errors.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";

@@ -1,7 +1,7 @@
 // Inspects the segment directories of a local node. It holds one segment in memory at a time, and changes nothing.
-import { type LogState, segmentNames } from "../../node/replica/log/segment.ts";
+import { type LogState, segmentNames } from "../../node/log/segment.ts";
 import { join } from "../../system/platform/paths.ts";
-import { formatBytes } from "../../node/state/byte_sizes.ts";
+import { formatBytes } from "../../common/byte_sizes.ts";
 import { exists } from "../../system/storage/atomic_file.ts";
 import { readState } from "../../system/storage/saved_state.ts";
 import { SegmentStore } from "../../system/storage/segment_files.ts";

@@ -16,7 +16,7 @@ import { openSocket, receiveAll } from "../../system/net/datagram_socket.ts";
 import { ConfigurationError, isNamed, NetworkError, StateError, UsageError } from "../../system/platform/errors.ts";
 import { dirname, join } from "../../system/platform/paths.ts";
 import { Timers } from "../../system/platform/timers.ts";
-import { tryParse } from "../../node/state/json.ts";
+import { tryParse } from "../../common/json.ts";
 import { absentAsNull, makeDirectory, step, temporaryPath, writeAtomically } from "../../system/storage/atomic_file.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";

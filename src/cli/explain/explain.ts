@@ -1,7 +1,7 @@
 import type { Decision, PaxosClient } from "../../client/client.ts";
 import { formatProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
-import { instanceOf } from "../../node/state/store/steps.ts";
+import { instanceOf } from "../../store/steps.ts";
 import { integerInRange, refuseSeveral } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { STATUS_TIMEOUT, statusTimeoutMs } from "../shared/status_timeout.ts";

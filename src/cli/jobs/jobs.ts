@@ -1,4 +1,4 @@
-import { ReadError } from "../../client/backup/store_contents.ts";
+import { ReadError } from "../../backup/store_contents.ts";
 import { type Elected, electedToJson } from "../../client/jobs/elected.ts";
 import { resultText, STATES } from "../../client/jobs/summary.ts";
 import { TaskProgress } from "../backup/task_progress.ts";

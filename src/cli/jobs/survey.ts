@@ -1,6 +1,6 @@
 // Finds the jobs and services in a store, and checks whether their holders are alive.
-import type { OnProgress } from "../../client/backup/item.ts";
-import { itemOf, orThrow, type PageOptions, readPage, type StoredItem } from "../../client/backup/store_contents.ts";
+import type { OnProgress } from "../../backup/item.ts";
+import { itemOf, orThrow, type PageOptions, readPage, type StoredItem } from "../../backup/store_contents.ts";
 import { pause } from "../../client/transport/call_timers.ts";
 import type { CallOptions, PaxosClient } from "../../client/client.ts";
 import { decode, type Elected } from "../../client/jobs/elected.ts";

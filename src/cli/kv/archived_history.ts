@@ -1,10 +1,10 @@
 // What `kv history --from` does.
-import { isDatabase, notAnArchive, readArchive } from "../../client/backup/archive/database.ts";
-import { versionsOf } from "../../client/backup/archive/inspection.ts";
-import { endOf, PointFinder } from "../../client/backup/archive/points.ts";
-import { formatTime } from "../../client/backup/archive/times.ts";
+import { isDatabase, notAnArchive, readArchive } from "../../backup/archive/database.ts";
+import { versionsOf } from "../../backup/archive/inspection.ts";
+import { endOf, PointFinder } from "../../backup/archive/points.ts";
+import { formatTime } from "../../backup/archive/times.ts";
 import { entryOf } from "../../client/kv/encoding.ts";
-import { createRow, pickContent } from "../../node/state/store/row.ts";
+import { createRow, pickContent } from "../../store/rows/row.ts";
 import { absentToJson, entryToJson } from "../../server/http/store_json.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { EXIT } from "../shared/command.ts";

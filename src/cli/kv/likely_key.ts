@@ -1,9 +1,9 @@
 // Guesses the stored key of an item that a user has named as in the machine's code.
 import type { CallOptions, PaxosClient } from "../../client/client.ts";
-import { encodeKey } from "../../machine/keyed/key_encoding.ts";
-import { isEncoded, itemAt } from "../../machine/keyed/repair.ts";
-import { tryParse } from "../../node/state/json.ts";
-import { keyError } from "../../node/state/limits.ts";
+import { encodeKey } from "../../machine/define/key_encoding.ts";
+import { isEncoded, itemAt } from "../../machine/define/repair.ts";
+import { tryParse } from "../../common/json.ts";
+import { keyError } from "../../store/limits.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 

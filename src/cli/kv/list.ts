@@ -4,7 +4,7 @@ import { DECODE, type Decoding } from "../../client/kv/lists.ts";
 import { entryToJson } from "../../server/http/store_json.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
-import { tryParse } from "../../node/state/json.ts";
+import { tryParse } from "../../common/json.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { callOf, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE } from "../shared/command.ts";

@@ -1,8 +1,8 @@
 // Says how to change a key that belongs to a state machine.
-import { ACTION_PREFIX, QUEUE_PREFIX } from "../../node/machine/actions/replicated/rows.ts";
-import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../../node/state/machine_keys.ts";
-import { isRecurrenceKey } from "../../node/machine/timers/replicated/recurrences.ts";
-import { ALL_TIMERS, DROPPED_KEY, KEPT_PREFIX } from "../../node/machine/timers/replicated/timer_rows.ts";
+import { ACTION_PREFIX, QUEUE_PREFIX } from "../../machine/actions/rows.ts";
+import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { isRecurrenceKey } from "../../machine/timers/recurrences.ts";
+import { ALL_TIMERS, DROPPED_KEY, KEPT_PREFIX } from "../../machine/timers/timer_rows.ts";
 import { quoted } from "../../system/platform/shell.ts";
 
 function cancel({ id, name, state }: Readonly<{ id?: string; name?: string; state?: string }>): string {

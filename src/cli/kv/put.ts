@@ -1,6 +1,6 @@
 import type { KvPutOptions } from "../../client/client.ts";
 import { textOf } from "../../client/kv/encoding.ts";
-import { jsonBytes, MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
+import { jsonBytes, MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { keepAlive } from "../lease/keep_alive.ts";
 import { type Given, LITERAL, refuseGarbled, refuseSeveral } from "../shared/arguments.ts";

@@ -1,8 +1,8 @@
 // `kv put --repair` and `kv del --repair`, which send a state machine's built-in command.
 import type { CallOptions, PaxosClient } from "../../client/client.ts";
-import { tryParse } from "../../node/state/json.ts";
-import { REPAIR } from "../../node/machine/replicated/repair.ts";
-import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
+import { tryParse } from "../../common/json.ts";
+import { REPAIR } from "../../machine/run/repair.ts";
+import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { refuseSeveral } from "../shared/arguments.ts";

@@ -1,8 +1,8 @@
-import { isHeld } from "../../client/backup/holders.ts";
-import { itemOf } from "../../client/backup/store_contents.ts";
+import { isHeld } from "../../backup/holders.ts";
+import { itemOf } from "../../backup/store_contents.ts";
 import type { KvEntry } from "../../client/client.ts";
 import { withoutStep } from "../../client/kv/prefix_deletion.ts";
-import { pickContent } from "../../node/state/store/row.ts";
+import { pickContent } from "../../store/rows/row.ts";
 import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { type Command, command, QUIET } from "../shared/command.ts";
 import { checkKey, checkRevision, COMMON } from "./shared.ts";

@@ -1,8 +1,8 @@
 // The options, arguments and output that the `kv` and `lease` commands have in common.
 import type { KvEntry } from "../../client/client.ts";
-import { keyError, MAX_LEASE_MS } from "../../node/state/limits.ts";
+import { keyError, MAX_LEASE_MS } from "../../store/limits.ts";
 import { UsageError } from "../../system/platform/errors.ts";
-import { leaseId } from "../../node/wire/store_shapes.ts";
+import { leaseId } from "../../protocol/wire/store_shapes.ts";
 import { duration, integerInRange } from "../shared/arguments.ts";
 import { TIMEOUT } from "../shared/cluster.ts";
 import { CONNECTION, JSON_OUTPUT } from "../shared/command.ts";

@@ -3,7 +3,7 @@ import { parseJson } from "../../system/config/json_document.ts";
 import { decodeText, MAX_FILE_BYTES, readText } from "../../system/config/text_file.ts";
 import { withoutNullFlags } from "../../server/http/store_json.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
-import { steps as stepsShape } from "../../node/wire/store_shapes.ts";
+import { steps as stepsShape } from "../../protocol/wire/store_shapes.ts";
 import { type Command, command, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { readInput, STANDARD_INPUT } from "../shared/requests.ts";
 import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";

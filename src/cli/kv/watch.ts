@@ -1,7 +1,7 @@
 import { type KvChange, type KvUpdate, WatchGapError } from "../../client/client.ts";
 import { entryToJson, updateToJson } from "../../server/http/store_json.ts";
 import { UsageError } from "../../system/platform/errors.ts";
-import { instanceOf } from "../../node/state/store/steps.ts";
+import { instanceOf } from "../../store/steps.ts";
 import { warnIfInit } from "../shared/child.ts";
 import { type Command, command, CONNECTION, EXIT, NODE, nodeOf } from "../shared/command.ts";
 import { hintPrefix } from "../shared/hints.ts";

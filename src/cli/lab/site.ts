@@ -5,7 +5,7 @@ import { basename, resolve } from "node:path";
 import { PAGE_FILES } from "../../learn/lab/files.ts";
 import { ConfigurationError, osCode, osReason } from "../../system/platform/errors.ts";
 import { dirname, fromFileUrl, join } from "../../system/platform/paths.ts";
-import { tryParse } from "../../node/state/json.ts";
+import { tryParse } from "../../common/json.ts";
 import { absentAsNull } from "../../system/storage/atomic_file.ts";
 import { bundleScript, HAS_SOURCES, loadModules, ROOT } from "../../server/http/page_sources.ts";
 import { ENTRY, loadPage } from "./page.ts";

@@ -1,5 +1,5 @@
 // Builds the argument of a call from the words of a command line, so that a simple one needs no JSON.
-import { tryParse } from "../../node/state/json.ts";
+import { tryParse } from "../../common/json.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 

@@ -1,10 +1,10 @@
-import { orThrow } from "../../client/backup/store_contents.ts";
+import { orThrow } from "../../backup/store_contents.ts";
 import { idempotencyOptions } from "../../client/calls/writes.ts";
 import { textOf } from "../../client/kv/encoding.ts";
-import type { MachineContents } from "../../node/machine/replicated/key_counts.ts";
-import { bind } from "../../node/state/calls.ts";
-import { tryParse } from "../../node/state/json.ts";
-import { MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
+import type { MachineContents } from "../../machine/run/key_counts.ts";
+import { bind } from "../../machine/run/call.ts";
+import { tryParse } from "../../common/json.ts";
+import { MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import { outcomeToJson, withKind } from "../../server/http/json.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { didYouMean } from "../../system/platform/spelling.ts";

@@ -1,10 +1,10 @@
-import { orThrow } from "../../client/backup/store_contents.ts";
+import { orThrow } from "../../backup/store_contents.ts";
 import type { KvEntry } from "../../client/client.ts";
-import { decodeKey } from "../../machine/keyed/key_encoding.ts";
-import { keyText, prefixesFor } from "../../machine/keyed/key_search.ts";
-import { type MachineContents, rightToCollection } from "../../node/machine/replicated/key_counts.ts";
-import { tryParse } from "../../node/state/json.ts";
-import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
+import { decodeKey } from "../../machine/define/key_encoding.ts";
+import { keyText, prefixesFor } from "../../machine/define/key_search.ts";
+import { type MachineContents, rightToCollection } from "../../machine/run/key_counts.ts";
+import { tryParse } from "../../common/json.ts";
+import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";

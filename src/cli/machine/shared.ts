@@ -1,9 +1,9 @@
 // What the subcommands of `paxos machine` have in common.
-import { orThrow, ReadError } from "../../client/backup/store_contents.ts";
+import { orThrow, ReadError } from "../../backup/store_contents.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { commandLine } from "../../client/diagnosis/findings.ts";
-import type { StatusResult } from "../../node/protocol/requests.ts";
-import { fromJson } from "../../node/state/json.ts";
+import type { StatusResult } from "../../protocol/requests.ts";
+import { fromJson } from "../../common/json.ts";
 import { failedQueryToJson } from "../../server/http/json.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";

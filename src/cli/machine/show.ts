@@ -1,6 +1,6 @@
-import type { MachineContents } from "../../node/machine/replicated/key_counts.ts";
-import { roughly } from "../../node/protocol/time_ahead.ts";
-import { type Backlog, BACKLOG_STATES, type Backlogs } from "../../node/state/backlogs.ts";
+import type { MachineContents } from "../../machine/run/key_counts.ts";
+import { roughly } from "../../protocol/time_ahead.ts";
+import { type Backlog, BACKLOG_STATES, type Backlogs } from "../../protocol/backlogs.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";

@@ -1,7 +1,7 @@
 import type { ProposeOutcome } from "../../client/client.ts";
-import type { Backlogs } from "../../node/state/backlogs.ts";
-import { nextPageCall } from "../../node/state/calls.ts";
-import { fromJson } from "../../node/state/json.ts";
+import type { Backlogs } from "../../protocol/backlogs.ts";
+import { nextPageCall } from "../../machine/run/call.ts";
+import { fromJson } from "../../common/json.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { type Given, refuseSeveral } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";

@@ -1,5 +1,5 @@
 import type { ListedTimer } from "../../client/calls/connection.ts";
-import { roughly } from "../../node/protocol/time_ahead.ts";
+import { roughly } from "../../protocol/time_ahead.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { formatTable } from "../shared/table.ts";

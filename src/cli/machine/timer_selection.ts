@@ -1,5 +1,5 @@
 // How the command line names timers and actions.
-import { BACKLOG_STATES, type Backlogs } from "../../node/state/backlogs.ts";
+import { BACKLOG_STATES, type Backlogs } from "../../protocol/backlogs.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import type { MachineSession } from "./shared.ts";
 

@@ -1,6 +1,6 @@
 import { machine } from "../../machine/machine.ts";
-import { ChainState } from "../../node/apply/chain_state.ts";
-import { Members } from "../../node/state/members.ts";
+import { ChainState } from "../../store/chain_state.ts";
+import { Members } from "../../store/members.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import type { ConversionOptions } from "../../system/storage/legacy/conversion.ts";

@@ -1,6 +1,6 @@
 // Chooses the data for a recovery, and describes what it has and what it may lack.
-import type { ActionCounts } from "../../client/backup/restored_work.ts";
-import { StateDamage } from "../../node/replica/node_state.ts";
+import type { ActionCounts } from "../../backup/restored_work.ts";
+import { StateDamage } from "../../node/node_state.ts";
 import { ConfigurationError, UsageError } from "../../system/platform/errors.ts";
 import { type Conversion, type ConversionOptions, convert } from "../../system/storage/legacy/conversion.ts";
 import { newestFirst, type NewestState, newestState } from "../../system/storage/legacy/newest_state.ts";

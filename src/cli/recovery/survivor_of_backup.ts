@@ -1,17 +1,17 @@
-import type { Segment } from "../../node/replica/log/segment.ts";
-import { DEFAULT_SIZES } from "../../node/replica/sizes.ts";
+import type { Segment } from "../../node/log/segment.ts";
+import { DEFAULT_SIZES } from "../../node/sizes.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
-import { ChainState } from "../../node/apply/chain_state.ts";
-import { type Cursor, OVERHEAD_BYTES } from "../../node/state/store/changes.ts";
-import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../../node/state/limits.ts";
-import { Members } from "../../node/state/members.ts";
-import { revisionAt, type Row } from "../../node/state/store/steps.ts";
+import { ChainState } from "../../store/chain_state.ts";
+import { type Cursor, OVERHEAD_BYTES } from "../../store/rows/changes.ts";
+import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../../store/limits.ts";
+import { Members } from "../../store/members.ts";
+import { revisionAt, type Row } from "../../store/steps.ts";
 import { segmentOfPage, type Survivor } from "../../system/storage/recovery.ts";
-import { withoutIndexRows } from "../../client/backup/index_rows.ts";
-import { type Backup, type Item, quotaFor, type ReadOptions } from "../../client/backup/item.ts";
-import { firstOfMachine, headerProblem, machineOf } from "../../client/backup/machine_header.ts";
-import { createRow, pickContent, rowBytes, rowHash } from "../../node/state/store/row.ts";
-import { REFUSALS } from "../../node/state/refusals.ts";
+import { withoutIndexRows } from "../../backup/index_rows.ts";
+import { type Backup, type Item, quotaFor, type ReadOptions } from "../../backup/item.ts";
+import { firstOfMachine, headerProblem, machineOf } from "../../backup/machine_header.ts";
+import { createRow, pickContent, rowBytes, rowHash } from "../../store/rows/row.ts";
+import { REFUSALS } from "../../store/refusals.ts";
 
 /**
  * Turns a backup into a state. For the ETags, its keys are written at `writtenAt`, an instance that the old cluster

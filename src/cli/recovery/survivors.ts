@@ -1,11 +1,11 @@
 // Finds and checks the survivors: the state files and backups from which `recover` can rebuild a cluster.
-import { readIfArchive } from "../../client/backup/archive/reader.ts";
-import { readAs } from "../../client/backup/import/formats.ts";
-import { fileInput } from "../../client/backup/input.ts";
-import type { Backup, OnProgress } from "../../client/backup/item.ts";
-import { type ActionCounts, restoredWork } from "../../client/backup/restored_work.ts";
-import { segmentNames } from "../../node/replica/log/segment.ts";
-import { StateDamage } from "../../node/replica/node_state.ts";
+import { readIfArchive } from "../../backup/archive/reader.ts";
+import { readAs } from "../../backup/import/formats.ts";
+import { fileInput } from "../../backup/input.ts";
+import type { Backup, OnProgress } from "../../backup/item.ts";
+import { type ActionCounts, restoredWork } from "../../backup/restored_work.ts";
+import { segmentNames } from "../../node/log/segment.ts";
+import { StateDamage } from "../../node/node_state.ts";
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";
 import { MAX_FILE_BYTES } from "../../system/config/text_file.ts";
 import { ConfigurationError, osReason } from "../../system/platform/errors.ts";

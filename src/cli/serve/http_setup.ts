@@ -5,7 +5,7 @@ import { EventFeed, tee } from "../../server/http/event_feed.ts";
 import { logLine } from "../../server/http/event_json.ts";
 import type { HttpService } from "../../server/http/http_service.ts";
 import { SYSTEM_TIMERS } from "../../system/platform/timers.ts";
-import type { StatusResult } from "../../node/protocol/requests.ts";
+import type { StatusResult } from "../../protocol/requests.ts";
 import type { NodeLog } from "../../server/host/log.ts";
 import type { Server } from "../../server/host/server.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";

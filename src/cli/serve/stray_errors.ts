@@ -1,5 +1,5 @@
 // Keeps a node running when its state machine leaves a promise or a callback behind that fails.
-import { describeWithoutValues } from "../../node/state/machine_errors.ts";
+import { describeWithoutValues } from "../../machine/run/machine_errors.ts";
 import type { Composition } from "../../server/host/server.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
 

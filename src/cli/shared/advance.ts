@@ -1,5 +1,5 @@
 import type { PaxosClient } from "../../client/client.ts";
-import { clockInstance, instanceAfterRecovery } from "../../node/protocol/instance_numbers.ts";
+import { clockInstance, instanceAfterRecovery } from "../../protocol/instance_numbers.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
 import type { Terminal } from "./terminal.ts";

@@ -1,5 +1,5 @@
 import { UsageError } from "../../system/platform/errors.ts";
-import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../../node/state/limits.ts";
+import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../../store/limits.ts";
 
 const UNIT_BYTES: Readonly<Record<string, number>> = {
   ...{ "": 1, b: 1, kb: 1e3, mb: 1e6, gb: 1e9 },

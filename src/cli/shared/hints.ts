@@ -4,7 +4,7 @@ import { ConfigurationError, detailOf, ignoreErrors } from "../../system/platfor
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { asTyped, quoted } from "./self.ts";
 import type { Terminal } from "./terminal.ts";
-import { BRIEF_STATUS } from "../../node/protocol/requests.ts";
+import { BRIEF_STATUS } from "../../protocol/requests.ts";
 
 /** The words that other tools use for each command of a group, by its usage. */
 export type Synonyms = Readonly<Record<string, readonly string[]>>;

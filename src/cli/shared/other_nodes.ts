@@ -1,6 +1,6 @@
 // Suggests other nodes to a user who has named one that does not answer.
 import type { PaxosClient } from "../../client/client.ts";
-import { BRIEF_STATUS } from "../../node/protocol/requests.ts";
+import { BRIEF_STATUS } from "../../protocol/requests.ts";
 import { platform } from "../../system/platform/platform.ts";
 
 /** Most commands end sooner, and cause no further requests. */

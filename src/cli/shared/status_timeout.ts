@@ -1,4 +1,4 @@
-import { REACH_MS } from "../../node/service/health.ts";
+import { REACH_MS } from "../../node/status/health.ts";
 import { timeoutMs } from "./arguments.ts";
 
 export const STATUS_TIMEOUT = {

@@ -1,8 +1,8 @@
 // The steps of a dry run that finish some due actions.
-import { Random } from "../../machine/random.ts";
-import type { ClaimAnswer } from "../../node/machine/actions/replicated/worker_protocol.ts";
-import { fromJson } from "../../node/state/json.ts";
-import type { Replicable } from "../../node/machine/replicated/program.ts";
+import { Random } from "../../machine/define/random.ts";
+import type { ClaimAnswer } from "../../machine/actions/worker_protocol.ts";
+import { fromJson } from "../../common/json.ts";
+import type { Replicable } from "../../machine/program.ts";
 import { actionSamples } from "../../sim/storms/action_samples.ts";
 import type { Diagnosis } from "./diagnosis.ts";
 

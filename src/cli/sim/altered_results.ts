@@ -1,11 +1,11 @@
 // Finds results that a caller would not get as they were returned, because they travel as JSON.
-import { findNonJson } from "../../machine/keyed/plain_json.ts";
-import { markOf } from "../../node/state/refusals.ts";
-import type { CommandPlace } from "../../node/state/state_machine.ts";
+import { findNonJson } from "../../machine/define/plain_json.ts";
+import { markOf } from "../../store/refusals.ts";
+import type { CommandPlace } from "../../store/state_machine.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { runWithin } from "../../system/platform/run_within.ts";
 import type { Replica } from "./replica.ts";
-import { Call } from "../../node/state/calls.ts";
+import { Call } from "../../machine/run/call.ts";
 
 const MAX_GUESSES = 30;
 /** The time for all guesses of one query. A guessed argument may cause an endless loop. */

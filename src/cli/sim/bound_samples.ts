@@ -1,6 +1,6 @@
 // Samples stand for bound clients, because nodes refuse an unbound call that a version has changed.
-import { programOf, type Replicable } from "../../node/machine/replicated/program.ts";
-import { bind, Call } from "../../node/state/calls.ts";
+import { programOf, type Replicable } from "../../machine/program.ts";
+import { bind, Call } from "../../machine/run/call.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 
 /** Returns the machine's `sample`, with each call bound to the machine's version. */

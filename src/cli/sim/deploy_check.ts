@@ -1,13 +1,13 @@
 // Compares the two files of a deploy on the same data, to find what breaks although no command and no `check` fails.
-import { Random } from "../../machine/random.ts";
-import { type IndexFunction, programOf, type Replicable } from "../../node/machine/replicated/program.ts";
-import { excerpt } from "../../node/protocol/describe_messages.ts";
-import { Call } from "../../node/state/calls.ts";
-import { fromJson } from "../../node/state/json.ts";
-import { describeThrown } from "../../node/state/machine_errors.ts";
-import { kindOfCode } from "../../node/state/refusals.ts";
-import type { CommandPlace } from "../../node/state/state_machine.ts";
-import type { Row } from "../../node/state/store/steps.ts";
+import { Random } from "../../machine/define/random.ts";
+import { type IndexFunction, programOf, type Replicable } from "../../machine/program.ts";
+import { excerpt } from "../../protocol/describe_messages.ts";
+import { Call } from "../../machine/run/call.ts";
+import { fromJson } from "../../common/json.ts";
+import { describeThrown } from "../../machine/run/machine_errors.ts";
+import { kindOfCode } from "../../store/refusals.ts";
+import type { CommandPlace } from "../../store/state_machine.ts";
+import type { Row } from "../../store/steps.ts";
 import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { bulkLimitMs, describeItems, machineView } from "../../sim/storms/machine_view.ts";
 import { boundSampleOf } from "./bound_samples.ts";

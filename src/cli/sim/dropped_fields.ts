@@ -1,11 +1,11 @@
 // Finds the fields that the deployed file's schemas keep and the new file's drop. That is the only trace of a renamed
 // field that is optional or has a default: old values still fit, and seem to lack it.
-import { parseCommands } from "../../machine/calls.ts";
-import { standaloneOf } from "../../machine/keyed/standalone.ts";
+import { parseCommands } from "../../machine/define/calls.ts";
+import { standaloneOf } from "../../machine/define/standalone.ts";
 import { callAfter, CallConversions } from "../../machine/migrations/call_conversions.ts";
-import { schemaOf, type StandardSchema, validate } from "../../machine/schema.ts";
-import { fromJson } from "../../node/state/json.ts";
-import type { Replicable } from "../../node/machine/replicated/program.ts";
+import { schemaOf, type StandardSchema, validate } from "../../machine/define/schema.ts";
+import { fromJson } from "../../common/json.ts";
+import type { Replicable } from "../../machine/program.ts";
 import { itemsByCollection } from "./old_data.ts";
 
 /** The stored name of a collection or the old name of a command, and a path in its values such as `lines[].price`. */

@@ -1,8 +1,8 @@
 // Dry-runs a state machine without a cluster: two replicas apply the same commands and must not diverge.
-import { formatCommand } from "../../node/state/entry_text.ts";
-import { Random } from "../../machine/random.ts";
-import { excerpt } from "../../node/protocol/describe_messages.ts";
-import type { Replicable } from "../../node/machine/replicated/program.ts";
+import { formatCommand } from "../../store/entry_text.ts";
+import { Random } from "../../machine/define/random.ts";
+import { excerpt } from "../../protocol/describe_messages.ts";
+import type { Replicable } from "../../machine/program.ts";
 import { actionSamples } from "../../sim/storms/action_samples.ts";
 import { WORKERS } from "./action_steps.ts";
 import type { AlteredResults } from "./altered_results.ts";
@@ -16,7 +16,7 @@ import { LONGEST_PAUSE, PAUSES } from "./pauses.ts";
 import { MIN_ROUND, ReplicaPair, UPGRADE } from "./replica_pair.ts";
 import { newTally, type Tally } from "./tallies.ts";
 import { resetTimeLimit } from "./time_limit.ts";
-import { Call } from "../../node/state/calls.ts";
+import { Call } from "../../machine/run/call.ts";
 
 export type { Failure };
 

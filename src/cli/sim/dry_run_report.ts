@@ -1,5 +1,5 @@
-import type { Replicable } from "../../node/machine/replicated/program.ts";
-import { excerpt } from "../../node/protocol/describe_messages.ts";
+import type { Replicable } from "../../machine/program.ts";
+import { excerpt } from "../../protocol/describe_messages.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
 import type { Terminal } from "../shared/terminal.ts";

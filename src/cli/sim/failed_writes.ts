@@ -1,12 +1,12 @@
 // `set` calls the index functions, so an item on which one fails is never stored, and its command seems to be at fault.
-import { storedNameOf } from "../../machine/keyed/declaration.ts";
-import { encodeKey } from "../../machine/keyed/key_encoding.ts";
-import { toJson } from "../../machine/keyed/plain_json.ts";
-import { standaloneOf } from "../../machine/keyed/standalone.ts";
+import { storedNameOf } from "../../machine/define/declaration.ts";
+import { encodeKey } from "../../machine/define/key_encoding.ts";
+import { toJson } from "../../machine/define/plain_json.ts";
+import { standaloneOf } from "../../machine/define/standalone.ts";
 import type { Key } from "../../machine/machine.ts";
-import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
-import { programOf, type Replicable } from "../../node/machine/replicated/program.ts";
-import type { Row } from "../../node/state/store/steps.ts";
+import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { programOf, type Replicable } from "../../machine/program.ts";
+import type { Row } from "../../store/steps.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { checkOf, type IndexMistake } from "./index_functions.ts";
 

@@ -1,7 +1,7 @@
-import { type IndexFunction, programOf, type Replicable } from "../../node/machine/replicated/program.ts";
-import { describeThrown } from "../../node/state/machine_errors.ts";
-import { fromJson } from "../../node/state/json.ts";
-import type { Row } from "../../node/state/store/steps.ts";
+import { type IndexFunction, programOf, type Replicable } from "../../machine/program.ts";
+import { describeThrown } from "../../machine/run/machine_errors.ts";
+import { fromJson } from "../../common/json.ts";
+import type { Row } from "../../store/steps.ts";
 import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { bulkLimitMs, describeItems, isMigrated } from "../../sim/storms/machine_view.ts";
 import { endsInTime } from "./time_limit.ts";

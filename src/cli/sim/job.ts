@@ -1,5 +1,5 @@
 // The job description and messages shared by `paxos sim` and its workers.
-import { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import { ReplicatedValue } from "../../node/replicated_value.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
 import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";

@@ -1,6 +1,6 @@
 // Finds commands that change a value of a collection and do not store it afterwards.
 import { type Collection, type CommandContext, type Key, machine } from "../../machine/machine.ts";
-import type { Replicable } from "../../node/machine/replicated/program.ts";
+import type { Replicable } from "../../machine/program.ts";
 import { formatPlace, userFrame } from "../../server/user_code/user_sources.ts";
 import { FailedWrites } from "./failed_writes.ts";
 import { optionsOf } from "./machine_definition.ts";

@@ -1,7 +1,7 @@
 // Extracts the command generator and invariant from a state machine's definition.
-import { synchronous } from "../../machine/handlers.ts";
+import { synchronous } from "../../machine/define/handlers.ts";
 import type { MachineDefinition, Schema } from "../../machine/machine.ts";
-import { programOf, type Replicable } from "../../node/machine/replicated/program.ts";
+import { programOf, type Replicable } from "../../machine/program.ts";
 
 /** The parts of a definition that the simulator uses. */
 export interface TestedDefinition {

@@ -1,6 +1,6 @@
 // The build that `--from` names, and what the dry run learns about migrations.
 import type { DeclaredStep } from "../../machine/migrations/build.ts";
-import { programOf, type Replicable } from "../../node/machine/replicated/program.ts";
+import { programOf, type Replicable } from "../../machine/program.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
 import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import type { Build } from "../../sim/storms/subject.ts";

@@ -1,5 +1,5 @@
 // Looks for common mistakes in a `--node` file. They are only warnings, because each may be harmless or deliberate.
-import type { Effect } from "../../node/replica/ports.ts";
+import type { Effect } from "../../node/ports.ts";
 import { runStorm } from "../../sim/storms/storm.ts";
 import type { Genes, Subject } from "../../sim/storms/subject.ts";
 import type { NodeClass } from "../../sim/world/host.ts";

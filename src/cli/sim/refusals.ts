@@ -1,10 +1,10 @@
 // Tells the refusals that are bugs from the deliberate ones.
-import { RETURNED_PROMISE } from "../../machine/handlers.ts";
-import { describeBuiltInError, describeThrown } from "../../node/state/machine_errors.ts";
-import { markOf } from "../../node/state/refusals.ts";
+import { RETURNED_PROMISE } from "../../machine/define/handlers.ts";
+import { describeBuiltInError, describeThrown } from "../../machine/run/machine_errors.ts";
+import { markOf } from "../../store/refusals.ts";
 import type { Diagnosis } from "./diagnosis.ts";
 import type { Replica } from "./replica.ts";
-import { Call } from "../../node/state/calls.ts";
+import { Call } from "../../machine/run/call.ts";
 
 const ASYNC_RULE = "Remove async and await: do the waiting in the client, and pass the result as the argument";
 const TIMER_RULE = "A timer that fails leaves its work undone, and stays for an operator: fix what makes it fail. " +

@@ -1,13 +1,13 @@
-import type { KeyedMachine } from "../../machine/keyed/keyed_machine.ts";
-import { standaloneOf } from "../../machine/keyed/standalone.ts";
-import type { Update } from "../../node/state/entry.ts";
-import { fromJson } from "../../node/state/json.ts";
-import { refusalOf } from "../../node/state/machine_errors.ts";
-import { type Outcome, refused } from "../../node/state/refusals.ts";
-import { type CommandPlace, PLACE } from "../../node/state/state_machine.ts";
-import type { Row } from "../../node/state/store/steps.ts";
+import type { KeyedMachine } from "../../machine/define/keyed_machine.ts";
+import { standaloneOf } from "../../machine/define/standalone.ts";
+import type { Update } from "../../store/entry.ts";
+import { fromJson } from "../../common/json.ts";
+import { refusalOf } from "../../machine/run/machine_errors.ts";
+import { type Outcome, refused } from "../../store/refusals.ts";
+import { type CommandPlace, PLACE } from "../../store/state_machine.ts";
+import type { Row } from "../../store/steps.ts";
 import { timeLimitOf } from "../../sim/storms/machine_view.ts";
-import type { Replicable } from "../../node/machine/replicated/program.ts";
+import type { Replicable } from "../../machine/program.ts";
 
 /** A command, or a timer that is due. */
 export type Step = Pick<Update, "value" | "timer">;

@@ -1,12 +1,12 @@
-import { formatCommand } from "../../node/state/entry_text.ts";
+import { formatCommand } from "../../store/entry_text.ts";
 import { bulkLimitMs, describeItems, type MachineView, machineView } from "../../sim/storms/machine_view.ts";
-import type { Replicable } from "../../node/machine/replicated/program.ts";
+import type { Replicable } from "../../machine/program.ts";
 import { type Outcome, runWorker, WORKERS } from "./action_steps.ts";
-import { markOf, OVERLONG_ADVICE } from "../../node/state/refusals.ts";
-import { utf8Bytes } from "../../node/state/limits.ts";
-import type { Applied } from "../../node/state/state_machine.ts";
+import { markOf, OVERLONG_ADVICE } from "../../store/refusals.ts";
+import { utf8Bytes } from "../../store/limits.ts";
+import type { Applied } from "../../store/state_machine.ts";
 import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
-import { nameOf } from "../../node/machine/calls/call_names.ts";
+import { nameOf } from "../../machine/run/call_names.ts";
 import type { AlteredResults } from "./altered_results.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import type { DeployCheck } from "./deploy_check.ts";
@@ -18,7 +18,7 @@ import { accidentalRefusal, libraryRefusal, timerRule } from "./refusals.ts";
 import { Replica, type Step } from "./replica.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
 import { endsInTime } from "./time_limit.ts";
-import { Call } from "../../node/state/calls.ts";
+import { Call } from "../../machine/run/call.ts";
 
 /** The number of commands in a short round. */
 export const MIN_ROUND = 20;

@@ -1,4 +1,4 @@
-import { Call } from "../../node/state/calls.ts";
+import { Call } from "../../machine/run/call.ts";
 
 export interface Tally {
   chosen: number;

@@ -2,9 +2,9 @@ import { ReportedError, UsageError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { newSecret } from "../../system/security/secret.ts";
 import type { Token } from "../../system/security/token.ts";
-import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
-import { formatBytes } from "../../node/state/byte_sizes.ts";
-import type { Draft } from "../../node/state/draft.ts";
+import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { formatBytes } from "../../common/byte_sizes.ts";
+import type { Draft } from "../../common/draft.ts";
 import { type Given, integerInRange, refuseGarbled } from "../shared/arguments.ts";
 import { parseQuota } from "../shared/byte_size.ts";
 import { counted } from "../../system/platform/counted.ts";
@@ -14,7 +14,7 @@ import { group } from "../shared/group.ts";
 import { asTyped } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { editTokens } from "./edit.ts";
-import { ALL_TIMERS } from "../../node/machine/timers/replicated/timer_rows.ts";
+import { ALL_TIMERS } from "../../machine/timers/timer_rows.ts";
 import {
   hashOf,
   NAME_ADVICE,

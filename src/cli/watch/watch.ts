@@ -3,7 +3,7 @@ import type { WatchOptions } from "../../client/api/options.ts";
 import { namesQuery, watchQuery } from "../../client/calls/live_query.ts";
 import { routerOf } from "../../client/calls/drain.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
-import { isQuery } from "../../node/state/calls.ts";
+import { isQuery } from "../../machine/run/call.ts";
 import { integerInRange, refuseSeveral } from "../shared/arguments.ts";
 import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";
 import { hintIfMachine, hintKey, hintPrefix } from "../shared/hints.ts";

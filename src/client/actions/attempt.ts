@@ -2,13 +2,9 @@
 import { within } from "../../system/platform/within.ts";
 import type { HeldClaim } from "./held_claim.ts";
 import type { RunningAttempt } from "./types.ts";
-import {
-  type AttemptEnd,
-  isResultCall,
-  MAX_ACTION_ERROR,
-} from "../../node/machine/actions/replicated/worker_protocol.ts";
-import { MAX_TIMER_BYTES, utf8Bytes } from "../../node/state/limits.ts";
-import { fromJson } from "../../node/state/json.ts";
+import { type AttemptEnd, isResultCall, MAX_ACTION_ERROR } from "../../machine/actions/worker_protocol.ts";
+import { MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";
+import { fromJson } from "../../common/json.ts";
 
 export type Handler = (argument: unknown, attempt: RunningAttempt) => unknown;
 

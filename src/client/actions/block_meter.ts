@@ -1,4 +1,4 @@
-import { CLAIM_MS, MAX_CLAIM_MS } from "../../node/machine/actions/replicated/worker_protocol.ts";
+import { CLAIM_MS, MAX_CLAIM_MS } from "../../machine/actions/worker_protocol.ts";
 
 /** A shorter interval between two looks at the claims shows no block. */
 export const BLOCK_MS = 1500;

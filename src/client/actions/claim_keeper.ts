@@ -1,4 +1,4 @@
-import { CLAIM_MS, MAX_ACTION_BATCH } from "../../node/machine/actions/replicated/worker_protocol.ts";
+import { CLAIM_MS, MAX_ACTION_BATCH } from "../../machine/actions/worker_protocol.ts";
 import type { FailureKind } from "../api/outcomes.ts";
 import { BLOCK_MS, BlockMeter } from "./block_meter.ts";
 import { type HeldClaim, RENEW_MS } from "./held_claim.ts";

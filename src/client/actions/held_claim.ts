@@ -1,4 +1,4 @@
-import { type AttemptEnd, type Claim, CLAIM_MS } from "../../node/machine/actions/replicated/worker_protocol.ts";
+import { type AttemptEnd, type Claim, CLAIM_MS } from "../../machine/actions/worker_protocol.ts";
 import { startSteadyTimer } from "../../system/platform/steady_timers.ts";
 
 /** A renewal can time out, and the next still be in time. */

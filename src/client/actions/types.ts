@@ -1,5 +1,5 @@
 import type { ActionArgument, ActionResult, Attempt } from "../../machine/actions/definition.ts";
-import type { Names } from "../../machine/definition.ts";
+import type { Names } from "../../machine/define/definition.ts";
 
 /** The options of `work`. */
 export interface WorkOptions {

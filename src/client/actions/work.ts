@@ -2,7 +2,7 @@
 import type { WorkOptions } from "./types.ts";
 import { ActionWorker, type Calls } from "./worker.ts";
 import type { Handler } from "./attempt.ts";
-import { isActionName } from "../../node/machine/actions/replicated/rows.ts";
+import { isActionName } from "../../machine/actions/rows.ts";
 
 /** What a worker reads of a machine's definition. */
 type Outline = Readonly<{ version?: number; commands: object; actions?: unknown }>;

@@ -1,6 +1,6 @@
 // The results of the client. "Not chosen" is final: such a value will not be chosen later either.
-import type { RefusalCode } from "../../node/state/refusals.ts";
-import type { StepFailure } from "../../node/state/store/steps.ts";
+import type { RefusalCode } from "../../store/refusals.ts";
+import type { StepFailure } from "../../store/steps.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
 
 /**

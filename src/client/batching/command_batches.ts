@@ -1,15 +1,15 @@
-import { batchCommand } from "../../node/state/calls.ts";
-import type { BatchCommand, BatchResult } from "../../node/state/entry.ts";
+import { batchCommand } from "../../machine/run/call.ts";
+import type { BatchCommand, BatchResult } from "../../store/entry.ts";
 import type { CallOptions } from "../api/options.ts";
 import { COMMAND_FIELDS, proposeUpdate } from "../calls/writes.ts";
 import { COMPLETES } from "../api/on_behalf.ts";
-import { fromJson } from "../../node/state/json.ts";
-import { idempotencyKeyError, MAX_BATCH_BYTES } from "../../node/state/limits.ts";
+import { fromJson } from "../../common/json.ts";
+import { idempotencyKeyError, MAX_BATCH_BYTES } from "../../store/limits.ts";
 import { judgeProposed } from "../transport/answers.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
 import { type Job, TurnQueue } from "./turn_queue.ts";
-import { valueBytes } from "../../node/state/sizes.ts";
+import { valueBytes } from "../../store/sizes.ts";
 import { within } from "../../system/platform/within.ts";
 
 /** With less time left, a command is not sent again, because a timeout would make its outcome unknown. */

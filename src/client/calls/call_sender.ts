@@ -1,5 +1,5 @@
 // Sends the encoded calls of a state machine: alone, or in batches once calls overlap.
-import { queryTooLong } from "../../node/state/limits.ts";
+import { queryTooLong } from "../../store/limits.ts";
 import type { CallOptions, WatchOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { Batching, SingleCalls } from "../batching/batching.ts";

@@ -12,7 +12,7 @@ import {
 } from "../api/options.ts";
 import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "../api/outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
-import { ALL_VALUES, keyError } from "../../node/state/limits.ts";
+import { ALL_VALUES, keyError } from "../../store/limits.ts";
 import type { KvClient } from "../kv/kv.ts";
 
 const CLOSED = "the client is closed";

@@ -1,5 +1,5 @@
 // The calls of `client.connect`. `machine_connection.ts` implements them.
-import type { Answer, Arguments, Names } from "../../machine/definition.ts";
+import type { Answer, Arguments, Names } from "../../machine/define/definition.ts";
 import type { ActionClient } from "../actions/types.ts";
 import type { CallOptions, WatchOptions } from "../api/options.ts";
 

@@ -1,5 +1,5 @@
 // Creates a cluster. The nodes decide whether that is safe, so this only asks them until the cluster serves.
-import type { ClientResponse, StatusResult } from "../../node/protocol/requests.ts";
+import type { ClientResponse, StatusResult } from "../../protocol/requests.ts";
 import { sleep } from "../../system/platform/steady_timers.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
 import type { CreateOutcome } from "../api/outcomes.ts";

@@ -1,6 +1,6 @@
 // Follows the answer of a query: one linearizable read, and then long polls that say which answer the client has.
-import { hashOfAnswer, isBehind } from "../../node/protocol/answer_order.ts";
-import type { ClientResponse, SeenAnswer } from "../../node/protocol/requests.ts";
+import { hashOfAnswer, isBehind } from "../../protocol/answer_order.ts";
+import type { ClientResponse, SeenAnswer } from "../../protocol/requests.ts";
 import { startSteadyTimer } from "../../system/platform/steady_timers.ts";
 import { tokenIn } from "../api/on_behalf.ts";
 import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../api/options.ts";

@@ -1,4 +1,4 @@
-import { type ClientResponse, LIVE_CHECK } from "../../node/protocol/requests.ts";
+import { type ClientResponse, LIVE_CHECK } from "../../protocol/requests.ts";
 import type { Router } from "../routing/router.ts";
 import type { Verdict } from "../transport/failover.ts";
 

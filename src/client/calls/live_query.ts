@@ -1,7 +1,7 @@
 // Live queries as streams. The client loads this module with the first of them.
-import { BRIEF_STATUS, type ClientResponse } from "../../node/protocol/requests.ts";
-import { Call, isQuery } from "../../node/state/calls.ts";
-import { queryTooLong } from "../../node/state/limits.ts";
+import { BRIEF_STATUS, type ClientResponse } from "../../protocol/requests.ts";
+import { Call, isQuery } from "../../machine/run/call.ts";
+import { queryTooLong } from "../../store/limits.ts";
 import type { WatchOptions } from "../api/options.ts";
 import { FAILED_READ, WatchRefusedError } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";

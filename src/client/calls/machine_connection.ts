@@ -1,8 +1,8 @@
 // Implements `client.connect`: checks and encodes each call, binds it to a version, and throws if it fails.
 import { type CallChanges, unchangedSince } from "../../machine/migrations/call_changes.ts";
-import type { CallTable } from "../../node/machine/replicated/program.ts";
-import { bind } from "../../node/state/calls.ts";
-import { fromJson } from "../../node/state/json.ts";
+import type { CallTable } from "../../machine/program.ts";
+import { bind } from "../../machine/run/call.ts";
+import { fromJson } from "../../common/json.ts";
 import type { Handler } from "../actions/attempt.ts";
 import type { WorkOptions } from "../actions/types.ts";
 import { type CallOptions, refuseUnknown, type WatchOptions } from "../api/options.ts";

@@ -1,6 +1,6 @@
 // Reads and sets the limit on the size of the store.
-import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../../node/state/limits.ts";
-import { BRIEF_STATUS, type StoreUsage } from "../../node/protocol/requests.ts";
+import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../../store/limits.ts";
+import { BRIEF_STATUS, type StoreUsage } from "../../protocol/requests.ts";
 import { noAnswer, refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";

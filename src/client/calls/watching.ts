@@ -1,5 +1,5 @@
 // Turns a series of long polls into a stream of events.
-import type { ClientResponse } from "../../node/protocol/requests.ts";
+import type { ClientResponse } from "../../protocol/requests.ts";
 import { judgeUpdates } from "../transport/answers.ts";
 import type { Question } from "../transport/exchange.ts";
 import { asksForPrefix, type WatchOptions } from "../api/options.ts";

@@ -1,8 +1,8 @@
 // The requests that change the cluster: updates, removals of members, and moves of the instance number.
-import type { Update } from "../../node/state/entry.ts";
-import { BRIEF_STATUS, type ClientResponse, type StatusResult } from "../../node/protocol/requests.ts";
-import { idempotencyKeyError, stepsTooLarge, tooLarge } from "../../node/state/limits.ts";
-import { isRenewal, type Step } from "../../node/state/store/steps.ts";
+import type { Update } from "../../store/entry.ts";
+import { BRIEF_STATUS, type ClientResponse, type StatusResult } from "../../protocol/requests.ts";
+import { idempotencyKeyError, stepsTooLarge, tooLarge } from "../../store/limits.ts";
+import { isRenewal, type Step } from "../../store/steps.ts";
 import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
 import { LARGE_BYTES, largeBytesOf, writeTimeoutMs } from "../transport/large_writes.ts";

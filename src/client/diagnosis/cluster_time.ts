@@ -1,5 +1,5 @@
-import type { ShortageReport } from "../../node/protocol/diagnostic.ts";
-import { timeAheadNotice } from "../../node/protocol/time_ahead.ts";
+import type { ShortageReport } from "../../protocol/diagnostic.ts";
+import { timeAheadNotice } from "../../protocol/time_ahead.ts";
 import type { Answer } from "./reports.ts";
 
 /** Reports the largest lead, because each node extrapolates the cluster time by itself, and any may run a timer. */

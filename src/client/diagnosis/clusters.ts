@@ -1,5 +1,5 @@
 // Detects that the nodes of one configuration belong to several clusters, and infers how that came about.
-import { maySpanRecovery } from "../../node/protocol/instance_numbers.ts";
+import { maySpanRecovery } from "../../protocol/instance_numbers.ts";
 import { type Answer, answersOf, type NodeReport } from "./reports.ts";
 
 /** The responding nodes of one cluster, the one that is furthest ahead first. */

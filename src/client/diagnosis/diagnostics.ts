@@ -1,5 +1,5 @@
 // Collects the nodes' diagnostics.
-import type { Diagnostic } from "../../node/protocol/diagnostic.ts";
+import type { Diagnostic } from "../../protocol/diagnostic.ts";
 import { answersOf, type NodeReport } from "./reports.ts";
 
 /** Returns every diagnostic, with the node that has reported it. */

@@ -1,6 +1,6 @@
 // When replicas differ and no state has a majority, merges the nodes' findings about that into one, with one piece of
 // advice.
-import { descriptionOf, isDivergence } from "../../node/protocol/diagnostic.ts";
+import { descriptionOf, isDivergence } from "../../protocol/diagnostic.ts";
 import { diagnosticsOf } from "./diagnostics.ts";
 import type { NodeReport } from "./reports.ts";
 

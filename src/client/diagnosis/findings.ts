@@ -1,6 +1,6 @@
 // Derives cluster problems from the nodes' status reports, for `status` and `doctor`.
 import type { AuthFailure } from "../client.ts";
-import { type Diagnostic, type DiagnosticKind, isStall } from "../../node/protocol/diagnostic.ts";
+import { type Diagnostic, type DiagnosticKind, isStall } from "../../protocol/diagnostic.ts";
 import { timeNotices } from "./cluster_time.ts";
 import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
 import { credentialNotices } from "./credentials.ts";

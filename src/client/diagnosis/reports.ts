@@ -1,9 +1,9 @@
 // Asks nodes for their status, and compares the answers.
 import type { AuthFailure, PaxosClient, StatusResult } from "../client.ts";
 import { within } from "../../system/platform/within.ts";
-import { REACH_MS } from "../../node/service/health.ts";
-import type { Member } from "../../node/state/members.ts";
-import { isHeard, PING } from "../../node/protocol/requests.ts";
+import { REACH_MS } from "../../node/status/health.ts";
+import type { Member } from "../../store/members.ts";
+import { isHeard, PING } from "../../protocol/requests.ts";
 import { routerOf } from "../calls/drain.ts";
 
 /** The status of a node; `null` if it does not answer. */

@@ -1,5 +1,5 @@
 // Describes which nodes and clients use which secret.
-import type { SecretsReport, StaleKeyClient } from "../../node/protocol/requests.ts";
+import type { SecretsReport, StaleKeyClient } from "../../protocol/requests.ts";
 import { NONE } from "../../system/security/secret.ts";
 import { answersOf, type NodeReport } from "./reports.ts";
 

@@ -1,7 +1,7 @@
 // Reports how full the store is, for `status` and `doctor`.
-import type { ShortageReport } from "../../node/protocol/diagnostic.ts";
-import { fullness } from "../../node/service/capacity.ts";
-import { type ShortageFinding, shortageFindings, WRITE_REFUSED } from "../../node/service/shortages.ts";
+import type { ShortageReport } from "../../protocol/diagnostic.ts";
+import { fullness } from "../../node/status/capacity.ts";
+import { type ShortageFinding, shortageFindings, WRITE_REFUSED } from "../../node/status/shortages.ts";
 import { counted } from "../../system/platform/counted.ts";
 import type { Answer } from "./reports.ts";
 

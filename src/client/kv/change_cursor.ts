@@ -1,6 +1,6 @@
 // Follows the changes of a key or prefix from a listing on: for watches, backups and Consul's transactions.
-import type { KeyChange } from "../../node/state/store/changes.ts";
-import { revisionOf } from "../../node/state/store/steps.ts";
+import type { KeyChange } from "../../store/rows/changes.ts";
+import { revisionOf } from "../../store/steps.ts";
 import { pause } from "../transport/call_timers.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import type { ChangesOptions, ChangesOutcome } from "./changes.ts";

@@ -1,8 +1,8 @@
 // The request for changes of the built-in store, and its answers.
-import type { ChangesResult, ClientResponse, GapResult } from "../../node/protocol/requests.ts";
-import type { KeyChange } from "../../node/state/store/changes.ts";
-import { compareKeys } from "../../node/state/store/key_order.ts";
-import { revisionOf } from "../../node/state/store/steps.ts";
+import type { ChangesResult, ClientResponse, GapResult } from "../../protocol/requests.ts";
+import type { KeyChange } from "../../store/rows/changes.ts";
+import { compareKeys } from "../../common/key_order.ts";
+import { revisionOf } from "../../store/steps.ts";
 import { refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
 import type { CallOptions } from "../api/options.ts";

@@ -1,9 +1,9 @@
 // Converts values between bytes and their stored form: UTF-8 stays text, and anything else is base64.
 import { ignoreErrors } from "../../system/platform/errors.ts";
-import { jsonBytes, MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
-import type { Row } from "../../node/state/store/steps.ts";
+import { jsonBytes, MAX_UPDATE_BYTES } from "../../store/limits.ts";
+import type { Row } from "../../store/steps.ts";
 import type { KvEntry } from "./types.ts";
-import { attributesOf, keyValueOf } from "../../node/state/store/row.ts";
+import { attributesOf, keyValueOf } from "../../store/rows/row.ts";
 
 /** Leaves room for the key and the other fields of the update. */
 const MAX_TEXT_BYTES = MAX_UPDATE_BYTES - 10_000;

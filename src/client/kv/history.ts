@@ -1,6 +1,6 @@
 // Reads the earlier values of one key from the nodes' change logs.
-import { changeBytes, type KeyChange, OVERHEAD_BYTES } from "../../node/state/store/changes.ts";
-import { POSITIONS, revisionAt, revisionOf } from "../../node/state/store/steps.ts";
+import { changeBytes, type KeyChange, OVERHEAD_BYTES } from "../../store/rows/changes.ts";
+import { POSITIONS, revisionAt, revisionOf } from "../../store/steps.ts";
 import type { PaxosClient } from "../client.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import { ChangeCursor } from "./change_cursor.ts";

@@ -1,5 +1,5 @@
-import { BRIEF_STATUS, type ClientResponse } from "../../node/protocol/requests.ts";
-import type { KeyLeaseOptions } from "../../node/state/store/steps.ts";
+import { BRIEF_STATUS, type ClientResponse } from "../../protocol/requests.ts";
+import type { KeyLeaseOptions } from "../../store/steps.ts";
 import { refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
 import { COMPLETES, withTimeLeft } from "../api/on_behalf.ts";

@@ -1,6 +1,6 @@
 // Reads key leases, in pages if there are many.
-import type { LeasesRequest, LeasesResult } from "../../node/protocol/requests.ts";
-import { compareKeys } from "../../node/state/store/key_order.ts";
+import type { LeasesRequest, LeasesResult } from "../../protocol/requests.ts";
+import { compareKeys } from "../../common/key_order.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import {
   type Answer,

@@ -1,12 +1,12 @@
 // Reads keys, in pages if there are many.
 import { CALL_TIMEOUT, withTimeLeft } from "../api/on_behalf.ts";
-import type { ClientResponse, LeasesResult, ListedResult } from "../../node/protocol/requests.ts";
-import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
-import type { KeyChange } from "../../node/state/store/changes.ts";
-import { compareKeys } from "../../node/state/store/key_order.ts";
-import { folderOf, MAX_LIST_BYTES, type Selection } from "../../node/state/store/listing.ts";
-import { withValue } from "../../node/state/store/row.ts";
-import { revisionAt, revisionOf, type Row } from "../../node/state/store/steps.ts";
+import type { ClientResponse, LeasesResult, ListedResult } from "../../protocol/requests.ts";
+import { MAX_KEY_UNITS } from "../../store/limits.ts";
+import type { KeyChange } from "../../store/rows/changes.ts";
+import { compareKeys } from "../../common/key_order.ts";
+import { folderOf, MAX_LIST_BYTES, type Selection } from "../../store/rows/listing.ts";
+import { withValue } from "../../store/rows/row.ts";
+import { revisionAt, revisionOf, type Row } from "../../store/steps.ts";
 import { nodeTimeoutMs, refusedRead } from "../transport/answers.ts";
 import type { Question } from "../transport/exchange.ts";
 import type { Verdict } from "../transport/failover.ts";

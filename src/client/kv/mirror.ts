@@ -1,5 +1,5 @@
 // A watcher's copy of the watched keys.
-import { compareKeys, partitionPoint } from "../../node/state/store/key_order.ts";
+import { compareKeys, partitionPoint } from "../../common/key_order.ts";
 import type { KvEntry, KvUpdate } from "./types.ts";
 
 export type Difference = Pick<KvUpdate, "written" | "deleted">;

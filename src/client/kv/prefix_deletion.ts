@@ -1,5 +1,5 @@
 // Deletes more keys than one update may change.
-import { withoutFailedStep } from "../../node/protocol/result_text.ts";
+import { withoutFailedStep } from "../../protocol/result_text.ts";
 import type { CallOptions } from "../api/options.ts";
 import type { KvListOptions, KvPage, KvReadOutcome, KvStep, KvWriteOutcome } from "./types.ts";
 

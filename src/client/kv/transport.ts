@@ -1,5 +1,5 @@
-import type { ClientResponse } from "../../node/protocol/requests.ts";
-import type { Step } from "../../node/state/store/steps.ts";
+import type { ClientResponse } from "../../protocol/requests.ts";
+import type { Step } from "../../store/steps.ts";
 import type { ClusterTracker } from "../routing/cluster_tracker.ts";
 import type { Question } from "../transport/exchange.ts";
 import type { Verdict } from "../transport/failover.ts";

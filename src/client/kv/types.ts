@@ -1,12 +1,5 @@
 // The arguments and results of `client.kv`.
-import type {
-  KeyConditions,
-  KeyLease,
-  KeyLeaseDetails,
-  KeyValue,
-  SetStep,
-  Step,
-} from "../../node/state/store/steps.ts";
+import type { KeyConditions, KeyLease, KeyLeaseDetails, KeyValue, SetStep, Step } from "../../store/steps.ts";
 import type { CallOptions } from "../api/options.ts";
 import type { GetOutcome, ProposeOutcome } from "../api/outcomes.ts";
 

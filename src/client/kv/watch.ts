@@ -1,5 +1,5 @@
 // `kv.watch`: lists once, and then follows the changes of the store.
-import { instanceOf } from "../../node/state/store/steps.ts";
+import { instanceOf } from "../../store/steps.ts";
 import { type ReadFailure, WatchGapError, WatchRefusedError } from "../api/outcomes.ts";
 import { pause } from "../transport/call_timers.ts";
 import { BUSY_PAUSE_MS, WATCH_MS } from "../transport/retry_timing.ts";

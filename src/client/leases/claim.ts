@@ -2,9 +2,9 @@
 //
 // A job uses the flags. A service's flags are exactly `ELECTION_FLAGS`, by which a restore recognizes its key. So it
 // attaches the key to a key lease whose ID states the ttl.
-import { addText, finish } from "../../node/state/store/digest.ts";
-import { ELECTION_FLAGS, JOB_FLAGS } from "../../node/state/store/row.ts";
-import type { GrantStep, KeyAttributes } from "../../node/state/store/steps.ts";
+import { addText, finish } from "../../store/rows/digest.ts";
+import { ELECTION_FLAGS, JOB_FLAGS } from "../../store/rows/row.ts";
+import type { GrantStep, KeyAttributes } from "../../store/steps.ts";
 import type { GetOutcome } from "../api/outcomes.ts";
 import { type HolderTtl, TTL_MS } from "./election.ts";
 

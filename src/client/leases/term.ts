@@ -1,6 +1,6 @@
 // Performs the I/O for an `Election`: acquires, renews and releases a lease.
 import { platform } from "../../system/platform/platform.ts";
-import { excerptOf, MAX_KEY_UNITS } from "../../node/state/limits.ts";
+import { excerptOf, MAX_KEY_UNITS } from "../../store/limits.ts";
 import { isRefusedByMachine } from "../transport/answers.ts";
 import { COMPLETES } from "../api/on_behalf.ts";
 import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../api/options.ts";

@@ -2,7 +2,7 @@
 // re-created.
 import type { NodeAddress } from "../../system/net/addresses.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
-import { type ClientResponse, hasQuorum, type StatusResult } from "../../node/protocol/requests.ts";
+import { type ClientResponse, hasQuorum, type StatusResult } from "../../protocol/requests.ts";
 import { platform } from "../../system/platform/platform.ts";
 import type { BestResponse, Verdict } from "../transport/failover.ts";
 import type { NodeList } from "./node_list.ts";

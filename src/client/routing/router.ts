@@ -1,4 +1,4 @@
-import { BRIEF_STATUS, type ClientResponse, isLiveCheck, type StatusResult } from "../../node/protocol/requests.ts";
+import { BRIEF_STATUS, type ClientResponse, isLiveCheck, type StatusResult } from "../../protocol/requests.ts";
 import { resolveAddress } from "../../system/net/addresses.ts";
 import { lazySocket, openSocket } from "../../system/net/datagram_socket.ts";
 import { MessageSecurity } from "../../system/security/message_security.ts";

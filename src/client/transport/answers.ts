@@ -1,9 +1,9 @@
 // Converts node responses and timeouts into client outcomes.
-import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../../node/protocol/requests.ts";
+import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../../protocol/requests.ts";
 import { isIpv6, isLoopback } from "../../system/net/addresses.ts";
-import type { ReplyCode } from "../../node/protocol/responses.ts";
-import { tryParse } from "../../node/state/json.ts";
-import { isRefusalCode, kindOfCode } from "../../node/state/refusals.ts";
+import type { ReplyCode } from "../../protocol/responses.ts";
+import { tryParse } from "../../common/json.ts";
+import { isRefusalCode, kindOfCode } from "../../store/refusals.ts";
 import { isDenial } from "./link.ts";
 import type {
   FailureKind,

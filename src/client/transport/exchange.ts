@@ -1,9 +1,9 @@
 // Retransmits requests until they are answered or time out.
-import { BRIEF, BRIEF_ID, type ClientRequest, type ClientResponse, OPEN_ID } from "../../node/protocol/requests.ts";
-import { clientRequest } from "../../node/wire/client_shapes.ts";
+import { BRIEF, BRIEF_ID, type ClientRequest, type ClientResponse, OPEN_ID } from "../../protocol/requests.ts";
+import { clientRequest } from "../../protocol/wire/client_shapes.ts";
 import { CallTimers } from "./call_timers.ts";
 import { Downloads } from "./downloads.ts";
-import { InFlightMap } from "../../node/state/in_flight_map.ts";
+import { InFlightMap } from "../../common/in_flight_map.ts";
 import type { ExchangeOptions, Link, Pending } from "./link.ts";
 import { isLiveQuery, isLongPoll, queryNameOf, RetryTiming, workOf } from "./retry_timing.ts";
 import { isInFlightOverTcp } from "./transmitter.ts";

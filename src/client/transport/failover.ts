@@ -1,5 +1,5 @@
 // Hedged requests: tries one node after another while earlier requests stay open. The first final response wins.
-import type { ClientResponse, RedirectedResult } from "../../node/protocol/requests.ts";
+import type { ClientResponse, RedirectedResult } from "../../protocol/requests.ts";
 import type { Exchange, Question } from "./exchange.ts";
 import { largeBytesOf } from "./large_writes.ts";
 import { isLongPoll, workOf } from "./retry_timing.ts";

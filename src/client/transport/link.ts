@@ -1,7 +1,7 @@
 // What an `Exchange` shares with the link that carries its requests: sockets, or HTTPS.
 import type { AddressBook } from "../../system/net/address_book.ts";
 import type { Connection } from "../../system/net/connection.ts";
-import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import type { AuthFailure } from "../../system/security/auth_failures.ts";
 import type { LocalNode } from "../api/local_node.ts";
 

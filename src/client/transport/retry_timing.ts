@@ -1,6 +1,6 @@
-import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import type { Pending } from "./link.ts";
-import { Call, isQuery } from "../../node/state/calls.ts";
+import { Call, isQuery } from "../../machine/run/call.ts";
 
 /**
  * Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has

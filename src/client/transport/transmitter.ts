@@ -1,11 +1,5 @@
 // Sends a client's requests: directly to a node in this process, otherwise over UDP first and then over TCP.
-import {
-  type ClientRequest,
-  type ClientResponse,
-  isLiveCheck,
-  PING,
-  TCP_ID_SUFFIX,
-} from "../../node/protocol/requests.ts";
+import { type ClientRequest, type ClientResponse, isLiveCheck, PING, TCP_ID_SUFFIX } from "../../protocol/requests.ts";
 import { isLoopback } from "../../system/net/addresses.ts";
 import type { Connection } from "../../system/net/connection.ts";
 import { Connections } from "../../system/net/connections.ts";
@@ -13,7 +7,7 @@ import { type DatagramSocket, maxDatagramBytes } from "../../system/net/datagram
 import { encodeText } from "../../system/platform/bytes.ts";
 import { isNamed } from "../../system/platform/errors.ts";
 import type { MessageSecurity } from "../../system/security/message_security.ts";
-import { encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../../node/wire/datagram.ts";
+import { encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../../protocol/wire/datagram.ts";
 import { LARGE_BYTES } from "./large_writes.ts";
 import { type ExchangeOptions, type Pending, withClusterId } from "./link.ts";
 import { isLiveQuery, isLongPoll } from "./retry_timing.ts";

@@ -1,4 +1,4 @@
-import { type ClientResponse, hasQuorum, type StatusResult } from "../../node/protocol/requests.ts";
+import { type ClientResponse, hasQuorum, type StatusResult } from "../../protocol/requests.ts";
 import { noTcp } from "../../system/net/addresses.ts";
 import type { Exchange, Question } from "./exchange.ts";
 import { slowWriteMs } from "./large_writes.ts";

@@ -1,6 +1,6 @@
 // What happens to a simulated cluster. A plan and the nodes' code determine a run, so leaving out steps shrinks a
 // failure.
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 import { NODES } from "./exercise_chain.ts";
 
 /**

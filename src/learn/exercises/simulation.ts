@@ -1,5 +1,5 @@
 // Runs standalone chains through a plan, in virtual time. The server's simulator needs the server's chain.
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 import { EventQueue } from "../../sim/world/event_queue.ts";
 import { Miscount } from "./counter.ts";
 import type { Response } from "./exercise_chain.ts";

@@ -1,5 +1,5 @@
 // Plans that are drawn at random.
-import type { Random } from "../../machine/random.ts";
+import type { Random } from "../../machine/define/random.ts";
 import { NODES } from "./exercise_chain.ts";
 import { crash, delay, FIVE_NODES, lose, type Plan, planOf, request, type Step } from "./plan.ts";
 

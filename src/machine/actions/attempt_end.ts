@@ -1,6 +1,6 @@
-import { type AttemptEnd, MAX_ACTION_ERROR } from "../../node/machine/actions/replicated/worker_protocol.ts";
-import { explain } from "../../node/state/error_text.ts";
-import { markOf } from "../../node/state/refusals.ts";
+import { type AttemptEnd, MAX_ACTION_ERROR } from "./worker_protocol.ts";
+import { explain } from "../../common/error_text.ts";
+import { markOf } from "../../store/refusals.ts";
 
 /** Returns how an attempt ends if its handler throws this. Only a `Refusal` has data. */
 export function endAfterError(thrown: unknown): AttemptEnd {

@@ -1,10 +1,10 @@
 // Gives a worker only the arguments that its version understands.
-import type { Catalog } from "../keyed/catalog.ts";
-import { type DeclaredActions, TIMERS } from "../../node/machine/replicated/program.ts";
+import type { Catalog } from "../define/catalog.ts";
+import { type DeclaredActions, TIMERS } from "../program.ts";
 import type { DeclaredBuild } from "../migrations/build.ts";
-import { RefusalError } from "../../node/state/refusals.ts";
+import { RefusalError } from "../../store/refusals.ts";
 import { TimerCall } from "../migrations/timer_versions.ts";
-import { isClosedBy } from "../../node/machine/deploys/replicated/layout.ts";
+import { isClosedBy } from "../deploys/layout.ts";
 import { timerCall } from "../timers/timers.ts";
 import { unchangedSince } from "../migrations/call_changes.ts";
 

@@ -1,6 +1,6 @@
-import { isActionName } from "../../node/machine/actions/replicated/rows.ts";
-import type { Schema } from "../keyed/definition.ts";
-import type { KeyedDefinition } from "../option_types.ts";
+import { isActionName } from "./rows.ts";
+import type { Schema } from "../define/collection_types.ts";
+import type { KeyedDefinition } from "../define/option_types.ts";
 import type { ActionDeclaration, ActionOptions } from "./definition.ts";
 
 export type RetryPolicy = Readonly<{ attempts: number; retryMs: number }>;

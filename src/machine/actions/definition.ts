@@ -1,5 +1,5 @@
 // The public types of actions.
-import type { Arguments, Names } from "../definition.ts";
+import type { Arguments, Names } from "../define/definition.ts";
 
 /** How an action is retried. Each action keeps the options with which it was scheduled. */
 export interface ActionOptions<Argument = unknown> {

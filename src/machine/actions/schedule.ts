@@ -1,10 +1,10 @@
-import { nextToken } from "../../node/machine/actions/replicated/lifecycle.ts";
+import { nextToken } from "./lifecycle.ts";
 import type { RetryPolicy } from "./declaration.ts";
-import { Random } from "../random.ts";
-import type { CommandPlace } from "../../node/state/state_machine.ts";
-import { fnv1a } from "../../node/state/hash.ts";
-import { fromJson } from "../../node/state/json.ts";
-import type { Action } from "../../node/machine/actions/replicated/rows.ts";
+import { Random } from "../define/random.ts";
+import type { CommandPlace } from "../../store/state_machine.ts";
+import { fnv1a } from "../../common/hash.ts";
+import { fromJson } from "../../common/json.ts";
+import type { Action } from "./rows.ts";
 
 const hex = (number: number, digits: number): string => (number % 16 ** digits).toString(16).padStart(digits, "0");
 

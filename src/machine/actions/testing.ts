@@ -1,15 +1,11 @@
-import {
-  type AttemptEnd,
-  type Claim,
-  MAX_ACTION_BATCH,
-} from "../../node/machine/actions/replicated/worker_protocol.ts";
-import type { Commands, Names, Queries } from "../definition.ts";
-import type { KeyedInstance, Schema } from "../keyed/definition.ts";
+import { type AttemptEnd, type Claim, MAX_ACTION_BATCH } from "./worker_protocol.ts";
+import type { Commands, Names, Queries } from "../define/definition.ts";
+import type { KeyedInstance, Schema } from "../define/collection_types.ts";
 import type { ActionArgument, ClaimedAction } from "./definition.ts";
-import { PLACE } from "../../node/state/state_machine.ts";
-import { standaloneOf } from "../keyed/standalone.ts";
+import { PLACE } from "../../store/state_machine.ts";
+import { standaloneOf } from "../define/standalone.ts";
 import { endAfterError } from "./attempt_end.ts";
-import { resultKey, timerUpdate } from "../../node/machine/timers/replicated/timer_rows.ts";
+import { resultKey, timerUpdate } from "../timers/timer_rows.ts";
 
 /**
  * Takes the due actions of a machine without a cluster, as a worker would. One that the test does not end is due again

@@ -1,11 +1,11 @@
 // An entry of an index is "/", the index key, the item's ID, "!" and, if the item's key is a list, its length. The
 // length tells apart two items whose entries differ only in where the index key ends.
-import { fromJson } from "../../node/state/json.ts";
-import type { Key } from "../keyed/definition.ts";
-import { decodeKey, encodeIndexPart, encodeKey } from "../keyed/key_encoding.ts";
-import { failureQuoting, machineFailure } from "../../node/state/refusals.ts";
-import { synchronous } from "../handlers.ts";
-import { findNonJson } from "../keyed/plain_json.ts";
+import { fromJson } from "../../common/json.ts";
+import type { Key } from "../define/collection_types.ts";
+import { decodeKey, encodeIndexPart, encodeKey } from "../define/key_encoding.ts";
+import { failureQuoting, machineFailure } from "../../store/refusals.ts";
+import { synchronous } from "../define/handlers.ts";
+import { findNonJson } from "../define/plain_json.ts";
 
 export const ENTRY_START = "/";
 const MAX_ENTRY_LENGTH = 2048;

@@ -1,12 +1,12 @@
-import type { Key, Range } from "../keyed/definition.ts";
-import type { Items } from "../keyed/items.ts";
-import type { Bounds, IndexOutage, IndexReader, Keys } from "../../node/machine/replicated/program.ts";
+import type { Key, Range } from "../define/collection_types.ts";
+import type { Items } from "../define/items.ts";
+import type { Bounds, IndexOutage, IndexReader, Keys } from "../program.ts";
 import { type DeclaredIndex, ENTRY_START, indexKeyIn, itemIn } from "./index_entry.ts";
-import { boundsOf, refuseMissingPrefix } from "../keyed/range.ts";
-import { decodeKey, encodeIndexPart, encodeKey } from "../keyed/key_encoding.ts";
-import { endOfPrefix } from "../../node/state/store/key_order.ts";
-import type { ParsedItem } from "../keyed/parsed_item.ts";
-import { machineFailure } from "../../node/state/refusals.ts";
+import { boundsOf, refuseMissingPrefix } from "../define/range.ts";
+import { decodeKey, encodeIndexPart, encodeKey } from "../define/key_encoding.ts";
+import { endOfPrefix } from "../../common/key_order.ts";
+import type { ParsedItem } from "../define/parsed_item.ts";
+import { machineFailure } from "../../store/refusals.ts";
 
 /** Returns the entries of an index, or ends the call as `unavailable`. */
 export function readerOrDefer(keys: Keys, fullName: string, reader: IndexReader | IndexOutage): IndexReader {

@@ -1,6 +1,6 @@
-import type { IndexReader } from "../../node/machine/replicated/program.ts";
-import { endOfPrefix } from "../../node/state/store/key_order.ts";
-import { Refusal } from "../refusal.ts";
+import type { IndexReader } from "../program.ts";
+import { endOfPrefix } from "../../common/key_order.ts";
+import { Refusal } from "../define/refusal.ts";
 import { indexKeyIn, itemIn } from "./index_entry.ts";
 
 /** See `IndexFunction`. */

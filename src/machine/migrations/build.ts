@@ -1,8 +1,8 @@
 // Validates the steps in the `versions` of a definition.
-import { type Build, type PlannedStep, TIMERS } from "../../node/machine/replicated/program.ts";
-import type { Schema } from "../keyed/definition.ts";
-import type { KeyedDefinition } from "../option_types.ts";
-import { type DeclaredCollection, storedNameOf } from "../keyed/declaration.ts";
+import { type Build, type PlannedStep, TIMERS } from "../program.ts";
+import type { Schema } from "../define/collection_types.ts";
+import type { KeyedDefinition } from "../define/option_types.ts";
+import { type DeclaredCollection, storedNameOf } from "../define/declaration.ts";
 import { changeIn, isNewName } from "./call_changes.ts";
 
 type Definition = KeyedDefinition<Schema, object, object>;

@@ -1,6 +1,6 @@
 // Reads the `calls` of a definition. Clients need this part too.
-import type { CallConversion } from "../keyed/definition.ts";
-import type { CallTable } from "../../node/machine/replicated/program.ts";
+import type { CallConversion } from "../define/collection_types.ts";
+import type { CallTable } from "../program.ts";
 
 export type CallChanges = Readonly<Record<number, Readonly<Record<string, CallConversion | null>>>>;
 

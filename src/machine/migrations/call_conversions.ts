@@ -1,11 +1,11 @@
-import { type Call, parseCommands, parseQuery } from "../calls.ts";
-import type { CallConversion, Schema } from "../keyed/definition.ts";
-import type { KeyedDefinition } from "../option_types.ts";
+import { type Call, parseCommands, parseQuery } from "../define/calls.ts";
+import type { CallConversion, Schema } from "../define/collection_types.ts";
+import type { KeyedDefinition } from "../define/option_types.ts";
 import { type CallChanges, changeIn, isNewName, parseCallName } from "./call_changes.ts";
-import type { CallHistory, CallTable } from "../../node/machine/replicated/program.ts";
-import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
-import { fromJson } from "../../node/state/json.ts";
-import { synchronous, withinResultLimit } from "../handlers.ts";
+import type { CallHistory, CallTable } from "../program.ts";
+import { machineFailure, RefusalError, REFUSALS } from "../../store/refusals.ts";
+import { fromJson } from "../../common/json.ts";
+import { synchronous, withinResultLimit } from "../define/handlers.ts";
 import { policiesOf, type RetryPolicy } from "../actions/declaration.ts";
 
 type Definition = KeyedDefinition<Schema, object, object>;

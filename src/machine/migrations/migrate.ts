@@ -1,13 +1,13 @@
-import { headerOf, type Replicable } from "../../node/machine/replicated/program.ts";
-import { MACHINE_PREFIX, TIMER_PREFIX } from "../../node/state/machine_keys.ts";
-import { TIME_DIGITS, withVersion } from "../../node/machine/timers/replicated/timer_rows.ts";
-import type { Key } from "../keyed/definition.ts";
-import { storedNameOf } from "../keyed/declaration.ts";
-import { encodeKey } from "../keyed/key_encoding.ts";
-import { toJson } from "../keyed/plain_json.ts";
-import { standaloneOf } from "../keyed/standalone.ts";
+import { headerOf, type Replicable } from "../program.ts";
+import { MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { TIME_DIGITS, withVersion } from "../timers/timer_rows.ts";
+import type { Key } from "../define/collection_types.ts";
+import { storedNameOf } from "../define/declaration.ts";
+import { encodeKey } from "../define/key_encoding.ts";
+import { toJson } from "../define/plain_json.ts";
+import { standaloneOf } from "../define/standalone.ts";
 import { actionId, newAction } from "../actions/schedule.ts";
-import { addAction } from "../../node/machine/actions/replicated/rows.ts";
+import { addAction } from "../actions/rows.ts";
 
 /** The data of an earlier version, for {@link migrate}. */
 export interface OldData {

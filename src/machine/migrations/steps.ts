@@ -1,7 +1,7 @@
 // The steps of a migration that run in pages.
-import type { Moment } from "../definition.ts";
-import type { Countable, Key, PagedStep, Timers, UntypedCollection } from "../keyed/definition.ts";
-import { TIMERS } from "../../node/machine/replicated/program.ts";
+import type { Moment } from "../define/definition.ts";
+import type { Countable, Key, PagedStep, Timers, UntypedCollection } from "../define/collection_types.ts";
+import { TIMERS } from "../program.ts";
 
 /**
  * Converts each item of a collection, while the machine keeps serving. Calls convert what they read until the migration

@@ -1,12 +1,12 @@
 // A timer is converted when it runs, so `calls` adds no step to a migration. From the first switch on, a timer's row
 // states the version of its call: `[NAME, ARGUMENT, { version }]`. A version without a list leaves timers as they are.
-import type { Call } from "../calls.ts";
+import type { Call } from "../define/calls.ts";
 import { callAfter, type CallConversions, type ConversionPath, isConvertible } from "./call_conversions.ts";
-import type { DeployRecord, PlannedStep } from "../../node/machine/replicated/program.ts";
+import type { DeployRecord, PlannedStep } from "../program.ts";
 import { changeIn } from "./call_changes.ts";
-import { RECORDED_VERSIONS } from "../../node/machine/deploys/replicated/deploy_record.ts";
+import { RECORDED_VERSIONS } from "../deploys/deploy_record.ts";
 import type { DeclaredBuild, DeclaredStep } from "./build.ts";
-import { synchronous } from "../handlers.ts";
+import { synchronous } from "../define/handlers.ts";
 
 /** Returns the record with which a file takes over the timers of a version. */
 export function withTimerVersions(calls: CallConversions, from: number, deploy: DeployRecord = {}): DeployRecord {

@@ -1,8 +1,8 @@
 // A `walk` with `uses` gets only what it has closed. Closing a collection on its first use would be too late, because a
 // command may already have read it half filled.
-import type { Timers } from "../keyed/definition.ts";
-import { type Build, TIMERS } from "../../node/machine/replicated/program.ts";
-import { isClosedBy, type PendingStep } from "../../node/machine/deploys/replicated/layout.ts";
+import type { Timers } from "../define/collection_types.ts";
+import { type Build, TIMERS } from "../program.ts";
+import { isClosedBy, type PendingStep } from "../deploys/layout.ts";
 
 /** Returns the collections and timers for a step. Those that it has not declared throw. */
 export function onlyUsed(

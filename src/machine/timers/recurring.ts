@@ -1,5 +1,5 @@
-import { keyError } from "../../node/state/limits.ts";
-import type { Periods } from "../../node/machine/replicated/program.ts";
+import { keyError } from "../../store/limits.ts";
+import type { Periods } from "../program.ts";
 
 /** About 31 years. The time of the next run must fit in the ID of a timer. */
 const MAX_PERIOD_MS = 1e12;

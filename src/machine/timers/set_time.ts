@@ -1,6 +1,6 @@
-import type { Replicable } from "../../node/machine/replicated/program.ts";
-import { PLACE } from "../../node/state/state_machine.ts";
-import { standaloneOf } from "../keyed/standalone.ts";
+import type { Replicable } from "../program.ts";
+import { PLACE } from "../../store/state_machine.ts";
+import { standaloneOf } from "../define/standalone.ts";
 
 /**
  * Sets the `now` of a machine without a cluster, in Unix milliseconds. Its clock starts at 0, and moves only when it is

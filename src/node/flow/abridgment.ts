@@ -1,8 +1,8 @@
 // Replaces the large parts of a message with references to updates that the receiver has, and fills them in again.
-import type { PeerMessage } from "../protocol/messages.ts";
-import type { Update } from "../state/entry.ts";
-import { MAX_DATAGRAM_BYTES } from "../state/limits.ts";
-import { updateBytes } from "../state/sizes.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { Update } from "../../store/entry.ts";
+import { MAX_DATAGRAM_BYTES } from "../../store/limits.ts";
+import { updateBytes } from "../../store/sizes.ts";
 import type { LargeUpdates } from "./large_updates.ts";
 
 /** A shorter value is not replaced, because its reference would be almost as long. */

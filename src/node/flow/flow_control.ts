@@ -21,16 +21,16 @@
 // - An entry or a slice arrives complete or not at all. Only a forward may lose updates, which its sender repeats.
 // - Otherwise, messages are only delayed, reordered or dropped, which Paxos tolerates. So none of this state is saved.
 // - At most one message is held for each peer.
-import { setBounded } from "../replica/bounded_map.ts";
-import type { Chain } from "../replica/chain.ts";
-import { type Links, SMALL_BYTES } from "../replica/links.ts";
-import { randomId } from "../replica/storage_id.ts";
-import type { Ack, Chunk, Flow, StreamKind } from "../protocol/chunks.ts";
-import type { PeerMessage } from "../protocol/messages.ts";
-import { flowSync, helloOf, isFetch, isSync } from "../protocol/sync.ts";
-import type { Update } from "../state/entry.ts";
-import { MAX_DATAGRAM_BYTES, MAX_NAMED, MAX_STREAM_UNITS } from "../state/limits.ts";
-import { peerMessage, update as updateShape } from "../wire/peer_shapes.ts";
+import { setBounded } from "../../common/bounded_map.ts";
+import type { Chain } from "../chain.ts";
+import { type Links, SMALL_BYTES } from "../replication/links.ts";
+import { randomId } from "../membership/storage_id.ts";
+import type { Ack, Chunk, Flow, StreamKind } from "../../protocol/chunks.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import { flowSync, helloOf, isFetch, isSync } from "../../protocol/sync.ts";
+import type { Update } from "../../store/entry.ts";
+import { MAX_DATAGRAM_BYTES, MAX_NAMED, MAX_STREAM_UNITS } from "../../store/limits.ts";
+import { peerMessage, update as updateShape } from "../../protocol/wire/peer_shapes.ts";
 import { abridge, expand } from "./abridgment.ts";
 import { LargeUpdates } from "./large_updates.ts";
 import { Link, type LinkHost, PACKET_BYTES } from "./link.ts";

@@ -1,8 +1,8 @@
-import type { Chain } from "../replica/chain.ts";
-import { EffectLoop } from "../replica/effect_loop.ts";
-import { LINKS_CHANGED } from "../replica/links.ts";
-import type { TimerName } from "../replica/outbox.ts";
-import type { Input, Outside, Store } from "../replica/ports.ts";
+import type { Chain } from "../chain.ts";
+import { EffectLoop } from "../effect_loop.ts";
+import { LINKS_CHANGED } from "../replication/links.ts";
+import type { TimerName } from "../outbox.ts";
+import type { Input, Outside, Store } from "../ports.ts";
 import { FlowControl, type FlowHost } from "./flow_control.ts";
 
 const REVIEW_MS = 50;

@@ -21,10 +21,10 @@
 // - `holders` is a hint. A peer that has lost an update asks for it with `wants`.
 //
 // Source: Biely, Milosevic, Santos and Schiper, *S-Paxos*, SRDS 2012.
-import type { Chain } from "../replica/chain.ts";
-import { randomId } from "../replica/storage_id.ts";
-import { MAX_NAMED } from "../state/limits.ts";
-import type { Update } from "../state/entry.ts";
+import type { Chain } from "../chain.ts";
+import { randomId } from "../membership/storage_id.ts";
+import { MAX_NAMED } from "../../store/limits.ts";
+import type { Update } from "../../store/entry.ts";
 import type { Link } from "./link.ts";
 import { type Swap, toStreamText } from "./stream_text.ts";
 

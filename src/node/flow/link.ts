@@ -22,8 +22,8 @@
 //   the peer may have restarted in between.
 //
 // Source: RFC 9002, section 6.
-import type { Ack, Chunk, StreamKind } from "../protocol/chunks.ts";
-import { MAX_DATAGRAM_BYTES } from "../state/limits.ts";
+import type { Ack, Chunk, StreamKind } from "../../protocol/chunks.ts";
+import { MAX_DATAGRAM_BYTES } from "../../store/limits.ts";
 import { Window } from "./window.ts";
 
 /** A message of this size fits in one IP packet, also when it is encrypted. */

@@ -1,7 +1,7 @@
 // What flow control needs to know about the messages of a node.
-import type { StreamKind } from "../protocol/chunks.ts";
-import type { PeerMessage, Slice } from "../protocol/messages.ts";
-import { helloOf, isFetch, isSync, type Sync } from "../protocol/sync.ts";
+import type { StreamKind } from "../../protocol/chunks.ts";
+import type { PeerMessage, Slice } from "../../protocol/messages.ts";
+import { helloOf, isFetch, isSync, type Sync } from "../../protocol/sync.ts";
 
 /** Returns a message's kind of stream, and a key that it shares with the messages that repeat it. */
 export function classify(message: PeerMessage): readonly [kind: StreamKind, key: string] {

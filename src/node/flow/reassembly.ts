@@ -1,5 +1,5 @@
-import { setBounded } from "../replica/bounded_map.ts";
-import type { Chunk, StreamKind } from "../protocol/chunks.ts";
+import { setBounded } from "../../common/bounded_map.ts";
+import type { Chunk, StreamKind } from "../../protocol/chunks.ts";
 
 /** Maximum number of incomplete streams. Without a secret, anybody can send chunks. */
 const MAX_STREAMS = 256;

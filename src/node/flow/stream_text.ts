@@ -1,6 +1,6 @@
 // A chunk is JSON inside JSON. Quotes and backslashes are swapped with rare characters, so that they are not escaped a
 // second time.
-import { tryParse } from "../state/json.ts";
+import { tryParse } from "../../common/json.ts";
 
 /** Exchanges the two ASCII characters of each pair throughout a JSON text. */
 export type Swap = (text: string, pairs: readonly (readonly [string, string])[]) => string;

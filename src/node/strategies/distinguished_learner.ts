@@ -1,10 +1,10 @@
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";
 import { sameProposalId } from "../../paxos/instance/proposal_id.ts";
-import type { Entry } from "../state/entry.ts";
-import type { Chain } from "../replica/chain.ts";
-import type { TimerName } from "../replica/outbox.ts";
-import type { ChainMessage, PeerMessage, SnapshotMessage } from "../protocol/messages.ts";
-import { decisionSync } from "../protocol/sync.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { Chain } from "../chain.ts";
+import type { TimerName } from "../outbox.ts";
+import type { ChainMessage, PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
+import { decisionSync } from "../../protocol/sync.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 
 export const ANNOUNCE = "tell";

@@ -1,9 +1,9 @@
 // A node that is cut off from a busy leader in either direction cannot take over, because its prepares reach the others
 // after they have left the instance. So a node that keeps losing instances also asks its peers, in turn, to relay its
 // updates to their leader.
-import { type ForwardedChange, forwardSync } from "../protocol/sync.ts";
-import type { Chain } from "../replica/chain.ts";
-import type { Entry } from "../state/entry.ts";
+import { type ForwardedChange, forwardSync } from "../../protocol/sync.ts";
+import type { Chain } from "../chain.ts";
+import type { Entry } from "../../store/entry.ts";
 
 /**
  * How many lost instances still pass for an ordinary duel. A node that expects no leader asks too in the end, because

@@ -30,18 +30,18 @@
 import { invariant } from "../../paxos/chain/invariant.ts";
 import type { AcceptMessage, PaxosMessage } from "../../paxos/instance/messages.ts";
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
-import type { Chain } from "../replica/chain.ts";
-import type { Outbox, TimerName } from "../replica/outbox.ts";
-import type { Entry, Update } from "../state/entry.ts";
-import type { ChainMessage, PeerMessage, SnapshotMessage } from "../protocol/messages.ts";
-import { type ForwardedChange, forwardSync, isSync, type Sync } from "../protocol/sync.ts";
+import type { Chain } from "../chain.ts";
+import type { Outbox, TimerName } from "../outbox.ts";
+import type { Entry, Update } from "../../store/entry.ts";
+import type { ChainMessage, PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
+import { type ForwardedChange, forwardSync, isSync, type Sync } from "../../protocol/sync.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import { DistinguishedLearner } from "./distinguished_learner.ts";
 import { changeIn, RelayRequests } from "./relay_requests.ts";
 import { GroupCommit } from "./group_commit.ts";
 import type { Resolving } from "../../paxos/strategies/resolution.ts";
 import { SingleRoundTrip, StableProposer } from "../../paxos/strategies/single_round_trip.ts";
-import { SLOWEST_BYTES_PER_MS } from "../replica/whole_updates.ts";
+import { SLOWEST_BYTES_PER_MS } from "../replication/whole_updates.ts";
 
 /** What `StableLeader` adds to a node. */
 export interface Leading {

@@ -1,7 +1,7 @@
 // Finds out whether the holder of an election has died. The store cannot: only a contender's clock can tell.
 import { claimOf, keyLeaseOf } from "../../client/leases/claim.ts";
-import { keyValueOf } from "../../node/state/store/row.ts";
-import type { KeyValue } from "../../node/state/store/steps.ts";
+import { keyValueOf } from "../../store/rows/row.ts";
+import type { KeyValue } from "../../store/steps.ts";
 import type { Access } from "../http/access/access.ts";
 import { hasCopy } from "../http/node_view.ts";
 import type { StoreOptions } from "../http/store.ts";

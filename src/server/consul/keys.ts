@@ -4,17 +4,17 @@ import { bodyOf, decodeKey, type HttpRequest, parseNumber, RequestError, validat
 import { type HttpResponse, notAllowed, text } from "../http/responses.ts";
 import { jsonElements, withBytes, WITHOUT_BYTES } from "../http/slices.ts";
 import { TIMEOUT_MS } from "../http/store.ts";
-import { keyError } from "../../node/state/limits.ts";
-import { folderOf, MAX_PARTS } from "../../node/state/store/listing.ts";
+import { keyError } from "../../store/limits.ts";
+import { folderOf, MAX_PARTS } from "../../store/rows/listing.ts";
 import { MAX_LIMIT } from "../../client/kv/lists.ts";
 import { deleteAtomically } from "../../client/kv/prefix_deletion.ts";
-import type { Step } from "../../node/state/store/steps.ts";
+import type { Step } from "../../store/steps.ts";
 import { execute, selectionOf } from "./operations.ts";
 import { cleanPath, readEither, redirectTo } from "./paths.ts";
 import { booleanResponse, failureOf, pairOf, read, type View, waitOf } from "./protocol.ts";
 import { type Read, readAs } from "./stale.ts";
 import { streamList } from "./streams.ts";
-import { steps } from "../../node/wire/store_shapes.ts";
+import { steps } from "../../protocol/wire/store_shapes.ts";
 import type { Access, Route } from "../http/access/access.ts";
 
 const ROUTE = "/v1/kv/";

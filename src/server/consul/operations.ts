@@ -1,9 +1,9 @@
 // Translates Consul's operations on keys into steps of the native store. `/v1/kv` uses the verbs of `/v1/txn` too.
 import type { KvStep } from "../../client/client.ts";
 import type { Access } from "../http/access/access.ts";
-import type { Draft } from "../../node/state/draft.ts";
-import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
-import { isElectionFlags } from "../../node/state/store/row.ts";
+import type { Draft } from "../../common/draft.ts";
+import { MAX_KEY_UNITS } from "../../store/limits.ts";
+import { isElectionFlags } from "../../store/rows/row.ts";
 import { RequestError } from "../http/requests.ts";
 import { commitWithLocks } from "./locks.ts";
 import type { Committed } from "./protocol.ts";

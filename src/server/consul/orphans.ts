@@ -2,8 +2,8 @@
 import type { KeyLease, PaxosClient } from "../../client/client.ts";
 import { hasCopy, type NodeView } from "../http/node_view.ts";
 import { parseSessionNote } from "../../system/security/lease_owner.ts";
-import type { MemberList } from "../../node/state/members.ts";
-import { revisionAt } from "../../node/state/store/steps.ts";
+import type { MemberList } from "../../store/members.ts";
+import { revisionAt } from "../../store/steps.ts";
 
 /**
  * How many leases to revoke concurrently. Each has its own request: a joint transaction would fail if another node

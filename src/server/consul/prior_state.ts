@@ -5,14 +5,14 @@ import { entryOf } from "../../client/kv/encoding.ts";
 import { hasHistoryOf, isIntact } from "../http/node_view.ts";
 import { RequestError } from "../http/requests.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../http/store.ts";
-import { isKeyChange, type KeyChange } from "../../node/state/store/changes.ts";
-import { Contents } from "../../node/state/store/contents.ts";
-import { MAX_LIST_BYTES, take } from "../../node/state/store/listing.ts";
-import { instanceOf, revisionAt, revisionOf, type Row } from "../../node/state/store/steps.ts";
-import type { Table } from "../../node/state/store/table.ts";
+import { isKeyChange, type KeyChange } from "../../store/rows/changes.ts";
+import { Contents } from "../../store/rows/contents.ts";
+import { MAX_LIST_BYTES, take } from "../../store/rows/listing.ts";
+import { instanceOf, revisionAt, revisionOf, type Row } from "../../store/steps.ts";
+import type { Table } from "../../store/rows/table.ts";
 import { DELETES, GETS, type Operation, selectionOf } from "./operations.ts";
 import { resultsTooLarge } from "./protocol.ts";
-import { createRow, pickAttributes } from "../../node/state/store/row.ts";
+import { createRow, pickAttributes } from "../../store/rows/row.ts";
 
 /** How long to wait for the local node before asking the others, whose history is limited too. */
 const CATCH_UP_MS = 500;

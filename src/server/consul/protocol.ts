@@ -12,9 +12,9 @@ import {
   TOO_MANY_POLLS,
   type Wait,
 } from "../http/store.ts";
-import { steps as stepsShape } from "../../node/wire/store_shapes.ts";
+import { steps as stepsShape } from "../../protocol/wire/store_shapes.ts";
 import type { Access } from "../http/access/access.ts";
-import type { Step } from "../../node/state/store/steps.ts";
+import type { Step } from "../../store/steps.ts";
 
 const DEFAULT_WAIT_MS = 5 * 60_000;
 const MAX_WAIT_MS = 10 * 60_000;

@@ -1,10 +1,10 @@
 // The results of a transaction, computed from the keys as they were before it.
 import { encodeValue } from "../../client/kv/encoding.ts";
 import { RequestError } from "../http/requests.ts";
-import { compareKeys } from "../../node/state/store/key_order.ts";
+import { compareKeys } from "../../common/key_order.ts";
 import { CHECKS, DELETES, GETS, type Operation, SETS } from "./operations.ts";
 import { flagsToJson, type Pair, pairOf, resultsTooLarge } from "./protocol.ts";
-import { isSameContent } from "../../node/state/store/row.ts";
+import { isSameContent } from "../../store/rows/row.ts";
 
 /** Operations may repeat a key, so the limit on one read does not bound the results. */
 const MAX_RESULTS_LENGTH = 4_000_000;

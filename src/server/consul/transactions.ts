@@ -2,14 +2,14 @@
 import { bodyOf, RequestError, validate } from "../http/requests.ts";
 import { type HttpResponse, notAllowed, text as textResponse } from "../http/responses.ts";
 import type { StoreOptions } from "../http/store.ts";
-import { anything, listOf, oneOf, record, text } from "../../node/wire/shapes.ts";
-import { flags, revision } from "../../node/wire/store_shapes.ts";
+import { anything, listOf, oneOf, record, text } from "../../protocol/wire/shapes.ts";
+import { flags, revision } from "../../protocol/wire/store_shapes.ts";
 import { CHECKS, DELETES, execute, GETS, type Operation, selectionOf, SETS } from "./operations.ts";
 import { PriorState } from "./prior_state.ts";
 import { parseBody, read } from "./protocol.ts";
 import { failedAt, partialResultsOf, resultsOf } from "./results.ts";
 import { readAs } from "./stale.ts";
-import { withoutFailedStep } from "../../node/protocol/result_text.ts";
+import { withoutFailedStep } from "../../protocol/result_text.ts";
 import type { Access, Route } from "../http/access/access.ts";
 
 const MAX_OPERATIONS = 128;

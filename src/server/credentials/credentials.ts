@@ -1,6 +1,6 @@
 import type { Certificate } from "../http/connections/exchange.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../../system/platform/clock.ts";
-import type { StatusResult } from "../../node/protocol/requests.ts";
+import type { StatusResult } from "../../protocol/requests.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../../system/security/polled_file.ts";
 import { withRecentTokens } from "../../system/security/recent_tokens.ts";
 import type { NamedToken, Token, TokenSource } from "../../system/security/token.ts";

@@ -1,6 +1,6 @@
-import type { CapacityReport, StatusResult } from "../../node/protocol/requests.ts";
-import { capacityOf, type HostLimits } from "../../node/service/capacity.ts";
-import { shortageFindings } from "../../node/service/shortages.ts";
+import type { CapacityReport, StatusResult } from "../../protocol/requests.ts";
+import { capacityOf, type HostLimits } from "../../node/status/capacity.ts";
+import { shortageFindings } from "../../node/status/shortages.ts";
 import type { NodeEvent } from "./log.ts";
 
 /** How long the host's limits are cached. Anyone can ask for the status at any rate. */

@@ -1,5 +1,5 @@
 // A client's reply address, "[NAME PROTECTION ]HOST:PORT[ tcp]". The node treats it as opaque.
-import type { ClientAddress } from "../../node/replica/ports.ts";
+import type { ClientAddress } from "../../node/ports.ts";
 import { formatAddress } from "../../system/net/addresses.ts";
 import { PLAIN, type Protection } from "../../system/security/message_security.ts";
 

@@ -1,7 +1,7 @@
-import { type Diagnostic, isDivergence, isStall, stopsRollout } from "../../node/protocol/diagnostic.ts";
-import type { StatusResult } from "../../node/protocol/requests.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
-import { NO_SEAT } from "../../node/state/members.ts";
+import { type Diagnostic, isDivergence, isStall, stopsRollout } from "../../protocol/diagnostic.ts";
+import type { StatusResult } from "../../protocol/requests.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
+import { NO_SEAT } from "../../store/members.ts";
 import { startSteadyTimer } from "../../system/platform/steady_timers.ts";
 
 /** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */

@@ -1,14 +1,9 @@
-import {
-  type Diagnostic,
-  diagnostic,
-  type DiagnosticCode,
-  type DiagnosticKind,
-} from "../../node/protocol/diagnostic.ts";
-import { PROTOCOL_VERSION } from "../../node/state/protocol_version.ts";
+import { type Diagnostic, diagnostic, type DiagnosticCode, type DiagnosticKind } from "../../protocol/diagnostic.ts";
+import { PROTOCOL_VERSION } from "../../store/protocol_version.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../../system/platform/clock.ts";
 import type { Refused } from "../../system/security/message_security.ts";
 import { isClientName } from "../../system/security/secret.ts";
-import { setBounded } from "../../node/replica/bounded_map.ts";
+import { setBounded } from "../../common/bounded_map.ts";
 
 export const CHECK_INTERVAL_MS = 1000;
 // Thresholds at which a diagnostic is raised.

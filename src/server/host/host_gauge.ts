@@ -1,11 +1,11 @@
 import { statfsSync } from "node:fs";
 import { getHeapSpaceStatistics, getHeapStatistics, type HeapSpaceInfo } from "node:v8";
-import { DEFAULT_SIZES, type Sizes } from "../../node/replica/sizes.ts";
+import { DEFAULT_SIZES, type Sizes } from "../../node/sizes.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { dirname } from "../../system/platform/paths.ts";
 import { platform } from "../../system/platform/platform.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
-import type { HostLimits } from "../../node/service/capacity.ts";
+import type { HostLimits } from "../../node/status/capacity.ts";
 import {
   betterSample,
   BUILD_ALLOWANCE,
@@ -18,10 +18,10 @@ import {
   spareInMemory,
   spareOnDisk,
   WORKING_BYTES,
-} from "../../node/service/headroom.ts";
-import type { ChainState } from "../../node/apply/chain_state.ts";
-import type { Draft } from "../../node/state/draft.ts";
-import { COPIES } from "../../node/replica/state_copies.ts";
+} from "../../node/status/headroom.ts";
+import type { ChainState } from "../../store/chain_state.ts";
+import type { Draft } from "../../common/draft.ts";
+import { COPIES } from "../../node/log/state_copies.ts";
 import { slotBytesFor } from "../../system/storage/state_log.ts";
 import { OwnFiles } from "../../system/storage/disk_space.ts";
 import { segmentDirectory, type SegmentStore } from "../../system/storage/segment_files.ts";

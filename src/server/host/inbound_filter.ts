@@ -1,8 +1,8 @@
-import type { RefusedResult } from "../../node/protocol/responses.ts";
-import type { PeerMessage, SyncMessage } from "../../node/protocol/messages.ts";
-import { TCP_ID_SUFFIX } from "../../node/protocol/requests.ts";
-import { flowOf, FOREIGN_REPLY_INSTANCE, foreignReplySync } from "../../node/protocol/sync.ts";
-import type { Input } from "../../node/replica/ports.ts";
+import type { RefusedResult } from "../../protocol/responses.ts";
+import type { PeerMessage, SyncMessage } from "../../protocol/messages.ts";
+import { TCP_ID_SUFFIX } from "../../protocol/requests.ts";
+import { flowOf, FOREIGN_REPLY_INSTANCE, foreignReplySync } from "../../protocol/sync.ts";
+import type { Input } from "../../node/ports.ts";
 import {
   ANY_CLUSTER,
   type Decoded,
@@ -10,7 +10,7 @@ import {
   encodePeerMessage,
   encodeResponses,
   type Sender,
-} from "../../node/wire/datagram.ts";
+} from "../../protocol/wire/datagram.ts";
 import { formatAddress } from "../../system/net/addresses.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 import { type Connection, MAX_LINE_BYTES } from "../../system/net/connection.ts";

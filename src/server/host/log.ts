@@ -1,7 +1,7 @@
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import type { Announcement } from "../../node/replica/ports.ts";
-import type { ClientRequest, ClientResponse, TransferReport } from "../../node/protocol/requests.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { Announcement } from "../../node/ports.ts";
+import type { ClientRequest, ClientResponse, TransferReport } from "../../protocol/requests.ts";
 
 /** An event in a node's log. */
 export type NodeEvent =

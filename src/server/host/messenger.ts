@@ -1,8 +1,8 @@
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import type { ClientAddress, Input } from "../../node/replica/ports.ts";
-import type { ClientRequest, ClientResponse, ProposedResult } from "../../node/protocol/requests.ts";
-import { flowOf } from "../../node/protocol/sync.ts";
-import { encodePeerMessage } from "../../node/wire/datagram.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { ClientAddress, Input } from "../../node/ports.ts";
+import type { ClientRequest, ClientResponse, ProposedResult } from "../../protocol/requests.ts";
+import { flowOf } from "../../protocol/sync.ts";
+import { encodePeerMessage } from "../../protocol/wire/datagram.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
 import { InboundFilter, type InboundOptions } from "./inbound_filter.ts";

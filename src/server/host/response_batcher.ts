@@ -1,7 +1,7 @@
-import type { ClientAddress } from "../../node/replica/ports.ts";
-import type { ClientResponse } from "../../node/protocol/requests.ts";
-import { encodeResponses, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../../node/wire/datagram.ts";
-import { shortAnswer, withoutAdvice } from "../../node/wire/large_answers.ts";
+import type { ClientAddress } from "../../node/ports.ts";
+import type { ClientResponse } from "../../protocol/requests.ts";
+import { encodeResponses, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../../protocol/wire/datagram.ts";
+import { shortAnswer, withoutAdvice } from "../../protocol/wire/large_answers.ts";
 import { formatAddress, isLoopback } from "../../system/net/addresses.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 import type { NodeLog } from "./log.ts";

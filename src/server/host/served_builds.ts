@@ -1,7 +1,7 @@
 // A file beside the state that lists the builds of the state machine that have served on this node, so that a rollback
 // is not taken for a new release that does not fit the data.
-import type { Program } from "../../node/machine/replicated/program.ts";
-import { fnv1a } from "../../node/state/hash.ts";
+import type { Program } from "../../machine/program.ts";
+import { fnv1a } from "../../common/hash.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { type Machine, writeAtomically } from "../../system/storage/atomic_file.ts";
 import { REAL_HOST } from "../../system/storage/state_store.ts";

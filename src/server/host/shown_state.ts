@@ -1,6 +1,6 @@
 // The state that readers of events see. The state that a node saves (the head) lacks the keys and leases.
-import type { NodeState } from "../../node/replica/node_state.ts";
-import type { ChainState } from "../../node/apply/chain_state.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { ChainState } from "../../store/chain_state.ts";
 import type { NodeEvent } from "./log.ts";
 
 const MAX_SHOWN_BYTES = 600_000;

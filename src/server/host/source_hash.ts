@@ -1,5 +1,5 @@
 import { dirname, resolve } from "node:path";
-import { fnv1a } from "../../node/state/hash.ts";
+import { fnv1a } from "../../common/hash.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
 

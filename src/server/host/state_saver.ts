@@ -1,6 +1,6 @@
-import { ChangeLog, type LoggedNode } from "../../node/replica/log/change_log.ts";
-import type { NodeState, Owner } from "../../node/replica/node_state.ts";
-import type { Store } from "../../node/replica/ports.ts";
+import { ChangeLog, type LoggedNode } from "../../node/log/change_log.ts";
+import type { NodeState, Owner } from "../../node/node_state.ts";
+import type { Store } from "../../node/ports.ts";
 import { savedState } from "../../system/storage/saved_state.ts";
 import { SegmentStore } from "../../system/storage/segment_files.ts";
 import type { StateStore } from "../../system/storage/state_store.ts";

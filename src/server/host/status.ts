@@ -1,9 +1,9 @@
-import { BRIEF_ID, type ClientResponse, type PeerReport, type StatusResult } from "../../node/protocol/requests.ts";
-import type { Diagnostic } from "../../node/protocol/diagnostic.ts";
-import { obstacleToUpgrade } from "../../node/protocol/upgrade_obstacle.ts";
+import { BRIEF_ID, type ClientResponse, type PeerReport, type StatusResult } from "../../protocol/requests.ts";
+import type { Diagnostic } from "../../protocol/diagnostic.ts";
+import { obstacleToUpgrade } from "../../protocol/upgrade_obstacle.ts";
 import { formatAddress } from "../../system/net/addresses.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../../system/security/secret_file.ts";
-import { SILENT_INTERVALS } from "../../node/service/health.ts";
+import { SILENT_INTERVALS } from "../../node/status/health.ts";
 import { keptStateTroubles } from "../../system/storage/kept_state.ts";
 import type { ServerParts } from "./assembly.ts";
 import type { SilentPeer } from "./health_monitor.ts";

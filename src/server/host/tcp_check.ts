@@ -1,7 +1,7 @@
 import { formatAddress } from "../../system/net/addresses.ts";
 import { isOutOfDescriptors, osReason } from "../../system/platform/errors.ts";
 import { platform } from "../../system/platform/platform.ts";
-import type { StatusResult } from "../../node/protocol/requests.ts";
+import type { StatusResult } from "../../protocol/requests.ts";
 import { dropsLargePackets } from "./packet_size_check.ts";
 
 /** Allows for one lost SYN, which is repeated after a second. */

@@ -1,5 +1,5 @@
 // Carries a node's messages: small ones over UDP, large ones over TCP to the same address and port.
-import type { ClientAddress } from "../../node/replica/ports.ts";
+import type { ClientAddress } from "../../node/ports.ts";
 import type { AddressBook } from "../../system/net/address_book.ts";
 import { isLoopback } from "../../system/net/addresses.ts";
 import { afterEmptyLine, type Connection } from "../../system/net/connection.ts";

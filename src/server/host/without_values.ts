@@ -1,9 +1,9 @@
 // What the log of a cluster with a secret shows. The fields of a decision are listed one by one, so that a new one
 // stays hidden. Other events pass, so a warning that quotes data needs a `redactedText`, and a notice must quote none.
-import type { Entry, Update } from "../../node/state/entry.ts";
-import { utf8Bytes } from "../../node/state/limits.ts";
-import type { UpdateResult } from "../../node/state/sessions.ts";
-import type { Step } from "../../node/state/store/steps.ts";
+import type { Entry, Update } from "../../store/entry.ts";
+import { utf8Bytes } from "../../store/limits.ts";
+import type { UpdateResult } from "../../store/sessions.ts";
+import type { Step } from "../../store/steps.ts";
 import type { NodeEvent } from "./log.ts";
 
 const SHOWN_OF_ENTRY: readonly string[] = [

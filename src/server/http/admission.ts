@@ -1,5 +1,5 @@
 import { ReadPacer, TURN_BYTES } from "../../system/net/read_pacer.ts";
-import { MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
+import { MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import { MAX_WAIT_MS, type Release } from "./pool.ts";
 import type { HttpRequest } from "./requests.ts";
 import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";

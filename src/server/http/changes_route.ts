@@ -1,8 +1,8 @@
 // `/changes`: a long poll for the changes of a key or prefix above a revision.
 import { gapText, NO_HISTORY, notReached, oldestRevision, updatesOf } from "../../client/kv/changes.ts";
-import type { ChangesResult } from "../../node/protocol/requests.ts";
-import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
-import { revisionAt } from "../../node/state/store/steps.ts";
+import type { ChangesResult } from "../../protocol/requests.ts";
+import { MAX_KEY_UNITS } from "../../store/limits.ts";
+import { revisionAt } from "../../store/steps.ts";
 import { hasHistoryOf } from "./node_view.ts";
 import { allowOnly } from "./parameters.ts";
 import { parseNumber, RequestError } from "./requests.ts";

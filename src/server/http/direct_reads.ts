@@ -1,10 +1,10 @@
 import { tokenIn } from "../../client/api/on_behalf.ts";
 import { judgeValue, nodeTimeoutMs } from "../../client/transport/answers.ts";
 import type { GetOutcome, KvListing, KvReadOutcome, PaxosClient } from "../../client/client.ts";
-import { InFlightMap } from "../../node/state/in_flight_map.ts";
+import { InFlightMap } from "../../common/in_flight_map.ts";
 import { entryWith } from "../../client/kv/encoding.ts";
 import type { LocalNode } from "../../client/api/local_node.ts";
-import type { ClientRequest, ClientResponse, GetRequest, ListRequest } from "../../node/protocol/requests.ts";
+import type { ClientRequest, ClientResponse, GetRequest, ListRequest } from "../../protocol/requests.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 import { platform } from "../../system/platform/platform.ts";
 

@@ -1,11 +1,11 @@
 // Events of a node as JSON, for `serve --log json` and `/events`.
-import type { Slice } from "../../node/protocol/messages.ts";
-import { isSync } from "../../node/protocol/sync.ts";
-import { describeEntry, type Entry } from "../../node/state/entry.ts";
-import { describeApplied, whyNoEffect } from "../../node/state/entry_text.ts";
+import type { Slice } from "../../protocol/messages.ts";
+import { isSync } from "../../protocol/sync.ts";
+import { describeEntry, type Entry } from "../../store/entry.ts";
+import { describeApplied, whyNoEffect } from "../../store/entry_text.ts";
 import type { NodeState } from "./node_view.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
-import { excerptOf, MAX_LOGGED_LENGTH } from "../../node/state/limits.ts";
+import { excerptOf, MAX_LOGGED_LENGTH } from "../../store/limits.ts";
 import { proposalIdToJson, transferToJson } from "./field_json.ts";
 
 /** The length at which a description cuts values, in characters. */

@@ -1,6 +1,6 @@
 // Fields that events share with the JSON of commands, which must not load the code that describes entries.
 import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
-import type { TransferReport } from "../../node/protocol/requests.ts";
+import type { TransferReport } from "../../protocol/requests.ts";
 
 /** Formats an ID as `[5, "B"]`, or `null`. All JSON output uses this form. */
 export function proposalIdToJson(id: ProposalId | null): readonly [number, string] | null {

@@ -1,12 +1,7 @@
 // All that one node knows to be wrong, for `/status`, `/ui` and the metrics.
-import {
-  type Diagnostic,
-  type DiagnosticCode,
-  type ShortageReport,
-  withoutItems,
-} from "../../node/protocol/diagnostic.ts";
-import type { StatusResult } from "../../node/protocol/requests.ts";
-import { timeAheadNotice } from "../../node/protocol/time_ahead.ts";
+import { type Diagnostic, type DiagnosticCode, type ShortageReport, withoutItems } from "../../protocol/diagnostic.ts";
+import type { StatusResult } from "../../protocol/requests.ts";
+import { timeAheadNotice } from "../../protocol/time_ahead.ts";
 import { shortageFindings } from "./node_view.ts";
 
 export interface NodeFinding extends ShortageReport {

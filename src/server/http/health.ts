@@ -1,9 +1,9 @@
 // Health checks for operators, load balancers and service managers.
 import type { PaxosClient } from "../../client/client.ts";
 import { within } from "../../system/platform/within.ts";
-import type { StatusResult } from "../../node/protocol/requests.ts";
-import { isDivergence, isStall, type ShortageReport, stopsRollout } from "../../node/protocol/diagnostic.ts";
-import { obstacleToUpgrade } from "../../node/protocol/upgrade_obstacle.ts";
+import type { StatusResult } from "../../protocol/requests.ts";
+import { isDivergence, isStall, type ShortageReport, stopsRollout } from "../../protocol/diagnostic.ts";
+import { obstacleToUpgrade } from "../../protocol/upgrade_obstacle.ts";
 import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
 import { hasQuorum, publicStatus } from "./findings.ts";
 

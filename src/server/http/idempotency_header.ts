@@ -1,7 +1,7 @@
 // The header `Idempotency-Key`, after draft-ietf-httpapi-idempotency-key-header.
 import { onBehalfOf } from "../../client/api/on_behalf.ts";
 import { idempotencyOptions } from "../../client/calls/writes.ts";
-import { idempotencyKeyError } from "../../node/state/limits.ts";
+import { idempotencyKeyError } from "../../store/limits.ts";
 import type { Access } from "./access/access.ts";
 import { type HttpRequest, RequestError } from "./requests.ts";
 

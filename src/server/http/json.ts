@@ -1,12 +1,6 @@
 // The JSON output shared by the HTTP API and `--json`.
 import type { ProposeOutcome } from "../../client/client.ts";
-import type {
-  CapacityReport,
-  SecretsReport,
-  StatusResult,
-  StoreUsage,
-  ValueResult,
-} from "../../node/protocol/requests.ts";
+import type { CapacityReport, SecretsReport, StatusResult, StoreUsage, ValueResult } from "../../protocol/requests.ts";
 import type { ReadFailure } from "../../client/api/outcomes.ts";
 import { kindOf } from "../../client/transport/answers.ts";
 import { proposalIdToJson, transferToJson } from "./field_json.ts";

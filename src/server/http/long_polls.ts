@@ -1,6 +1,6 @@
-import { InFlightMap } from "../../node/state/in_flight_map.ts";
-import { maySpanRecovery } from "../../node/protocol/instance_numbers.ts";
-import type { UpdatesResult } from "../../node/protocol/requests.ts";
+import { InFlightMap } from "../../common/in_flight_map.ts";
+import { maySpanRecovery } from "../../protocol/instance_numbers.ts";
+import type { UpdatesResult } from "../../protocol/requests.ts";
 import type { NodeView, Target } from "./node_view.ts";
 import type { Pool, Release } from "./pool.ts";
 import type { QuorumMonitor } from "./quorum_monitor.ts";

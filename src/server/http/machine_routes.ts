@@ -1,5 +1,5 @@
 // `/commands/NAME` and `/queries/NAME`: the calls of a state machine.
-import { queryTooLong } from "../../node/state/limits.ts";
+import { queryTooLong } from "../../store/limits.ts";
 import type { Access, Route } from "./access/access.ts";
 import { keyOfCall } from "./access/calls.ts";
 import { failedQueryToJson, withKind } from "./json.ts";
@@ -10,10 +10,10 @@ import { type HttpResponse, json, notAllowed, text } from "./responses.ts";
 import { pollQuery } from "./query_polls.ts";
 import { type ReadFailure, readFailureResponse, writeResponse } from "./store.ts";
 import { refuseConditions } from "./store_routes.ts";
-import { fromJson } from "../../node/state/json.ts";
+import { fromJson } from "../../common/json.ts";
 import { idempotencyOf } from "./idempotency_header.ts";
-import { bind, Call } from "../../node/state/calls.ts";
-import { looksBuiltIn } from "../../node/machine/replicated/built_ins.ts";
+import { bind, Call } from "../../machine/run/call.ts";
+import { looksBuiltIn } from "../../machine/run/built_ins.ts";
 
 export const commandRoute: Route = async (access, request, { pathname, searchParams: query }) => {
   if (request.method !== "POST") return notAllowed("POST");

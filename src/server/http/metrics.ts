@@ -1,8 +1,8 @@
 // Renders a node's metrics in the Prometheus text format or as OpenMetrics 1.0.
-import { BACKLOG_STATES, type Backlogs } from "../../node/state/backlogs.ts";
-import type { CapacityReport, StatusResult } from "../../node/protocol/requests.ts";
+import { BACKLOG_STATES, type Backlogs } from "../../protocol/backlogs.ts";
+import type { CapacityReport, StatusResult } from "../../protocol/requests.ts";
 import type { Traffic } from "../host/messenger.ts";
-import { isStall } from "../../node/protocol/diagnostic.ts";
+import { isStall } from "../../protocol/diagnostic.ts";
 import { VERSION } from "../../version.ts";
 import { type Counts, type Histogram, type RequestCounts, USER_FIELDS, type UserReport } from "./counts.ts";
 import { hasQuorum, nodeFindings } from "./findings.ts";

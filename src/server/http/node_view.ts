@@ -1,22 +1,22 @@
 // All that HTTP and Consul's API know of the local node. Their requests go through their client, except those of
 // `DirectReads`.
 import type { LocalNode } from "../../client/api/local_node.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import type { ValueResult } from "../../node/protocol/requests.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { ValueResult } from "../../protocol/requests.ts";
 import type { Traffic } from "../host/messenger.ts";
 import { knownMemory } from "../host/host_gauge.ts";
-import { connectionMemoryOf } from "../../node/service/capacity.ts";
+import { connectionMemoryOf } from "../../node/status/capacity.ts";
 import { shownState } from "../host/shown_state.ts";
-import type { ReplicatedValue as Node } from "../../node/service/replicated_value.ts";
-import { defaultKeyValue } from "../../node/service/replies.ts";
-import type { RecentRefusals } from "../../node/service/recent_refusals.ts";
-import type { Activity, CallType } from "../../node/protocol/activity.ts";
+import type { ReplicatedValue as Node } from "../../node/replicated_value.ts";
+import { defaultKeyValue } from "../../node/execution/replies.ts";
+import type { RecentRefusals } from "../../node/status/recent_refusals.ts";
+import type { Activity, CallType } from "../../protocol/activity.ts";
 
 export type { NodeState, RecentRefusals };
-export { type Activity, OUTCOMES } from "../../node/protocol/activity.ts";
-export { SILENT_INTERVALS } from "../../node/service/health.ts";
-export { shortageFindings } from "../../node/service/shortages.ts";
-export type { Target } from "../../node/service/watch/subscriptions.ts";
+export { type Activity, OUTCOMES } from "../../protocol/activity.ts";
+export { SILENT_INTERVALS } from "../../node/status/health.ts";
+export { shortageFindings } from "../../node/status/shortages.ts";
+export type { Target } from "../../node/execution/watch/subscriptions.ts";
 
 type View<T, Name extends keyof T> = Readonly<Pick<T, Name>>;
 

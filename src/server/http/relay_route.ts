@@ -1,11 +1,11 @@
 // Carries the client protocol for clients with a token. A request for another node is forwarded, so one address reaches
 // them all.
 import { isLongPoll, workOf } from "../../client/transport/retry_timing.ts";
-import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
-import { addText } from "../../node/state/store/digest.ts";
-import { MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
-import { clientRequest } from "../../node/wire/client_shapes.ts";
-import { HOLD_MS, type RelayReply } from "../../node/wire/relay.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
+import { addText } from "../../store/rows/digest.ts";
+import { MAX_UPDATE_BYTES } from "../../store/limits.ts";
+import { clientRequest } from "../../protocol/wire/client_shapes.ts";
+import { HOLD_MS, type RelayReply } from "../../protocol/wire/relay.ts";
 import type { Access } from "./access/access.ts";
 import { relay } from "./access/protocol.ts";
 import { admitAsRead } from "./admission.ts";

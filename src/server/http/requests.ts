@@ -1,8 +1,8 @@
 // Parses the bodies and query parameters of requests.
 import { concat } from "../../system/platform/bytes.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
-import { MAX_LEASE_MS, MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
-import type { Shape } from "../../node/wire/shapes.ts";
+import { MAX_LEASE_MS, MAX_UPDATE_BYTES } from "../../store/limits.ts";
+import type { Shape } from "../../protocol/wire/shapes.ts";
 import { type HttpResponse, text } from "./responses.ts";
 
 /** After an upload of this many milliseconds, its client may have given up. */

@@ -1,6 +1,6 @@
 // What the callers of a node's HTTP service share, and how much there is of it.
 import { MAX_OUTSTANDING } from "../../client/routing/sessions.ts";
-import { formatBytes } from "../../node/state/byte_sizes.ts";
+import { formatBytes } from "../../common/byte_sizes.ts";
 import type { RecentRefusals } from "./node_view.ts";
 import { Pool } from "./pool.ts";
 

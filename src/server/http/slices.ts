@@ -3,7 +3,7 @@
 import type { KvEntry } from "../../client/client.ts";
 import { entryWith } from "../../client/kv/encoding.ts";
 import { DECODE, type Decoding } from "../../client/kv/lists.ts";
-import type { Row } from "../../node/state/store/steps.ts";
+import type { Row } from "../../store/steps.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 
 /** Number of items that are converted without a look at the clock. */

@@ -8,8 +8,8 @@ import type {
   RefusalCause,
 } from "../../client/client.ts";
 import type { ReadFailure } from "../../client/api/outcomes.ts";
-import { excerptOf } from "../../node/state/limits.ts";
-import { instanceOf, revisionAt } from "../../node/state/store/steps.ts";
+import { excerptOf } from "../../store/limits.ts";
+import { instanceOf, revisionAt } from "../../store/steps.ts";
 import type { DirectReads } from "./direct_reads.ts";
 import { outcomeToJson } from "./json.ts";
 import { type LongPolls, mayBeForeign } from "./long_polls.ts";

@@ -2,7 +2,7 @@
 import type { KeyLease, KeyLeaseDetails, KvEntry, KvUpdate, ProposeOutcome } from "../../client/client.ts";
 import { toBase64 } from "../../client/kv/encoding.ts";
 import type { KeyHistory } from "../../client/kv/history.ts";
-import type { KeyAttributes } from "../../node/state/store/steps.ts";
+import type { KeyAttributes } from "../../store/steps.ts";
 import { splitNote } from "../../system/security/lease_owner.ts";
 
 /** The field that shows each attribute; `null` if there is none. */

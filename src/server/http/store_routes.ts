@@ -2,11 +2,11 @@
 import type { KvEntry, KvListOptions } from "../../client/client.ts";
 import { DEFAULT_VERSIONS, readHistory } from "../../client/kv/history.ts";
 import { decode, electedToJson } from "../../client/jobs/elected.ts";
-import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
-import { folderOf } from "../../node/state/store/listing.ts";
-import { revisionAt, type Step } from "../../node/state/store/steps.ts";
-import { tryParse } from "../../node/state/json.ts";
-import { leaseId, steps } from "../../node/wire/store_shapes.ts";
+import { MAX_KEY_UNITS } from "../../store/limits.ts";
+import { folderOf } from "../../store/rows/listing.ts";
+import { revisionAt, type Step } from "../../store/steps.ts";
+import { tryParse } from "../../common/json.ts";
+import { leaseId, steps } from "../../protocol/wire/store_shapes.ts";
 import { readResponse, tagOf } from "./entity_tags.ts";
 import { allowOnly } from "./parameters.ts";
 import { bodyOf, parseJson, parseNumber, RequestError, type RequestHeaders, ttlOf, validate } from "./requests.ts";

@@ -1,7 +1,7 @@
 // Parses the requests to `/value` and `/values`.
 import { textOf } from "../../client/kv/encoding.ts";
-import { ALL_VALUES } from "../../node/state/limits.ts";
-import { leaseId } from "../../node/wire/store_shapes.ts";
+import { ALL_VALUES } from "../../store/limits.ts";
+import { leaseId } from "../../protocol/wire/store_shapes.ts";
 import { allowHarmless } from "./parameters.ts";
 import { bodyOf, decodeKey, type HttpRequest, parseNumber, RequestError, ttlOf, validate } from "./requests.ts";
 import type { Write } from "./writes.ts";

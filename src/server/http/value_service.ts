@@ -1,9 +1,9 @@
 import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
 import { encodeValue } from "../../client/kv/encoding.ts";
 import { largeBytesOf, writeTimeoutMs } from "../../client/transport/large_writes.ts";
-import { isQuery } from "../../node/state/calls.ts";
-import { ALL_VALUES, keyError, tooLarge } from "../../node/state/limits.ts";
-import { instanceOf } from "../../node/state/store/steps.ts";
+import { isQuery } from "../../machine/run/call.ts";
+import { ALL_VALUES, keyError, tooLarge } from "../../store/limits.ts";
+import { instanceOf } from "../../store/steps.ts";
 import {
   type Condition,
   conditionAt,
@@ -35,7 +35,7 @@ import {
 import { entryToJson } from "./store_json.ts";
 import type { Access } from "./access/access.ts";
 import { type Write, writeKey } from "./writes.ts";
-import { attributesOf } from "../../node/state/store/row.ts";
+import { attributesOf } from "../../store/rows/row.ts";
 
 /** The representations of a value. */
 const TYPES = { text: "text/plain; charset=utf-8", binary: "application/octet-stream", json: "application/json" };

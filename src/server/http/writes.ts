@@ -1,8 +1,8 @@
 // Turns the writes of the native routes into steps, which is the form in which they are checked.
 import type { KvWriteOutcome, ProposeOutcome } from "../../client/client.ts";
 import { encodeValue } from "../../client/kv/encoding.ts";
-import { withoutFailedStep } from "../../node/protocol/result_text.ts";
-import type { Step } from "../../node/state/store/steps.ts";
+import { withoutFailedStep } from "../../protocol/result_text.ts";
+import type { Step } from "../../store/steps.ts";
 import type { Access } from "./access/access.ts";
 import type { Condition } from "./entity_tags.ts";
 

@@ -1,13 +1,13 @@
-import type { Entry } from "../../node/state/entry.ts";
-import { instanceAfter } from "../../node/protocol/instance_numbers.ts";
-import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../node/protocol/messages.ts";
-import { classifyPoll, UNTRACKED_POLL } from "../../node/protocol/positions.ts";
-import { type ClientRequest, type ClientResponse, isLiveCheck, PING } from "../../node/protocol/requests.ts";
-import { classifySync, isSync } from "../../node/protocol/sync.ts";
-import { setBounded } from "../../node/replica/bounded_map.ts";
-import { isMigration } from "../../node/machine/replicated/maintenance_updates.ts";
+import type { Entry } from "../../store/entry.ts";
+import { instanceAfter } from "../../protocol/instance_numbers.ts";
+import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../protocol/messages.ts";
+import { classifyPoll, UNTRACKED_POLL } from "../../protocol/positions.ts";
+import { type ClientRequest, type ClientResponse, isLiveCheck, PING } from "../../protocol/requests.ts";
+import { classifySync, isSync } from "../../protocol/sync.ts";
+import { setBounded } from "../../common/bounded_map.ts";
+import { isMigration } from "../../machine/run/maintenance_updates.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
-import { MAX_READS } from "../../node/service/reads.ts";
+import { MAX_READS } from "../../node/execution/reads.ts";
 
 /** Printed once, so that nobody takes the log for all of the traffic. */
 export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and idle polls; --verbose shows them";

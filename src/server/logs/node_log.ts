@@ -1,6 +1,6 @@
 // The output of `paxos serve`: one line per event, as text or JSON.
-import type { LeaseEvent } from "../../node/replica/ports.ts";
-import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import type { LeaseEvent } from "../../node/ports.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import type { Message, NodeEvent, NodeLog } from "../host/log.ts";
 import { eventFields, loggedMessage, logLine, MAX_EXCERPT_LENGTH } from "../http/event_json.ts";
 import {
@@ -9,15 +9,15 @@ import {
   describeMessage,
   describeRequest,
   describeResult,
-} from "../../node/protocol/describe_messages.ts";
-import { describeApplied, describeKey } from "../../node/state/entry_text.ts";
-import { MAX_LOGGED_LENGTH } from "../../node/state/limits.ts";
+} from "../../protocol/describe_messages.ts";
+import { describeApplied, describeKey } from "../../store/entry_text.ts";
+import { MAX_LOGGED_LENGTH } from "../../store/limits.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { SYSTEM_TIMERS, type SystemTimers } from "../../system/platform/timers.ts";
 import { LogBudget } from "./log_budget.ts";
 import { HIDDEN_NOTICE, IdleFilter } from "./idle_filter.ts";
 import { START_NOTICE, StartFilter } from "./start_filter.ts";
-import { describeTransfer } from "../../node/service/capacity.ts";
+import { describeTransfer } from "../../node/status/capacity.ts";
 import { TransferFilter } from "./transfer_filter.ts";
 import { withoutValues } from "../host/without_values.ts";
 

@@ -1,7 +1,7 @@
 import type { Message } from "../host/log.ts";
-import { isSync } from "../../node/protocol/sync.ts";
-import type { Entry } from "../../node/state/entry.ts";
-import type { Member } from "../../node/state/members.ts";
+import { isSync } from "../../protocol/sync.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { Member } from "../../store/members.ts";
 
 /** Printed in place of the hidden messages. */
 export const START_NOTICE = "new node: it looks for its cluster; --verbose shows those messages";

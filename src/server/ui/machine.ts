@@ -6,7 +6,7 @@ import {
   BACKLOG_STATES,
   type Backlogs,
   OTHER_ACTIONS,
-} from "../../node/state/backlogs.ts";
+} from "../../protocol/backlogs.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { count, duration, link, note, state, table, visible } from "./panel.ts";
 

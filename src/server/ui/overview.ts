@@ -1,6 +1,6 @@
 // The members, their health, the load and the quota, as the node sees them.
 import { type Child, h } from "./dom.ts";
-import { formatBytes } from "../../node/state/byte_sizes.ts";
+import { formatBytes } from "../../common/byte_sizes.ts";
 import type { Api } from "./api.ts";
 import { type MachineStatus, machineView } from "./machine.ts";
 import { count, duration, note, Panel, state, table } from "./panel.ts";

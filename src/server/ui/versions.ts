@@ -1,6 +1,6 @@
 // The value of a key and its history.
 import { button, type Child, download, h } from "./dom.ts";
-import { formatBytes } from "../../node/state/byte_sizes.ts";
+import { formatBytes } from "../../common/byte_sizes.ts";
 import type { Api } from "./api.ts";
 import { note, visible } from "./panel.ts";
 

@@ -1,7 +1,7 @@
 // Translates Deno's messages about a module that cannot be loaded. The executable's differ from those of `deno run`.
 import { normalize, parse } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { PORTING_ADVICE } from "../../node/machine/replicated/program.ts";
+import { PORTING_ADVICE } from "../../machine/program.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { relativeImports } from "../host/source_hash.ts";
 import { linesOf, type Place, placeAt } from "./user_sources.ts";

@@ -1,7 +1,7 @@
 // Handles `--node FILE.ts` and `--master`.
 import { machine } from "../../machine/machine.ts";
 import { FollowingNode, MasterNode } from "../../mod.ts";
-import { checkedProgramOf, type Replicable } from "../../node/machine/replicated/program.ts";
+import { checkedProgramOf, type Replicable } from "../../machine/program.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import type { Composition } from "../host/server.ts";
 

@@ -1,6 +1,6 @@
 // Replaces the global clocks, random sources and timers while a user's code runs, because it must be deterministic.
 import process from "node:process";
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 
 type Replacement = readonly [target: object, key: string, descriptor: PropertyDescriptor];
 /** A global function, its name in reports, and what gives its answer instead. */

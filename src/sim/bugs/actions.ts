@@ -1,10 +1,10 @@
 // Planted bugs in actions.
 import { action, machine } from "../../machine/machine.ts";
 import { FollowingNode } from "../../mod.ts";
-import { finishActions } from "../../node/machine/actions/replicated/finish.ts";
-import { readAction } from "../../node/machine/actions/replicated/rows.ts";
-import { BUILT_INS } from "../../node/machine/replicated/built_ins.ts";
-import type { Input } from "../../node/replica/ports.ts";
+import { finishActions } from "../../machine/actions/finish.ts";
+import { readAction } from "../../machine/actions/rows.ts";
+import { BUILT_INS } from "../../machine/run/built_ins.ts";
+import type { Input } from "../../node/ports.ts";
 import { ACTIONS_RULE } from "../checkers/actions.ts";
 import { STORM_MS } from "../faults/fault_profile.ts";
 import type { Subject } from "../storms/subject.ts";

@@ -1,14 +1,14 @@
 // Planted bugs in batches, and in queries with a token.
 import { collection, machine } from "../../machine/machine.ts";
 import { FollowingNode } from "../../mod.ts";
-import type { CommandSource } from "../../node/machine/calls/command_source.ts";
-import { Execution } from "../../node/machine/calls/execution.ts";
-import type { ClientRequest } from "../../node/protocol/requests.ts";
-import type { ClientAddress } from "../../node/replica/ports.ts";
-import { Clients } from "../../node/service/clients.ts";
-import type { Entry, Output } from "../../node/state/entry.ts";
-import { fromJson } from "../../node/state/json.ts";
-import type { Row } from "../../node/state/store/steps.ts";
+import type { CommandSource } from "../../machine/run/commands/command_source.ts";
+import { Execution } from "../../machine/run/commands/execution.ts";
+import type { ClientRequest } from "../../protocol/requests.ts";
+import type { ClientAddress } from "../../node/ports.ts";
+import { Clients } from "../../node/execution/clients.ts";
+import type { Entry, Output } from "../../store/entry.ts";
+import { fromJson } from "../../common/json.ts";
+import type { Row } from "../../store/steps.ts";
 import { BATCHED_COMMANDS_RULE, BATCHED_QUERIES_RULE, TOKEN_RULE, unbatched } from "../checkers/batches.ts";
 import type { Checker } from "../checkers/checker.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";

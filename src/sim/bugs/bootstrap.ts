@@ -1,10 +1,10 @@
 // Planted bugs in the creation of a cluster.
 import { PlainNode } from "../../mod.ts";
-import { Bootstrap } from "../../node/replica/membership/bootstrap.ts";
-import type { InitialMember } from "../../node/replica/node_state.ts";
-import { Voter } from "../../node/replica/membership/voter.ts";
-import type { Entry } from "../../node/state/entry.ts";
-import { UNFILLED_SEAT } from "../../node/state/members.ts";
+import { Bootstrap } from "../../node/membership/bootstrap.ts";
+import type { InitialMember } from "../../node/node_state.ts";
+import { Voter } from "../../node/membership/voter.ts";
+import type { Entry } from "../../store/entry.ts";
+import { UNFILLED_SEAT } from "../../store/members.ts";
 import type { Subject } from "../storms/subject.ts";
 import { type BugDefinition, causing, PLAIN, withBuggyParts, withChange } from "./bug.ts";
 

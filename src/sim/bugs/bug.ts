@@ -1,5 +1,5 @@
-import type { Entry } from "../../node/state/entry.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
 import type { Acceptor, AcceptorState } from "../../paxos/instance/acceptor.ts";
 import { PaxosInstance } from "../../paxos/instance/instance.ts";
@@ -9,10 +9,10 @@ import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import type { Violation } from "../world/events.ts";
 import type { Subject } from "../storms/subject.ts";
 import { BRIEF_STORM_MS, LEASE_STORM_MS } from "../faults/fault_profile.ts";
-import type { PartClasses } from "../../node/replica/part_classes.ts";
+import type { PartClasses } from "../../node/part_classes.ts";
 import { withParts } from "../world/with_parts.ts";
-import type { ChainState } from "../../node/apply/chain_state.ts";
-import { Members } from "../../node/state/members.ts";
+import type { ChainState } from "../../store/chain_state.ts";
+import { Members } from "../../store/members.ts";
 import type { NodeClass } from "../world/host.ts";
 
 /** A mixin that plants a bug in any node class. */

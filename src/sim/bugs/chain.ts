@@ -1,10 +1,10 @@
 // Planted bugs in proposing and in advancing to the next instance.
-import type { Entry } from "../../node/state/entry.ts";
-import { type Head, MISSING } from "../../node/state/snapshot.ts";
-import type { Decision } from "../../node/protocol/decision.ts";
-import { Decisions } from "../../node/replica/decisions.ts";
-import type { PeerMessage, SnapshotMessage } from "../../node/protocol/messages.ts";
-import { PendingUpdates } from "../../node/replica/pending_updates.ts";
+import type { Entry } from "../../store/entry.ts";
+import { type Head, MISSING } from "../../store/snapshot.ts";
+import type { Decision } from "../../protocol/decision.ts";
+import { Decisions } from "../../node/replication/decisions.ts";
+import type { PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
+import { PendingUpdates } from "../../node/replication/pending_updates.ts";
 import { FollowingNode, MasterNode, PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip } from "../../paxos/strategies/single_round_trip.ts";
 import { type BugDefinition, causing, PLAIN, type Slip, SOURCES, WITH_MASTER, withChange, withMixin } from "./bug.ts";

@@ -1,10 +1,10 @@
 // Planted bugs in the change log on disk.
-import { ChangeLog } from "../../node/replica/log/change_log.ts";
-import type { LogState, Segment } from "../../node/replica/log/segment.ts";
-import { Sweep } from "../../node/replica/log/sweep.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import type { Cursor, InstanceChanges } from "../../node/state/store/changes.ts";
-import type { Contents } from "../../node/state/store/contents.ts";
+import { ChangeLog } from "../../node/log/change_log.ts";
+import type { LogState, Segment } from "../../node/log/segment.ts";
+import { Sweep } from "../../node/log/sweep.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { Cursor, InstanceChanges } from "../../store/rows/changes.ts";
+import type { Contents } from "../../store/rows/contents.ts";
 import type { Subject } from "../storms/subject.ts";
 import { Host } from "../world/host.ts";
 import { SimSegments } from "../world/segments.ts";

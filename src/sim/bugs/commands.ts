@@ -1,10 +1,10 @@
 // Planted bugs in how a proposer runs commands.
 import { collection, machine } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
-import { Execution } from "../../node/machine/calls/execution.ts";
-import type { Call } from "../../node/state/calls.ts";
-import { Scheduler } from "../../node/machine/calls/scheduler.ts";
-import { SLOW_MS } from "../../node/machine/calls/time_limit.ts";
+import { Execution } from "../../machine/run/commands/execution.ts";
+import type { Call } from "../../machine/run/call.ts";
+import { Scheduler } from "../../machine/run/scheduler.ts";
+import { SLOW_MS } from "../../machine/run/time_limit.ts";
 import { TURNS_RULE } from "../drills/turns.ts";
 import type { Subject } from "../storms/subject.ts";
 import { type BugDefinition, PLAIN, withBuggyParts } from "./bug.ts";

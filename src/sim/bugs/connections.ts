@@ -1,10 +1,10 @@
 // Planted bugs that stall a cluster, or misreport its status, during a partial network partition.
-import type { JoinMessage } from "../../node/protocol/messages.ts";
+import type { JoinMessage } from "../../protocol/messages.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
-import { QuorumCheck } from "../../node/replica/peers/quorum_check.ts";
-import { isStall } from "../../node/protocol/diagnostic.ts";
+import { QuorumCheck } from "../../node/membership/quorum_check.ts";
+import { isStall } from "../../protocol/diagnostic.ts";
 import { STALL_RULE } from "../drills/stall.ts";
-import { Health } from "../../node/service/health.ts";
+import { Health } from "../../node/status/health.ts";
 import { type BugDefinition, causing, PLAIN, WITH_MASTER, withBuggyParts, withChange } from "./bug.ts";
 
 /** Believes that a majority always answers. */

@@ -1,10 +1,10 @@
 // Planted bugs in saving state, in keeping room for it, and in recovering it after a restart.
 import { FollowingNode } from "../../mod.ts";
-import { decodeState, encodeState, type NodeState } from "../../node/replica/node_state.ts";
-import type { Input, Outside, Store } from "../../node/replica/ports.ts";
-import { Room } from "../../node/replica/room/room.ts";
+import { decodeState, encodeState, type NodeState } from "../../node/node_state.ts";
+import type { Input, Outside, Store } from "../../node/ports.ts";
+import { Room } from "../../node/replication/room.ts";
 import { compareProposalIds, sameProposalId } from "../../paxos/instance/proposal_id.ts";
-import type { Entry } from "../../node/state/entry.ts";
+import type { Entry } from "../../store/entry.ts";
 import { withParts } from "../world/with_parts.ts";
 import { SimDisk } from "../world/disk.ts";
 import { Host, type HostOptions } from "../world/host.ts";

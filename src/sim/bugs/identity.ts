@@ -1,8 +1,8 @@
 // Planted bugs that confuse two clusters, or two copies of a disk.
-import { CopyDetector } from "../../node/replica/membership/copy_detector.ts";
-import { Identity } from "../../node/replica/membership/identity.ts";
-import { RollbackDetector } from "../../node/replica/membership/rollback_detector.ts";
-import { Succession } from "../../node/replica/membership/succession.ts";
+import { CopyDetector } from "../../node/membership/copy_detector.ts";
+import { Identity } from "../../node/membership/identity.ts";
+import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
+import { Succession } from "../../node/membership/succession.ts";
 import type { Subject } from "../storms/subject.ts";
 import { type BugDefinition, causing, PLAIN, WITH_COPIES, WITH_OPERATOR, withBuggyParts } from "./bug.ts";
 

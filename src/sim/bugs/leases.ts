@@ -1,8 +1,8 @@
 // Planted bugs in master leases, which result in two masters at once or none at all.
-import type { Entry } from "../../node/state/entry.ts";
-import type { LeaseView, SnapshotMessage } from "../../node/protocol/messages.ts";
-import type { Outside } from "../../node/replica/ports.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { LeaseView, SnapshotMessage } from "../../protocol/messages.ts";
+import type { Outside } from "../../node/ports.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import { MasterNode } from "../../mod.ts";
 import type { AcceptMessage } from "../../paxos/instance/messages.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";

@@ -1,7 +1,7 @@
 // Planted bugs in membership changes and recovery from disk loss.
-import type { Hello, JoinMessage } from "../../node/protocol/messages.ts";
-import { RollbackDetector } from "../../node/replica/membership/rollback_detector.ts";
-import { Voter } from "../../node/replica/membership/voter.ts";
+import type { Hello, JoinMessage } from "../../protocol/messages.ts";
+import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
+import { Voter } from "../../node/membership/voter.ts";
 import { PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip, StableProposer } from "../../paxos/strategies/single_round_trip.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";

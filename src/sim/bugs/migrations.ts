@@ -1,10 +1,10 @@
 // Planted bugs in deploys and migrations.
 import { collection, each, machine } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
-import { Rollout } from "../../node/machine/deploys/rollout.ts";
-import { DerivedIndex } from "../../node/machine/indexes/derived/derived_index.ts";
-import type { Input } from "../../node/replica/ports.ts";
-import type { Program } from "../../node/machine/replicated/program.ts";
+import { Rollout } from "../../machine/deploys/rollout.ts";
+import { DerivedIndex } from "../../machine/indexes/derived_index.ts";
+import type { Input } from "../../node/ports.ts";
+import type { Program } from "../../machine/program.ts";
 import type { Build, Subject } from "../storms/subject.ts";
 import type { NodeClass } from "../world/host.ts";
 import { type BugDefinition, PLAIN, withBuggyParts, withChange } from "./bug.ts";

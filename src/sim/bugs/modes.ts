@@ -1,6 +1,6 @@
 // Planted bugs in clusters where only some nodes run with --master.
 import { FollowingNode, MasterNode, PlainNode } from "../../mod.ts";
-import type { NodeOptions } from "../../node/replica/ports.ts";
+import type { NodeOptions } from "../../node/ports.ts";
 import type { NodeClass } from "../world/host.ts";
 import { type BugDefinition, WITH_MASTER, withChange } from "./bug.ts";
 

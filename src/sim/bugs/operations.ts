@@ -1,6 +1,6 @@
 // Planted bugs that only an operator's actions reveal.
 import { MasterNode, PlainNode } from "../../mod.ts";
-import type { Entry } from "../../node/state/entry.ts";
+import type { Entry } from "../../store/entry.ts";
 import { type BugDefinition, WITH_MASTER, WITH_OPERATOR, withChange } from "./bug.ts";
 import { UnpolledChanges } from "./skip_admission_checks.ts";
 

@@ -1,13 +1,13 @@
 // Planted bugs that show only when a feature meets a restart, a pause, load or a full table.
-import { REFUSALS, refused } from "../../node/state/refusals.ts";
+import { REFUSALS, refused } from "../../store/refusals.ts";
 import { FollowingNode } from "../../mod.ts";
-import { InstanceSkip } from "../../node/replica/instance_skip.ts";
-import type { ChainMessage, PeerMessage } from "../../node/protocol/messages.ts";
-import { isSync } from "../../node/protocol/sync.ts";
-import { LeaseExpiry } from "../../node/service/lease_expiry.ts";
-import { ChainState } from "../../node/apply/chain_state.ts";
-import type { Entry, Update } from "../../node/state/entry.ts";
-import { Sessions, type UpdateResult } from "../../node/state/sessions.ts";
+import { InstanceSkip } from "../../node/replication/instance_skip.ts";
+import type { ChainMessage, PeerMessage } from "../../protocol/messages.ts";
+import { isSync } from "../../protocol/sync.ts";
+import { LeaseExpiry } from "../../node/execution/lease_expiry.ts";
+import { ChainState } from "../../store/chain_state.ts";
+import type { Entry, Update } from "../../store/entry.ts";
+import { Sessions, type UpdateResult } from "../../store/sessions.ts";
 import { type BugDefinition, causing, nodeWithState, WITH_OPERATOR, WITH_STORE, withChange } from "./bug.ts";
 import type { Subject } from "../storms/subject.ts";
 

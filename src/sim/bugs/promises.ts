@@ -1,6 +1,6 @@
 // Planted bugs: what acceptors promise, and for how long.
-import type { Entry } from "../../node/state/entry.ts";
-import type { ChainMessage, PeerMessage } from "../../node/protocol/messages.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { ChainMessage, PeerMessage } from "../../protocol/messages.ts";
 import { PlainNode } from "../../mod.ts";
 import { Acceptor, type AcceptorState } from "../../paxos/instance/acceptor.ts";
 import type { AcceptedMessage, AcceptMessage, NackMessage } from "../../paxos/instance/messages.ts";

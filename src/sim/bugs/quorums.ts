@@ -1,6 +1,6 @@
 // Planted bugs in counting votes and selecting the value to propose.
-import type { Entry } from "../../node/state/entry.ts";
-import type { ChainMessage } from "../../node/protocol/messages.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { ChainMessage } from "../../protocol/messages.ts";
 import type { AcceptorState } from "../../paxos/instance/acceptor.ts";
 import { PaxosInstance } from "../../paxos/instance/instance.ts";
 import { Learner } from "../../paxos/instance/learner.ts";

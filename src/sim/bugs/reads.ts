@@ -1,14 +1,14 @@
 // Planted bugs that cause stale reads.
-import { EffectLoop } from "../../node/replica/effect_loop.ts";
-import { decodeState } from "../../node/replica/node_state.ts";
-import type { Input, Store } from "../../node/replica/ports.ts";
+import { EffectLoop } from "../../node/effect_loop.ts";
+import { decodeState } from "../../node/node_state.ts";
+import type { Input, Store } from "../../node/ports.ts";
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";
-import type { Entry } from "../../node/state/entry.ts";
-import type { ChainMessage, Position } from "../../node/protocol/messages.ts";
-import type { Poll } from "../../node/replica/peers/polls.ts";
-import { Reads } from "../../node/service/reads.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { ChainMessage, Position } from "../../protocol/messages.ts";
+import type { Poll } from "../../node/membership/polls.ts";
+import { Reads } from "../../node/execution/reads.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { Subject } from "../storms/subject.ts";
 import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";

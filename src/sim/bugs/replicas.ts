@@ -1,5 +1,5 @@
 // Planted bugs that trust a replica with a wrong state.
-import { StateChecksums } from "../../node/replica/peers/state_checksums.ts";
+import { StateChecksums } from "../../node/replication/state_checksums.ts";
 import type { Subject } from "../storms/subject.ts";
 import { type BugDefinition, causing, PLAIN, withBuggyParts } from "./bug.ts";
 

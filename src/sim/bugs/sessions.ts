@@ -1,18 +1,18 @@
 // Planted bugs in deduplicating updates and reporting their outcomes.
-import { ChainState } from "../../node/apply/chain_state.ts";
-import type { Entry, Update } from "../../node/state/entry.ts";
-import { Members } from "../../node/state/members.ts";
-import type { SnapshotMessage } from "../../node/protocol/messages.ts";
-import type { Asker } from "../../node/replica/pending_updates.ts";
-import type { ProposedResult, ProposeRequest } from "../../node/protocol/requests.ts";
-import { Sessions, type SessionState, type UpdateResult } from "../../node/state/sessions.ts";
+import { ChainState } from "../../store/chain_state.ts";
+import type { Entry, Update } from "../../store/entry.ts";
+import { Members } from "../../store/members.ts";
+import type { SnapshotMessage } from "../../protocol/messages.ts";
+import type { Asker } from "../../node/replication/pending_updates.ts";
+import type { ProposedResult, ProposeRequest } from "../../protocol/requests.ts";
+import { Sessions, type SessionState, type UpdateResult } from "../../store/sessions.ts";
 import { PlainNode } from "../../mod.ts";
-import { Clients } from "../../node/service/clients.ts";
-import { respond } from "../../node/service/replies.ts";
-import { Writes } from "../../node/service/writes.ts";
+import { Clients } from "../../node/execution/clients.ts";
+import { respond } from "../../node/execution/replies.ts";
+import { Writes } from "../../node/execution/writes.ts";
 import type { NodeClass } from "../world/host.ts";
 import { type BugDefinition, causing, nodeWithState, withChange } from "./bug.ts";
-import type { NodeOptions } from "../../node/replica/ports.ts";
+import type { NodeOptions } from "../../node/ports.ts";
 
 class NoDeduplicationSessions extends Sessions {
   override resultOf(_update: Update, _instanceNumber: number): UpdateResult | null {

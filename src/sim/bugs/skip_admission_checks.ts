@@ -1,7 +1,7 @@
-import { MachineCheck } from "../../node/machine/deploys/machine_check.ts";
-import type { Chain } from "../../node/replica/chain.ts";
-import { MemberChanges } from "../../node/replica/membership/member_changes.ts";
-import type { MemberChange } from "../../node/state/members.ts";
+import { MachineCheck } from "../../machine/deploys/machine_check.ts";
+import type { Chain } from "../../node/chain.ts";
+import { MemberChanges } from "../../node/membership/member_changes.ts";
+import type { MemberChange } from "../../store/members.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import { withParts } from "../world/with_parts.ts";
 

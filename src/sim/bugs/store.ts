@@ -1,13 +1,13 @@
 // Planted bugs in transactions and key leases. "chain" violations are ignored, because a real bug would be in the
 // reference chain too.
 import { FollowingNode, MasterNode } from "../../mod.ts";
-import { Forecast } from "../../node/state/forecast.ts";
-import type { Entry } from "../../node/state/entry.ts";
-import { ChainState } from "../../node/apply/chain_state.ts";
-import type { UpdateResult } from "../../node/state/sessions.ts";
-import { revisionAt } from "../../node/state/store/steps.ts";
-import type { StoredLease } from "../../node/state/store/store.ts";
-import { LeaseExpiry } from "../../node/service/lease_expiry.ts";
+import { Forecast } from "../../node/replication/forecast.ts";
+import type { Entry } from "../../store/entry.ts";
+import { ChainState } from "../../store/chain_state.ts";
+import type { UpdateResult } from "../../store/sessions.ts";
+import { revisionAt } from "../../store/steps.ts";
+import type { StoredLease } from "../../store/store.ts";
+import { LeaseExpiry } from "../../node/execution/lease_expiry.ts";
 import { type BugDefinition, causing, nodeWithState, SOURCES, WITH_MASTER, WITH_STORE, withChange } from "./bug.ts";
 
 /** Lacks the assertion on revisions, which would stop the node before the checkers are put to the test. */

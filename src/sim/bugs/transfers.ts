@@ -1,12 +1,12 @@
 // Planted bugs in catching up by slices.
 import { FollowingNode } from "../../mod.ts";
-import type { Slice } from "../../node/protocol/messages.ts";
-import type { PartClasses } from "../../node/replica/part_classes.ts";
-import { Donor } from "../../node/replica/transfer/donor.ts";
-import { Stage } from "../../node/replica/transfer/stage.ts";
-import { Transfer } from "../../node/replica/transfer/transfer.ts";
-import type { Cursor } from "../../node/state/store/changes.ts";
-import type { Contents } from "../../node/state/store/contents.ts";
+import type { Slice } from "../../protocol/messages.ts";
+import type { PartClasses } from "../../node/part_classes.ts";
+import { Donor } from "../../node/replication/transfer/donor.ts";
+import { Stage } from "../../node/replication/transfer/stage.ts";
+import { Transfer } from "../../node/replication/transfer/transfer.ts";
+import type { Cursor } from "../../store/rows/changes.ts";
+import type { Contents } from "../../store/rows/contents.ts";
 import type { Subject } from "../storms/subject.ts";
 import { withParts } from "../world/with_parts.ts";
 import { type BugDefinition, withChange } from "./bug.ts";

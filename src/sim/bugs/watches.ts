@@ -1,8 +1,8 @@
 // Planted bugs in watches from a revision.
 import { PlainNode } from "../../mod.ts";
-import { ChangeReader } from "../../node/service/watch/change_reader.ts";
-import { Watchers } from "../../node/service/watchers.ts";
-import { type InstanceChanges, isKeyChange } from "../../node/state/store/changes.ts";
+import { ChangeReader } from "../../node/execution/watch/change_reader.ts";
+import { Watchers } from "../../node/execution/watchers.ts";
+import { type InstanceChanges, isKeyChange } from "../../store/rows/changes.ts";
 import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 
 /** Treats the deletions of the oldest instance as compacted already. */

@@ -1,9 +1,9 @@
 import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
-import { describeEntry, type Entry } from "../../node/state/entry.ts";
-import type { Member } from "../../node/state/members.ts";
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import type { Effect } from "../../node/replica/ports.ts";
+import { describeEntry, type Entry } from "../../store/entry.ts";
+import type { Member } from "../../store/members.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { Effect } from "../../node/ports.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";

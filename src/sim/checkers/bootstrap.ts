@@ -1,9 +1,9 @@
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import type { ClientRequest } from "../../node/protocol/requests.ts";
-import { isSync } from "../../node/protocol/sync.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import type { Effect } from "../../node/replica/ports.ts";
-import type { Member } from "../../node/state/members.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { ClientRequest } from "../../protocol/requests.ts";
+import { isSync } from "../../protocol/sync.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { Effect } from "../../node/ports.ts";
+import type { Member } from "../../store/members.ts";
 import type { Violation } from "../world/events.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { Checker, Witness } from "./checker.ts";

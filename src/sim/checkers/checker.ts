@@ -1,9 +1,9 @@
-import type { Snapshot } from "../../node/apply/chain_state.ts";
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import type { Effect } from "../../node/replica/ports.ts";
-import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import type { Snapshot } from "../../store/chain_state.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { Effect } from "../../node/ports.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { Violation } from "../world/events.ts";
 
 /** The state of a node, as a checker sees it. */

@@ -1,8 +1,8 @@
-import type { Snapshot } from "../../node/apply/chain_state.ts";
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import type { Effect } from "../../node/replica/ports.ts";
+import type { Snapshot } from "../../store/chain_state.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { Effect } from "../../node/ports.ts";
 import type { Violation } from "../world/events.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { Checker, Running, Witness } from "./checker.ts";

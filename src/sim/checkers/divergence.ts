@@ -1,8 +1,8 @@
 // Corrupts a replica on purpose, and checks that intact replicas are never declared wrong.
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import { isSync } from "../../node/protocol/sync.ts";
-import type { Snapshot } from "../../node/apply/chain_state.ts";
-import type { MemberList } from "../../node/state/members.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import { isSync } from "../../protocol/sync.ts";
+import type { Snapshot } from "../../store/chain_state.ts";
+import type { MemberList } from "../../store/members.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker } from "./checker.ts";
 

@@ -1,7 +1,7 @@
-import type { Effect } from "../../node/replica/ports.ts";
+import type { Effect } from "../../node/ports.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
-import { MAINTENANCE_KEY } from "../../node/state/calls.ts";
+import { MAINTENANCE_KEY } from "../../machine/run/call.ts";
 
 /**
  * No write is applied in two instances. Writes are identified by their values, which the default workload keeps unique.

@@ -1,5 +1,5 @@
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { NodeState } from "../../node/node_state.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running } from "./checker.ts";

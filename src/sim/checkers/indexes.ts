@@ -1,13 +1,13 @@
-import { type DerivedIndex, describeIndexFailure } from "../../node/machine/indexes/derived/derived_index.ts";
-import type { ChainState } from "../../node/apply/chain_state.ts";
-import { describeThrown } from "../../node/state/machine_errors.ts";
-import { compareKeys, endOfPrefix } from "../../node/state/store/key_order.ts";
+import { type DerivedIndex, describeIndexFailure } from "../../machine/indexes/derived_index.ts";
+import type { ChainState } from "../../store/chain_state.ts";
+import { describeThrown } from "../../machine/run/machine_errors.ts";
+import { compareKeys, endOfPrefix } from "../../common/key_order.ts";
 import { ENTRY_START } from "../../machine/indexes/index_entry.ts";
 import { bulkLimitMs } from "../storms/machine_view.ts";
 import type { Subject } from "../storms/subject.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running } from "./checker.ts";
-import { CONVERSION_FAILED } from "../../node/machine/replicated/program.ts";
+import { CONVERSION_FAILED } from "../../machine/program.ts";
 
 /** Opening an index caches the entries of marked items, which could hide a fault. This node's are left to itself. */
 const UNDISTURBED = "B";

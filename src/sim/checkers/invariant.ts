@@ -1,6 +1,6 @@
-import type { Effect } from "../../node/replica/ports.ts";
-import { isMigration } from "../../node/machine/replicated/maintenance_updates.ts";
-import { causeOfCode } from "../../node/state/refusals.ts";
+import type { Effect } from "../../node/ports.ts";
+import { isMigration } from "../../machine/run/maintenance_updates.ts";
+import { causeOfCode } from "../../store/refusals.ts";
 import { describeItems, type MachineView } from "../storms/machine_view.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";

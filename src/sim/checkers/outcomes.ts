@@ -1,5 +1,5 @@
-import type { Effect } from "../../node/replica/ports.ts";
-import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import type { Effect } from "../../node/ports.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 

@@ -1,8 +1,8 @@
 // Checks that a node keeps its promises, also after its disk was rolled back or lost.
-import { isBehind } from "../../node/replica/membership/rollback_detector.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
+import { isBehind } from "../../node/membership/rollback_detector.ts";
+import type { NodeState } from "../../node/node_state.ts";
 import { compareProposalIds, formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
-import type { PeerMessage } from "../../node/protocol/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running } from "./checker.ts";
 

@@ -1,7 +1,7 @@
 import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
-import type { Entry } from "../../node/state/entry.ts";
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { NodeState } from "../../node/node_state.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker } from "./checker.ts";

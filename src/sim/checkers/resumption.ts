@@ -1,7 +1,7 @@
-import type { NodeState } from "../../node/replica/node_state.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
-import { instanceAbove } from "../../node/service/watch/change_reader.ts";
-import type { History } from "../../node/state/store/history.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
+import { instanceAbove } from "../../node/execution/watch/change_reader.ts";
+import type { History } from "../../store/rows/history.ts";
 import type { Violation } from "../world/events.ts";
 import { AMPLE_WEIGHT } from "../world/logging.ts";
 import type { Checker, Running } from "./checker.ts";

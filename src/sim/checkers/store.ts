@@ -1,9 +1,9 @@
-import { describeEntry } from "../../node/state/entry.ts";
-import { isCommand } from "../../node/state/calls.ts";
-import type { Effect } from "../../node/replica/ports.ts";
-import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
-import { POSITIONS, revisionAt } from "../../node/state/store/steps.ts";
-import { causeOfCode } from "../../node/state/refusals.ts";
+import { describeEntry } from "../../store/entry.ts";
+import { isCommand } from "../../machine/run/call.ts";
+import type { Effect } from "../../node/ports.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
+import { POSITIONS, revisionAt } from "../../store/steps.ts";
+import { causeOfCode } from "../../store/refusals.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "./store_model.ts";

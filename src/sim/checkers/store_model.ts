@@ -1,10 +1,10 @@
 // A sequential specification of the built-in store. It shares no logic with the real one, and ignores size limits.
-import type { Update } from "../../node/state/entry.ts";
-import { MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
-import type { SessionsState } from "../../node/state/sessions.ts";
-import { instanceOf, type KeyValue, type Step } from "../../node/state/store/steps.ts";
-import type { StoredLease } from "../../node/state/store/store.ts";
-import { keyValueOf } from "../../node/state/store/row.ts";
+import type { Update } from "../../store/entry.ts";
+import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import type { SessionsState } from "../../store/sessions.ts";
+import { instanceOf, type KeyValue, type Step } from "../../store/steps.ts";
+import type { StoredLease } from "../../store/store.ts";
+import { keyValueOf } from "../../store/rows/row.ts";
 
 type Key = { readonly [Field in keyof KeyValue]: KeyValue[Field] | undefined } & { readonly key: string };
 

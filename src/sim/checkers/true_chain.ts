@@ -1,6 +1,6 @@
-import type { ChainState, Snapshot } from "../../node/apply/chain_state.ts";
-import type { Entry } from "../../node/state/entry.ts";
-import { instanceAfter } from "../../node/protocol/instance_numbers.ts";
+import type { ChainState, Snapshot } from "../../store/chain_state.ts";
+import type { Entry } from "../../store/entry.ts";
+import { instanceAfter } from "../../protocol/instance_numbers.ts";
 
 /** A decision, as seen by an observer of all acceptors. */
 export interface Decision {

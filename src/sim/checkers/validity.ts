@@ -1,7 +1,7 @@
-import type { Effect } from "../../node/replica/ports.ts";
-import type { ClientRequest } from "../../node/protocol/requests.ts";
-import { footprintOf } from "../../node/state/footprint.ts";
-import { excerptOf } from "../../node/state/limits.ts";
+import type { Effect } from "../../node/ports.ts";
+import type { ClientRequest } from "../../protocol/requests.ts";
+import { footprintOf } from "../../node/replication/footprint.ts";
+import { excerptOf } from "../../store/limits.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 

@@ -1,7 +1,7 @@
-import { instanceAfter } from "../../node/protocol/instance_numbers.ts";
-import type { ChangesRequest, ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
-import { isKeyChange, type KeyChange } from "../../node/state/store/changes.ts";
-import { instanceOf, revisionOf } from "../../node/state/store/steps.ts";
+import { instanceAfter } from "../../protocol/instance_numbers.ts";
+import type { ChangesRequest, ClientRequest, ClientResponse } from "../../protocol/requests.ts";
+import { isKeyChange, type KeyChange } from "../../store/rows/changes.ts";
+import { instanceOf, revisionOf } from "../../store/steps.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker } from "./checker.ts";
 import type { TrueChain } from "./true_chain.ts";

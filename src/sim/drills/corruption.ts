@@ -4,7 +4,7 @@ import { corrupted, isCorrupt } from "../checkers/divergence.ts";
 import type { Datagram } from "../world/datagram.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { Drill } from "./drill.ts";
-import { positionSync } from "../../node/protocol/sync.ts";
+import { positionSync } from "../../protocol/sync.ts";
 
 const INSPECTOR = "inspector";
 const RULE = "a replica that differs from a majority withdraws until its state file is replaced, and no other does";

@@ -1,8 +1,8 @@
-import type { Update } from "../../node/state/entry.ts";
-import type { ClientRequest, ClientResponse, ProposedResult } from "../../node/protocol/requests.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
-import type { Member } from "../../node/state/members.ts";
-import type { Step } from "../../node/state/store/steps.ts";
+import type { Update } from "../../store/entry.ts";
+import type { ClientRequest, ClientResponse, ProposedResult } from "../../protocol/requests.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
+import type { Member } from "../../store/members.ts";
+import type { Step } from "../../store/steps.ts";
 import { textOf } from "../checkers/true_chain.ts";
 import { chainOf } from "../faults/losses.ts";
 import type { Bandwidth } from "../world/bandwidth.ts";

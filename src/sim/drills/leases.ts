@@ -1,6 +1,6 @@
 // Drills of key leases: they end neither early nor never, and their remains count against the store's limit.
-import { LEASED_RESERVE_BYTES } from "../../node/state/limits.ts";
-import type { Step } from "../../node/state/store/steps.ts";
+import { LEASED_RESERVE_BYTES } from "../../store/limits.ts";
+import type { Step } from "../../store/steps.ts";
 import { isRaisedByStorm, MAX_ROUND_TRIP_MS } from "../storms/timeout_allowance.ts";
 import { chainOf } from "../faults/losses.ts";
 import type { Drill } from "./drill.ts";

@@ -1,4 +1,4 @@
-import type { Update } from "../../node/state/entry.ts";
+import type { Update } from "../../store/entry.ts";
 import type { Drill } from "./drill.ts";
 
 /** More than a crowded table holds. */

@@ -1,5 +1,5 @@
 // Drills of large values on slow links. The uplinks have 5 Mbit/s among three nodes, and as much per peer among more.
-import type { ClientResponse } from "../../node/protocol/requests.ts";
+import type { ClientResponse } from "../../protocol/requests.ts";
 import { Bandwidth } from "../world/bandwidth.ts";
 import { type Drill, Interruption } from "./drill.ts";
 

@@ -1,6 +1,6 @@
-import { isStall } from "../../node/protocol/diagnostic.ts";
-import { flowOf } from "../../node/protocol/sync.ts";
-import { STALL_MS } from "../../node/service/progress.ts";
+import { isStall } from "../../protocol/diagnostic.ts";
+import { flowOf } from "../../protocol/sync.ts";
+import { STALL_MS } from "../../node/status/progress.ts";
 import { Bandwidth } from "../world/bandwidth.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Drill } from "./drill.ts";

@@ -1,8 +1,8 @@
 // A drill of catching up under continuous writes. The liveness phase cannot test that, because any transfer outlasts
 // its few writes.
-import type { Step } from "../../node/state/store/steps.ts";
+import type { Step } from "../../store/steps.ts";
 import type { Drill } from "./drill.ts";
-import { isSync } from "../../node/protocol/sync.ts";
+import { isSync } from "../../protocol/sync.ts";
 
 /** An upper bound on the weight of a short new key, including its share of an instance's overhead. */
 const KEY_WEIGHT = 200;

@@ -1,9 +1,9 @@
-import { SLICE_MS } from "../../node/machine/calls/scheduler.ts";
-import { timersIn } from "../../node/machine/timers/replicated/timer_rows.ts";
+import { SLICE_MS } from "../../machine/run/scheduler.ts";
+import { timersIn } from "../../machine/timers/timer_rows.ts";
 import { CALL_MS } from "../world/host.ts";
 import type { Drill } from "./drill.ts";
 import { chainOf } from "../faults/losses.ts";
-import { keyedRuntimeOf } from "../../node/machine/keyed/keyed_runtime.ts";
+import { keyedRuntimeOf } from "../../machine/run/keyed_runtime.ts";
 
 export const TURNS_RULE = "commands and due timers take turns, so that neither starves the other";
 

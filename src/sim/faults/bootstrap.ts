@@ -1,6 +1,6 @@
 // Faults during a bootstrap, the opt-in fault `losses`, which can lead to another one, and the operator's repairs.
-import type { Random } from "../../machine/random.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import type { Random } from "../../machine/define/random.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { Creation } from "../world/bootstrap.ts";
 import type { WorldEvent } from "../world/events.ts";
 import type { Host } from "../world/host.ts";

@@ -1,5 +1,5 @@
 // Partial network partitions: individual links fail while all hosts stay up.
-import type { Random } from "../../machine/random.ts";
+import type { Random } from "../../machine/define/random.ts";
 import type { Fault, Plan, Span } from "./fault_profile.ts";
 
 type Connection = readonly [from: string, to: string];

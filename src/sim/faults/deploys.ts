@@ -1,13 +1,13 @@
 // Restarts hosts with other builds of the state machine.
-import type { Random } from "../../machine/random.ts";
-import { causeOfCode } from "../../node/state/refusals.ts";
+import type { Random } from "../../machine/define/random.ts";
+import { causeOfCode } from "../../store/refusals.ts";
 import type { WorldEvent } from "../world/events.ts";
 import { BUILD, type Host } from "../world/host.ts";
 import type { Build } from "../storms/subject.ts";
 import type { World } from "../world/world.ts";
 import { hasHealthyQuorum } from "./losses.ts";
 import type { Plan, Span } from "./fault_profile.ts";
-import { keyedRuntimeOf } from "../../node/machine/keyed/keyed_runtime.ts";
+import { keyedRuntimeOf } from "../../machine/run/keyed_runtime.ts";
 
 const CALLS_PER_ROLLOUT = 12;
 

@@ -1,7 +1,7 @@
 // Opt-in faults. Each kind has its own random generator, so enabling it does not perturb the rest of a storm.
 import { linksExcept } from "./connections.ts";
 import { drawOperations } from "./operator.ts";
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 import type { Plan, Span } from "./fault_profile.ts";
 
 /**

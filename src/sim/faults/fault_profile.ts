@@ -1,8 +1,8 @@
 // Draws the properties of a storm from its seed: the network, the disks, the clients and the faults.
-import { DEFAULT_SETTINGS, type Settings } from "../../node/replica/ports.ts";
+import { DEFAULT_SETTINGS, type Settings } from "../../node/ports.ts";
 import type { ClientOperation } from "../checkers/history.ts";
 import type { Clock } from "../world/host.ts";
-import type { Random } from "../../machine/random.ts";
+import type { Random } from "../../machine/define/random.ts";
 
 /** Default duration of the fault phase, in virtual time. */
 export const STORM_MS = 30_000;

@@ -1,5 +1,5 @@
 // Mistakes and disasters that involve whole hosts. Some storms have them by default, and all do with the fault `hosts`.
-import type { Random } from "../../machine/random.ts";
+import type { Random } from "../../machine/define/random.ts";
 import type { WorldEvent } from "../world/events.ts";
 import type { World } from "../world/world.ts";
 import type { Fault, Plan, Span } from "./fault_profile.ts";

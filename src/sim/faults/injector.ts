@@ -1,4 +1,4 @@
-import type { Random } from "../../machine/random.ts";
+import type { Random } from "../../machine/define/random.ts";
 import type { Planned, WorldEvent } from "../world/events.ts";
 import type { World } from "../world/world.ts";
 import { createRequests } from "./bootstrap.ts";

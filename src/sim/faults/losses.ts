@@ -1,7 +1,7 @@
 // Keeps disk losses and removals from costing a quorum, and copies of disks within what nodes can detect.
-import type { Member } from "../../node/state/members.ts";
-import { decodeState, type NodeState } from "../../node/replica/node_state.ts";
-import { isBehind } from "../../node/replica/membership/rollback_detector.ts";
+import type { Member } from "../../store/members.ts";
+import { decodeState, type NodeState } from "../../node/node_state.ts";
+import { isBehind } from "../../node/membership/rollback_detector.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Host } from "../world/host.ts";
 import type { World } from "../world/world.ts";

@@ -1,6 +1,6 @@
 // What operators do, rightly or by mistake: the opt-in fault `operator`.
-import type { Random } from "../../machine/random.ts";
-import type { NodeOptions } from "../../node/replica/ports.ts";
+import type { Random } from "../../machine/define/random.ts";
+import type { NodeOptions } from "../../node/ports.ts";
 import type { WorldEvent } from "../world/events.ts";
 import type { NodeClass } from "../world/host.ts";
 import type { World } from "../world/world.ts";

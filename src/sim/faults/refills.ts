@@ -1,6 +1,6 @@
 // The fault `log`: nodes crash or lose their disks in a stream of writes, which segments and transfers must keep up
 // with.
-import type { Random } from "../../machine/random.ts";
+import type { Random } from "../../machine/define/random.ts";
 import type { Plan, Span } from "./fault_profile.ts";
 
 const STREAMS = 2;

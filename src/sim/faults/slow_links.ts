@@ -1,6 +1,6 @@
 // The fault `links`: uplinks have a bandwidth and a queue, a firewall blocks TCP for a while, and some values are
 // large.
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 import { Bandwidth } from "../world/bandwidth.ts";
 import { NODE_TIMEOUT_MS } from "../world/client.ts";
 import type { Datagram } from "../world/datagram.ts";

@@ -1,6 +1,6 @@
 // The fault `load`: on a fast network, one node gets a stream of requests while a fault strikes. Only such load
 // activates `Thrifty`.
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 import { NODE_TIMEOUT_MS } from "../world/client.ts";
 import type { WorldEvent } from "../world/events.ts";
 import type { World } from "../world/world.ts";

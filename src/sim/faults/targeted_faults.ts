@@ -2,7 +2,7 @@
 import { Lease } from "../../node/strategies/lease/lease.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Clock, Host } from "../world/host.ts";
-import type { Random } from "../../machine/random.ts";
+import type { Random } from "../../machine/define/random.ts";
 import {
   drawClocks,
   drawProfile,

@@ -1,9 +1,9 @@
 // The node classes that the models run: the server's own, with the search in control of time and randomness.
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";
-import type { ChainMessage } from "../../node/protocol/messages.ts";
-import type { Entry } from "../../node/state/entry.ts";
-import type { NodeOptions } from "../../node/replica/ports.ts";
-import { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import type { ChainMessage } from "../../protocol/messages.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { NodeOptions } from "../../node/ports.ts";
+import { ReplicatedValue } from "../../node/replicated_value.ts";
 import { FollowingNode, MasterNode, PlainNode } from "../../mod.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import { Resolution, type Resolving } from "../../paxos/strategies/resolution.ts";

@@ -1,6 +1,6 @@
 // A host's observable history. Invariants are checked against these facts only, so verdicts can be cached.
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { NodeState } from "../../node/node_state.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Violation } from "../world/events.ts";
 import type { HostState } from "./host_state.ts";

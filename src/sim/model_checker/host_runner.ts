@@ -1,9 +1,9 @@
-import type { EffectLoop } from "../../node/replica/effect_loop.ts";
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import { isSync } from "../../node/protocol/sync.ts";
-import { encodeState } from "../../node/replica/node_state.ts";
-import type { Effect, Input, Outside, Store } from "../../node/replica/ports.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import type { EffectLoop } from "../../node/effect_loop.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import { isSync } from "../../protocol/sync.ts";
+import { encodeState } from "../../node/node_state.ts";
+import type { Effect, Input, Outside, Store } from "../../node/ports.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import { worldOf } from "../world/cluster.ts";
 import { Host, type HostOptions } from "../world/host.ts";
 import { advanceTime, emptyState, type HostState, resume, stateOf } from "./host_state.ts";

@@ -1,11 +1,11 @@
 // A host's state as plain data, normalized so that equivalent states compare equal.
 import type { LeaseState } from "../../node/strategies/lease/lease.ts";
 import type { Leasing } from "../../node/strategies/lease/master_lease.ts";
-import { ChainState } from "../../node/apply/chain_state.ts";
-import type { Entry } from "../../node/state/entry.ts";
-import { type MemberChange, Members } from "../../node/state/members.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import { ChainState } from "../../store/chain_state.ts";
+import type { Entry } from "../../store/entry.ts";
+import { type MemberChange, Members } from "../../store/members.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { InstanceState, PaxosInstance } from "../../paxos/instance/instance.ts";
 import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
 import { WINDOW_MS } from "./names.ts";

@@ -1,10 +1,10 @@
 // The invariants and their checker. Each check returns a violation, or `null` if its invariant holds.
-import type { NodeState } from "../../node/replica/node_state.ts";
+import type { NodeState } from "../../node/node_state.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
-import { ChainState, type Snapshot } from "../../node/apply/chain_state.ts";
-import { describeEntry, type Entry } from "../../node/state/entry.ts";
-import { type Member, Members } from "../../node/state/members.ts";
-import type { PeerMessage } from "../../node/protocol/messages.ts";
+import { ChainState, type Snapshot } from "../../store/chain_state.ts";
+import { describeEntry, type Entry } from "../../store/entry.ts";
+import { type Member, Members } from "../../store/members.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Bug } from "../bugs/bug.ts";
 import type { Violation } from "../world/events.ts";
 import { type Ballot, type Facts, isSameProposal, type Verdict } from "./facts.ts";

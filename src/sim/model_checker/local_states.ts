@@ -1,4 +1,4 @@
-import type { PeerMessage } from "../../node/protocol/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
 import type { Violation } from "../world/events.ts";
 import { type Facts, factsOf, type HostHistory, ownVotes } from "./facts.ts";

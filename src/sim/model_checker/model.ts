@@ -1,6 +1,6 @@
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import { encodeState } from "../../node/replica/node_state.ts";
-import { MAX_SESSIONS } from "../../node/state/limits.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import { encodeState } from "../../node/node_state.ts";
+import { MAX_SESSIONS } from "../../store/limits.ts";
 import type { Bug } from "../bugs/bug.ts";
 import type { Cluster } from "../world/cluster.ts";
 import { Host, type NodeClass } from "../world/host.ts";

@@ -1,8 +1,8 @@
 // Assigns an integer ID to every possible move, so that the search compares only integers.
-import type { PeerMessage } from "../../node/protocol/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
 import { CLUSTER } from "../world/host.ts";
-import { decodeDatagram, encodePeerMessage } from "../../node/wire/datagram.ts";
+import { decodeDatagram, encodePeerMessage } from "../../protocol/wire/datagram.ts";
 import { storageIdOf, WINDOW_MS } from "./names.ts";
 import { creationsOf, TIMERS } from "./search_driven.ts";
 import type { HostInput, Sent } from "./host_runner.ts";

@@ -1,6 +1,6 @@
 // Reachability conditions. A model that never satisfies one of its conditions would pass vacuously.
-import type { Member } from "../../node/state/members.ts";
-import type { Entry } from "../../node/state/entry.ts";
+import type { Member } from "../../store/members.ts";
+import type { Entry } from "../../store/entry.ts";
 import type { Facts } from "./facts.ts";
 import type { Sometimes } from "./model.ts";
 import { nodeOf, storageIdOf } from "./names.ts";

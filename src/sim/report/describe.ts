@@ -1,7 +1,7 @@
 // Describes the events and nodes of a simulation in words.
-import type { NodeState } from "../../node/replica/node_state.ts";
+import type { NodeState } from "../../node/node_state.ts";
 import { formatProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
-import { decodeDatagram } from "../../node/wire/datagram.ts";
+import { decodeDatagram } from "../../protocol/wire/datagram.ts";
 import type { ClientOperation } from "../checkers/history.ts";
 import { withoutBookkeeping } from "../storms/machine_view.ts";
 import { wholeStateOf } from "../world/logging.ts";
@@ -17,7 +17,7 @@ import {
   describeValue,
   describeWrite,
   isCustomCommand,
-} from "../../node/protocol/describe_messages.ts";
+} from "../../protocol/describe_messages.ts";
 
 /** Example: `promise 2.C @0, accepted 1.A "x"`, where `@0` is instance 0. */
 export function describeDatagram(text: string): string {

@@ -1,8 +1,8 @@
 // A space-time diagram for the terminal. Each node and client has a column, and each event a line.
 import { wholeStateOf } from "../world/logging.ts";
 import { describeAct, describeChange, describeHost } from "./describe.ts";
-import { describeValue } from "../../node/protocol/describe_messages.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
+import { describeValue } from "../../protocol/describe_messages.ts";
+import type { NodeState } from "../../node/node_state.ts";
 import type { History } from "../checkers/history.ts";
 import { Replay } from "../shrink/replay.ts";
 import type { Act, Schedule, ScheduledEvent } from "../shrink/schedule.ts";

@@ -1,17 +1,17 @@
 // Explains from a trace why an instance was decided as it was.
-import type { Decision } from "../../node/protocol/decision.ts";
-import { describeEntry, type Entry } from "../../node/state/entry.ts";
-import { describeApplied } from "../../node/state/entry_text.ts";
-import type { PeerMessage } from "../../node/protocol/messages.ts";
+import type { Decision } from "../../protocol/decision.ts";
+import { describeEntry, type Entry } from "../../store/entry.ts";
+import { describeApplied } from "../../store/entry_text.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import {
   compareProposalIds,
   formatProposalId,
   type ProposalId,
   sameProposalId,
 } from "../../paxos/instance/proposal_id.ts";
-import { tryParse } from "../../node/state/json.ts";
-import { name as isName, peerMessage, proposalId as isProposalId } from "../../node/wire/peer_shapes.ts";
-import { anything, listOf, orNull, record, text, typed, whole } from "../../node/wire/shapes.ts";
+import { tryParse } from "../../common/json.ts";
+import { name as isName, peerMessage, proposalId as isProposalId } from "../../protocol/wire/peer_shapes.ts";
+import { anything, listOf, orNull, record, text, typed, whole } from "../../protocol/wire/shapes.ts";
 import { TRACE_FORMAT } from "./trace.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
 

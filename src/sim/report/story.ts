@@ -2,7 +2,7 @@
 import { formatProposalId } from "../../paxos/instance/proposal_id.ts";
 import { describeDatagram, describeHost } from "./describe.ts";
 import { describeOperation } from "../checkers/history.ts";
-import { counted } from "../../node/protocol/describe_messages.ts";
+import { counted } from "../../protocol/describe_messages.ts";
 import { drawDiagram, PLAIN_STYLE, type Style } from "./diagram.ts";
 import type { Violation } from "../world/events.ts";
 import { Replay } from "../shrink/replay.ts";

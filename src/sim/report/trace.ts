@@ -48,7 +48,7 @@
  * @module
  */
 import { wholeStateOf } from "../world/logging.ts";
-import { type NodeState, sameState } from "../../node/replica/node_state.ts";
+import { type NodeState, sameState } from "../../node/node_state.ts";
 import type { Cluster } from "../world/cluster.ts";
 import type { Violation } from "../world/events.ts";
 import { Replay } from "../shrink/replay.ts";

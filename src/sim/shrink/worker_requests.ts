@@ -1,4 +1,4 @@
-import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import type { Checker, Running } from "../checkers/checker.ts";
 import { claimsIn, isOfWorker } from "../storms/action_workers.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";

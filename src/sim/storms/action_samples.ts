@@ -1,5 +1,5 @@
 import type { ActionOptions } from "../../machine/actions/definition.ts";
-import { programOf } from "../../node/machine/replicated/program.ts";
+import { programOf } from "../../machine/program.ts";
 import type { Subject } from "./subject.ts";
 
 /** What a simulated worker knows of its action. */

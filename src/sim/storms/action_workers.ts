@@ -1,8 +1,8 @@
-import { Random } from "../../machine/random.ts";
-import { type Claim, CLAIM_MS } from "../../node/machine/actions/replicated/worker_protocol.ts";
-import type { ClientResponse } from "../../node/protocol/requests.ts";
-import { fnv1a } from "../../node/state/hash.ts";
-import { fromJson } from "../../node/state/json.ts";
+import { Random } from "../../machine/define/random.ts";
+import { type Claim, CLAIM_MS } from "../../machine/actions/worker_protocol.ts";
+import type { ClientResponse } from "../../protocol/requests.ts";
+import { fnv1a } from "../../common/hash.ts";
+import { fromJson } from "../../common/json.ts";
 import type { Span } from "../faults/fault_profile.ts";
 import { NODE_TIMEOUT_MS } from "../world/client.ts";
 import type { Datagram } from "../world/datagram.ts";

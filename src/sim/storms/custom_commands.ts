@@ -1,5 +1,5 @@
 // Workload for a user-defined state machine.
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 import type { ClientOperation } from "../checkers/history.ts";
 import { type MachineView, machineView } from "./machine_view.ts";
 import type { Subject } from "./subject.ts";

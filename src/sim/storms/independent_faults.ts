@@ -1,4 +1,4 @@
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 import { drawLinkFailures } from "../faults/connections.ts";
 import { drawExtraFaults } from "../faults/extra_faults.ts";
 import { drawChurn, drawPowerCuts, drawShutdowns, type Plan, type Span } from "../faults/fault_profile.ts";

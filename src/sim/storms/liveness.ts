@@ -2,7 +2,7 @@ import { EventQueue } from "../world/event_queue.ts";
 import { findMaster } from "../faults/targeted_faults.ts";
 import type { RecordedOperation } from "../checkers/history.ts";
 import type { SimClient } from "../world/client.ts";
-import type { Member } from "../../node/state/members.ts";
+import type { Member } from "../../store/members.ts";
 import { APPLICATION, type Datagram } from "../world/datagram.ts";
 import type { Scheduler, WorldEvent } from "../world/events.ts";
 import { CALL_MS, type Host } from "../world/host.ts";

@@ -1,8 +1,8 @@
-import { standaloneOf } from "../../machine/keyed/standalone.ts";
-import { isExclusive, type Layout, parseLayout, versionIn } from "../../node/machine/deploys/replicated/layout.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../node/state/machine_keys.ts";
-import { type Build, type PlannedStep, programOf, type Replicable } from "../../node/machine/replicated/program.ts";
-import type { Row } from "../../node/state/store/steps.ts";
+import { standaloneOf } from "../../machine/define/standalone.ts";
+import { isExclusive, type Layout, parseLayout, versionIn } from "../../machine/deploys/layout.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { type Build, type PlannedStep, programOf, type Replicable } from "../../machine/program.ts";
+import type { Row } from "../../store/steps.ts";
 import { actionsOfAllBuilds } from "./action_samples.ts";
 import type { Subject } from "./subject.ts";
 

@@ -2,7 +2,7 @@ import { compareProposalIds, type ProposalId } from "../../paxos/instance/propos
 import { leaseOf } from "../faults/targeted_faults.ts";
 import { textOf } from "../checkers/true_chain.ts";
 import type { Host } from "../world/host.ts";
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 import { type Genes, Storm, type StormResult, type Subject } from "./storm.ts";
 
 /** Parameters of the coverage-guided search. */

@@ -1,12 +1,12 @@
-import { Random } from "../../machine/random.ts";
-import type { Update } from "../../node/state/entry.ts";
-import type { ClientRequest } from "../../node/protocol/requests.ts";
-import { type KeyConditions, revisionAt, revisionOf, type SetStep, type Step } from "../../node/state/store/steps.ts";
-import type { Store } from "../../node/state/store/store.ts";
+import { Random } from "../../machine/define/random.ts";
+import type { Update } from "../../store/entry.ts";
+import type { ClientRequest } from "../../protocol/requests.ts";
+import { type KeyConditions, revisionAt, revisionOf, type SetStep, type Step } from "../../store/steps.ts";
+import type { Store } from "../../store/store.ts";
 import type { Span } from "../faults/fault_profile.ts";
 import { NODE_TIMEOUT_MS } from "../world/client.ts";
 import type { World } from "../world/world.ts";
-import { attributesOf } from "../../node/state/store/row.ts";
+import { attributesOf } from "../../store/rows/row.ts";
 import type { Planned } from "../world/events.ts";
 
 /** These keys are disjoint from those of the register clients. */

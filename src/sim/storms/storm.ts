@@ -16,7 +16,7 @@ import { drawRefills } from "../faults/refills.ts";
 import { SlowLinks } from "../faults/slow_links.ts";
 import { drawFastProfile, drawStreams, eventOf } from "../faults/steady_load.ts";
 import { FaultInjector } from "../faults/injector.ts";
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 import { drawPlan, drawProfile, type FaultProfile, type Plan, type Span, STORM_MS } from "../faults/fault_profile.ts";
 import { StoreWorkload } from "./store_workload.ts";
 import type { Genes, StormResult, Subject } from "./subject.ts";

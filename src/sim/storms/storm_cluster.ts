@@ -1,5 +1,5 @@
 // Draws the hosts of a storm, and the state in which they begin.
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 import { CREATIONS } from "../faults/bootstrap.ts";
 import { drawConfigurations } from "../faults/extra_faults.ts";
 import { drawClocks } from "../faults/fault_profile.ts";

@@ -1,4 +1,4 @@
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 import type { Cluster } from "../world/cluster.ts";
 import { drawLogging, SERVER_LOGGING } from "../world/logging.ts";
 import { sendsBatches } from "./batch_workload.ts";

@@ -1,5 +1,5 @@
 // The options and results of a simulation.
-import type { NodeOptions } from "../../node/replica/ports.ts";
+import type { NodeOptions } from "../../node/ports.ts";
 import type { Checker } from "../checkers/checker.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Creation } from "../world/bootstrap.ts";

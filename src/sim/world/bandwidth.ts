@@ -1,5 +1,5 @@
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import { flowOf } from "../../node/protocol/sync.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import { flowOf } from "../../protocol/sync.ts";
 import { type Datagram, sizeOf } from "./datagram.ts";
 
 /** A larger message needs TCP between hosts. */

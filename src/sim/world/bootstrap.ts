@@ -1,8 +1,8 @@
 // The state files with which a run begins.
-import { Members } from "../../node/state/members.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import { ChainState, type Snapshot } from "../../node/apply/chain_state.ts";
-import type { Replicable } from "../../node/machine/replicated/program.ts";
+import { Members } from "../../store/members.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import { ChainState, type Snapshot } from "../../store/chain_state.ts";
+import type { Replicable } from "../../machine/program.ts";
 
 /**
  * How empty nodes create a cluster: by themselves once all are running, only at a `create` request, or as on one host,

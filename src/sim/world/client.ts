@@ -1,4 +1,4 @@
-import type { ClientRequest, ClientResponse, ProposedResult } from "../../node/protocol/requests.ts";
+import type { ClientRequest, ClientResponse, ProposedResult } from "../../protocol/requests.ts";
 import type { ClientOperation, OperationOutcome, RecordedOperation } from "../checkers/history.ts";
 
 /** The server-side timeout of a simulated request. */

@@ -1,9 +1,9 @@
 // The hosts of a simulated cluster.
-import { SLOW_MS } from "../../node/machine/calls/time_limit.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import type { NodeOptions } from "../../node/replica/ports.ts";
-import { ChainState } from "../../node/apply/chain_state.ts";
-import { Members } from "../../node/state/members.ts";
+import { SLOW_MS } from "../../machine/run/time_limit.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { NodeOptions } from "../../node/ports.ts";
+import { ChainState } from "../../store/chain_state.ts";
+import { Members } from "../../store/members.ts";
 import { BootstrapChecker } from "../checkers/bootstrap.ts";
 import { type CheckedCluster, ClustersChecker } from "../checkers/clusters.ts";
 import { stepCheckers } from "../checkers/all.ts";

@@ -1,12 +1,12 @@
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import { jsonBytes } from "../../node/state/limits.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import { jsonBytes } from "../../store/limits.ts";
 import {
   type Decoded,
   decodeDatagram,
   encodePeerMessage,
   encodeRequests,
   encodeResponses,
-} from "../../node/wire/datagram.ts";
+} from "../../protocol/wire/datagram.ts";
 
 /** A decoded payload. */
 export type Content = Extract<Decoded, { readonly kind: "peer" | "requests" | "responses" }>;

@@ -1,7 +1,7 @@
 // The simulated disk. A save overwrites copies of the state, as in the real file. A crash may lose or tear what is not
 // durable yet.
-import { newestSave, pairOf } from "../../node/replica/state_copies.ts";
-import type { Random } from "../../machine/random.ts";
+import { newestSave, pairOf } from "../../node/log/state_copies.ts";
+import type { Random } from "../../machine/define/random.ts";
 
 /** A pending save. */
 export interface Writing {

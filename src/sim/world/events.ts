@@ -1,5 +1,5 @@
 // A run is a list of these events. Storms generate it, the shrinker minimizes it, and the lab replays it.
-import type { ClientRequest } from "../../node/protocol/requests.ts";
+import type { ClientRequest } from "../../protocol/requests.ts";
 import type { ClientOperation } from "../checkers/history.ts";
 import type { Datagram } from "./datagram.ts";
 

@@ -1,9 +1,9 @@
-import { Random } from "../../machine/random.ts";
-import type { NodeOptions } from "../../node/replica/ports.ts";
-import { DEFAULT_SIZES, type Sizes } from "../../node/replica/sizes.ts";
-import type { Draft } from "../../node/state/draft.ts";
-import { keptOnDisk, spareOnDisk } from "../../node/service/headroom.ts";
-import type { ChainState } from "../../node/apply/chain_state.ts";
+import { Random } from "../../machine/define/random.ts";
+import type { NodeOptions } from "../../node/ports.ts";
+import { DEFAULT_SIZES, type Sizes } from "../../node/sizes.ts";
+import type { Draft } from "../../common/draft.ts";
+import { keptOnDisk, spareOnDisk } from "../../node/status/headroom.ts";
+import type { ChainState } from "../../store/chain_state.ts";
 import type { SimSegments } from "./segments.ts";
 
 interface Host {

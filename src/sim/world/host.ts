@@ -1,9 +1,9 @@
 import { FollowingNode } from "../../mod.ts";
-import { type Clocks, envOf } from "../../node/replica/clock.ts";
-import { EffectLoop } from "../../node/replica/effect_loop.ts";
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import { isFetch } from "../../node/protocol/sync.ts";
-import { ChangeLog } from "../../node/replica/log/change_log.ts";
+import { type Clocks, envOf } from "../../node/clock.ts";
+import { EffectLoop } from "../../node/effect_loop.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import { isFetch } from "../../protocol/sync.ts";
+import { ChangeLog } from "../../node/log/change_log.ts";
 import {
   checkInvariants,
   decodeState,
@@ -11,9 +11,9 @@ import {
   type NodeState,
   type Owner,
   StateDamage,
-} from "../../node/replica/node_state.ts";
-import type { Announcement, Env, Input, NodeOptions, Outside, Store } from "../../node/replica/ports.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+} from "../../node/node_state.ts";
+import type { Announcement, Env, Input, NodeOptions, Outside, Store } from "../../node/ports.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import { SimDisk } from "./disk.ts";
 import { type Clock, HostClocks } from "./host_clocks.ts";
 import { growingSizes, wholeSavedState, wholeStateOf } from "./logging.ts";
@@ -21,7 +21,7 @@ import { FlowControl } from "../../node/flow/flow_control.ts";
 import { FlowLoop } from "../../node/flow/flow_loop.ts";
 import { sizeOf } from "./datagram.ts";
 import { SimSegments } from "./segments.ts";
-import { Random } from "../../machine/random.ts";
+import { Random } from "../../machine/define/random.ts";
 import { finiteDisk } from "./finite_disk.ts";
 
 /** A class of nodes. */

@@ -1,4 +1,4 @@
-import { decodeState } from "../../node/replica/node_state.ts";
+import { decodeState } from "../../node/node_state.ts";
 import { LEAVE } from "../../node/strategies/lease/leadership_transfer.ts";
 import type { WorldEvent } from "./events.ts";
 import { BUILD, type Host } from "./host.ts";

@@ -1,13 +1,13 @@
 // Lets simulated hosts keep a change log, with thresholds so small that a few writes fill segments and need transfers.
-import type { Random } from "../../machine/random.ts";
-import { withContents } from "../../node/replica/log/change_log.ts";
-import type { SegmentFiles } from "../../node/replica/log/segment.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import { DEFAULT_SIZES, type Sizes } from "../../node/replica/sizes.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
-import type { Contents } from "../../node/state/store/contents.ts";
-import { MAX_ENTRY_BYTES } from "../../node/state/limits.ts";
-import { type Head, MISSING } from "../../node/state/snapshot.ts";
+import type { Random } from "../../machine/define/random.ts";
+import { withContents } from "../../node/log/change_log.ts";
+import type { SegmentFiles } from "../../node/log/segment.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import { DEFAULT_SIZES, type Sizes } from "../../node/sizes.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
+import type { Contents } from "../../store/rows/contents.ts";
+import { MAX_ENTRY_BYTES } from "../../store/limits.ts";
+import { type Head, MISSING } from "../../store/snapshot.ts";
 
 /**
  * How the hosts of a cluster keep their change logs.

@@ -1,8 +1,8 @@
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import { isSync } from "../../node/protocol/sync.ts";
-import { decodeState } from "../../node/replica/node_state.ts";
-import type { Announcement } from "../../node/replica/ports.ts";
-import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import { isSync } from "../../protocol/sync.ts";
+import { decodeState } from "../../node/node_state.ts";
+import type { Announcement } from "../../node/ports.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { Checker } from "../checkers/checker.ts";
 import { isCorrupt, repaired } from "../checkers/divergence.ts";
 import type { Violation } from "./events.ts";

@@ -1,7 +1,7 @@
 // The segment files of a simulated disk.
-import type { Segment, SegmentFiles } from "../../node/replica/log/segment.ts";
-import { StateDamage } from "../../node/replica/node_state.ts";
-import type { Random } from "../../machine/random.ts";
+import type { Segment, SegmentFiles } from "../../node/log/segment.ts";
+import { StateDamage } from "../../node/node_state.ts";
+import type { Random } from "../../machine/define/random.ts";
 
 interface File {
   readonly text: string;

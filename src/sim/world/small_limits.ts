@@ -1,6 +1,6 @@
 // Shrinks limits that a storm could not reach otherwise.
-import type { NodeOptions } from "../../node/replica/ports.ts";
-import type { ChainState } from "../../node/apply/chain_state.ts";
+import type { NodeOptions } from "../../node/ports.ts";
+import type { ChainState } from "../../store/chain_state.ts";
 import type { NodeClass } from "./host.ts";
 
 /** Room for the clients of the liveness phase, but not for two bursts of requests. */

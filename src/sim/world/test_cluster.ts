@@ -1,4 +1,4 @@
-import { DEFAULT_SETTINGS } from "../../node/replica/ports.ts";
+import { DEFAULT_SETTINGS } from "../../node/ports.ts";
 import { stepCheckers } from "../checkers/all.ts";
 import { NODE_TIMEOUT_MS } from "./client.ts";
 import { worldOf } from "./cluster.ts";

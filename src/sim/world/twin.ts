@@ -1,6 +1,6 @@
 // A second host under a node's name: a copy of its disk, or a node left from an earlier cluster.
-import { decodeState, type NodeState } from "../../node/replica/node_state.ts";
-import type { Announcement, Input, Outside } from "../../node/replica/ports.ts";
+import { decodeState, type NodeState } from "../../node/node_state.ts";
+import type { Announcement, Input, Outside } from "../../node/ports.ts";
 import { bootstrappedStates } from "./bootstrap.ts";
 import type { WorldEvent } from "./events.ts";
 import { Host } from "./host.ts";

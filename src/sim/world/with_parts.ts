@@ -1,5 +1,5 @@
-import type { Chain } from "../../node/replica/chain.ts";
-import type { PartClasses } from "../../node/replica/part_classes.ts";
+import type { Chain } from "../../node/chain.ts";
+import type { PartClasses } from "../../node/part_classes.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 
 /** Returns a node class that builds some of its parts from other classes. */

@@ -1,7 +1,7 @@
-import type { NodeState } from "../../node/replica/node_state.ts";
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import type { Announcement, Input, Outside } from "../../node/replica/ports.ts";
-import type { ClientRequest } from "../../node/protocol/requests.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { Announcement, Input, Outside } from "../../node/ports.ts";
+import type { ClientRequest } from "../../protocol/requests.ts";
 import type { History } from "../checkers/history.ts";
 import { historyViolation } from "../checkers/linearizability.ts";
 import { SimClient } from "./client.ts";

@@ -1,5 +1,5 @@
-import type { PeerMessage } from "../../node/protocol/messages.ts";
-import { isSync } from "../../node/protocol/sync.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import { isSync } from "../../protocol/sync.ts";
 import type { Checker } from "../checkers/checker.ts";
 import type { ClustersChecker } from "../checkers/clusters.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";

@@ -1,5 +1,5 @@
 // Loads and validates `paxos.json`, or the variables that replace it.
-import { DEFAULT_SETTINGS, type Settings } from "../../node/replica/ports.ts";
+import { DEFAULT_SETTINGS, type Settings } from "../../node/ports.ts";
 import type { NodeAddress } from "../net/addresses.ts";
 import { ConfigurationError, isNamed, osCode, osReason } from "../platform/errors.ts";
 import {

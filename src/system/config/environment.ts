@@ -1,6 +1,6 @@
 // Presents the PAXOS_* variables as a document, so that the code that validates `paxos.json` validates them too.
 import { type NodeAddress, parseAddress } from "../net/addresses.ts";
-import { DEFAULT_SETTINGS } from "../../node/replica/ports.ts";
+import { DEFAULT_SETTINGS } from "../../node/ports.ts";
 import { ConfigurationError, osCode, osReason } from "../platform/errors.ts";
 import { platform } from "../platform/platform.ts";
 import { excerpt, type JsonDocument } from "./json_document.ts";

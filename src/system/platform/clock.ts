@@ -1,5 +1,5 @@
-import { type Clocks, envOf } from "../../node/replica/clock.ts";
-import type { Env } from "../../node/replica/ports.ts";
+import { type Clocks, envOf } from "../../node/clock.ts";
+import type { Env } from "../../node/ports.ts";
 
 export type { Clocks };
 

@@ -1,8 +1,8 @@
 // How a node reports an authentication failure over TCP, and how a client interprets it. The report is itself
 // unauthenticated, so it is only a diagnostic: it never decides an outcome or changes how a client protects its
 // messages.
-import type { ClientResponse, ReplyCode } from "../../node/protocol/requests.ts";
-import { decodeDatagram } from "../../node/wire/datagram.ts";
+import type { ClientResponse, ReplyCode } from "../../protocol/requests.ts";
+import { decodeDatagram } from "../../protocol/wire/datagram.ts";
 import type { Refusal, Refused } from "./message_security.ts";
 
 type RefusedResponse = Extract<ClientResponse, { result: "refused" }>;

@@ -1,5 +1,5 @@
-import { setBounded } from "../../node/replica/bounded_map.ts";
-import type { StaleKeyClient } from "../../node/protocol/requests.ts";
+import { setBounded } from "../../common/bounded_map.ts";
+import type { StaleKeyClient } from "../../protocol/requests.ts";
 import { fingerprintIn, isSigned, type MessageSecurity, type Protection } from "./message_security.ts";
 
 /** How long to report a client after its last request, in milliseconds. */

@@ -1,9 +1,9 @@
 // Keeps a copy of a store that the cluster contradicts, before the node replaces it. It may be the only right one.
 import { linkSync, rmSync } from "node:fs";
-import { segmentNames } from "../../node/replica/log/segment.ts";
+import { segmentNames } from "../../node/log/segment.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { quoted } from "../platform/shell.ts";
-import { type Diagnostic, diagnostic } from "../../node/protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { exists, type Machine, makeDirectory, syncDirectory, temporaryPath, writeAtomically } from "./atomic_file.ts";
 import { readState } from "./saved_state.ts";
 import { SegmentStore } from "./segment_files.ts";

@@ -1,11 +1,11 @@
 // Prepares a new cluster from the data of an earlier one.
-import { instanceAfterRecovery, MAX_SKIP_TO } from "../../node/protocol/instance_numbers.ts";
-import { randomId } from "../../node/replica/storage_id.ts";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import { type LogState, type Segment, segmentName } from "../../node/replica/log/segment.ts";
-import type { Predecessor } from "../../node/protocol/successor.ts";
-import { PROTOCOL_VERSION } from "../../node/state/protocol_version.ts";
-import type { Page } from "../../node/state/store/changes.ts";
+import { instanceAfterRecovery, MAX_SKIP_TO } from "../../protocol/instance_numbers.ts";
+import { randomId } from "../../node/membership/storage_id.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import { type LogState, type Segment, segmentName } from "../../node/log/segment.ts";
+import type { Predecessor } from "../../protocol/successor.ts";
+import { PROTOCOL_VERSION } from "../../store/protocol_version.ts";
+import type { Page } from "../../store/rows/changes.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import {
   cleanUp,

@@ -1,7 +1,7 @@
-import type { ChangeLog } from "../../node/replica/log/change_log.ts";
-import { decodeState, type NodeState, type Owner, ownerOf, StateDamage } from "../../node/replica/node_state.ts";
+import type { ChangeLog } from "../../node/log/change_log.ts";
+import { decodeState, type NodeState, type Owner, ownerOf, StateDamage } from "../../node/node_state.ts";
 import { ConfigurationError, ignoreErrors, StateError } from "../platform/errors.ts";
-import { formatBytes } from "../../node/state/byte_sizes.ts";
+import { formatBytes } from "../../common/byte_sizes.ts";
 import { absentAsNull } from "./atomic_file.ts";
 import { newestText } from "./state_slots.ts";
 import { adviceFor, REAL_HOST, type StateStore } from "./state_store.ts";

@@ -1,6 +1,6 @@
 // Reads, writes, checks and deletes the segment files of the change log.
-import type { Segment, SegmentFiles } from "../../node/replica/log/segment.ts";
-import { StateDamage } from "../../node/replica/node_state.ts";
+import type { Segment, SegmentFiles } from "../../node/log/segment.ts";
+import { StateDamage } from "../../node/node_state.ts";
 import { ignoreErrors, isNamed, isOutOfDescriptors } from "../platform/errors.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { FROM_END } from "../platform/file_system.ts";

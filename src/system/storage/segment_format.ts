@@ -2,7 +2,7 @@
 // padding. This module does no I/O.
 import { Buffer } from "node:buffer";
 import * as zlib from "node:zlib";
-import type { Segment } from "../../node/replica/log/segment.ts";
+import type { Segment } from "../../node/log/segment.ts";
 import { Scratch } from "./scratch.ts";
 
 const HEADER = /^\{"bytes":(\d{1,9}),"checksum":"([0-9a-f]{8})"\}\n/;

@@ -1,8 +1,8 @@
 // Creates the state files of all nodes on one host, so that a majority of them can start a cluster without the rest.
 import { rmSync } from "node:fs";
-import type { NodeState } from "../../node/replica/node_state.ts";
-import { randomId } from "../../node/replica/storage_id.ts";
-import type { Members } from "../../node/state/members.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import { randomId } from "../../node/membership/storage_id.ts";
+import type { Members } from "../../store/members.ts";
 import { ignoreErrors } from "../platform/errors.ts";
 import { dirname, join } from "../platform/paths.ts";
 import {

@@ -1,7 +1,7 @@
 // Checks a state file against what was written to it, with a bounded amount of reading per call, and
 // repairs a slot.
 import * as zlib from "node:zlib";
-import { COPIES, pairOf } from "../../node/replica/state_copies.ts";
+import { COPIES, pairOf } from "../../node/log/state_copies.ts";
 import { FROM_END } from "../platform/file_system.ts";
 import { closing, type Machine, type OpenedFile, openFile, readAt, step, writeAt } from "./atomic_file.ts";
 import type { Pair, StateLog } from "./state_log.ts";

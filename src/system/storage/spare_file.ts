@@ -1,5 +1,5 @@
 // Blank state files. Writing one takes tens of milliseconds, so a growing node prepares it in the background.
-import { COPIES } from "../../node/replica/state_copies.ts";
+import { COPIES } from "../../node/log/state_copies.ts";
 import { dirname } from "../platform/paths.ts";
 import type { OpenedFile } from "../platform/file_system.ts";
 import { cleanUp, closing, inheritOwner, type Machine, step, syncDirectory, writeAll, writeAt } from "./atomic_file.ts";

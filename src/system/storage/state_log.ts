@@ -5,8 +5,8 @@
 // machine, and would give another result once its code has been edited.
 import { Buffer } from "node:buffer";
 import * as zlib from "node:zlib";
-import type { LogState } from "../../node/replica/log/segment.ts";
-import { checkInvariants, encodeState, type NodeState, type Owner } from "../../node/replica/node_state.ts";
+import type { LogState } from "../../node/log/segment.ts";
+import { checkInvariants, encodeState, type NodeState, type Owner } from "../../node/node_state.ts";
 import { encodeText } from "../platform/bytes.ts";
 import { diff, diffQueues, field, patchOf } from "./json_patch.ts";
 import { Scratch } from "./scratch.ts";

@@ -4,9 +4,9 @@
 // size of the slot. A checkpoint follows, then one patch per line, and a trailer that has the shape of a header and
 // covers everything before it. `state_copies.ts` decides which slots a save overwrites and which one recovery uses.
 import * as zlib from "node:zlib";
-import { COPIES, newestSave } from "../../node/replica/state_copies.ts";
+import { COPIES, newestSave } from "../../node/log/state_copies.ts";
 import { applyPatch, type Patch } from "./json_patch.ts";
-import { fromJson } from "../../node/state/json.ts";
+import { fromJson } from "../../common/json.ts";
 
 const NEWLINE = 0x0a;
 const MIN_HALF_BYTES = 4096;

@@ -18,8 +18,8 @@ import {
   writeAtomically,
 } from "./atomic_file.ts";
 import { detailOf, ignoreErrors, StateError } from "../platform/errors.ts";
-import type { NodeState, Owner } from "../../node/replica/node_state.ts";
-import { COPIES, pairOf } from "../../node/replica/state_copies.ts";
+import type { NodeState, Owner } from "../../node/node_state.ts";
+import { COPIES, pairOf } from "../../node/log/state_copies.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { platform } from "../platform/platform.ts";
 import { serverPlatform } from "../platform/server_platform.ts";

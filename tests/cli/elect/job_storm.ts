@@ -5,7 +5,7 @@ import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
 import { Job } from "../../../src/client/jobs/job.ts";
 import type { JobOptions } from "../../../src/client/jobs/job_options.ts";
 import { EventQueue } from "../../../src/sim/world/event_queue.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 
 export interface JobStormOptions {
   readonly seed: number;

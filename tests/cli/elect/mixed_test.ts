@@ -4,7 +4,7 @@ import { awaitRenewals, findElected } from "../../../src/cli/jobs/survey.ts";
 import { LeaseError } from "../../../src/client/client.ts";
 import { DISPLACED } from "../../../src/client/leases/election.ts";
 import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
-import { ELECTION_FLAGS, isElectionFlags } from "../../../src/node/state/store/row.ts";
+import { ELECTION_FLAGS, isElectionFlags } from "../../../src/store/rows/row.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { Hosts } from "./hosts.ts";

@@ -5,7 +5,7 @@ import { answerSources, Bank, ODD, requestSizes, slowAndLong, tokenOf } from "./
 import { collection, machine } from "../../../src/machine/machine.ts";
 import { type EmbeddedNode, runNode } from "../../../src/embed/run_node.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { type Settled, settled } from "../outcomes.ts";
 import { systemTest } from "../../permissions.ts";
 import { until } from "../../support/until.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "../../assert.ts";
 import { Bank, requestSizes } from "./bank.ts";
-import { batchCommand } from "../../../src/node/state/calls.ts";
+import { batchCommand } from "../../../src/machine/run/call.ts";
 import { COMMAND_FIELDS } from "../../../src/client/calls/writes.ts";
 import { HttpCluster } from "../../server/http/service.ts";
 import { PaxosClient } from "../../../src/client/client.ts";

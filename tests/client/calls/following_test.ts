@@ -1,7 +1,7 @@
 // Long-running clients against real servers in virtual time.
 import { LeaseError, PaxosClient, type WatchEvent, WatchRefusedError } from "../../../src/client/client.ts";
 import { withinOneCluster } from "../../../src/client/calls/same_cluster.ts";
-import { MAX_SKIP_TO } from "../../../src/node/protocol/instance_numbers.ts";
+import { MAX_SKIP_TO } from "../../../src/protocol/instance_numbers.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { CLUSTER, Site } from "../../operator/site.ts";
 import { Volume } from "../../operator/volume.ts";

@@ -1,9 +1,9 @@
 // A call of several requests reports its whole timeout, and not what was left for the last of them.
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
-import type { ClientRequest, ClientResult } from "../../../src/node/protocol/requests.ts";
+import type { ClientRequest, ClientResult } from "../../../src/protocol/requests.ts";
 import { assertStringIncludes } from "../../assert.ts";
-import { RESPONSES } from "../../node/wire/samples.ts";
+import { RESPONSES } from "../../protocol/samples.ts";
 import { value, VirtualNetwork, withSessions } from "../virtual.ts";
 
 type Answers = Partial<Record<ClientRequest["operation"], ClientResult>>;

@@ -11,7 +11,7 @@ import {
   summaryOf,
 } from "../../../src/client/diagnosis/summary.ts";
 import { usageSummary } from "../../../src/client/diagnosis/usage.ts";
-import { REACH_MS } from "../../../src/node/service/health.ts";
+import { REACH_MS } from "../../../src/node/status/health.ts";
 import { MasterNode, PlainNode } from "../../../src/mod.ts";
 import { builtInConfiguration, parseConfiguration } from "../../../src/system/config/configuration.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";

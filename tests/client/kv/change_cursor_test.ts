@@ -1,7 +1,7 @@
 import { ChangeCursor } from "../../../src/client/kv/change_cursor.ts";
 import type { ChangesOptions, ChangesOutcome } from "../../../src/client/kv/changes.ts";
-import type { KeyChange } from "../../../src/node/state/store/changes.ts";
-import { revisionAt } from "../../../src/node/state/store/steps.ts";
+import type { KeyChange } from "../../../src/store/rows/changes.ts";
+import { revisionAt } from "../../../src/store/steps.ts";
 import { assertEquals } from "../../assert.ts";
 import { Scheduler } from "../../support/scheduler.ts";
 

@@ -1,7 +1,7 @@
 // `readHistory` against real servers in virtual time.
 import type { KvWriteOutcome, PaxosClient } from "../../../src/client/client.ts";
 import { type HistoryOptions, readHistory } from "../../../src/client/kv/history.ts";
-import { revisionAt } from "../../../src/node/state/store/steps.ts";
+import { revisionAt } from "../../../src/store/steps.ts";
 import { assert, assertEquals, assertRejects } from "../../assert.ts";
 import { Site } from "../../operator/site.ts";
 

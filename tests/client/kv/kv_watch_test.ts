@@ -2,14 +2,14 @@
 import { type KvEntry, type KvUpdate, type PaxosClient, WatchGapError } from "../../../src/client/client.ts";
 import { entryOf } from "../../../src/client/kv/encoding.ts";
 import { Mirror } from "../../../src/client/kv/mirror.ts";
-import { Random } from "../../../src/machine/random.ts";
-import type { ChangesRequest, ClientRequest } from "../../../src/node/protocol/requests.ts";
+import { Random } from "../../../src/machine/define/random.ts";
+import type { ChangesRequest, ClientRequest } from "../../../src/protocol/requests.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
-import { compareKeys } from "../../../src/node/state/store/key_order.ts";
-import { instanceOf, revisionAt, type Row } from "../../../src/node/state/store/steps.ts";
+import { compareKeys } from "../../../src/common/key_order.ts";
+import { instanceOf, revisionAt, type Row } from "../../../src/store/steps.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { Site } from "../../operator/site.ts";
-import { RESPONSES } from "../../node/wire/samples.ts";
+import { RESPONSES } from "../../protocol/samples.ts";
 import { VirtualNetwork } from "../virtual.ts";
 
 const prefix = true;

@@ -1,10 +1,10 @@
 // Lists and prefix deletions, against scripted nodes.
 import { type Ask, Lists } from "../../../src/client/kv/lists.ts";
 import { deleteInBatches } from "../../../src/client/kv/prefix_deletion.ts";
-import type { ClientResponse, ListRequest } from "../../../src/node/protocol/requests.ts";
-import type { KeyChange } from "../../../src/node/state/store/changes.ts";
-import { seekIn, type Selection, takeRows } from "../../../src/node/state/store/listing.ts";
-import { revisionAt, revisionOf, type Row } from "../../../src/node/state/store/steps.ts";
+import type { ClientResponse, ListRequest } from "../../../src/protocol/requests.ts";
+import type { KeyChange } from "../../../src/store/rows/changes.ts";
+import { seekIn, type Selection, takeRows } from "../../../src/store/rows/listing.ts";
+import { revisionAt, revisionOf, type Row } from "../../../src/store/steps.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 
 /** Returns lists whose requests get these responses. */

@@ -2,7 +2,7 @@
 import type { ProposeOutcome } from "../../../src/client/client.ts";
 import { Election, type Lease, leaseMs } from "../../../src/client/leases/election.ts";
 import { EventQueue } from "../../../src/sim/world/event_queue.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 
 export interface StormOptions {
   readonly seed: number;

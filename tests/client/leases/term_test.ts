@@ -1,6 +1,6 @@
 // Client leases. Each client uses its own node, so that a test can partition it.
 import { LeaseError } from "../../../src/client/client.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";

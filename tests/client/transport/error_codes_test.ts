@@ -1,11 +1,11 @@
-import type { ClientResponse } from "../../../src/node/protocol/requests.ts";
-import type { Update } from "../../../src/node/state/entry.ts";
-import { decodeDatagram, encodeResponses } from "../../../src/node/wire/datagram.ts";
-import { shortAnswer } from "../../../src/node/wire/large_answers.ts";
+import type { ClientResponse } from "../../../src/protocol/requests.ts";
+import type { Update } from "../../../src/store/entry.ts";
+import { decodeDatagram, encodeResponses } from "../../../src/protocol/wire/datagram.ts";
+import { shortAnswer } from "../../../src/protocol/wire/large_answers.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import Stock from "../../machine/examples/stock.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
-import { RESPONSES } from "../../node/wire/samples.ts";
+import { RESPONSES } from "../../protocol/samples.ts";
 import { VirtualNetwork, withSessions } from "../virtual.ts";
 
 function roundTrip(response: ClientResponse): ClientResponse {

@@ -1,5 +1,5 @@
 // A client behind a link of 5 Mbit/s, with real servers in virtual time.
-import { copyStore } from "../../../src/client/backup/store_copy.ts";
+import { copyStore } from "../../../src/backup/store_copy.ts";
 import { collection, machine } from "../../../src/machine/machine.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";

@@ -17,7 +17,7 @@ import { Run } from "../../../src/learn/lab/model/run.ts";
 import { verdictOf } from "../../../src/learn/lab/model/verdict.ts";
 import { labelOf, PAXOS_VISIBILITY } from "../../../src/learn/lab/model/visibility.ts";
 import { codesIn, runOf } from "../../../src/learn/lab/puzzles/board.ts";
-import { describeMessage } from "../../../src/node/protocol/describe_messages.ts";
+import { describeMessage } from "../../../src/protocol/describe_messages.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 
 const CHAIN = { ...PAXOS_VISIBILITY, chain: true };

@@ -25,7 +25,7 @@ import { Run } from "../../../src/learn/lab/model/run.ts";
 import { DEFAULT_START } from "../../../src/learn/lab/model/start.ts";
 import { PAXOS_VISIBILITY } from "../../../src/learn/lab/model/visibility.ts";
 import { placeMessages, placeNodes, type Wire } from "../../../src/learn/lab/page/drawing/geometry.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { scaledTest } from "../../permissions.ts";
 import { STORY } from "./story.ts";

@@ -19,7 +19,7 @@ import { Run } from "../../../src/learn/lab/model/run.ts";
 import { DEFAULT_START, STRATEGIES } from "../../../src/learn/lab/model/start.ts";
 import { verdictOf } from "../../../src/learn/lab/model/verdict.ts";
 import { actionsFor, explain, type Selection } from "../../../src/learn/lab/page/views/selection.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { scaledTest } from "../../permissions.ts";
 import { summarize } from "./summarize.ts";

@@ -2,7 +2,7 @@ import { Board, codeOfFlight, codesIn, runOf } from "../../../src/learn/lab/puzz
 import { disagreement } from "../../../src/learn/lab/model/actions.ts";
 import { MISSING_RULES, PUZZLES } from "../../../src/learn/lab/puzzles/puzzles.ts";
 import { TAUGHT_RULES } from "../../../src/learn/lab/rules.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 

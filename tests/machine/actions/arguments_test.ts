@@ -1,7 +1,7 @@
-import { Random } from "../../../src/machine/random.ts";
-import type { Claim } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
-import { refusalOf } from "../../../src/node/state/machine_errors.ts";
-import type { Row } from "../../../src/node/state/store/steps.ts";
+import { Random } from "../../../src/machine/define/random.ts";
+import type { Claim } from "../../../src/machine/actions/worker_protocol.ts";
+import { refusalOf } from "../../../src/machine/run/machine_errors.ts";
+import type { Row } from "../../../src/store/steps.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { scaledTest } from "../../permissions.ts";
 import { recording, standalone } from "./post.ts";

@@ -1,16 +1,16 @@
 // Shared claims and folded results. Each must behave like the rows and timers that it replaces.
-import { restoredWork } from "../../../src/client/backup/restored_work.ts";
+import { restoredWork } from "../../../src/backup/restored_work.ts";
 import { action, collection, machine, Refusal } from "../../../src/machine/machine.ts";
-import { Random } from "../../../src/machine/random.ts";
-import { timerActivity } from "../../../src/node/machine/timers/timer_report.ts";
-import { withActions } from "../../../src/node/machine/actions/replicated/claim_answers.ts";
-import { ACTION_PREFIX } from "../../../src/node/machine/actions/replicated/rows.ts";
-import { Overlay } from "../../../src/node/machine/keyed/overlay.ts";
-import type { Rows } from "../../../src/node/machine/replicated/workspace.ts";
-import { MAX_SHARED } from "../../../src/node/machine/actions/replicated/shared_claims.ts";
-import type { Claim } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
-import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
-import type { Output } from "../../../src/node/state/entry.ts";
+import { Random } from "../../../src/machine/define/random.ts";
+import { timerActivity } from "../../../src/machine/timers/timer_report.ts";
+import { withActions } from "../../../src/machine/actions/claim_answers.ts";
+import { ACTION_PREFIX } from "../../../src/machine/actions/rows.ts";
+import { Overlay } from "../../../src/machine/run/commands/overlay.ts";
+import type { Rows } from "../../../src/machine/run/workspace.ts";
+import { MAX_SHARED } from "../../../src/machine/actions/shared_claims.ts";
+import type { Claim } from "../../../src/machine/actions/worker_protocol.ts";
+import { DEFAULT_SIZES } from "../../../src/node/sizes.ts";
+import type { Output } from "../../../src/store/entry.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { DeployCluster } from "../deploys/deploy_cluster.ts";
 import { LoopingCluster, MODES, spend } from "../machine_cluster.ts";

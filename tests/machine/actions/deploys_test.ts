@@ -1,5 +1,5 @@
 import { action, claimActions, eachTimer, machine, migrate, walk } from "../../../src/machine/machine.ts";
-import type { ClaimAnswer } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
+import type { ClaimAnswer } from "../../../src/machine/actions/worker_protocol.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { ClusterPost } from "./cluster_post.ts";
 import { FINAL, POST, Post, recording, standalone } from "./post.ts";

@@ -1,5 +1,5 @@
-import { nextPageCall } from "../../../src/node/state/calls.ts";
-import { timerActivity } from "../../../src/node/machine/timers/timer_report.ts";
+import { nextPageCall } from "../../../src/machine/run/call.ts";
+import { timerActivity } from "../../../src/machine/timers/timer_report.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { start } from "../../cli/backup_cluster.ts";
 import { systemTest } from "../../permissions.ts";

@@ -1,6 +1,6 @@
 // A machine with actions, and the built-in calls of workers and operators, on a standalone machine or a cluster.
 import { action, type ActionOptions, collection, machine, setTime } from "../../../src/machine/machine.ts";
-import type { AttemptEnd, Claim } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
+import type { AttemptEnd, Claim } from "../../../src/machine/actions/worker_protocol.ts";
 import { type AnyMachine, type AnyMachineClass, machineOptions } from "../machines.ts";
 
 export const START_MS = 1.8e12;

@@ -1,7 +1,7 @@
 // Which of several files with one version converts the data.
 import { each, setTime } from "../../../src/machine/machine.ts";
-import { sourceBuildId } from "../../../src/node/machine/deploys/replicated/build_id.ts";
-import { programOf } from "../../../src/node/machine/replicated/program.ts";
+import { sourceBuildId } from "../../../src/machine/deploys/build_id.ts";
+import { programOf } from "../../../src/machine/program.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { MODES, NAMES, START_MS } from "../machine_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";

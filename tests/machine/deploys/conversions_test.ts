@@ -1,7 +1,7 @@
 // What the functions in `calls` get, and what they may return.
 import type { CallChanges } from "../../../src/machine/migrations/call_changes.ts";
 import { collection, machine } from "../../../src/machine/machine.ts";
-import { MAX_KEYED_RESULT_BYTES } from "../../../src/node/state/limits.ts";
+import { MAX_KEYED_RESULT_BYTES } from "../../../src/store/limits.ts";
 import { assertEquals, assertStringIncludes } from "../../assert.ts";
 import { DeployCluster } from "./deploy_cluster.ts";
 

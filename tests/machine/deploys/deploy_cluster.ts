@@ -1,5 +1,5 @@
-import type { ClientRequest } from "../../../src/node/protocol/requests.ts";
-import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
+import type { ClientRequest } from "../../../src/protocol/requests.ts";
+import { DEFAULT_SIZES } from "../../../src/node/sizes.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import type { ClusterOptions } from "../../support/virtual_cluster.ts";
 import { MachineCluster, NAMES } from "../machine_cluster.ts";

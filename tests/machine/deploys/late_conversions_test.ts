@@ -1,6 +1,6 @@
 // Version 2 takes effect with a list that forgets `pay`, and a later file of that version corrects the list.
 import { eachTimer, machine, migrate, setTime } from "../../../src/machine/machine.ts";
-import { revisionAt } from "../../../src/node/state/store/steps.ts";
+import { revisionAt } from "../../../src/store/steps.ts";
 import { assertEquals } from "../../assert.ts";
 import { NAMES, START_MS } from "../machine_cluster.ts";
 import { assertSeen } from "../operator_view.ts";

@@ -1,6 +1,6 @@
 // Schedules, fails, retries, restores and runs timers between random deploys. An argument lists the versions that have
 // converted it, so a missed, repeated or reordered conversion shows.
-import type { CallConversion } from "../../../src/machine/keyed/definition.ts";
+import type { CallConversion } from "../../../src/machine/define/collection_types.ts";
 import {
   collection,
   eachTimer,
@@ -9,7 +9,7 @@ import {
   type MigrationStep,
   walk,
 } from "../../../src/machine/machine.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
 import { MODES, NAMES } from "../machine_cluster.ts";

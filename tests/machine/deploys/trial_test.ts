@@ -1,6 +1,6 @@
 import { collection, each, eachTimer, machine, type StandardSchema, walk } from "../../../src/machine/machine.ts";
-import type { CallGuard } from "../../../src/node/replica/call_guard.ts";
-import { REFUSALS } from "../../../src/node/state/refusals.ts";
+import type { CallGuard } from "../../../src/machine/run/call_guard.ts";
+import { REFUSALS } from "../../../src/store/refusals.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { MODES, NAMES } from "../machine_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";

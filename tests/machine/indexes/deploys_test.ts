@@ -1,6 +1,6 @@
 // Indexes across restarts and deploys, on virtual time.
 import { each, walk } from "../../../src/machine/machine.ts";
-import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
+import { DEFAULT_SIZES } from "../../../src/node/sizes.ts";
 import { assert, assertEquals, assertNotEquals, assertThrows } from "../../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
 import { assertSeen } from "../operator_view.ts";

@@ -1,8 +1,8 @@
 // Index functions that throw, loop or end the process, and builds that lack memory.
 import { each, walk } from "../../../src/machine/machine.ts";
-import { stopsRollout } from "../../../src/node/protocol/diagnostic.ts";
-import type { CallGuard } from "../../../src/node/replica/call_guard.ts";
-import { REFUSALS } from "../../../src/node/state/refusals.ts";
+import { stopsRollout } from "../../../src/protocol/diagnostic.ts";
+import type { CallGuard } from "../../../src/machine/run/call_guard.ts";
+import { REFUSALS } from "../../../src/store/refusals.ts";
 import { assert, assertEquals, assertNotEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { LoopingCluster, MachineCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";

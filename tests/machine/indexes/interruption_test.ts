@@ -1,7 +1,7 @@
 // The time limit can end a scan or a slice anywhere, and then no `catch` or `finally` runs.
 import { collection, machine } from "../../../src/machine/machine.ts";
-import { Random } from "../../../src/machine/random.ts";
-import { SortedMap } from "../../../src/node/state/store/sorted_map.ts";
+import { Random } from "../../../src/machine/define/random.ts";
+import { SortedMap } from "../../../src/common/sorted_map.ts";
 import { runWithin } from "../../../src/system/platform/run_within.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";

@@ -1,8 +1,8 @@
 // What an index key may be, and how it sorts.
 import { entryOf, itemIn } from "../../../src/machine/indexes/index_entry.ts";
-import { encodeKey } from "../../../src/machine/keyed/key_encoding.ts";
+import { encodeKey } from "../../../src/machine/define/key_encoding.ts";
 import { collection, type IndexKey, type Key, machine, type Range } from "../../../src/machine/machine.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";
 
 /** Returns a machine whose item N has the Nth part as its index key. */

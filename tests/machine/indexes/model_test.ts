@@ -1,13 +1,13 @@
 // Compares an index with a full scan, while everything that can change it happens in random order.
 import { collection, each, machine, type MigrationStep, walk } from "../../../src/machine/machine.ts";
-import { Random } from "../../../src/machine/random.ts";
-import { Overlay } from "../../../src/node/machine/keyed/overlay.ts";
-import { IndexOverlay } from "../../../src/node/machine/indexes/derived/overlay.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/node/state/machine_keys.ts";
-import { ReadSet } from "../../../src/node/machine/replicated/read_set.ts";
-import type { Write } from "../../../src/node/state/entry.ts";
-import { Contents } from "../../../src/node/state/store/contents.ts";
-import { isBefore } from "../../../src/node/state/store/key_order.ts";
+import { Random } from "../../../src/machine/define/random.ts";
+import { Overlay } from "../../../src/machine/run/commands/overlay.ts";
+import { IndexOverlay } from "../../../src/machine/indexes/overlay.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/store/machine_keys.ts";
+import { ReadSet } from "../../../src/machine/run/queries/read_set.ts";
+import type { Write } from "../../../src/store/entry.ts";
+import { Contents } from "../../../src/store/rows/contents.ts";
+import { isBefore } from "../../../src/common/key_order.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
 import { KeyedReplica } from "../keyed_replica.ts";

@@ -1,5 +1,5 @@
 // How the writes of a cluster reach its indexes and their live queries, and what that costs.
-import { ReadSet } from "../../../src/node/machine/replicated/read_set.ts";
+import { ReadSet } from "../../../src/machine/run/queries/read_set.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { KeyedReplica } from "../keyed_replica.ts";
 import { MachineCluster, MODES } from "../machine_cluster.ts";

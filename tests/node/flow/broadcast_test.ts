@@ -1,7 +1,7 @@
 import { FlowControl } from "../../../src/node/flow/flow_control.ts";
-import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
-import { fetchSync, flowOf, pieceSync } from "../../../src/node/protocol/sync.ts";
-import { jsonBytes } from "../../../src/node/state/limits.ts";
+import type { PeerMessage } from "../../../src/protocol/messages.ts";
+import { fetchSync, flowOf, pieceSync } from "../../../src/protocol/sync.ts";
+import { jsonBytes } from "../../../src/store/limits.ts";
 import { swapAscii } from "../../../src/system/platform/bytes.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";

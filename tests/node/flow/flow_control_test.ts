@@ -1,7 +1,7 @@
 // Large values on uplinks of 5 Mbit/s, in virtual time.
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
-import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
-import { flowOf } from "../../../src/node/protocol/sync.ts";
+import type { PeerMessage } from "../../../src/protocol/messages.ts";
+import { flowOf } from "../../../src/protocol/sync.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { ClosedLoop } from "../../support/closed_loop.ts";

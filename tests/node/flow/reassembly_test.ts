@@ -1,7 +1,7 @@
 import { Reassembly } from "../../../src/node/flow/reassembly.ts";
-import { Random } from "../../../src/machine/random.ts";
-import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
-import { flowOf } from "../../../src/node/protocol/sync.ts";
+import { Random } from "../../../src/machine/define/random.ts";
+import type { PeerMessage } from "../../../src/protocol/messages.ts";
+import { flowOf } from "../../../src/protocol/sync.ts";
 import { toStreamText } from "../../../src/node/flow/stream_text.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";

@@ -1,4 +1,4 @@
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { fromStreamText, toStreamText } from "../../../src/node/flow/stream_text.ts";
 import { swapAscii } from "../../../src/system/platform/bytes.ts";
 import { assertEquals } from "../../assert.ts";

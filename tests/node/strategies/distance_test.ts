@@ -1,6 +1,6 @@
 // Nodes that are apart keep their leader, and a node with a slow disk gives up the lead.
 import { FollowingNode, MasterLease, MasterNode, PlainNode, StableLeader } from "../../../src/mod.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { runStorm } from "../../../src/sim/storms/storm.ts";
 import { LEAVE } from "../../../src/node/strategies/lease/leadership_transfer.ts";
 import { assert, assertEquals } from "../../assert.ts";

@@ -3,7 +3,7 @@ import { BaseChain } from "../../../src/paxos/chain/chain.ts";
 import { BaseHooks } from "../../../src/paxos/chain/hooks.ts";
 import { Questions } from "../../../src/paxos/chain/questions.ts";
 import { MasterLease, MasterNode, Resolution } from "../../../src/mod.ts";
-import { Chain } from "../../../src/node/replica/chain.ts";
+import { Chain } from "../../../src/node/chain.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { read, sectionOf } from "../../support/documents.ts";

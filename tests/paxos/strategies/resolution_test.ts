@@ -1,4 +1,4 @@
-import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
+import type { PeerMessage } from "../../../src/protocol/messages.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { nack } from "../instance/ids.ts";

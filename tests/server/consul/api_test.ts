@@ -3,7 +3,7 @@ import { CONSUL_API } from "../../../src/server/consul/api.ts";
 import { responseTo } from "../../../src/server/http/requests.ts";
 import { text } from "../../../src/server/http/responses.ts";
 import { MAX_LONG_POLLS } from "../../../src/server/http/shares.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../../assert.ts";
 import { HttpCluster, pollsOf } from "../http/service.ts";
 import { longTest, systemTest } from "../../permissions.ts";

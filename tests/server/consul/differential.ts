@@ -1,5 +1,5 @@
 // Seeded random requests, sent to one server. Two servers behave alike if their transcripts are equal.
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { assert } from "../../assert.ts";
 import { type Answer, ask } from "./programs.ts";
 

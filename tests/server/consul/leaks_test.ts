@@ -2,7 +2,7 @@
 import { LocalCluster } from "../../../src/cli/shared/local_cluster.ts";
 import type { NodeFinding } from "../../../src/server/http/findings.ts";
 import { MAX_LONG_POLLS } from "../../../src/server/http/shares.ts";
-import { instanceOf } from "../../../src/node/state/store/steps.ts";
+import { instanceOf } from "../../../src/store/steps.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { runPaxos } from "../../support/paxos_process.ts";

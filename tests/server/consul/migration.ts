@@ -4,7 +4,7 @@
 //   deno task fault migration [KEYS]
 import { LocalCluster } from "../../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { EtcdCluster } from "../../bench/etcd_cluster.ts";
 import { PaxosProcess, runPaxos } from "../../support/paxos_process.ts";

@@ -1,5 +1,5 @@
 // Two working copies of one OpenTofu project, on different nodes, with the backend of the guide.
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { all, ask, guideConfiguration, Programs, until } from "./programs.ts";
 

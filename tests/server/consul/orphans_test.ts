@@ -1,8 +1,8 @@
 import { LocalCluster } from "../../../src/cli/shared/local_cluster.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 import { orphanReaper } from "../../../src/server/consul/orphans.ts";
-import { Members } from "../../../src/node/state/members.ts";
-import { revisionAt } from "../../../src/node/state/store/steps.ts";
+import { Members } from "../../../src/store/members.ts";
+import { revisionAt } from "../../../src/store/steps.ts";
 import { paxos } from "../../cli/fake_terminal.ts";
 import { longTest } from "../../permissions.ts";
 import { ask, until } from "./programs.ts";

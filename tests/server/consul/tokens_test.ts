@@ -1,6 +1,6 @@
 // What Consul's clients get with a token for some of the keys, or with none.
-import { seekIn, takeRows } from "../../../src/node/state/store/listing.ts";
-import type { Row } from "../../../src/node/state/store/steps.ts";
+import { seekIn, takeRows } from "../../../src/store/rows/listing.ts";
+import type { Row } from "../../../src/store/steps.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 import { startWithTokens } from "../http/token_cluster.ts";
 import { systemTest } from "../../permissions.ts";

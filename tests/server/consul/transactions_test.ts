@@ -1,7 +1,7 @@
 // Transactions that read and write, and writes that change nothing.
 import { transactionRoute } from "../../../src/server/consul/transactions.ts";
 import { responseTo } from "../../../src/server/http/requests.ts";
-import type { ReplicatedValue } from "../../../src/node/service/replicated_value.ts";
+import type { ReplicatedValue } from "../../../src/node/replicated_value.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { HttpCluster, pollsOf } from "../http/service.ts";
 import { longTest, systemTest } from "../../permissions.ts";

@@ -1,4 +1,4 @@
-import { PROTOCOL_VERSION } from "../../../src/node/state/protocol_version.ts";
+import { PROTOCOL_VERSION } from "../../../src/store/protocol_version.ts";
 import type { Clocks } from "../../../src/system/platform/clock.ts";
 import { CHECK_INTERVAL_MS, HealthMonitor } from "../../../src/server/host/health_monitor.ts";
 import { assertEquals } from "../../assert.ts";

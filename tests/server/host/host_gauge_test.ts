@@ -1,5 +1,5 @@
 import { keptWeight, largestEntry, leastYoungBytes } from "../../../src/server/host/host_gauge.ts";
-import { keptOnDisk } from "../../../src/node/service/headroom.ts";
+import { keptOnDisk } from "../../../src/node/status/headroom.ts";
 import { assert, assertEquals } from "../../assert.ts";
 
 const STATE_FILE_BYTES = 2 ** 22;

@@ -2,7 +2,7 @@
 import vm from "node:vm";
 import { runNode } from "../../../src/embed/run_node.ts";
 import { collection, machine } from "../../../src/machine/machine.ts";
-import { Table } from "../../../src/node/state/store/table.ts";
+import { Table } from "../../../src/store/rows/table.ts";
 import { Messenger } from "../../../src/server/host/messenger.ts";
 import { ignoreErrors } from "../../../src/system/platform/errors.ts";
 import { Timers } from "../../../src/system/platform/timers.ts";

@@ -1,7 +1,7 @@
 // Values too large for a datagram, and the socket quirks of macOS and Windows.
 import { type DatagramSocket, openSocket } from "../../../src/system/net/datagram_socket.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
-import { ASK_OVER_TCP } from "../../../src/node/wire/large_answers.ts";
+import { ASK_OVER_TCP } from "../../../src/protocol/wire/large_answers.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { Servers } from "../../support/servers.ts";

@@ -3,7 +3,7 @@ import { MAX_LINE_BYTES } from "../../../src/system/net/connection.ts";
 import { MAX_BUFFERED_BYTES } from "../../../src/system/net/connection_listener.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
 import { MAX_REQUESTS } from "../../../src/server/host/inbound_filter.ts";
-import { WINDOW_MS, WINDOW_UNITS } from "../../../src/node/service/answer_budget.ts";
+import { WINDOW_MS, WINDOW_UNITS } from "../../../src/node/execution/answer_budget.ts";
 import { assertEquals, assertStringIncludes } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { Servers } from "../../support/servers.ts";

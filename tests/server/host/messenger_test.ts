@@ -1,7 +1,7 @@
 // Inbound filtering, response batching and TCP fallback, over a fake socket.
-import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
-import { PROTOCOL_VERSION } from "../../../src/node/state/protocol_version.ts";
-import type { Input } from "../../../src/node/replica/ports.ts";
+import type { PeerMessage } from "../../../src/protocol/messages.ts";
+import { PROTOCOL_VERSION } from "../../../src/store/protocol_version.ts";
+import type { Input } from "../../../src/node/ports.ts";
 import { AddressBook } from "../../../src/system/net/address_book.ts";
 import { type DatagramSocket, maxDatagramBytes } from "../../../src/system/net/datagram_socket.ts";
 import { Drops } from "../../../src/server/host/drops.ts";
@@ -9,7 +9,7 @@ import type { InboundOptions } from "../../../src/server/host/inbound_filter.ts"
 import { Messenger, OVERLOAD_DATAGRAMS } from "../../../src/server/host/messenger.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
 import type { MessageSecurity } from "../../../src/system/security/message_security.ts";
-import { encodePeerMessage } from "../../../src/node/wire/datagram.ts";
+import { encodePeerMessage } from "../../../src/protocol/wire/datagram.ts";
 import { assertEquals, assertRejects } from "../../assert.ts";
 import { until } from "../../support/until.ts";
 

@@ -1,6 +1,6 @@
 import { FollowingNode } from "../../../src/mod.ts";
-import type { Input } from "../../../src/node/replica/ports.ts";
-import { ROOM_CHANGED } from "../../../src/node/replica/room/room.ts";
+import type { Input } from "../../../src/node/ports.ts";
+import { ROOM_CHANGED } from "../../../src/node/replication/room.ts";
 import type { FileSystem } from "../../../src/system/storage/atomic_file.ts";
 import { REAL_HOST } from "../../../src/system/storage/state_store.ts";
 import { assert, assertEquals } from "../../assert.ts";

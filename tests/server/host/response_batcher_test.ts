@@ -1,4 +1,4 @@
-import { diagnostic } from "../../../src/node/protocol/diagnostic.ts";
+import { diagnostic } from "../../../src/protocol/diagnostic.ts";
 import { ResponseBatcher } from "../../../src/server/host/response_batcher.ts";
 import { assertEquals } from "../../assert.ts";
 

@@ -1,6 +1,6 @@
 import { runNode } from "../../../src/embed/run_node.ts";
 import { collection, machine, type StandardSchema } from "../../../src/machine/machine.ts";
-import { programOf } from "../../../src/node/machine/replicated/program.ts";
+import { programOf } from "../../../src/machine/program.ts";
 import { ServedBuilds } from "../../../src/server/host/served_builds.ts";
 import { statePath } from "../../../src/system/storage/state_store.ts";
 import { temporaryDirectory } from "../../../src/system/storage/temporary_directory.ts";

@@ -1,8 +1,8 @@
 // Real processes that are killed while a wiped node receives the store.
 import type { StatusResult } from "../../../src/client/client.ts";
 import { dirname } from "../../../src/system/platform/paths.ts";
-import { segmentNames } from "../../../src/node/replica/log/segment.ts";
-import { withContents } from "../../../src/node/replica/log/change_log.ts";
+import { segmentNames } from "../../../src/node/log/segment.ts";
+import { withContents } from "../../../src/node/log/change_log.ts";
 import { readState } from "../../../src/system/storage/saved_state.ts";
 import { segmentDirectory, SegmentStore } from "../../../src/system/storage/segment_files.ts";
 import { assert, assertEquals } from "../../assert.ts";

@@ -7,7 +7,7 @@ import { relay } from "../../../src/server/http/access/protocol.ts";
 import { withoutValues } from "../../../src/server/http/event_redaction.ts";
 import { Health } from "../../../src/server/http/health.ts";
 import { leaseRoute } from "../../../src/server/http/store_routes.ts";
-import { diagnostic } from "../../../src/node/protocol/diagnostic.ts";
+import { diagnostic } from "../../../src/protocol/diagnostic.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "../../assert.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { TestTokens } from "./access.ts";

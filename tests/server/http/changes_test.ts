@@ -1,6 +1,6 @@
 // When `/changes` may answer with the result that woke it.
 import { changesRoute } from "../../../src/server/http/changes_route.ts";
-import { revisionAt } from "../../../src/node/state/store/steps.ts";
+import { revisionAt } from "../../../src/store/steps.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { Scheduler } from "../../support/scheduler.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";

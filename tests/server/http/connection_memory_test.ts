@@ -1,6 +1,6 @@
 // The memory that HTTP connections may take.
 import { shortages } from "../../../src/client/diagnosis/usage.ts";
-import { capacityOf, connectionMemoryOf, refusalForRoom } from "../../../src/node/service/capacity.ts";
+import { capacityOf, connectionMemoryOf, refusalForRoom } from "../../../src/node/status/capacity.ts";
 import { type Admitted, ConnectionLimit } from "../../../src/server/http/connections/connection_limit.ts";
 import { certificateFor, HttpListener } from "../../../src/server/http/connections/listener.ts";
 import { Pool, STALL_MS } from "../../../src/server/http/pool.ts";

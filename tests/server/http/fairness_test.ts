@@ -1,4 +1,4 @@
-import { MAX_LIST_BYTES } from "../../../src/node/state/store/listing.ts";
+import { MAX_LIST_BYTES } from "../../../src/store/rows/listing.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { startWithTokens } from "./token_cluster.ts";

@@ -1,10 +1,10 @@
 // The list of shortages, and the views that show it.
-import type { ShortageCode } from "../../../src/node/protocol/diagnostic.ts";
+import type { ShortageCode } from "../../../src/protocol/diagnostic.ts";
 import type { NodeFinding } from "../../../src/server/http/findings.ts";
 import { CapacityMonitor } from "../../../src/server/host/capacity_monitor.ts";
-import { RecentRefusals } from "../../../src/node/service/recent_refusals.ts";
-import { type Levels, shortageFindings, WRITE_REFUSED } from "../../../src/node/service/shortages.ts";
-import { MAX_KEYS } from "../../../src/node/state/limits.ts";
+import { RecentRefusals } from "../../../src/node/status/recent_refusals.ts";
+import { type Levels, shortageFindings, WRITE_REFUSED } from "../../../src/node/status/shortages.ts";
+import { MAX_KEYS } from "../../../src/store/limits.ts";
 import { assertEquals, assertStringIncludes } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { until } from "../../support/until.ts";

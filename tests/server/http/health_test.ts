@@ -1,12 +1,12 @@
 import { PaxosClient, type StatusOptions, type StatusResult } from "../../../src/client/client.ts";
-import type { Diagnostic } from "../../../src/node/protocol/diagnostic.ts";
-import { PROTOCOL_VERSION } from "../../../src/node/state/protocol_version.ts";
+import type { Diagnostic } from "../../../src/protocol/diagnostic.ts";
+import { PROTOCOL_VERSION } from "../../../src/store/protocol_version.ts";
 import { Health } from "../../../src/server/http/health.ts";
 import { Monitoring, type MonitoringOptions } from "../../../src/server/http/monitoring.ts";
 import type { Shares } from "../../../src/server/http/shares.ts";
 import { openSocket } from "../../../src/system/net/datagram_socket.ts";
 import { newSecret } from "../../../src/system/security/secret.ts";
-import { encodePeerMessage } from "../../../src/node/wire/datagram.ts";
+import { encodePeerMessage } from "../../../src/protocol/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { until } from "../consul/programs.ts";
 import { systemTest } from "../../permissions.ts";

@@ -1,5 +1,5 @@
 // HTTP/1.1 as it is on the wire.
-import { MAX_UPDATE_BYTES } from "../../../src/node/state/limits.ts";
+import { MAX_UPDATE_BYTES } from "../../../src/store/limits.ts";
 import { bodyOf } from "../../../src/server/http/requests.ts";
 import { notModified, text, withBody } from "../../../src/server/http/responses.ts";
 import type { Exchange } from "../../../src/server/http/connections/exchange.ts";

@@ -1,7 +1,7 @@
 // Local long polls after a position that their node has not reached.
 import { LONG_POLL_MS, TIMEOUT_MS } from "../../../src/server/http/store.ts";
 import { ValueService } from "../../../src/server/http/value_service.ts";
-import { revisionAt } from "../../../src/node/state/store/steps.ts";
+import { revisionAt } from "../../../src/store/steps.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { Scheduler } from "../../support/scheduler.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";

@@ -5,7 +5,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "../..
 import { systemTest } from "../../permissions.ts";
 import { TestTokens } from "./access.ts";
 import { HttpCluster } from "./service.ts";
-import { keyedRuntimeOf } from "../../../src/node/machine/keyed/keyed_runtime.ts";
+import { keyedRuntimeOf } from "../../../src/machine/run/keyed_runtime.ts";
 
 /** Takes 100,000 bytes as JSON, and twice that in a response. */
 const LONGEST = '"'.repeat(49_999);

@@ -1,8 +1,8 @@
 import { Counts, RequestCounts, SAVE_BOUNDS_MS } from "../../../src/server/http/counts.ts";
 import { metricsText, metricsType } from "../../../src/server/http/metrics.ts";
 import { PlainNode } from "../../../src/mod.ts";
-import { DEFAULT_SETTINGS } from "../../../src/node/replica/ports.ts";
-import type { StatusResult } from "../../../src/node/protocol/requests.ts";
+import { DEFAULT_SETTINGS } from "../../../src/node/ports.ts";
+import type { StatusResult } from "../../../src/protocol/requests.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { MetricsError, readMetrics } from "./open_metrics.ts";
 

@@ -1,5 +1,5 @@
 import { MAX_WAIT_MS, Pool, type PoolOptions, type Release, STALL_MS } from "../../../src/server/http/pool.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { scaledTest } from "../../permissions.ts";
 import { Scheduler } from "../../support/scheduler.ts";

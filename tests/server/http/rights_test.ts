@@ -4,7 +4,7 @@ import type { AuditRecord } from "../../../src/server/http/access/audit.ts";
 import { makeLinksRelative } from "../../../src/server/http/http_router.ts";
 import { HttpResponse } from "../../../src/server/http/responses.ts";
 import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
-import { revisionAt } from "../../../src/node/state/store/steps.ts";
+import { revisionAt } from "../../../src/store/steps.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { HANG_MS, until } from "../../support/until.ts";

@@ -7,7 +7,7 @@ import { LongPolls } from "../../../src/server/http/long_polls.ts";
 import { QuorumMonitor } from "../../../src/server/http/quorum_monitor.ts";
 import { createShares } from "../../../src/server/http/shares.ts";
 import type { StoreOptions } from "../../../src/server/http/store.ts";
-import type { ReplicatedValue } from "../../../src/node/service/replicated_value.ts";
+import type { ReplicatedValue } from "../../../src/node/replicated_value.ts";
 import { parseConfiguration } from "../../../src/system/config/configuration.ts";
 import { newSecret } from "../../../src/system/security/secret.ts";
 import { Servers, type StartOptions } from "../../support/servers.ts";

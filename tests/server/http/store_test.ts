@@ -1,6 +1,6 @@
 // Revisions, prefixes, transactions, leases and binary values over HTTP.
 import { parseDuration, RequestError } from "../../../src/server/http/requests.ts";
-import { revisionAt } from "../../../src/node/state/store/steps.ts";
+import { revisionAt } from "../../../src/store/steps.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { readMetrics } from "./open_metrics.ts";

@@ -1,12 +1,12 @@
 import { type Amounts, Ledger, zeroAmounts } from "../../../src/server/http/access/ledger.ts";
 import { TokenLimits } from "../../../src/server/http/access/token_limits.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { noteWithOwner } from "../../../src/system/security/lease_owner.ts";
 import type { NamedToken } from "../../../src/system/security/token.ts";
-import { RecentRefusals } from "../../../src/node/service/recent_refusals.ts";
-import { leaseBytes } from "../../../src/node/state/sizes.ts";
-import { Contents } from "../../../src/node/state/store/contents.ts";
-import { createRow, rowBytes } from "../../../src/node/state/store/row.ts";
+import { RecentRefusals } from "../../../src/node/status/recent_refusals.ts";
+import { leaseBytes } from "../../../src/store/sizes.ts";
+import { Contents } from "../../../src/store/rows/contents.ts";
+import { createRow, rowBytes } from "../../../src/store/rows/row.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { scaledTest } from "../../permissions.ts";
 import { sleep, until } from "../../support/until.ts";

@@ -1,6 +1,6 @@
 // `--max-bytes`, `--max-leases`, and each token's part of the reserve for locks.
 import { collection, machine } from "../../../src/machine/machine.ts";
-import { LEASED_RESERVE_BYTES } from "../../../src/node/state/limits.ts";
+import { LEASED_RESERVE_BYTES } from "../../../src/store/limits.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { until } from "../../support/until.ts";

@@ -1,7 +1,7 @@
 // A virtual cluster whose nodes print what `paxos serve` prints.
 import { nodeLog } from "../../../src/server/logs/node_log.ts";
 import { PlainNode } from "../../../src/mod.ts";
-import type { Effect, Input } from "../../../src/node/replica/ports.ts";
+import type { Effect, Input } from "../../../src/node/ports.ts";
 import type { NodeLog } from "../../../src/server/host/log.ts";
 import { assert } from "../../assert.ts";
 import { FakeSystem } from "../../system/platform/fake_system.ts";

@@ -1,4 +1,4 @@
-import type { LeaseEvent } from "../../../src/node/replica/ports.ts";
+import type { LeaseEvent } from "../../../src/node/ports.ts";
 import { Drops } from "../../../src/server/host/drops.ts";
 import { LogWriter } from "../../../src/server/logs/log_writer.ts";
 import { type LogStyle, nodeLog } from "../../../src/server/logs/node_log.ts";

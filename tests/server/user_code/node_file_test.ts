@@ -1,5 +1,5 @@
 // Which default exports a `--node` file may have.
-import { PORTING_ADVICE, programOf } from "../../../src/node/machine/replicated/program.ts";
+import { PORTING_ADVICE, programOf } from "../../../src/machine/program.ts";
 import { loadComposition } from "../../../src/server/user_code/node_file.ts";
 import type { Composition } from "../../../src/server/host/server.ts";
 import { ConfigurationError } from "../../../src/system/platform/errors.ts";

@@ -8,8 +8,8 @@ import {
   loadError,
   withoutRealTime,
 } from "../../../src/server/user_code/user_file.ts";
-import { Random } from "../../../src/machine/random.ts";
-import { Outbox } from "../../../src/node/replica/outbox.ts";
+import { Random } from "../../../src/machine/define/random.ts";
+import { Outbox } from "../../../src/node/outbox.ts";
 import { ConfigurationError } from "../../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";

@@ -1,5 +1,5 @@
 // A lapsed claim takes more events than a story may have.
-import { CLAIM_MS } from "../../../src/node/machine/actions/replicated/worker_protocol.ts";
+import { CLAIM_MS } from "../../../src/machine/actions/worker_protocol.ts";
 import type { World } from "../../../src/sim/world/world.ts";
 import type { Scenario, Step } from "./scenario.ts";
 import { drives, isAnswered, writes } from "./steps.ts";

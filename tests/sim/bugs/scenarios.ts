@@ -1,5 +1,5 @@
 // Scenarios for the planted bugs that storms take too long to find. These bugs have no pin.
-import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
+import { DEFAULT_SIZES } from "../../../src/node/sizes.ts";
 import type { Bug } from "../../../src/sim/bugs/bug.ts";
 import { ACTION_SCENARIOS } from "./action_scenarios.ts";
 import { LEASE_SCENARIOS } from "./lease_scenarios.ts";

@@ -1,6 +1,6 @@
 // The steps and conditions that scenarios are written in.
 import { leaseOf } from "../../../src/sim/faults/targeted_faults.ts";
-import type { ReplicatedValue } from "../../../src/node/service/replicated_value.ts";
+import type { ReplicatedValue } from "../../../src/node/replicated_value.ts";
 import type { Condition, Pattern, Step } from "./scenario.ts";
 
 /** `driver` runs and talks to its `peers`, such as `"BC"`, until the condition holds. All else is held back. */

@@ -1,10 +1,10 @@
 // Feeds each checker violating runs and similar valid ones.
-import { ChainState } from "../../../src/node/apply/chain_state.ts";
-import type { Entry } from "../../../src/node/state/entry.ts";
-import { Members } from "../../../src/node/state/members.ts";
-import type { ChainMessage } from "../../../src/node/protocol/messages.ts";
-import type { NodeState } from "../../../src/node/replica/node_state.ts";
-import type { Effect } from "../../../src/node/replica/ports.ts";
+import { ChainState } from "../../../src/store/chain_state.ts";
+import type { Entry } from "../../../src/store/entry.ts";
+import { Members } from "../../../src/store/members.ts";
+import type { ChainMessage } from "../../../src/protocol/messages.ts";
+import type { NodeState } from "../../../src/node/node_state.ts";
+import type { Effect } from "../../../src/node/ports.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { AgreementChecker } from "../../../src/sim/checkers/agreement.ts";
 import { ChainChecker } from "../../../src/sim/checkers/chain.ts";

@@ -1,9 +1,9 @@
 // The rules for several clusters on one network, and for their creation.
-import { ChainState } from "../../../src/node/apply/chain_state.ts";
-import { heartbeatSync } from "../../../src/node/protocol/sync.ts";
-import { firstEntry } from "../../../src/node/replica/membership/bootstrap.ts";
-import type { NodeState } from "../../../src/node/replica/node_state.ts";
-import { Members } from "../../../src/node/state/members.ts";
+import { ChainState } from "../../../src/store/chain_state.ts";
+import { heartbeatSync } from "../../../src/protocol/sync.ts";
+import { firstEntry } from "../../../src/node/membership/bootstrap.ts";
+import type { NodeState } from "../../../src/node/node_state.ts";
+import { Members } from "../../../src/store/members.ts";
 import { BootstrapChecker } from "../../../src/sim/checkers/bootstrap.ts";
 import { ClustersChecker } from "../../../src/sim/checkers/clusters.ts";
 import { TrueChain } from "../../../src/sim/checkers/true_chain.ts";

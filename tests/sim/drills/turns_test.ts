@@ -2,18 +2,18 @@
 import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { machine } from "../../../src/machine/machine.ts";
 import { MasterNode } from "../../../src/mod.ts";
-import type { Call } from "../../../src/node/state/calls.ts";
-import { Scheduler } from "../../../src/node/machine/calls/scheduler.ts";
-import { SLOW_MS } from "../../../src/node/machine/calls/time_limit.ts";
+import type { Call } from "../../../src/machine/run/call.ts";
+import { Scheduler } from "../../../src/machine/run/scheduler.ts";
+import { SLOW_MS } from "../../../src/machine/run/time_limit.ts";
 import { STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import { Storm, type Subject } from "../../../src/sim/storms/storm.ts";
 import { CALL_MS, type NodeClass } from "../../../src/sim/world/host.ts";
-import type { Replicable } from "../../../src/node/machine/replicated/program.ts";
+import type { Replicable } from "../../../src/machine/program.ts";
 import { withParts } from "../../../src/sim/world/with_parts.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { MODES } from "../../machine/machine_cluster.ts";
 import { longTest } from "../../permissions.ts";
-import { keyedRuntimeOf } from "../../../src/node/machine/keyed/keyed_runtime.ts";
+import { keyedRuntimeOf } from "../../../src/machine/run/keyed_runtime.ts";
 import Conveyor from "../../machine/examples/conveyor.ts";
 
 function runDrill(Machine: new () => Replicable, nodeClass: NodeClass, changes: Subject = {}) {

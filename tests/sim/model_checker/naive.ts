@@ -1,6 +1,6 @@
 // An independent reference search. It replays every path from the start in the simulator, without caching.
 import type { Model } from "../../../src/sim/model_checker/model.ts";
-import type { Entry } from "../../../src/node/state/entry.ts";
+import type { Entry } from "../../../src/store/entry.ts";
 import type { PaxosInstance } from "../../../src/paxos/instance/instance.ts";
 import { Replay } from "../../../src/sim/shrink/replay.ts";
 import type { Act, Letter } from "../../../src/sim/shrink/schedule.ts";

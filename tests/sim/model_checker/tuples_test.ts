@@ -1,5 +1,5 @@
 import { Rows, Tuples } from "../../../src/sim/model_checker/tuples.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 

@@ -1,7 +1,7 @@
 import { compareProposalIds, formatProposalId } from "../../../src/paxos/instance/proposal_id.ts";
 import { forcingPromise } from "../../../src/cli/explain/explanation.ts";
-import type { Decision } from "../../../src/node/protocol/decision.ts";
-import type { Entry } from "../../../src/node/state/entry.ts";
+import type { Decision } from "../../../src/protocol/decision.ts";
+import type { Entry } from "../../../src/store/entry.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { explainTrace } from "../../../src/sim/report/explain.ts";
 import { Search } from "../../../src/sim/storms/search.ts";

@@ -2,14 +2,14 @@
 import { definitionOf, optionsOf } from "../../../src/cli/sim/machine_definition.ts";
 import { collection, each, machine, walk } from "../../../src/machine/machine.ts";
 import { MasterNode } from "../../../src/mod.ts";
-import type { Effect } from "../../../src/node/replica/ports.ts";
-import { isCommand } from "../../../src/node/state/calls.ts";
-import type { Row } from "../../../src/node/state/store/steps.ts";
+import type { Effect } from "../../../src/node/ports.ts";
+import { isCommand } from "../../../src/machine/run/call.ts";
+import type { Row } from "../../../src/store/steps.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
-import type { ChainState } from "../../../src/node/apply/chain_state.ts";
+import type { ChainState } from "../../../src/store/chain_state.ts";
 import { IDEMPOTENCY_TTL_MS, RepeatedKeys } from "./repeated_keys.ts";
 
 type Balances = ReadonlyMap<string, number>;

@@ -4,7 +4,7 @@ import { nodeWithProgram } from "../../../src/sim/bugs/migrations.ts";
 import { runStorm, type Subject } from "../../../src/sim/storms/storm.ts";
 import type { NodeClass } from "../../../src/sim/world/host.ts";
 import { withParts } from "../../../src/sim/world/with_parts.ts";
-import { Rollout } from "../../../src/node/machine/deploys/rollout.ts";
+import { Rollout } from "../../../src/machine/deploys/rollout.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 import { longTest, repeatedTest } from "../../permissions.ts";
 import { BankChecker, DEPLOY_SUBJECTS, DEPLOYS } from "./deploy_subjects.ts";

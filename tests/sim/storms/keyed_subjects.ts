@@ -2,13 +2,13 @@
 import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { collection, machine } from "../../../src/machine/machine.ts";
 import { MasterNode } from "../../../src/mod.ts";
-import type { Effect } from "../../../src/node/replica/ports.ts";
-import type { ClientRequest, ClientResponse } from "../../../src/node/protocol/requests.ts";
+import type { Effect } from "../../../src/node/ports.ts";
+import type { ClientRequest, ClientResponse } from "../../../src/protocol/requests.ts";
 import type { Checker, Witness } from "../../../src/sim/checkers/checker.ts";
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import type { Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
-import { isCommand } from "../../../src/node/state/calls.ts";
+import { isCommand } from "../../../src/machine/run/call.ts";
 import { assertEquals } from "../../assert.ts";
 
 /** A minute, less the drift of the fastest clock. */

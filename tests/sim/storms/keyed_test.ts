@@ -1,5 +1,5 @@
 import { FollowingNode } from "../../../src/mod.ts";
-import type { NodeOptions } from "../../../src/node/replica/ports.ts";
+import type { NodeOptions } from "../../../src/node/ports.ts";
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import { Storm, type Subject } from "../../../src/sim/storms/storm.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";

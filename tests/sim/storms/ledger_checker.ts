@@ -1,10 +1,10 @@
 // Compares the ledger of caller_subjects.ts with a model without versions, in which every payment is one euro.
-import { TIMER_PREFIX } from "../../../src/node/state/machine_keys.ts";
-import { isMaintenance, isMigration } from "../../../src/node/machine/replicated/maintenance_updates.ts";
-import type { Effect } from "../../../src/node/replica/ports.ts";
-import { callOf, isCommand } from "../../../src/node/state/calls.ts";
-import type { ChainState } from "../../../src/node/apply/chain_state.ts";
-import type { UpdateResult } from "../../../src/node/state/sessions.ts";
+import { TIMER_PREFIX } from "../../../src/store/machine_keys.ts";
+import { isMaintenance, isMigration } from "../../../src/machine/run/maintenance_updates.ts";
+import type { Effect } from "../../../src/node/ports.ts";
+import { callOf, isCommand } from "../../../src/machine/run/call.ts";
+import type { ChainState } from "../../../src/store/chain_state.ts";
+import type { UpdateResult } from "../../../src/store/sessions.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import { compare } from "./deploy_subjects.ts";

@@ -1,5 +1,5 @@
 import { FollowingNode } from "../../../src/mod.ts";
-import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
+import type { PeerMessage } from "../../../src/protocol/messages.ts";
 import { linksExcept } from "../../../src/sim/faults/connections.ts";
 import { isConnected } from "../../../src/sim/faults/losses.ts";
 import { Replay, replay } from "../../../src/sim/shrink/replay.ts";

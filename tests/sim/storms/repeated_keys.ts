@@ -1,4 +1,4 @@
-import type { UpdateResult } from "../../../src/node/state/sessions.ts";
+import type { UpdateResult } from "../../../src/store/sessions.ts";
 import { unbatched } from "../../../src/sim/checkers/batches.ts";
 
 /** Outlasts the days by which the hosts' clocks differ, because `RepeatedKeys` does not model the expiry of answers. */

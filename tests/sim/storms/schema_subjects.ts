@@ -2,8 +2,8 @@
 import { boundSampleOf } from "../../../src/cli/sim/bound_samples.ts";
 import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { collection, each, machine, Refusal, type StandardSchema, walk } from "../../../src/machine/machine.ts";
-import type { Effect } from "../../../src/node/replica/ports.ts";
-import type { ReplicatedValue } from "../../../src/node/service/replicated_value.ts";
+import type { Effect } from "../../../src/node/ports.ts";
+import type { ReplicatedValue } from "../../../src/node/replicated_value.ts";
 import { unbatched } from "../../../src/sim/checkers/batches.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";

@@ -1,6 +1,6 @@
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
-import { Rollout } from "../../../src/node/machine/deploys/rollout.ts";
-import type { NodeOptions } from "../../../src/node/replica/ports.ts";
+import { Rollout } from "../../../src/machine/deploys/rollout.ts";
+import type { NodeOptions } from "../../../src/node/ports.ts";
 import { runStorm } from "../../../src/sim/storms/storm.ts";
 import type { NodeClass } from "../../../src/sim/world/host.ts";
 import { withParts } from "../../../src/sim/world/with_parts.ts";

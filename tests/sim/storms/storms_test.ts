@@ -1,12 +1,12 @@
 // Small samples of storms. long/storms_test.ts runs many more, with fresh seeds.
 import { FollowingNode, MasterNode, PlainNode } from "../../../src/mod.ts";
-import type { Entry } from "../../../src/node/state/entry.ts";
+import type { Entry } from "../../../src/store/entry.ts";
 import { PLAIN, WITH_CHURN, WITH_MASTER } from "../../../src/sim/bugs/bug.ts";
 import { findBug } from "../../../src/sim/bugs/index.ts";
 import { mixed } from "../../../src/sim/bugs/modes.ts";
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import { Storm } from "../../../src/sim/storms/storm.ts";
-import { jsonBytes } from "../../../src/node/state/limits.ts";
+import { jsonBytes } from "../../../src/store/limits.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest, scaledTest } from "../../permissions.ts";
 import { assertStormsPass } from "./storms.ts";

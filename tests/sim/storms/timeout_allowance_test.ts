@@ -1,5 +1,5 @@
 import { FollowingNode } from "../../../src/mod.ts";
-import type { NodeOptions } from "../../../src/node/replica/ports.ts";
+import type { NodeOptions } from "../../../src/node/ports.ts";
 import { Replay, replay } from "../../../src/sim/shrink/replay.ts";
 import { shrink } from "../../../src/sim/shrink/shrink.ts";
 import type { Subject } from "../../../src/sim/storms/subject.ts";

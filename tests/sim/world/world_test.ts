@@ -3,7 +3,7 @@ import { PlainNode } from "../../../src/mod.ts";
 import { LivenessPhase } from "../../../src/sim/storms/liveness.ts";
 import { Datagram } from "../../../src/sim/world/datagram.ts";
 import { SimDisk } from "../../../src/sim/world/disk.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import type { World } from "../../../src/sim/world/world.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { ask, deliver, inFlight, manualWorld } from "./manual_world.ts";

@@ -1,4 +1,4 @@
-import { DEFAULT_SETTINGS } from "../../../src/node/replica/ports.ts";
+import { DEFAULT_SETTINGS } from "../../../src/node/ports.ts";
 import {
   builtInConfiguration,
   type ClusterConfiguration,

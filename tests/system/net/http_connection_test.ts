@@ -1,4 +1,4 @@
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { HttpConnection } from "../../../src/system/net/http_connection.ts";
 import { assert, assertEquals } from "../../assert.ts";
 

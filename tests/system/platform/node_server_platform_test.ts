@@ -1,6 +1,6 @@
 // The adapters for Node.js, on Deno's implementation of its modules. tests/long/node_js_test.ts uses Node.js itself.
 import { freePorts } from "../../../src/cli/shared/local_cluster.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { isNamed } from "../../../src/system/platform/errors.ts";
 import { type FileSystem, FROM_END, FROM_START } from "../../../src/system/platform/file_system.ts";
 import { platform } from "../../../src/system/platform/node_platform.ts";

@@ -1,6 +1,6 @@
 // The state file, the segments and the change log together, on a disk that crashes or fills up at every call.
-import { segmentNames } from "../../../src/node/replica/log/segment.ts";
-import { decodeState } from "../../../src/node/replica/node_state.ts";
+import { segmentNames } from "../../../src/node/log/segment.ts";
+import { decodeState } from "../../../src/node/node_state.ts";
 import { StateError } from "../../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";

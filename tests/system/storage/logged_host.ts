@@ -1,15 +1,15 @@
 // Drives the real storage code like a server does, with tiny segments and without the protocol.
-import type { LoggedNode } from "../../../src/node/replica/log/change_log.ts";
-import type { NodeState } from "../../../src/node/replica/node_state.ts";
-import { DEFAULT_SIZES, type Sizes } from "../../../src/node/replica/sizes.ts";
-import { Stage } from "../../../src/node/replica/transfer/stage.ts";
+import type { LoggedNode } from "../../../src/node/log/change_log.ts";
+import type { NodeState } from "../../../src/node/node_state.ts";
+import { DEFAULT_SIZES, type Sizes } from "../../../src/node/sizes.ts";
+import { Stage } from "../../../src/node/replication/transfer/stage.ts";
 import { StateSaver } from "../../../src/server/host/state_saver.ts";
-import { ChainState } from "../../../src/node/apply/chain_state.ts";
-import type { Draft } from "../../../src/node/state/draft.ts";
-import type { Entry } from "../../../src/node/state/entry.ts";
-import { Members } from "../../../src/node/state/members.ts";
-import { type Head, MISSING } from "../../../src/node/state/snapshot.ts";
-import type { Step } from "../../../src/node/state/store/steps.ts";
+import { ChainState } from "../../../src/store/chain_state.ts";
+import type { Draft } from "../../../src/common/draft.ts";
+import type { Entry } from "../../../src/store/entry.ts";
+import { Members } from "../../../src/store/members.ts";
+import { type Head, MISSING } from "../../../src/store/snapshot.ts";
+import type { Step } from "../../../src/store/steps.ts";
 import type { Machine } from "../../../src/system/storage/atomic_file.ts";
 import { StateStore } from "../../../src/system/storage/state_store.ts";
 import { assert } from "../../assert.ts";

@@ -1,6 +1,6 @@
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
 import { collection, machine } from "../../../src/machine/machine.ts";
-import { decodeState, encodeState, type NodeState } from "../../../src/node/replica/node_state.ts";
+import { decodeState, encodeState, type NodeState } from "../../../src/node/node_state.ts";
 import { ConfigurationError } from "../../../src/system/platform/errors.ts";
 import { recoveredState } from "../../../src/system/storage/recovery.ts";
 import { settled } from "./legacy/settled.ts";

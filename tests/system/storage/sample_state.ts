@@ -1,6 +1,6 @@
-import { PROTOCOL_VERSION } from "../../../src/node/state/protocol_version.ts";
-import type { NodeState, Owner } from "../../../src/node/replica/node_state.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../../src/node/state/limits.ts";
+import { PROTOCOL_VERSION } from "../../../src/store/protocol_version.ts";
+import type { NodeState, Owner } from "../../../src/node/node_state.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../../src/store/limits.ts";
 
 export const OWNER: Owner = { name: "A", cluster: "test" };
 

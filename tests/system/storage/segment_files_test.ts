@@ -1,8 +1,8 @@
 // Segment files: their format, their checks while a node runs, and what a start does with missing or foreign ones.
 import { Buffer } from "node:buffer";
-import type { LogState, Segment } from "../../../src/node/replica/log/segment.ts";
-import { decodeState, type NodeState } from "../../../src/node/replica/node_state.ts";
-import { Stage } from "../../../src/node/replica/transfer/stage.ts";
+import type { LogState, Segment } from "../../../src/node/log/segment.ts";
+import { decodeState, type NodeState } from "../../../src/node/node_state.ts";
+import { Stage } from "../../../src/node/replication/transfer/stage.ts";
 import { StateError } from "../../../src/system/platform/errors.ts";
 import { segmentDirectory, SegmentStore } from "../../../src/system/storage/segment_files.ts";
 import { Scratch } from "../../../src/system/storage/scratch.ts";

@@ -1,11 +1,11 @@
 // Checkpoints and patches on a fault-injecting disk.
 import { Buffer } from "node:buffer";
-import { encodeState, type NodeState } from "../../../src/node/replica/node_state.ts";
-import { COPIES } from "../../../src/node/replica/state_copies.ts";
+import { encodeState, type NodeState } from "../../../src/node/node_state.ts";
+import { COPIES } from "../../../src/node/log/state_copies.ts";
 import { StateError } from "../../../src/system/platform/errors.ts";
 import { newestText } from "../../../src/system/storage/state_slots.ts";
-import type { InstanceChanges } from "../../../src/node/state/store/changes.ts";
-import type { Row } from "../../../src/node/state/store/steps.ts";
+import type { InstanceChanges } from "../../../src/store/rows/changes.ts";
+import type { Row } from "../../../src/store/steps.ts";
 import { StateStore } from "../../../src/system/storage/state_store.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";

@@ -1,7 +1,7 @@
 // Crash consistency of the state file on a fault-injecting disk, and locking and permissions on a real one.
 import { crc32 } from "node:zlib";
 import { explained, type FileSystem, type Machine } from "../../../src/system/storage/atomic_file.ts";
-import { COPIES } from "../../../src/node/replica/state_copies.ts";
+import { COPIES } from "../../../src/node/log/state_copies.ts";
 import { StateError } from "../../../src/system/platform/errors.ts";
 import { REAL_HOST, StateStore } from "../../../src/system/storage/state_store.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";

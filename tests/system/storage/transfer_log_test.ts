@@ -1,6 +1,6 @@
 // The log of a store that is being fetched takes space for that store, however many changes arrive meanwhile.
-import { Stage } from "../../../src/node/replica/transfer/stage.ts";
-import { type Head, MISSING } from "../../../src/node/state/snapshot.ts";
+import { Stage } from "../../../src/node/replication/transfer/stage.ts";
+import { type Head, MISSING } from "../../../src/store/snapshot.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { randomFrom } from "../../sim/checkers/histories.ts";
 import { CrashDisk } from "./crash_disk.ts";

@@ -5,12 +5,12 @@
 // The follower and the nodes get SIGKILL. The run also has a gap, a migration, a restore and a recovery. At the end, a
 // follower with a planted fault misses a deletion, which the same comparison must find.
 import { parseArgs } from "node:util";
-import { readArchive } from "../../../src/client/backup/archive/database.ts";
-import { readIfArchive } from "../../../src/client/backup/archive/reader.ts";
-import { readAs } from "../../../src/client/backup/import/formats.ts";
-import { fileInput } from "../../../src/client/backup/input.ts";
-import { Random } from "../../../src/machine/random.ts";
-import { revisionAt } from "../../../src/node/state/store/steps.ts";
+import { readArchive } from "../../../src/backup/archive/database.ts";
+import { readIfArchive } from "../../../src/backup/archive/reader.ts";
+import { readAs } from "../../../src/backup/import/formats.ts";
+import { fileInput } from "../../../src/backup/input.ts";
+import { Random } from "../../../src/machine/define/random.ts";
+import { revisionAt } from "../../../src/store/steps.ts";
 import { fromFileUrl } from "../../../src/system/platform/paths.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { Cluster } from "../../support/cluster.ts";

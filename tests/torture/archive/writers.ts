@@ -1,5 +1,5 @@
 import type { PaxosClient } from "../../../src/client/client.ts";
-import { Random } from "../../../src/machine/random.ts";
+import { Random } from "../../../src/machine/define/random.ts";
 import { sleep } from "../../support/until.ts";
 
 export const ORDERS = 20_000;

@@ -1,8 +1,8 @@
 // Three real nodes with default settings. Each has one machine file, which a deploy overwrites.
 import assert from "node:assert/strict";
 import { freePorts } from "../../../src/cli/shared/local_cluster.ts";
-import { type Layout, parseLayout, versionIn } from "../../../src/node/machine/deploys/replicated/layout.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/node/state/machine_keys.ts";
+import { type Layout, parseLayout, versionIn } from "../../../src/machine/deploys/layout.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/store/machine_keys.ts";
 import { join } from "../../../src/system/platform/paths.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { PaxosProcess } from "../../support/paxos_process.ts";

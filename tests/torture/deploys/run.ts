@@ -13,7 +13,7 @@
  */
 import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
-import { decodeKey } from "../../../src/machine/keyed/key_encoding.ts";
+import { decodeKey } from "../../../src/machine/define/key_encoding.ts";
 import { sleep, until } from "../../support/until.ts";
 import { type Build, Deployment, type Progress } from "./deployment.ts";
 import { awaitService, type Call, isCommand, type Span, underLoad } from "./load.ts";

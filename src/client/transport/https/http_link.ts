@@ -1,6 +1,6 @@
-import type { ClientResult } from "../../../node/protocol/requests.ts";
+import type { ClientResult } from "../../../protocol/requests.ts";
 import type { AuthFailure } from "../../../system/security/auth_failures.ts";
-import { HOLD_MS } from "../../../node/wire/relay.ts";
+import { HOLD_MS } from "../../../protocol/wire/relay.ts";
 import type { Exchange } from "../exchange.ts";
 import { largeBytesOf, slowWriteMs } from "../large_writes.ts";
 import { isLongPoll } from "../retry_timing.ts";

@@ -3,7 +3,7 @@ import { HttpConnection, NotHttp } from "../../../system/net/http_connection.ts"
 import { isNamed, osCode } from "../../../system/platform/errors.ts";
 import { platform } from "../../../system/platform/platform.ts";
 import { UNKNOWN_TOKEN } from "../../../system/security/token.ts";
-import { type RelayReply, relayReply } from "../../../node/wire/relay.ts";
+import { type RelayReply, relayReply } from "../../../protocol/wire/relay.ts";
 
 /** A firewall may silently drop a connection that is idle for longer. */
 const MAX_IDLE_MS = 30_000;

@@ -1,4 +1,4 @@
-import type { Random } from "../../../machine/random.ts";
+import type { Random } from "../../../machine/define/random.ts";
 import { LEASE_MS, NODES } from "../exercise_chain.ts";
 import { forParts, type Goal } from "../goal.ts";
 import { WITH_LEASE } from "../parts.ts";

@@ -1,5 +1,5 @@
 // Storms for exercise 5 that vary the gaps between a follower's reasons to wait: renewals, restarts and snapshots.
-import type { Random } from "../../../machine/random.ts";
+import type { Random } from "../../../machine/define/random.ts";
 import { LEASE_MS, NODES } from "../exercise_chain.ts";
 import {
   after,

@@ -1,7 +1,7 @@
 // Enumerates the outages of exercise 5: a pause, a cut and a restart of each node, alone and in pairs, at every message
 // of an election and of a renewal, in each of the baselines. Each answer sends at its own times, so
 // the moments are read from its own runs.
-import { Random } from "../../../machine/random.ts";
+import { Random } from "../../../machine/define/random.ts";
 import { LEASE_MS, NODES } from "../exercise_chain.ts";
 import { canOverlap, isolate, MASTER, type OutageStep, type Plan } from "../plan.ts";
 import { leaseLearnedIn, originOf, type Run, type RunEvent } from "../run.ts";

@@ -1,5 +1,5 @@
 // The goals and measurements that several exercises have in common.
-import type { Random } from "../../../machine/random.ts";
+import type { Random } from "../../../machine/define/random.ts";
 import { NODES } from "../exercise_chain.ts";
 import type { GoalDefinition } from "../goal.ts";
 import { crash, FIVE_NODES, type Plan, planOf, request, requests, seeded } from "../plan.ts";

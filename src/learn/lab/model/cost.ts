@@ -1,5 +1,5 @@
 import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
-import { counted } from "../../../node/protocol/describe_messages.ts";
+import { counted } from "../../../protocol/describe_messages.ts";
 import type { Flight } from "./moment.ts";
 
 /** A message that has arrived or got lost. */

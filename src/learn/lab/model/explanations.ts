@@ -2,7 +2,7 @@
 import { compareProposalIds, formatProposalId, sameProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 import { listOf } from "./verdict.ts";
-import { isSync } from "../../../node/protocol/sync.ts";
+import { isSync } from "../../../protocol/sync.ts";
 
 /** Returns what the message would do to its receiver now. */
 export function explainFlight({ from, to, message, drink }: Flight, { nodes, cuts }: Moment): string {

@@ -1,7 +1,7 @@
 // The messages in flight, with their contents.
-import type { Entry } from "../../../node/state/entry.ts";
-import type { PeerMessage } from "../../../node/protocol/messages.ts";
-import { isSync } from "../../../node/protocol/sync.ts";
+import type { Entry } from "../../../store/entry.ts";
+import type { PeerMessage } from "../../../protocol/messages.ts";
+import { isSync } from "../../../protocol/sync.ts";
 import { formatProposalId, type ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { TrueChain } from "../../../sim/checkers/true_chain.ts";
 import type { Datagram } from "../../../sim/world/datagram.ts";

@@ -1,7 +1,7 @@
 // Shows real nodes like simulated ones, from their events (`paxos serve --http`, `/events`).
-import type { Entry } from "../../../node/state/entry.ts";
-import type { PeerMessage } from "../../../node/protocol/messages.ts";
-import type { NodeState } from "../../../node/replica/node_state.ts";
+import type { Entry } from "../../../store/entry.ts";
+import type { PeerMessage } from "../../../protocol/messages.ts";
+import type { NodeState } from "../../../node/node_state.ts";
 import { formatProposalId, type ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import { drinkIn, drinkOf, leaseIn } from "./node_views.ts";
 import type { Decided, Flight, Moment, NodeView } from "./moment.ts";

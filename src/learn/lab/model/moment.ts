@@ -1,6 +1,6 @@
 // The visible state of a run at one moment, as plain data.
-import type { PeerMessage } from "../../../node/protocol/messages.ts";
-import type { NodeState } from "../../../node/replica/node_state.ts";
+import type { PeerMessage } from "../../../protocol/messages.ts";
+import type { NodeState } from "../../../node/node_state.ts";
 import type { Act, Letter } from "../../../sim/shrink/schedule.ts";
 
 /** A simulator action, or a manual action on a message. */

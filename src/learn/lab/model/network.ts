@@ -1,4 +1,4 @@
-import { Random } from "../../../machine/random.ts";
+import { Random } from "../../../machine/define/random.ts";
 import { getOrInsert } from "../../../sim/world/get_or_insert.ts";
 import { type Act, letterOf } from "../../../sim/shrink/schedule.ts";
 import type { World } from "../../../sim/world/world.ts";

@@ -1,8 +1,8 @@
 // Derives the displayed state of a node from its simulated host.
 import { wholeStateOf } from "../../../sim/world/logging.ts";
-import type { Entry } from "../../../node/state/entry.ts";
-import type { NodeState } from "../../../node/replica/node_state.ts";
-import type { Row } from "../../../node/state/store/steps.ts";
+import type { Entry } from "../../../store/entry.ts";
+import type { NodeState } from "../../../node/node_state.ts";
+import type { Row } from "../../../store/steps.ts";
 import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { Host } from "../../../sim/world/host.ts";
 import { leaseOf } from "../../../sim/faults/targeted_faults.ts";

@@ -4,7 +4,7 @@ import { type Act, type Letter, record, type Schedule, type ScheduledEvent } fro
 import type { Genes, Subject } from "../../../sim/storms/subject.ts";
 import { TRACE_FORMAT } from "../../../sim/report/trace.ts";
 import { MASTER_STORM_MS } from "../../../sim/faults/fault_profile.ts";
-import { tryParse } from "../../../node/state/json.ts";
+import { tryParse } from "../../../common/json.ts";
 import { Run } from "./run.ts";
 import { DEFAULT_START, scheduleOf, type Start, subjectOf } from "./start.ts";
 

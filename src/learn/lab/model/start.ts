@@ -1,8 +1,8 @@
 // The initial state of a run: the nodes, the missing rule, and who delivers the messages.
 import { planOf } from "../../../sim/model_checker/gallery.ts";
 import { modelOf } from "../../../sim/model_checker/model.ts";
-import { MAX_SESSIONS } from "../../../node/state/limits.ts";
-import { QuorumCheck } from "../../../node/replica/peers/quorum_check.ts";
+import { MAX_SESSIONS } from "../../../store/limits.ts";
+import { QuorumCheck } from "../../../node/membership/quorum_check.ts";
 import {
   FollowingNode,
   MasterNode,
@@ -11,10 +11,10 @@ import {
   SingleRoundTrip,
   Synchronization,
 } from "../../../mod.ts";
-import type { Chain } from "../../../node/replica/chain.ts";
+import type { Chain } from "../../../node/chain.ts";
 import type { AcceptorState } from "../../../paxos/instance/acceptor.ts";
 import type { PaxosInstance } from "../../../paxos/instance/instance.ts";
-import type { Entry } from "../../../node/state/entry.ts";
+import type { Entry } from "../../../store/entry.ts";
 import { findBug } from "../../../sim/bugs/index.ts";
 import type { NodeClass } from "../../../sim/world/host.ts";
 import type { Schedule } from "../../../sim/shrink/schedule.ts";

@@ -1,6 +1,6 @@
 // Decides which messages are visible, and what is written on them.
 import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
-import { classifySync, isSync, type SyncKind } from "../../../node/protocol/sync.ts";
+import { classifySync, isSync, type SyncKind } from "../../../protocol/sync.ts";
 import { drinkOf } from "./node_views.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 

@@ -1,5 +1,5 @@
 // The state graph of a puzzle.
-import type { PeerMessage } from "../../../node/protocol/messages.ts";
+import type { PeerMessage } from "../../../protocol/messages.ts";
 import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
 import { getOrInsert } from "../../../sim/world/get_or_insert.ts";
 import type { Schedule } from "../../../sim/shrink/schedule.ts";

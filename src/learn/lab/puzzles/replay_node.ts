@@ -1,6 +1,6 @@
 // Runs one real node in isolation, with its effect loop and disk, as a function of its inputs.
-import type { PeerMessage } from "../../../node/protocol/messages.ts";
-import { decodeState } from "../../../node/replica/node_state.ts";
+import type { PeerMessage } from "../../../protocol/messages.ts";
+import { decodeState } from "../../../node/node_state.ts";
 import { SimClient } from "../../../sim/world/client.ts";
 import { worldOf } from "../../../sim/world/cluster.ts";
 import { Host, type HostOptions } from "../../../sim/world/host.ts";

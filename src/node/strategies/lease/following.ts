@@ -1,8 +1,8 @@
 import type { PaxosMessage } from "../../../paxos/instance/messages.ts";
-import type { Chain } from "../../replica/chain.ts";
-import type { Outbox, TimerName } from "../../replica/outbox.ts";
-import type { Entry } from "../../state/entry.ts";
-import type { SnapshotMessage } from "../../protocol/messages.ts";
+import type { Chain } from "../../chain.ts";
+import type { Outbox, TimerName } from "../../outbox.ts";
+import type { Entry } from "../../../store/entry.ts";
+import type { SnapshotMessage } from "../../../protocol/messages.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import type { Lease } from "./lease.ts";
 import { LeaseTracking } from "./lease_tracking.ts";

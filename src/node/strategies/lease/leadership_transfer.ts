@@ -1,9 +1,9 @@
 import type { AcceptMessage } from "../../../paxos/instance/messages.ts";
-import type { Chain } from "../../replica/chain.ts";
-import type { TimerName } from "../../replica/outbox.ts";
-import type { Entry, Holder } from "../../state/entry.ts";
-import type { PeerMessage } from "../../protocol/messages.ts";
-import { UNTRACKED_POLL } from "../../protocol/positions.ts";
+import type { Chain } from "../../chain.ts";
+import type { TimerName } from "../../outbox.ts";
+import type { Entry, Holder } from "../../../store/entry.ts";
+import type { PeerMessage } from "../../../protocol/messages.ts";
+import { UNTRACKED_POLL } from "../../../protocol/positions.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import type { Leasing } from "./master_lease.ts";
 

@@ -25,9 +25,9 @@
 // - Being the holder does not make a node master. Without an `origin`, it cannot tell how old the lease is (L8).
 // - No deadline survives a restart. Only a duration is saved, for which the node then abstains (L3).
 import { invariant } from "../../../paxos/chain/invariant.ts";
-import type { Holder } from "../../state/entry.ts";
-import { LeaseGuard } from "../../replica/lease_guard.ts";
-import type { LeaseView } from "../../protocol/messages.ts";
+import type { Holder } from "../../../store/entry.ts";
+import { LeaseGuard } from "../../membership/lease_guard.ts";
+import type { LeaseView } from "../../../protocol/messages.ts";
 
 /** Everything that a node knows about the lease, as plain data. Times are in milliseconds on its own clock. */
 export interface LeaseState {

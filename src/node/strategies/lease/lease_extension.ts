@@ -10,11 +10,11 @@
 //
 // - The master counts the extension from its first request, and each voter from its answer, so the master's ends first.
 // - A confirmation counts only for its own poll and instance, and only while this node is still master.
-import type { Chain } from "../../replica/chain.ts";
-import type { Outbox, TimerName } from "../../replica/outbox.ts";
-import type { ChainMessage, PositionMessage } from "../../protocol/messages.ts";
-import { UNTRACKED_POLL } from "../../protocol/positions.ts";
-import type { Entry } from "../../state/entry.ts";
+import type { Chain } from "../../chain.ts";
+import type { Outbox, TimerName } from "../../outbox.ts";
+import type { ChainMessage, PositionMessage } from "../../../protocol/messages.ts";
+import { UNTRACKED_POLL } from "../../../protocol/positions.ts";
+import type { Entry } from "../../../store/entry.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import type { Lease } from "./lease.ts";
 

@@ -1,6 +1,6 @@
-import type { Chain } from "../../replica/chain.ts";
-import type { PositionRequestMessage, SnapshotMessage } from "../../protocol/messages.ts";
-import { UNTRACKED_POLL } from "../../protocol/positions.ts";
+import type { Chain } from "../../chain.ts";
+import type { PositionRequestMessage, SnapshotMessage } from "../../../protocol/messages.ts";
+import { UNTRACKED_POLL } from "../../../protocol/positions.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import { Lease } from "./lease.ts";
 

@@ -26,11 +26,11 @@
 // - `tendLease` runs after every decision and snapshot, and keeps the `lease` timer set for the next deadline.
 import type { AcceptMessage } from "../../../paxos/instance/messages.ts";
 import { sameProposalId } from "../../../paxos/instance/proposal_id.ts";
-import type { Entry, Holder } from "../../state/entry.ts";
-import type { SnapshotMessage } from "../../protocol/messages.ts";
-import type { LeaseEvent } from "../../replica/ports.ts";
-import type { Chain } from "../../replica/chain.ts";
-import type { Outbox, TimerName } from "../../replica/outbox.ts";
+import type { Entry, Holder } from "../../../store/entry.ts";
+import type { SnapshotMessage } from "../../../protocol/messages.ts";
+import type { LeaseEvent } from "../../ports.ts";
+import type { Chain } from "../../chain.ts";
+import type { Outbox, TimerName } from "../../outbox.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import { DistinguishedLearner } from "../distinguished_learner.ts";
 import { GroupCommit } from "../group_commit.ts";

@@ -1,5 +1,5 @@
-import type { Chain } from "../../replica/chain.ts";
-import { SLOW_LINK_MS } from "../../replica/peers/round_trips.ts";
+import type { Chain } from "../../chain.ts";
+import { SLOW_LINK_MS } from "../../membership/round_trips.ts";
 
 /** Load begins with this many rounds, each within the shortest retransmission timeout of the last. */
 const LOAD_ROUNDS = 16;

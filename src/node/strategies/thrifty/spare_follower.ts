@@ -1,8 +1,8 @@
-import type { Chain } from "../../replica/chain.ts";
-import type { Effect, Input } from "../../replica/ports.ts";
+import type { Chain } from "../../chain.ts";
+import type { Effect, Input } from "../../ports.ts";
 import type { PaxosMessage } from "../../../paxos/instance/messages.ts";
-import type { ChainMessage } from "../../protocol/messages.ts";
-import type { Entry } from "../../state/entry.ts";
+import type { ChainMessage } from "../../../protocol/messages.ts";
+import type { Entry } from "../../../store/entry.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import { LoadDetector } from "./load_detector.ts";
 

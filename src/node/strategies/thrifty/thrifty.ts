@@ -20,10 +20,10 @@
 // - The messages to one peer keep their order. Only polls that have ended are dropped.
 // - The timer runs whenever something is held, so a failure in the quorum only delays a decision.
 // - A retransmitted accept is never held, nor is one with a lease or a membership change.
-import type { Chain } from "../../replica/chain.ts";
-import type { TimerName } from "../../replica/outbox.ts";
-import type { Effect, Input } from "../../replica/ports.ts";
-import type { PeerMessage } from "../../protocol/messages.ts";
+import type { Chain } from "../../chain.ts";
+import type { TimerName } from "../../outbox.ts";
+import type { Effect, Input } from "../../ports.ts";
+import type { PeerMessage } from "../../../protocol/messages.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import { LoadDetector } from "./load_detector.ts";
 import { SpareFollower } from "./spare_follower.ts";

@@ -1,9 +1,9 @@
 import { onBehalfOf } from "../../../client/api/on_behalf.ts";
 import type { Token } from "../../../system/security/token.ts";
-import { isCommand, isQuery } from "../../../node/state/calls.ts";
-import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
-import type { Command } from "../../../node/state/state_machine.ts";
-import type { KeyLease, KeyLeaseDetails, Step } from "../../../node/state/store/steps.ts";
+import { isCommand, isQuery } from "../../../machine/run/call.ts";
+import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import type { Command } from "../../../store/state_machine.ts";
+import type { KeyLease, KeyLeaseDetails, Step } from "../../../store/steps.ts";
 import { hasMachine, type Target } from "../node_view.ts";
 import type { RequestTarget } from "../request_target.ts";
 import { type HttpRequest, type Requester, RequestError } from "../requests.ts";

@@ -1,5 +1,5 @@
 // The records of `serve --http-audit`. They have no values, and no reasons of outcomes, which can quote values.
-import type { Step } from "../../../node/state/store/steps.ts";
+import type { Step } from "../../../store/steps.ts";
 
 export interface AuditedStep {
   readonly op: string;

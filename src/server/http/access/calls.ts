@@ -1,9 +1,9 @@
 // Maps a machine's commands and queries to keys that no collection can have, so that a token's prefixes can grant the
 // right to call them.
-import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
-import { MAX_KEY_UNITS } from "../../../node/state/limits.ts";
-import { BUILT_INS, type BuiltIn } from "../../../node/machine/replicated/built_ins.ts";
-import { Call } from "../../../node/state/calls.ts";
+import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { MAX_KEY_UNITS } from "../../../store/limits.ts";
+import { BUILT_INS, type BuiltIn } from "../../../machine/run/built_ins.ts";
+import { Call } from "../../../machine/run/call.ts";
 
 type Kind = "commands" | "queries";
 

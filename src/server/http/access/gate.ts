@@ -1,4 +1,4 @@
-import { InFlightMap } from "../../../node/state/in_flight_map.ts";
+import { InFlightMap } from "../../../common/in_flight_map.ts";
 import { type Token, type TokenSource, UNKNOWN_TOKEN } from "../../../system/security/token.ts";
 import { RequestError, type RequestHeaders } from "../requests.ts";
 import type { StoreOptions } from "../store.ts";

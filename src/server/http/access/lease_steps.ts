@@ -1,7 +1,7 @@
 // Rewrites the steps that name a lease.
 import { noteWithOwner } from "../../../system/security/lease_owner.ts";
-import type { Step } from "../../../node/state/store/steps.ts";
-import { MAX_NOTE_UNITS } from "../../../node/wire/store_shapes.ts";
+import type { Step } from "../../../store/steps.ts";
+import { MAX_NOTE_UNITS } from "../../../protocol/wire/store_shapes.ts";
 import { RequestError } from "../requests.ts";
 
 export type LeaseStep = Step & { readonly lease: string };

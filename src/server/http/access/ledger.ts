@@ -2,14 +2,14 @@
 // state.
 import { splitNote } from "../../../system/security/lease_owner.ts";
 import type { NamedToken } from "../../../system/security/token.ts";
-import { isKeyChange, type StoredLease } from "../../../node/state/store/changes.ts";
-import type { Contents } from "../../../node/state/store/contents.ts";
-import { compareKeys } from "../../../node/state/store/key_order.ts";
-import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
-import { LEASED_RESERVE_BYTES } from "../../../node/state/limits.ts";
-import { leaseBytes } from "../../../node/state/sizes.ts";
-import { rowBytes } from "../../../node/state/store/row.ts";
-import type { Row } from "../../../node/state/store/steps.ts";
+import { isKeyChange, type StoredLease } from "../../../store/rows/changes.ts";
+import type { Contents } from "../../../store/rows/contents.ts";
+import { compareKeys } from "../../../common/key_order.ts";
+import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { LEASED_RESERVE_BYTES } from "../../../store/limits.ts";
+import { leaseBytes } from "../../../store/sizes.ts";
+import { rowBytes } from "../../../store/rows/row.ts";
+import type { Row } from "../../../store/steps.ts";
 
 /** How long counting the keys that are already stored may block the node at a time. */
 const SCAN_MS = 5;

@@ -6,11 +6,11 @@ import type {
   GetRequest,
   LeasesRequest,
   ProposeRequest,
-} from "../../../node/protocol/requests.ts";
-import type { SessionTag } from "../../../node/state/entry.ts";
-import { isCommand } from "../../../node/state/calls.ts";
-import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
-import type { Step } from "../../../node/state/store/steps.ts";
+} from "../../../protocol/requests.ts";
+import type { SessionTag } from "../../../store/entry.ts";
+import { isCommand } from "../../../machine/run/call.ts";
+import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import type { Step } from "../../../store/steps.ts";
 import { RequestError } from "../requests.ts";
 import type { StoreOptions } from "../store.ts";
 import type { Access } from "./access.ts";

@@ -1,7 +1,7 @@
 // Leaves out of answers what their caller may not read.
-import type { StatusResult } from "../../../node/protocol/requests.ts";
-import { jsonBytes } from "../../../node/state/limits.ts";
-import { MAX_LIST_BYTES } from "../../../node/state/store/listing.ts";
+import type { StatusResult } from "../../../protocol/requests.ts";
+import { jsonBytes } from "../../../store/limits.ts";
+import { MAX_LIST_BYTES } from "../../../store/rows/listing.ts";
 import { publicStatus } from "../findings.ts";
 import type { Access, Leases, LeaseViewer } from "./access.ts";
 import { EVERY_KEY } from "./rights.ts";

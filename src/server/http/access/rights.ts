@@ -1,7 +1,7 @@
 // What a token may do with keys and leases. Whatever no prefix grants is denied.
 import type { Token } from "../../../system/security/token.ts";
-import { ALL_VALUES } from "../../../node/state/limits.ts";
-import type { KeyLease } from "../../../node/state/store/steps.ts";
+import { ALL_VALUES } from "../../../store/limits.ts";
+import type { KeyLease } from "../../../store/steps.ts";
 import type { Target } from "../node_view.ts";
 import { splitNote } from "../../../system/security/lease_owner.ts";
 

@@ -1,14 +1,14 @@
 // Refuses the writes by which a token would exceed its limits, or take the others' part of the store's reserves.
-import type { ShortageCode } from "../../../node/protocol/diagnostic.ts";
+import type { ShortageCode } from "../../../protocol/diagnostic.ts";
 import type { NamedToken, Token, TokenSource } from "../../../system/security/token.ts";
-import { formatBytes } from "../../../node/state/byte_sizes.ts";
-import { LEASED_RESERVE_BYTES, MAX_KEYS, MAX_LEASE_BYTES } from "../../../node/state/limits.ts";
-import { bytesByToken } from "../../../node/machine/replicated/command_bytes.ts";
-import { leaseBytes } from "../../../node/state/sizes.ts";
-import { attributesOf, pickAttributes, rowBytes, storedBytes } from "../../../node/state/store/row.ts";
-import type { KeyAttributes, Step } from "../../../node/state/store/steps.ts";
-import type { Store } from "../../../node/state/store/store.ts";
-import { RESERVED_KEYS, usesReserve } from "../../../node/state/store/transactions.ts";
+import { formatBytes } from "../../../common/byte_sizes.ts";
+import { LEASED_RESERVE_BYTES, MAX_KEYS, MAX_LEASE_BYTES } from "../../../store/limits.ts";
+import { bytesByToken } from "../../../machine/run/commands/command_bytes.ts";
+import { leaseBytes } from "../../../store/sizes.ts";
+import { attributesOf, pickAttributes, rowBytes, storedBytes } from "../../../store/rows/row.ts";
+import type { KeyAttributes, Step } from "../../../store/steps.ts";
+import type { Store } from "../../../store/store.ts";
+import { RESERVED_KEYS, usesReserve } from "../../../store/transactions.ts";
 import { hasMachine, type NodeView, type RecentRefusals } from "../node_view.ts";
 import type { Release } from "../pool.ts";
 import { RequestError } from "../requests.ts";

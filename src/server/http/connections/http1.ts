@@ -3,7 +3,7 @@
 import { Buffer } from "node:buffer";
 import { allocate, concat, encodeText } from "../../../system/platform/bytes.ts";
 import type { ByteStream } from "../../../system/platform/platform.ts";
-import { utf8Bytes } from "../../../node/state/limits.ts";
+import { utf8Bytes } from "../../../store/limits.ts";
 import { RequestError, responseTo } from "../requests.ts";
 import type { HttpResponse } from "../responses.ts";
 import { type Carrier, currentDate, Exchange, type Handler, type Link } from "./exchange.ts";

@@ -2,9 +2,9 @@
 //
 // Nodes must not convert their own files: one may have applied an entry under the old rules that the others still hold
 // as a vote, and would apply under today's. A file of 0.9 opens because its vote has the same effect here as there.
-import { PROTOCOL_VERSION } from "../../../node/state/protocol_version.ts";
-import type { SegmentFiles } from "../../../node/replica/log/segment.ts";
-import { type Owner, StateDamage } from "../../../node/replica/node_state.ts";
+import { PROTOCOL_VERSION } from "../../../store/protocol_version.ts";
+import type { SegmentFiles } from "../../../node/log/segment.ts";
+import { type Owner, StateDamage } from "../../../node/node_state.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { quoted } from "../../platform/shell.ts";
 import { exists, type Machine, readIfExists } from "../atomic_file.ts";

@@ -1,21 +1,21 @@
 // Turns the newest stored state and its vote into a state of this program. One process does that for the whole cluster,
 // and the other nodes copy the result, so the replicas cannot diverge.
-import { ChainState } from "../../../node/apply/chain_state.ts";
-import { instanceAfter } from "../../../node/protocol/instance_numbers.ts";
-import { PROTOCOL_VERSION } from "../../../node/state/protocol_version.ts";
-import { withContents } from "../../../node/replica/log/change_log.ts";
-import { type Segment, type SegmentFiles, segmentNames } from "../../../node/replica/log/segment.ts";
-import type { NodeState } from "../../../node/replica/node_state.ts";
-import { DEFAULT_SIZES } from "../../../node/replica/sizes.ts";
-import type { Entry } from "../../../node/state/entry.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../../node/state/limits.ts";
-import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
-import { Members } from "../../../node/state/members.ts";
-import type { Snapshot } from "../../../node/state/snapshot.ts";
-import type { Cursor } from "../../../node/state/store/changes.ts";
-import type { Contents } from "../../../node/state/store/contents.ts";
-import { withValue } from "../../../node/state/store/row.ts";
-import type { Row } from "../../../node/state/store/steps.ts";
+import { ChainState } from "../../../store/chain_state.ts";
+import { instanceAfter } from "../../../protocol/instance_numbers.ts";
+import { PROTOCOL_VERSION } from "../../../store/protocol_version.ts";
+import { withContents } from "../../../node/log/change_log.ts";
+import { type Segment, type SegmentFiles, segmentNames } from "../../../node/log/segment.ts";
+import type { NodeState } from "../../../node/node_state.ts";
+import { DEFAULT_SIZES } from "../../../node/sizes.ts";
+import type { Entry } from "../../../store/entry.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../../store/limits.ts";
+import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { Members } from "../../../store/members.ts";
+import type { Snapshot } from "../../../store/snapshot.ts";
+import type { Cursor } from "../../../store/rows/changes.ts";
+import type { Contents } from "../../../store/rows/contents.ts";
+import { withValue } from "../../../store/rows/row.ts";
+import type { Row } from "../../../store/steps.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { segmentOfPage, type Survivor } from "../recovery.ts";
 import { TRANSACTIONS, whyEffectIsUnknown } from "./old_rules.ts";

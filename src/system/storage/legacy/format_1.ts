@@ -1,8 +1,8 @@
 // Reads state files of format 1, which predates release 0.1. This module does no I/O.
 import { Buffer } from "node:buffer";
-import type { SessionTag } from "../../../node/state/entry.ts";
-import { tryParse } from "../../../node/state/json.ts";
-import type { SessionState } from "../../../node/state/sessions.ts";
+import type { SessionTag } from "../../../store/entry.ts";
+import { tryParse } from "../../../common/json.ts";
+import type { SessionState } from "../../../store/sessions.ts";
 import type { ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import { join } from "../../platform/paths.ts";
 import { checksumOf } from "../segment_format.ts";

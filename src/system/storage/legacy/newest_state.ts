@@ -4,7 +4,7 @@
 // the highest proposal ID is its value. If they are also from a majority of the members after that vote, then n + 1 was
 // not chosen, because no such majority has reached it. So no acknowledged write is missing.
 import { compareProposalIds } from "../../../paxos/instance/proposal_id.ts";
-import { Members } from "../../../node/state/members.ts";
+import { Members } from "../../../store/members.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { isRows } from "./opaque_state.ts";
 import type { StoredEntry, StoredFile, StoredState } from "./stored_state.ts";

@@ -1,8 +1,8 @@
 // Tells whether today's code gives a stored vote the effect that it had under the protocol version of its file.
-import { PROTOCOL_VERSION } from "../../../node/state/protocol_version.ts";
-import { jsonBytes, MAX_KEYS } from "../../../node/state/limits.ts";
-import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
-import type { Contents } from "../../../node/state/store/contents.ts";
+import { PROTOCOL_VERSION } from "../../../store/protocol_version.ts";
+import { jsonBytes, MAX_KEYS } from "../../../store/limits.ts";
+import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import type { Contents } from "../../../store/rows/contents.ts";
 import { type StoredEntry, type StoredSnapshot, VERSION_OF_0_9, versionOf, whyCodeIsNeeded } from "./stored_state.ts";
 
 /** The first protocol version with transactions, leases, and revisions within an instance. */

@@ -1,9 +1,9 @@
 // A class, a machine with `initial` and a subclass of `Values` with its own `save` stored JSON that only their code
 // understands. A conversion keeps it verbatim in a collection, from where a migration of the user's can move it.
-import type { Build } from "../../../node/machine/replicated/program.ts";
-import { itemTooLarge } from "../../../node/state/limits.ts";
-import { MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
-import type { Row } from "../../../node/state/store/steps.ts";
+import type { Build } from "../../../machine/program.ts";
+import { itemTooLarge } from "../../../store/limits.ts";
+import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import type { Row } from "../../../store/steps.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { type StoredSnapshot, versionOf } from "./stored_state.ts";
 

@@ -1,8 +1,8 @@
 // Reads a state file of any release, without locking or changing it.
 import { Buffer } from "node:buffer";
-import { PROTOCOL_VERSION } from "../../../node/state/protocol_version.ts";
-import { checkInvariants, type NodeState, type Owner, StateDamage } from "../../../node/replica/node_state.ts";
-import { tryParse } from "../../../node/state/json.ts";
+import { PROTOCOL_VERSION } from "../../../store/protocol_version.ts";
+import { checkInvariants, type NodeState, type Owner, StateDamage } from "../../../node/node_state.ts";
+import { tryParse } from "../../../common/json.ts";
 import { absentAsNull, type Machine } from "../atomic_file.ts";
 import { newestText } from "../state_slots.ts";
 import { REAL_HOST } from "../state_store.ts";

@@ -1,8 +1,8 @@
 // Release 0.7 stored the entries of indexes as rows. Nodes now compute them, and would never delete such rows.
-import { type LogState, type SegmentFiles, segmentNames } from "../../../node/replica/log/segment.ts";
-import { tryParse } from "../../../node/state/json.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../node/state/machine_keys.ts";
-import { type Change, isKeyChange } from "../../../node/state/store/changes.ts";
+import { type LogState, type SegmentFiles, segmentNames } from "../../../node/log/segment.ts";
+import { tryParse } from "../../../common/json.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { type Change, isKeyChange } from "../../../store/rows/changes.ts";
 
 /** This prefix matches both `.index/` and `.indexed/`. */
 const INDEX_ROWS = `${MACHINE_PREFIX}.index`;

@@ -1,9 +1,9 @@
 // The content of a state file of any release, with the fields that the core does not know.
 import type { ProposalId } from "../../../paxos/instance/proposal_id.ts";
-import type { NodeState, Owner } from "../../../node/replica/node_state.ts";
-import { isCommand } from "../../../node/state/calls.ts";
-import type { Entry, Output } from "../../../node/state/entry.ts";
-import type { Snapshot } from "../../../node/state/snapshot.ts";
+import type { NodeState, Owner } from "../../../node/node_state.ts";
+import { isCommand } from "../../../machine/run/call.ts";
+import type { Entry, Output } from "../../../store/entry.ts";
+import type { Snapshot } from "../../../store/snapshot.ts";
 
 /** The protocol version of release 0.9. Its entries have the same effect in this program. */
 export const VERSION_OF_0_9 = 8;

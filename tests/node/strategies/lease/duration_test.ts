@@ -1,6 +1,6 @@
 // Nodes with different leaseWindowMs respect the duration that the lease states.
 import { FollowingNode, MasterNode } from "../../../../src/mod.ts";
-import type { NodeOptions } from "../../../../src/node/replica/ports.ts";
+import type { NodeOptions } from "../../../../src/node/ports.ts";
 import type { NodeClass } from "../../../../src/sim/world/host.ts";
 import { assert, assertEquals } from "../../../assert.ts";
 import { VirtualCluster } from "../../../support/virtual_cluster.ts";

@@ -1,5 +1,5 @@
 import { FollowingNode, MasterNode } from "../../../../src/mod.ts";
-import type { PeerMessage } from "../../../../src/node/protocol/messages.ts";
+import type { PeerMessage } from "../../../../src/protocol/messages.ts";
 import { assert, assertEquals } from "../../../assert.ts";
 import { sampledTest } from "../../../permissions.ts";
 import { elect, runWatched, WINDOW_MS, withMaster } from "../../../support/masters.ts";

@@ -1,6 +1,6 @@
 // What one node knows of the lease, by its own clock.
-import type { Holder } from "../../../../src/node/state/entry.ts";
-import type { LeaseView } from "../../../../src/node/protocol/messages.ts";
+import type { Holder } from "../../../../src/store/entry.ts";
+import type { LeaseView } from "../../../../src/protocol/messages.ts";
 import { Lease, LEASE_MARGIN } from "../../../../src/node/strategies/lease/lease.ts";
 import { assert, assertEquals } from "../../../assert.ts";
 

@@ -4,7 +4,7 @@ import { loadSubject } from "../../../../src/cli/sim/job.ts";
 import { COMMAND_BUGS } from "../../../../src/sim/bugs/commands.ts";
 import { MIGRATION_BUGS } from "../../../../src/sim/bugs/migrations.ts";
 import { unbatched } from "../../../../src/sim/checkers/batches.ts";
-import { callOf } from "../../../../src/node/state/calls.ts";
+import { callOf } from "../../../../src/machine/run/call.ts";
 import type { Checker } from "../../../../src/sim/checkers/checker.ts";
 import { Search } from "../../../../src/sim/storms/search.ts";
 import { runStorm, type Subject } from "../../../../src/sim/storms/storm.ts";

@@ -2,7 +2,7 @@
 import { cpSync, readdirSync } from "node:fs";
 import { runNode } from "../../../../src/embed/run_node.ts";
 import { collection, machine } from "../../../../src/machine/machine.ts";
-import { PROTOCOL_VERSION } from "../../../../src/node/state/protocol_version.ts";
+import { PROTOCOL_VERSION } from "../../../../src/store/protocol_version.ts";
 import { ConfigurationError, StateError } from "../../../../src/system/platform/errors.ts";
 import { openStateStore, whyConversionIsNeeded } from "../../../../src/system/storage/legacy/border.ts";
 import type { StoredState } from "../../../../src/system/storage/legacy/stored_state.ts";

@@ -1,9 +1,9 @@
 // How a conversion chooses among files, and which votes it applies.
-import { PROTOCOL_VERSION } from "../../../../src/node/state/protocol_version.ts";
-import { ELECTION_FLAGS } from "../../../../src/node/state/store/row.ts";
+import { PROTOCOL_VERSION } from "../../../../src/store/protocol_version.ts";
+import { ELECTION_FLAGS } from "../../../../src/store/rows/row.ts";
 import { emptyMachine } from "../../../../src/cli/recovery/machines.ts";
-import type { MemberChange } from "../../../../src/node/state/members.ts";
-import type { Row } from "../../../../src/node/state/store/steps.ts";
+import type { MemberChange } from "../../../../src/store/members.ts";
+import type { Row } from "../../../../src/store/steps.ts";
 import { ConfigurationError } from "../../../../src/system/platform/errors.ts";
 import { convert } from "../../../../src/system/storage/legacy/conversion.ts";
 import { newestState } from "../../../../src/system/storage/legacy/newest_state.ts";

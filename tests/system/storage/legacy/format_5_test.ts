@@ -1,9 +1,9 @@
 // The directory ../format_5 has the files of a node of commit d26cd3b that was killed. Never write them again.
-import { withContents } from "../../../../src/node/replica/log/change_log.ts";
-import { ChainState } from "../../../../src/node/apply/chain_state.ts";
-import { PROTOCOL_VERSION } from "../../../../src/node/state/protocol_version.ts";
-import { Members } from "../../../../src/node/state/members.ts";
-import type { NodeState } from "../../../../src/node/replica/node_state.ts";
+import { withContents } from "../../../../src/node/log/change_log.ts";
+import { ChainState } from "../../../../src/store/chain_state.ts";
+import { PROTOCOL_VERSION } from "../../../../src/store/protocol_version.ts";
+import { Members } from "../../../../src/store/members.ts";
+import type { NodeState } from "../../../../src/node/node_state.ts";
 import { readStoredFile } from "../../../../src/system/storage/legacy/stored_file.ts";
 import { SegmentStore } from "../../../../src/system/storage/segment_files.ts";
 import { assertEquals } from "../../../assert.ts";

@@ -1,4 +1,4 @@
-import type { NodeState } from "../../../../src/node/replica/node_state.ts";
+import type { NodeState } from "../../../../src/node/node_state.ts";
 import { blankSlots } from "../../../../src/system/storage/spare_file.ts";
 import { StateLog } from "../../../../src/system/storage/state_log.ts";
 import { BASE, OWNER } from "../sample_state.ts";

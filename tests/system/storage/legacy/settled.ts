@@ -1,6 +1,6 @@
 import assert from "node:assert";
 import { emptyMachine } from "../../../../src/cli/recovery/machines.ts";
-import type { NodeState } from "../../../../src/node/replica/node_state.ts";
+import type { NodeState } from "../../../../src/node/node_state.ts";
 import { convert } from "../../../../src/system/storage/legacy/conversion.ts";
 import type { Survivor } from "../../../../src/system/storage/recovery.ts";
 

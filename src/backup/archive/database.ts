@@ -1,0 +1,147 @@
+// Opens the SQLite file of an archive, and explains its errors.
+import { Buffer } from "node:buffer";
+import process from "node:process";
+import type { DatabaseSync, SQLInputValue, StatementSync } from "node:sqlite";
+import { explained } from "../../system/config/text_file.ts";
+import { ConfigurationError, ignoreErrors, osCode, osReason } from "../../system/platform/errors.ts";
+import { platform } from "../../system/platform/platform.ts";
+import { SQLITE_SIGNATURE } from "../import/binary_formats.ts";
+import { APPLICATION_ID, FORMAT } from "./format.ts";
+
+/** How long to wait for another program's lock. Readers take none that stops a writer. */
+const BUSY_MS = 5000;
+/** The inner pages of a large archive do not fit in the default. */
+const CACHE_KB = 48_000;
+const APPLICATION_ID_OFFSET = 68;
+
+/** SQLite or a checksum has found that an archive cannot be read. */
+export class UnreadableArchive extends ConfigurationError {
+  constructor(path: string, reason: string) {
+    super(
+      `Cannot read the archive ${path}: ${reason}. If it is damaged, keep it, and try another point or copy. ` +
+        "SQLite also needs to create two files in its directory, unless they exist.",
+    );
+  }
+}
+
+export function isDatabase(path: string): boolean {
+  return headerOf(path) !== null;
+}
+
+export function isArchive(path: string): boolean {
+  return headerOf(path)?.readUInt32BE(APPLICATION_ID_OFFSET) === APPLICATION_ID;
+}
+
+/** Returns `null` unless the path names an SQLite file. A pipe is not read, because it can be read only once. */
+function headerOf(path: string): Buffer | null {
+  return ignoreErrors(() => {
+    if (!platform.statSync(path).isFile) return null;
+    const header = Buffer.alloc(APPLICATION_ID_OFFSET + 4);
+    const file = platform.openSync(path);
+    try {
+      file.readSync(header);
+    } finally {
+      file.close();
+    }
+    return header.toString("latin1").startsWith(SQLITE_SIGNATURE) ? header : null;
+  }) ?? null;
+}
+
+/** Returns the error for a file that `option` cannot use. It throws a better one if the file is missing. */
+export function notAnArchive(path: string, option: string): ConfigurationError {
+  const advice = "Name a file that `paxos backup --follow` has written";
+  if (path !== "-") {
+    explained(`the archive ${path}`, advice, () => platform.statSync(path).isFile && platform.openSync(path).close());
+  }
+  return new ConfigurationError(`${path} is not an archive, or is damaged, so ${option} cannot be used. ${advice}.`);
+}
+
+/** Deno's errors lack SQLite's result code, so their kinds cannot be told apart. */
+function isSqliteError(error: unknown): boolean {
+  return osCode(error) === "ERR_SQLITE_ERROR";
+}
+
+/** A damaged cell may also hold a number that is too large, another type, or a blob that is no JSON. */
+export function isDamage(error: unknown): boolean {
+  return isSqliteError(error) || ["ERR_OUT_OF_RANGE", "ERR_INVALID_ARG_TYPE"].includes(osCode(error) ?? "") ||
+    error instanceof SyntaxError;
+}
+
+/** A connection that keeps its prepared statements. */
+export class Database {
+  readonly #connection: DatabaseSync;
+  readonly #statements = new Map<string, StatementSync>();
+
+  constructor(readonly path: string, readOnly: boolean) {
+    // An import would fail on older versions of Node.js, also in programs that never open an archive.
+    const sqlite = process.getBuiltinModule?.("node:sqlite");
+    if (!sqlite?.StatementSync?.prototype.iterate) {
+      throw new ConfigurationError(`Cannot open ${path}: archives need Node.js 22.13 or later. Upgrade Node.js.`);
+    }
+    this.#connection = new sqlite.DatabaseSync(path, { readOnly });
+    this.exec(`PRAGMA busy_timeout = ${BUSY_MS}; PRAGMA cache_size = -${CACHE_KB}`);
+  }
+
+  /** Throws a `ConfigurationError` unless this is an archive in our format. */
+  checkFormat(): void {
+    const { user_version: format } = this.get<{ user_version: number }>("PRAGMA user_version")!;
+    if (this.get<{ application_id: number }>("PRAGMA application_id")!.application_id !== APPLICATION_ID) {
+      throw new ConfigurationError(`${this.path} is an SQLite file, but no archive of paxos. Name another file.`);
+    }
+    if (format !== FORMAT) {
+      throw new ConfigurationError(
+        `${this.path} has archive format ${format}, and this release knows only format ${FORMAT}. Upgrade paxos.`,
+      );
+    }
+  }
+
+  exec(sql: string): void {
+    this.#connection.exec(sql);
+  }
+
+  /** Returns the ID of an inserted row. */
+  run(sql: string, ...values: SQLInputValue[]): number {
+    return Number(this.#prepared(sql).run(...values).lastInsertRowid);
+  }
+
+  get<Row>(sql: string, ...values: SQLInputValue[]): Row | undefined {
+    return this.#prepared(sql).get(...values) as Row | undefined;
+  }
+
+  all<Row>(sql: string, ...values: SQLInputValue[]): Row[] {
+    return this.#prepared(sql).all(...values) as Row[];
+  }
+
+  iterate<Row>(sql: string, ...values: SQLInputValue[]): Iterable<Row> {
+    return this.#prepared(sql).iterate(...values) as Iterable<Row>;
+  }
+
+  close(): void {
+    this.#connection.close();
+  }
+
+  #prepared(sql: string): StatementSync {
+    let statement = this.#statements.get(sql);
+    if (statement === undefined) this.#statements.set(sql, statement = this.#connection.prepare(sql));
+    return statement;
+  }
+}
+
+/** Runs `read` on one snapshot of the archive, while its follower goes on. Throws a `ConfigurationError`. */
+export function readArchive<T>(path: string, read: (database: Database) => T): T {
+  let database: Database | undefined;
+  try {
+    database = new Database(path, true);
+    database.exec("BEGIN");
+    database.checkFormat();
+    return read(database);
+  } catch (error) {
+    throw isDamage(error) ? new UnreadableArchive(path, reasonOf(error)) : error;
+  } finally {
+    database?.close();
+  }
+}
+
+export function reasonOf(error: unknown): string {
+  return isDamage(error) ? (error as Error).message : osReason(error);
+}

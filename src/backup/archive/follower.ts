@@ -1,0 +1,264 @@
+// Keeps an archive up to date. It is an ordinary client, which lists the store once and then reads its changes.
+import { headerOf } from "../../machine/program.ts";
+import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { type KeyChange, OVERHEAD_BYTES } from "../../store/rows/changes.ts";
+import { attributesOf, keyValueOf, pickContent } from "../../store/rows/row.ts";
+import { revisionAt, revisionOf } from "../../store/steps.ts";
+import { sleep } from "../../system/platform/steady_timers.ts";
+import type { PaxosClient } from "../../client/client.ts";
+import { ChangeCursor } from "../../client/kv/change_cursor.ts";
+import { REPLACED } from "../../client/kv/changes.ts";
+import { namesHolder } from "../holders.ts";
+import type { OnProgress } from "../item.ts";
+import { outlivesLease } from "../leased_keys.ts";
+import { type Failure, ReadError } from "../store_contents.ts";
+import { copyStore, InconsistentCopy } from "../store_copy.ts";
+import { ArchiveClock } from "./clock.ts";
+import { ClusterProbe, type Head } from "./cluster_probe.ts";
+import type { Version } from "./format.ts";
+import { describePoint, endOf } from "./points.ts";
+import type { ArchiveWriter, Stamp } from "./writer.ts";
+
+/** The minimum time between two commits, and so between two points. */
+const COMMIT_MS = 500;
+/** The pause between two requests for changes, so that a node does not send one answer for each write. */
+const GATHER_MS = 50;
+/** How often the archive records that an idle cluster is still unchanged. */
+const IDLE_MS = 2000;
+const RETRY_MS = 1000;
+/** A commit begins early once this much has arrived. */
+const COMMIT_BYTES = 4_000_000;
+/** The changes that may wait in memory while a listing is written. */
+const WAITING_BYTES = 40_000_000;
+const CONCURRENT_LEASE_READS = 64;
+
+/** Why a period ends. */
+const INTERRUPTIONS = {
+  gap: "the nodes' history no longer reaches back far enough, or a restore has skipped revisions",
+  replaced: REPLACED,
+  forked: "the cluster has lost changes that the archive has, as after a rollback of its disks",
+  machine: "the cluster runs another state machine",
+} as const;
+type Interruption = keyof typeof INTERRUPTIONS;
+
+export interface FollowOptions {
+  readonly cluster: string;
+  readonly prefix: string;
+  readonly keepMs?: number | undefined;
+  readonly signal: AbortSignal;
+  readonly clock?: () => number;
+  note(text: string): void;
+  readonly onProgress: OnProgress;
+}
+
+export class Follower {
+  readonly #clock: ArchiveClock;
+  readonly #probe: ClusterProbe;
+  /** `null` until the cluster has answered, and whenever the store must be listed. */
+  #cursor: ChangeCursor | null = null;
+  /** The changes up to the cursor that are not in the archive yet, in the order of their arrival. */
+  #waiting: { readonly time: number; readonly changes: readonly KeyChange[] }[] = [];
+  #waitingBytes = 0;
+  /** The oldest head that the cursor has not reached. */
+  #goal: Head | null = null;
+  #completeAt = 0;
+  /** Why the cursor cannot go on. */
+  #interruption: Interruption | null = null;
+  #hasMoreToPrune = false;
+
+  constructor(
+    private readonly client: PaxosClient,
+    private readonly archive: ArchiveWriter,
+    private readonly options: FollowOptions,
+  ) {
+    this.#clock = new ArchiveClock(options.clock);
+    this.#probe = new ClusterProbe(client, this.#clock);
+  }
+
+  /** Runs until the signal aborts. Throws a `ReadError` if the cluster refuses for good, or the archive's error. */
+  async run(): Promise<void> {
+    const { signal, note } = this.options;
+    let lastReason = "";
+    while (!signal.aborted) {
+      try {
+        await this.#step();
+        lastReason = "";
+      } catch (error) {
+        if (!(error instanceof ReadError || error instanceof InconsistentCopy)) throw error;
+        if (signal.aborted) return;
+        if (error instanceof ReadError && isFinal(error.failure)) throw error;
+        // The caller reports outages, with their cause.
+        const isOutage = error instanceof ReadError && error.failure.outcome === "unknown";
+        if (!isOutage && error.message !== lastReason) note(`still waiting: ${lastReason = error.message}`);
+        await sleep(RETRY_MS);
+      }
+    }
+  }
+
+  async #step(): Promise<void> {
+    // Without a quorum, a node may still have changes that the archive lacks, so this needs no answer to the probe.
+    if (this.#cursor !== null) {
+      await this.#gather(this.#cursor);
+      if (this.#cursor.position > this.archive.last!.last_revision && await this.#lacksLastChange()) {
+        [this.#interruption, this.#cursor, this.#waiting, this.#waitingBytes] = ["forked", null, [], 0];
+      } else await this.#commit(this.#cursor);
+    }
+    const { archive: { last }, options: { note } } = this;
+    let head = await this.#probe.ask();
+    // The node that has sent the changes may have learned of the last ones just before the node that answers reads.
+    if (last !== undefined && head.revision < last.last_revision) {
+      await sleep(RETRY_MS);
+      head = await this.#probe.ask();
+    }
+    this.archive.hasCollections = this.#probe.machine !== undefined;
+    const interruption = this.#obstacle(head) ?? this.#interruption;
+    if (last === undefined || interruption !== null) {
+      this.#interruption = interruption;
+      this.#cursor = null;
+      return await this.#list(head);
+    }
+    if (this.#cursor === null) {
+      note(`continuing after ${describePoint(last)}`);
+      this.#cursor = this.#cursorAt(last.last_revision);
+      this.#completeAt = last.complete_at;
+    }
+    this.#goal ??= head;
+  }
+
+  /** Returns why the cluster does not continue the archive's last period, if so. */
+  #obstacle(head: Head): Interruption | null {
+    const { client, archive: { last, period } } = this;
+    if (last === undefined) return null;
+    if (client.clusterId !== period!.cluster_id) return "replaced";
+    if (head.revision < last.last_revision) return "forked";
+    const name = MACHINE_PREFIX.startsWith(this.options.prefix) ? this.#probe.machine?.name : undefined;
+    return (name ?? null) === period!.machine ? null : "machine";
+  }
+
+  /** A cluster whose disks are replaced with old copies keeps its ID, and may soon use the same revisions again. */
+  async #lacksLastChange(): Promise<boolean> {
+    const { key, revision, item } = this.archive.lastChange() ?? {};
+    if (key === undefined || this.#interruption === "replaced") return false;
+    const found = await this.client.changes({ key, prefix: false, after: revision! - 1 });
+    if (found.outcome !== "value" || found.through < revision!) return false;
+    const change = found.changes.findLast((change) => revisionOf(change) === revision);
+    return change === undefined || (!!item && change[1] !== null && change[1] !== item.value);
+  }
+
+  /** Lists the store, and starts a period with what differs from the last point. */
+  async #list(head: Head): Promise<void> {
+    const { client, archive, options: { cluster, prefix, note, onProgress, signal } } = this;
+    const before = archive.last;
+    using old = archive.lastItems();
+    const retrying = (reason: string): void => note(`starting again: ${reason}`);
+    using copy = await copyStore(client, { prefix }, { onProgress, retrying });
+    const { instance, cluster_id, backup_machine: machine = null } = copy.origin;
+    const cursor = this.#cursorAt(revisionAt(instance!) - 1);
+    if (cluster_id === undefined || cluster_id !== client.clusterId) throw new InconsistentCopy(REPLACED);
+    const reason = this.#interruption;
+    [this.#interruption, this.#goal, this.#completeAt] = [null, null, head.time];
+    const stamp = this.#stampAt(cursor.position, this.#clock.stamp());
+    let askedMs = performance.now();
+    const period = { cluster, cluster_id, machine, prefix, isFork: reason === "forked" };
+    for (const _ of archive.beginPeriod(period, stamp, old?.items() ?? [], copy.items())) {
+      if (signal.aborted) return;
+      if (performance.now() - askedMs < COMMIT_MS) continue;
+      // The nodes' history may be shorter than the time that a large listing takes. An error comes again later.
+      while (await this.#receive(cursor, 0).catch(() => false) && cursor.hasMore);
+      askedMs = performance.now();
+    }
+    this.#cursor = cursor;
+    if (before !== undefined && reason !== null) {
+      const kept = `The archive keeps what it had, up to ${describePoint({ ...before, time: endOf(before) })}`;
+      note(`warning: ${INTERRUPTIONS[reason]}. ${kept}, and lacks the changes from there to the next point`);
+    }
+    note(`following from ${describePoint(stamp)}`);
+  }
+
+  /** Waits for changes, and then collects them until the next commit is due. */
+  async #gather(cursor: ChangeCursor): Promise<void> {
+    const dueMs = performance.now() + COMMIT_MS;
+    while (this.#interruption === null && this.#waitingBytes < COMMIT_BYTES && !this.options.signal.aborted) {
+      const isIdle = this.#waiting.length === 0 && !this.#hasMoreToPrune && !this.#isBehind(cursor);
+      await this.#receive(cursor, isIdle ? IDLE_MS : 0);
+      if (performance.now() >= dueMs) return;
+      if (!cursor.hasMore) await sleep(GATHER_MS);
+    }
+  }
+
+  /** Asks for changes once, and returns whether the cursor has moved. */
+  async #receive(cursor: ChangeCursor, waitMs: number): Promise<boolean> {
+    if (this.#interruption !== null || this.#waitingBytes >= WAITING_BYTES) return false;
+    const { position } = cursor;
+    let found = await cursor.next({ signal: this.options.signal }, waitMs);
+    // A node that is cut off answers that nothing has changed.
+    if (found.kind === "changes" && cursor.position === position && this.#isBehind(cursor)) {
+      found = await cursor.next({ node: this.#goal!.node });
+      if (cursor.position === position) this.#goal = null;
+    }
+    if (found.kind === "refused") throw new ReadError({ outcome: "refused", cause: "refused", reason: found.reason });
+    if (found.kind !== "changes") this.#interruption = found.kind;
+    else if (found.changes.length > 0) {
+      this.#waiting.push({ time: this.#clock.stamp(), changes: found.changes });
+      for (const [key, value] of found.changes) {
+        this.#waitingBytes += key.length + (value?.length ?? 0) + OVERHEAD_BYTES;
+      }
+    }
+    if (this.#goal !== null && !this.#isBehind(cursor)) [this.#completeAt, this.#goal] = [this.#goal.time, null];
+    return cursor.position > position;
+  }
+
+  async #commit(cursor: ChangeCursor): Promise<void> {
+    const versions = await this.#versions();
+    const { keepMs } = this.options;
+    const now = this.#clock.stamp();
+    const retention = { now, clock: this.#clock.forPruning(this.archive.pruningClock), keepMs };
+    const stamp = this.#stampAt(cursor.position, versions.at(-1)?.time ?? now);
+    this.#hasMoreToPrune = this.archive.append(versions, stamp, retention);
+    [this.#waiting, this.#waitingBytes] = [[], 0];
+  }
+
+  /** Converts the waiting changes to what a backup would have of their keys. */
+  async #versions(): Promise<Version[]> {
+    const leased = this.#waiting.flatMap(({ changes }) => changes.filter(isLeased));
+    const lasting = new Set<KeyChange>();
+    for (let start = 0; start < leased.length; start += CONCURRENT_LEASE_READS) {
+      await Promise.all(
+        leased.slice(start, start + CONCURRENT_LEASE_READS).map(async (row) => {
+          if (await outlivesLease(this.client, keyValueOf(row))) lasting.add(row);
+        }),
+      );
+    }
+    const { machine } = this.#probe;
+    const itemOf = (change: KeyChange): Version["item"] => {
+      const [key, value] = change;
+      // A backup names its machine even if that has stored no header.
+      if (value === null) return key === MACHINE_PREFIX && machine ? { key, value: headerOf(machine) } : null;
+      const item = { key, value, ...pickContent(attributesOf(change)) };
+      return namesHolder(item) || (isLeased(change) && !lasting.has(change)) ? null : item;
+    };
+    return this.#waiting.flatMap(({ time, changes }) =>
+      changes.map((change) => ({ key: change[0], revision: revisionOf(change), time, item: itemOf(change) }))
+    );
+  }
+
+  #stampAt(revision: number, time: number): Stamp {
+    return { revision, time, complete_at: this.#completeAt, quota: this.#probe.quota };
+  }
+
+  #isBehind(cursor: ChangeCursor): boolean {
+    return this.#goal !== null && cursor.position < this.#goal.revision;
+  }
+
+  #cursorAt(revision: number): ChangeCursor {
+    return new ChangeCursor(this.client, { key: this.options.prefix, prefix: true }, revision);
+  }
+}
+
+function isLeased(change: KeyChange): change is Extract<KeyChange, readonly [string, string, ...unknown[]]> {
+  return change[1] !== null && attributesOf(change).lease !== undefined;
+}
+
+function isFinal(failure: Failure): boolean {
+  return failure.outcome === "refused" && failure.cause !== undefined && failure.cause !== "busy";
+}

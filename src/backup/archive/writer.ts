@@ -1,0 +1,275 @@
+// Appends to an archive. Each point is one transaction, so a crash or a full disk leaves the previous point.
+import { chmodSync, closeSync, openSync, realpathSync, statSync } from "node:fs";
+import { compareKeys } from "../../common/key_order.ts";
+import { isSameContent } from "../../store/rows/row.ts";
+import { ConfigurationError, ignoreErrors, osCode, ReportedError } from "../../system/platform/errors.ts";
+import { serverPlatform } from "../../system/platform/server_platform.ts";
+import type { Item } from "../item.ts";
+import { Database, isDamage, isDatabase, reasonOf } from "./database.ts";
+import {
+  collectionView,
+  columnsOf,
+  FIND_NAME,
+  hashOf,
+  type LogRow,
+  nameOf,
+  type Period,
+  type Point,
+  SCHEMA,
+  textOf,
+  type Version,
+  versionOf,
+} from "./format.ts";
+import { prune, type Retention } from "./pruning.ts";
+import { itemsAt } from "./reader.ts";
+
+/**
+ * - Applications delete what they have read back, so a commit must survive a power cut.
+ * - A checkpoint after each commit keeps a copy of the main file from silently lacking hours of changes.
+ * - What `--keep` drops may be personal data, so it is overwritten.
+ */
+const SETTINGS = `
+  PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA wal_autocheckpoint = 1; PRAGMA secure_delete = ON;
+  PRAGMA journal_size_limit = 64000000`;
+
+/** Pruning looks at this many versions more than a commit adds, so that it catches up. */
+const PRUNING_LEAD = 5000;
+/** A listing pauses after this many keys. */
+const KEYS_PER_STEP = 5000;
+
+/** What the follower knows about a point. */
+export type Stamp = Pick<Point, "revision" | "time" | "complete_at" | "quota">;
+
+export class ArchiveWriter implements Disposable {
+  /** The latest point and its period; `undefined` in a new archive. */
+  last: Point | undefined;
+  period: (Period & { readonly id: number }) | undefined;
+  /** The stored `clock` of the last `Retention`. */
+  pruningClock: number | null = null;
+  /** Whether keys under `_machine/` are items. Without a machine, anybody who may write keys could add views. */
+  hasCollections = false;
+  readonly #owned = new DisposableStack();
+  readonly #database: Database;
+  readonly #inode: bigint;
+  #position = 0;
+  #checksum = 0;
+  /** The last point from before this process, and the latest time that this process has stored since. */
+  readonly #inherited: Pick<Point, "id" | "position">;
+  #latestTime = 0;
+  readonly #collections = new Set<string>();
+
+  /** Creates the archive if there is none. Throws a `ReportedError`, and then has changed no existing file. */
+  constructor(readonly path: string, private readonly warn: (text: string) => void) {
+    using owned = new DisposableStack();
+    try {
+      closeSync(openSync(path, "a", 0o600));
+      const stats = statSync(path, { bigint: true });
+      if (!stats.isFile() || (stats.size > 0 && !isDatabase(path))) {
+        throw new ConfigurationError(`${path} exists, and is no archive or a damaged one. Name another file.`);
+      }
+      // `sqlite3` leaves an empty file that everybody can read if it is run too early.
+      if (stats.size === 0n && stats.mode & 0o007n) chmodSync(path, 0o600);
+      this.#inode = stats.ino;
+      // SQLite locks only during a transaction, and on some systems a lock on its own file would block it.
+      const lockPath = `${realpathSync(path)}.lock`;
+      const lock = serverPlatform.files.openSync(lockPath, { write: true, create: true, mode: 0o600 });
+      owned.defer(() => lock.close());
+      if (!lock.tryLockSync(true)) {
+        throw new ReportedError(`Another process is writing ${path}. Stop it first, or name another file.`);
+      }
+      const database = this.#database = owned.adopt(new Database(path, false), (database) => database.close());
+      if (database.get<{ page_count: number }>("PRAGMA page_count")!.page_count === 0) {
+        database.exec(`BEGIN; ${SCHEMA} COMMIT`);
+      }
+      database.checkFormat();
+      database.exec(SETTINGS);
+      this.#readLast();
+      this.#inherited = this.last ?? { id: 0, position: 0 };
+    } catch (error) {
+      throw this.#explained(error);
+    }
+    this.#owned.use(owned.move());
+  }
+
+  /**
+   * Adds the changes since the last point. It also drops some of what `retention` does not cover, and returns
+   * whether there may be more.
+   */
+  append(versions: readonly Version[], stamp: Stamp, retention?: Retention): boolean {
+    try {
+      const { id, period, position, quota } = this.last!;
+      this.#database.exec("BEGIN IMMEDIATE");
+      for (const version of versions) this.#add(version);
+      if (this.#position > position || stamp.quota !== quota) this.#addPoint(period, stamp);
+      else {
+        const sql = "UPDATE _points SET last_revision = ?, complete_at = ? WHERE id = ?";
+        this.#database.run(sql, stamp.revision, stamp.complete_at, id);
+      }
+      if (retention && Math.max(this.#latestTime, stamp.time) > retention.now) this.#capTimes(retention.now);
+      const hasMore = retention !== undefined && prune(this.#database, retention, versions.length + PRUNING_LEAD);
+      this.#commit();
+      return hasMore;
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  /** Returns the last version, unless it comes from a listing. */
+  lastChange(): Version | undefined {
+    const sql = `SELECT * FROM _log JOIN _names n ON n.id = name WHERE position = ?
+      AND position > (SELECT position FROM _points WHERE period = ? ORDER BY revision, id)`;
+    try {
+      const row = this.#database.get<LogRow & { store_key: string }>(sql, this.last!.position, this.last!.period);
+      return row && versionOf(textOf(row.store_key), row);
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  /** Returns the items of the last point, for `beginPeriod`. */
+  lastItems(): ReturnType<typeof itemsAt> | null {
+    try {
+      return this.last ? itemsAt(this.#database, this.last) : null;
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  /**
+   * Starts a period with the differences between the last point's items and those of the store. It yields often, so
+   * that the caller can keep up with new changes. `isFork` says that the cluster has lost changes of the archive.
+   * Dispose of the writer unless the generator has finished.
+   */
+  *beginPeriod(
+    period: Period & { readonly isFork?: boolean },
+    stamp: Stamp,
+    old: Iterable<Item>,
+    items: Iterable<Item>,
+  ): Generator<void, void> {
+    const database = this.#database;
+    try {
+      database.exec("BEGIN IMMEDIATE");
+      const { last } = this;
+      if (last && (this.period!.cluster_id !== period.cluster_id || period.isFork)) {
+        database.run("UPDATE _points SET is_final = 1 WHERE id = ?", last.id);
+      }
+      const { cluster, cluster_id, machine, prefix } = period;
+      const id = database.run("INSERT INTO _periods VALUES (NULL, ?, ?, ?, ?)", cluster, cluster_id, machine, prefix);
+      this.period = { ...period, id };
+      let count = 0;
+      for (const [key, before, item] of paired(old, items)) {
+        const isSame = before && item && before.value === item.value && isSameContent(before, item);
+        if (!isSame) this.#add({ key, revision: stamp.revision, time: stamp.time, item });
+        if (++count % KEYS_PER_STEP === 0) yield;
+      }
+      this.#addPoint(id, stamp);
+      this.#commit();
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  /** Closing rolls an unfinished transaction back. */
+  [Symbol.dispose](): void {
+    this.#owned.dispose();
+  }
+
+  #add(version: Version): void {
+    const database = this.#database;
+    const { key, revision, time, item } = version;
+    const name = nameOf(key);
+    const known = database.get<{ id: number; hash: number | null }>(
+      `SELECT id, (SELECT hash FROM _log WHERE name = id ORDER BY position DESC) AS hash FROM (${FIND_NAME})`,
+      ...name,
+    );
+    const replaced = known?.hash ?? null;
+    if (item === null && replaced === null) return;
+    const id = known?.id ?? database.run("INSERT INTO _names VALUES (NULL, ?, ?, ?)", ...name);
+    if (name[0] !== "" && !this.#collections.has(name[0]) && this.hasCollections) this.#addView(name[0]);
+    const hash = hashOf(version);
+    this.#checksum = this.#checksum - (replaced ?? 0) + (hash ?? 0) | 0;
+    const [isBinary, flags, value] = columnsOf(item);
+    database.run(
+      "INSERT INTO _log VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+      ...[++this.#position, id, revision, time, isBinary, flags, hash, this.#checksum, value],
+    );
+  }
+
+  #addView(collection: string): void {
+    const database = this.#database;
+    this.#collections.add(collection);
+    if (database.get("SELECT 1 FROM _collections WHERE collection = ?", collection)) return;
+    // SQLite ignores case in names, and reserves some.
+    const isTaken = (name: string) =>
+      /^sqlite_/i.test(name) || database.get("SELECT 1 FROM sqlite_master WHERE name = ? COLLATE NOCASE", name);
+    let view = collection;
+    for (let number = 2; isTaken(view); number++) view = `_${collection}_${number}`;
+    database.exec(collectionView(view, collection));
+    database.run("INSERT INTO _collections VALUES (?, ?)", collection, view);
+    if (view !== collection) this.warn(`warning: SQLite cannot name a view ${collection}, so it is called ${view}`);
+  }
+
+  #addPoint(period: number, { revision, time, complete_at, quota }: Stamp): void {
+    this.#latestTime = Math.max(this.#latestTime, time);
+    this.#database.run(
+      "INSERT INTO _points VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, 0)",
+      ...[period, this.#position, revision, revision, time, complete_at, quota, this.#checksum],
+    );
+  }
+
+  /**
+   * Corrects the times from a jump ahead that has ended. Those of an earlier process stay, because it may be this one
+   * that has started with a wrong clock.
+   */
+  #capTimes(now: number): void {
+    const { id, position } = this.#inherited;
+    this.#database.run("UPDATE _log SET time = ?1 WHERE position > ?2 AND time > ?1", now, position);
+    this.#database.run(
+      "UPDATE _points SET time = min(time, ?1), complete_at = min(complete_at, ?1) WHERE id > ?2 AND time > ?1",
+      ...[now, id],
+    );
+    this.#latestTime = now;
+    this.warn("warning: a clock was ahead, so the changes since then count as made now: check the clocks");
+  }
+
+  #commit(): void {
+    // SQLite would go on writing to a file that nobody can open.
+    if (ignoreErrors(() => statSync(this.path, { bigint: true }).ino) !== this.#inode) {
+      throw new ReportedError(`${this.path} was moved, deleted or replaced. Stop this command before you do that.`);
+    }
+    this.#database.exec("COMMIT");
+    this.#readLast();
+  }
+
+  #readLast(): void {
+    this.pruningClock = this.#database.get<{ clock: number | null }>("SELECT clock FROM _pruned")!.clock;
+    const last = this.last = this.#database.get<Point>("SELECT * FROM _points ORDER BY id DESC");
+    if (last === undefined) return;
+    this.period = this.#database.get("SELECT * FROM _periods WHERE id = ?", last.period);
+    [this.#position, this.#checksum] = [last.position, last.checksum];
+  }
+
+  #explained(error: unknown): unknown {
+    if (error instanceof ReportedError || (osCode(error) === null && !isDamage(error))) return error;
+    const advice = isDamage(error)
+      ? "It keeps what it has. Start again once the disk has room, and no other program is writing it. " +
+        "If `paxos verify` finds damage, follow into a new file"
+      : "Check that its directory exists, has room, and may be written by this user";
+    return new ReportedError(`Cannot write the archive ${this.path}: ${reasonOf(error)}. ${advice}.`, { cause: error });
+  }
+}
+
+/** Joins two sequences that are in key order. */
+function* paired(old: Iterable<Item>, items: Iterable<Item>): Generator<[string, Item | null, Item | null], void> {
+  const rest = old[Symbol.iterator]();
+  let next = rest.next();
+  for (const item of items) {
+    for (; !next.done && compareKeys(next.value.key, item.key) < 0; next = rest.next()) {
+      yield [next.value.key, next.value, null];
+    }
+    const before = !next.done && next.value.key === item.key ? next.value : null;
+    if (before) next = rest.next();
+    yield [item.key, before, item];
+  }
+  for (; !next.done; next = rest.next()) yield [next.value.key, next.value, null];
+}

@@ -1,0 +1,60 @@
+// The header of a machine's items names the machine, unless a restore has closed it.
+import { headerOf } from "../machine/program.ts";
+import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX } from "../store/machine_keys.ts";
+import { blockerOf, NO_LAYOUT, parseClosedHeader, parseLayout } from "../machine/deploys/layout.ts";
+import type { RunningMachine } from "../store/state_machine.ts";
+import { tryParse } from "../common/json.ts";
+import type { Backup, Item, Items } from "./item.ts";
+import { isRecurrenceKey } from "../machine/timers/recurrences.ts";
+import { DROPPED_KEY } from "../machine/timers/timer_rows.ts";
+import { IDEMPOTENCY_PREFIX } from "../machine/run/commands/kept_answers.ts";
+
+/** Returns the first item under the machine's prefix. That is the header, if there is one. */
+export function firstOfMachine(source: Pick<Items, "items">): Item | undefined {
+  return Iterator.from(source.items()).find(({ key }) => key.startsWith(MACHINE_PREFIX));
+}
+
+/** Returns whether nodes write this key by themselves, so that a machine without items may have it. */
+export function isBookkeeping(key: string): boolean {
+  return isTiedToState(key) || key.startsWith(FAILED_PREFIX) || key === DROPPED_KEY;
+}
+
+/**
+ * Returns whether a restore must delete this key if its source lacks it: a recurrence would run twice, a layout would
+ * describe other items, and a kept answer would confirm a command whose effect is gone.
+ */
+export function isTiedToState(key: string): boolean {
+  return isRecurrenceKey(key) || key === LAYOUT_KEY || key.startsWith(IDEMPOTENCY_PREFIX);
+}
+
+/** Returns the machine that a header names; `null` for any other item. */
+export function machineOf(item: Item | undefined): RunningMachine | null {
+  if (item?.key !== MACHINE_PREFIX) return null;
+  const { name, version } = (tryParse(item.value) ?? {}) as Record<string, unknown>;
+  const isValid = typeof name === "string" && typeof version === "number" && Number.isSafeInteger(version) &&
+    version > 0;
+  return isValid && headerOf({ name, version }) === item.value ? { name, version } : null;
+}
+
+/** Returns why a copy has no usable state of its machine, if so. Some backups of a machine lack `backup_machine`. */
+export function headerProblem({ backup_machine: name }: Backup["origin"], first: Item | undefined): string | null {
+  if (first?.key === MACHINE_PREFIX && parseClosedHeader(first.value) !== null) {
+    return "the state machine's keys were read during an unfinished restore";
+  }
+  return name === undefined || machineOf(first)?.name === name
+    ? null
+    : `the key ${MACHINE_PREFIX} does not name ${name}`;
+}
+
+/** Returns why `user`, with this build, cannot take over data of the same or an earlier version, if so. */
+export function layoutProblem(
+  user: string,
+  build: Parameters<typeof blockerOf>[0],
+  version: number,
+  layoutText: string | undefined,
+): string | null {
+  const layout = parseLayout(layoutText);
+  if (layoutText !== undefined && layout === NO_LAYOUT) return `its key ${LAYOUT_KEY} is damaged: use another backup`;
+  const found = blockerOf(build, version, layout);
+  return found?.kind === "mistake" ? `${user} could not use it, because ${found.text}: ${found.next}` : null;
+}

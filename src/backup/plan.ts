@@ -1,0 +1,219 @@
+// Compares items with the store, before anything is written.
+import { crc32 } from "node:zlib";
+import type { CallOptions, PaxosClient } from "../client/client.ts";
+import { compareKeys } from "../common/key_order.ts";
+import { itemTooLarge, keyError, MAX_KEYS, MAX_QUOTA_BYTES } from "../store/limits.ts";
+import { isHeld, namesHolder } from "./holders.ts";
+import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
+import { firstOfMachine } from "./machine_header.ts";
+import type { MachineRestore } from "./machine_restore.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../store/machine_keys.ts";
+import { actionOf, isRunnable } from "./restored_work.ts";
+import { Spool } from "./spool.ts";
+import { StoredLists } from "./stored_lists.ts";
+import { commonPrefix, describeStore, lookUp, pairedWith, type StoredItem } from "./store_contents.ts";
+import { isSameContent, pickAttributes, storedBytes } from "../store/rows/row.ts";
+import { REFUSALS } from "../store/refusals.ts";
+
+/**
+ * What to do with a key. `shrink` replaces a value with a smaller one. These keys stay as they are: `same` has the
+ * value already, `conflict` has another, `held` belongs to an election or a lock, and `expiring` is of a kind that
+ * backups omit.
+ */
+export type Action = "create" | "replace" | "shrink" | "delete" | "same" | "conflict" | "held" | "expiring";
+
+export const WRITES: readonly Action[] = ["delete", "shrink", "replace", "create"];
+
+/**
+ * What to do with one key. The item's value is empty if the input lacks the key. The revision is that of the stored
+ * key, and serves as the write's condition, because the key may become a lock before the write.
+ */
+export type Change = readonly [action: Action, item: Item, revision?: number | undefined];
+
+export interface PlanOptions extends CallOptions {
+  readonly overwrite: boolean;
+  /** Delete the keys with this prefix that the input lacks. */
+  readonly deletePrefix?: string;
+  readonly holdActions?: boolean;
+}
+
+export class Plan implements Disposable {
+  readonly counts: Record<Action, number> = {
+    ...{ create: 0, replace: 0, shrink: 0, delete: 0 },
+    ...{ same: 0, conflict: 0, held: 0, expiring: 0 },
+  };
+  /** The size of all writes in one transaction. */
+  bytes = 0;
+  /** Why the cluster cannot take the items; `null` if it can. */
+  problem: string | null = null;
+  /** The number of a machine's keys that are not deleted, because the source has no state of the machine. */
+  spared = 0;
+  /** One for each item of the source, in their order. */
+  readonly #actions: Action[] = [];
+  readonly #revisions: number[] = [];
+  readonly #others = new Spool<readonly [key: string, action: Action, revision: number, fingerprint: number]>();
+
+  constructor(private readonly source: Items) {}
+
+  /** The number of the source's items that the cluster needs. */
+  get items(): number {
+    return this.source.count;
+  }
+
+  get writes(): number {
+    return WRITES.reduce((sum, action) => sum + this.counts[action], 0);
+  }
+
+  /** Call this for each item of the source, and then for other keys with their stored values. */
+  add([action, item, revision]: Change, stored = ""): void {
+    if (this.#actions.length < this.source.count) {
+      this.#revisions.push(revision ?? 0);
+      this.#actions.push(action);
+    } else this.#others.add([item.key, action, revision ?? 0, fingerprintOf(stored)]);
+    this.counts[action]++;
+    if (WRITES.includes(action)) this.bytes += stepBytes(item);
+  }
+
+  /** Yields the keys that the source lacks, and then its own. */
+  *select(...wanted: Action[]): Generator<Change, void> {
+    for (const [key, action, revision] of this.#others) {
+      if (wanted.includes(action)) yield [action, { key, value: "" }, revision];
+    }
+    if (!this.#actions.some((action) => wanted.includes(action))) return;
+    let index = 0;
+    for (const item of this.source.items()) {
+      const action = this.#actions[index]!;
+      if (wanted.includes(action)) yield [action, item, this.#revisions[index]];
+      index++;
+    }
+  }
+
+  *deleted(): Generator<readonly [key: string, fingerprint: number], void> {
+    for (const [key, action, , fingerprint] of this.#others) if (action === "delete") yield [key, fingerprint];
+  }
+
+  [Symbol.dispose](): void {
+    this.#others[Symbol.dispose]();
+  }
+}
+
+/** A checksum that replaces a value in comparisons, so that the plan need not keep the values that it deletes. */
+export const fingerprintOf: (value: string) => number = crc32;
+
+/** Decides what to write, and whether the cluster can take it. Throws a `ReadError`. */
+export async function planWrites(
+  client: PaxosClient,
+  source: Items,
+  { overwrite, deletePrefix, holdActions = false, ...options }: PlanOptions,
+  onProgress?: OnProgress,
+  restore?: MachineRestore,
+): Promise<Plan> {
+  let { first, lookup } = await lookUp(client, source.items(), options, deletePrefix);
+  const status = await describeStore(client, first, options);
+  let { usage, machine } = status;
+  const header = machine && firstOfMachine(source);
+  if (machine && header && restore) {
+    const layout = Iterator.from(source.items()).find(({ key }) => key === LAYOUT_KEY)?.value;
+    restore.check(machine, header, layout);
+    source = restore.prepare(source, status, holdActions);
+    const replaces = overwrite && deletePrefix !== undefined && MACHINE_PREFIX.startsWith(deletePrefix);
+    await restore.close(replaces ? undefined : source);
+    // Commands or a migration may have run since the first read.
+    ({ first, lookup } = await lookUp(client, source.items(), options, deletePrefix));
+    ({ usage, machine = machine } = await describeStore(client, first, options));
+    restore.check(machine, header, layout);
+  }
+  const before = usage!;
+  let bytes = before.bytes;
+  let done = 0;
+  using owned = new DisposableStack();
+  const plan = owned.use(new Plan(source));
+  for (const item of source.items()) {
+    onProgress?.("comparing", done++, source.count);
+    const old = await lookup.find(item.key);
+    const mayReplace = overwrite || (header !== undefined && restore?.mayReplace(item.key) === true);
+    const action = item.key === header?.key ? "same" : actionFor(item, old, mayReplace);
+    plan.add([action, item, old?.revision]);
+    if (!WRITES.includes(action)) continue;
+    if (header && old && actionOf(old)?.held && isRunnable(actionOf(item))) plan.problem ??= RELEASES_ACTIONS;
+    bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
+    plan.problem ??= problemWith(item);
+  }
+  for (const old of restore?.staleRows ?? []) {
+    if (deletePrefix !== undefined && old.key.startsWith(deletePrefix)) continue;
+    plan.add(["delete", { key: old.key, value: "" }, old.revision], old.value);
+    bytes -= sizeOf(old);
+  }
+  const { lists = [] } = source;
+  const prefix = deletePrefix ?? commonPrefix(lists);
+  if (prefix !== undefined) {
+    const storedLists = new StoredLists(lists);
+    for await (const [old, item] of pairedWith(source, client, { ...options, prefix }, onProgress)) {
+      const isCovered = deletePrefix !== undefined || storedLists.add(old.key, item !== undefined);
+      if (item !== undefined || !isCovered) continue;
+      if (machine && !header && old.key.startsWith(MACHINE_PREFIX)) {
+        plan.spared++;
+        continue;
+      }
+      const action = actionForMissing(old);
+      plan.add([action, { key: old.key, value: "" }, old.revision], old.value);
+      if (action === "delete") bytes -= sizeOf(old);
+    }
+    plan.problem ??= storedLists.problem();
+    if (!overwrite && deletePrefix === undefined) plan.problem ??= storedLists.conflict();
+  }
+  if (bytes > Math.max(before.maxBytes, before.bytes)) plan.problem = tooFull(bytes, before.maxBytes);
+  const keys = before.keys + plan.counts.create - plan.counts.delete;
+  if (keys > Math.max(MAX_KEYS, before.keys)) {
+    plan.problem = `${REFUSALS.tooManyKeys(keys, MAX_KEYS).text}: ${REMOVE_KEYS}`;
+  }
+  owned.move();
+  return plan;
+}
+
+function actionFor(item: Item, old: StoredItem | undefined, overwrite: boolean): Action {
+  if (old === undefined) return namesHolder(item) ? "held" : "create";
+  const isSame = old.value === item.value && isSameContent(old, item);
+  if (isHeld(item) || isHeld(old)) return old.value === item.value ? "same" : "held";
+  // Overwrite an equal value too if it has got a lease since the backup, because it would otherwise expire.
+  if (isSame && (old.lease === undefined || !overwrite)) return "same";
+  return !overwrite ? "conflict" : sizeOf(item) < sizeOf(old) ? "shrink" : "replace";
+}
+
+function actionForMissing(old: StoredItem | undefined): Action {
+  return old !== undefined && isHeld(old) ? "held" : old?.lease === undefined ? "delete" : "expiring";
+}
+
+/** Decides again on changes whose conditions have failed. Throws a `ReadError`. */
+export async function reconsider(
+  client: PaxosClient,
+  changes: readonly Change[],
+  { overwrite, deletePrefix: _, ...options }: PlanOptions,
+): Promise<Change[]> {
+  const { lookup } = await lookUp(client, changes.map(([, item]) => item), options);
+  const decided: Change[] = [];
+  for (const [action, item] of changes.toSorted((a, b) => compareKeys(a[1].key, b[1].key))) {
+    const old = await lookup.find(item.key);
+    decided.push([action === "delete" ? actionForMissing(old) : actionFor(item, old, overwrite), item, old?.revision]);
+  }
+  return decided;
+}
+
+const RELEASES_ACTIONS = "it would release actions that the cluster holds: add --hold-actions, " +
+  "and release them afterwards if they should run";
+const REMOVE_KEYS = "remove keys from the file or the cluster";
+
+function tooFull(bytes: number, quota: number): string {
+  const raise = `raise it with paxos quota ${quotaFor(bytes, quota) / 1e6}MB`;
+  const advice = bytes > MAX_QUOTA_BYTES ? REMOVE_KEYS : `${REMOVE_KEYS}, or ${raise}`;
+  return `the store would hold ${bytes} bytes, and ${quota} is the limit: ${advice}`;
+}
+
+function problemWith(item: Item): string | null {
+  const invalid = keyError(item.key);
+  return invalid === null ? itemTooLarge(item) : `${item.key}: ${invalid}`;
+}
+
+export function sizeOf(item: Item): number {
+  return storedBytes(item.key, item.value, pickAttributes(item));
+}

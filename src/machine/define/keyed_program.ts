@@ -1,0 +1,94 @@
+import { declaredBuildId } from "../deploys/build_id.ts";
+import { IndexLayer } from "../indexes/layer.ts";
+import { IndexOverlay } from "../indexes/overlay.ts";
+import { type Program, PROGRAM_INTERFACE } from "../program.ts";
+import { Workspace } from "../run/workspace.ts";
+import { isRecurrenceKey } from "../timers/recurrences.ts";
+import { tryParse } from "../../common/json.ts";
+import { Contents } from "../../store/rows/contents.ts";
+import { declaredActions } from "../actions/conversions.ts";
+import { Handlers } from "./handlers.ts";
+import { unchangedSince } from "../migrations/call_changes.ts";
+import { Page } from "../migrations/page.ts";
+import { changesOlderTimers, TimerCall } from "../migrations/timer_versions.ts";
+import { periodsOf } from "../timers/recurring.ts";
+import { timersOf } from "../timers/timers.ts";
+import type { Catalog } from "./catalog.ts";
+import { describeSchemas } from "./item_schemas.ts";
+import { repair } from "./repair.ts";
+
+const COMMENTS_AND_LAYOUT = /\/\*[^]*?\*\/|\/\/.*|[\s;,'"{}]/g;
+
+function sourceOf(functions: object = {}): string {
+  return Object.entries(functions).sort(([a], [b]) => a < b ? -1 : 1).join("\n").replace(COMMENTS_AND_LAYOUT, "");
+}
+
+/** Returns a machine as a node calls it. */
+export function createProgram(catalog: Catalog): Program {
+  const { definition, build, calls } = catalog;
+  const { name, buildId, timeLimitMs, idempotencyTtlMs, cutsLongArguments = false } = definition;
+  const handlers = new Handlers(definition);
+  const commands = Object.keys(definition.commands);
+  return {
+    interface: PROGRAM_INTERFACE,
+    name,
+    timeLimitMs,
+    idempotencyTtlMs,
+    cutsLongArguments,
+    names: { commands, queries: Object.keys(definition.queries ?? {}) },
+    build,
+    buildId: buildId && declaredBuildId(buildId),
+    calls: {
+      oldest: calls.oldest,
+      lastChange: calls.changed.at(-1) ?? 0,
+      unchangedSince: (...call) => unchangedSince(calls.changes, ...call),
+      changedIn: (table, name) => calls.changedIn(table, name),
+      convert: calls.convert,
+      canRunTimer: (value, deploy, steps) => {
+        const name = new TimerCall(calls, deploy, tryParse(value)).nameAfter(steps);
+        return name !== null && calls.isCurrent("commands", name);
+      },
+      changesOlderTimers: (name, version) =>
+        calls.isCurrent("commands", name) && changesOlderTimers(calls, build, name, version),
+    },
+    actions: declaredActions(catalog, build),
+    code: {
+      commands: calls.names.commands.toSorted(),
+      queries: calls.names.queries.toSorted(),
+      source: sourceOf(definition.commands) + sourceOf(definition.queries) +
+        Object.values(calls.changes).flatMap(Object.entries).map(([name, change]) => name + sourceOf(change ?? {}))
+          .join(),
+      indexSource: sourceOf(
+        Object.fromEntries([...catalog.indexFunctions.keys()].map(({ fullName, keyOf }) => [fullName, keyOf])),
+      ),
+    },
+    migrate: (keys, place) => new Page(catalog, keys, place).run(),
+    indexes: [...catalog.indexFunctions.values()],
+    collections: [...catalog.collections.keys()],
+    checks: catalog.checks,
+    describeSchemas: () =>
+      [...catalog.collections.values()].map(({ schemas }) => schemas && describeSchemas(schemas)).join(),
+    repair: (keys, key, value) => repair(catalog, keys, key, value),
+    recurring: periodsOf(definition.commands, definition.recurring),
+    hasCommand: (name) => calls.isCurrent("commands", name) || calls.isRenamed(name),
+    command(keys, command, place) {
+      const collections = catalog.open(keys);
+      if (command.timer !== undefined) {
+        // The nodes schedule a recurring command themselves, so it counts as a call of the file's own version.
+        const deploy = isRecurrenceKey(command.timer) ? {} : catalog.deployIn(keys);
+        const call = new TimerCall(calls, deploy, tryParse(command.value!)).in(calls.version, build.steps);
+        if (call === null) keys.defer("the timer is from an earlier version, and has no conversion: add one to calls");
+        command = { ...command, value: JSON.stringify(call) };
+      }
+      return handlers.command(collections, command, place, timersOf(keys, catalog, commands, place));
+    },
+    query: (keys, key, place, taker) => handlers.query(catalog.open(keys), key, place, taker),
+    inspect(saved) {
+      const { rows } = new Contents();
+      rows.load(saved);
+      const keys = new Workspace(rows, false, Infinity);
+      keys.indexes = new IndexOverlay({ open: () => new IndexLayer() }, keys, saved.map(([key]) => key));
+      return catalog.open(keys);
+    },
+  };
+}

@@ -1,0 +1,67 @@
+import { fromJson } from "../../common/json.ts";
+import { blockerOf, isClosedBy, versionIn } from "../deploys/layout.ts";
+import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import type { Keys } from "../program.ts";
+import { describeThrown } from "../run/machine_errors.ts";
+import { invalidArgument, quote } from "../../store/refusals.ts";
+import { ConvertingItems } from "../migrations/converting_items.ts";
+import type { Catalog } from "./catalog.ts";
+import { checkSchemas } from "./indexed_items.ts";
+import { decodeKey, encodeKey } from "./key_encoding.ts";
+import { toJson } from "./plain_json.ts";
+import { entryOf } from "../indexes/index_entry.ts";
+
+/** Replaces or deletes an item. The value has the shape of the stored one, so a halted migration still converts it. */
+export function repair(catalog: Catalog, keys: Keys, key: string, value: string | null): void {
+  const { build, collections } = catalog;
+  const [name, id] = itemAt(key);
+  // The items of a collection that the file no longer declares can still be deleted.
+  if (!key.startsWith(MACHINE_PREFIX) || name === "" || (value !== null && !(collections.has(name) && isEncoded(id)))) {
+    throw invalidArgument(
+      `${quote(key)} is not the key of an item: copy one from paxos kv list ${MACHINE_PREFIX}COLLECTION/`,
+    );
+  }
+  const text = value === null ? null : normalized(value);
+  const layout = catalog.layoutIn(keys);
+  const items = new ConvertingItems(keys, name, build, layout.steps);
+  const declared = collections.get(name)?.indexes ?? [];
+  if (text === null) return items.write(id, null);
+  if (items.stored(id) === null && layout.steps.some(({ target }) => target === name)) {
+    throw invalidArgument(
+      `${quote(key)} does not exist, so its version is unknown: add it once the migration has finished`,
+    );
+  }
+  const version = versionIn(keys.get(MACHINE_PREFIX)) ?? build.version;
+  keys.set(key, text);
+  // This build's schemas and index functions do not fit the item yet.
+  if (blockerOf(build, version, layout) !== null || isClosedBy(layout.steps, name)) return;
+  try {
+    const converted = items.converted(id, text);
+    checkSchemas(collections.get(name)!, id, converted);
+    for (const index of declared) entryOf(index, id, converted);
+  } catch (error) {
+    const failure = collections.get(name)!.schemas ? "does not fit, or cannot be" : "cannot be";
+    throw invalidArgument(
+      `the value ${failure} converted or indexed, so give it the stored shape: ${describeThrown(error)}`,
+    );
+  }
+}
+
+/** Splits a key under the machine's prefix. The collection is empty unless the key is in one. */
+export function itemAt(key: string): readonly [collection: string, id: string] {
+  const [, name = "", id = ""] = /^([a-zA-Z][\w-]*)\/(.*)$/s.exec(key.slice(MACHINE_PREFIX.length)) ?? [];
+  return [name, id];
+}
+
+export function isEncoded(id: string): boolean {
+  const key = decodeKey(id);
+  return [key].flat().every((part) => typeof part === "string" || Number.isSafeInteger(part)) && encodeKey(key) === id;
+}
+
+function normalized(value: string): string {
+  try {
+    return toJson(fromJson(value));
+  } catch {
+    throw invalidArgument(`an item must be plain JSON, and ${quote(value)} is not: put text in double quotes`);
+  }
+}

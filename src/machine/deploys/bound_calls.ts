@@ -1,0 +1,25 @@
+import type { Workspace } from "../run/workspace.ts";
+import type { Program } from "../program.ts";
+import type { Call } from "../run/call.ts";
+
+/**
+ * Passes a call to `run`, converted to the data's version if it is bound to an older one, or throws (C16 in safety.md).
+ */
+export function runBound(
+  { calls }: Program,
+  keys: Workspace,
+  { kind, text, unbound, binding }: Call,
+  run: (call: string) => string | undefined,
+): string | undefined {
+  if (binding === null) return run(text);
+  const { since, version } = binding;
+  const current = keys.dataVersion;
+  if (current < since) {
+    keys.defer(
+      `the call needs version ${since} of the state machine, and the data has version ${current}: ` +
+        "try again once the deploy has reached a majority",
+    );
+  }
+  if (current <= version) return run(unbound);
+  return calls.convert(kind === "query" ? "queries" : "commands", unbound, version, run);
+}

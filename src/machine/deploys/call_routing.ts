@@ -1,0 +1,255 @@
+// During a deploy, members have different files. Their heartbeats say what each can run, so that calls, the leadership
+// and the lease can move to a node that can run them. Heartbeats are only hints: a proposer checks its own file, and
+// if it cannot run a command, puts the refusal in its entry.
+import type { Hello } from "../../protocol/messages.ts";
+import type { Update } from "../../store/entry.ts";
+import { fnv1a } from "../../common/hash.ts";
+import { isMigration } from "../run/maintenance_updates.ts";
+import { unavailable } from "./data_version.ts";
+import { Call, callOf, isCommand } from "../run/call.ts";
+import type { Blocker } from "./layout.ts";
+import type { Program } from "../program.ts";
+import { type Refusal, REFUSALS } from "../../store/refusals.ts";
+import { DENO } from "../../protocol/heartbeat.ts";
+import { indexRank } from "../indexes/index_health.ts";
+import type { Rollout } from "./rollout.ts";
+import { fileFindings } from "./rollout_report.ts";
+import type { BackgroundWork } from "../run/background_work.ts";
+import type { CallType } from "../../protocol/activity.ts";
+import type { KeyedNode } from "../run/runtime_node.ts";
+import type { Routing } from "../run/runtime.ts";
+import { shortName } from "../run/call_names.ts";
+import { UnboundCalls } from "./unbound_calls.ts";
+import { builtInOf } from "../run/built_ins.ts";
+
+/** A heartbeat stays valid for seconds after its sender dies, so a redirecting node asks for new ones this often. */
+const PROBE_INTERVAL_MS = 250;
+/** A peer gets no calls once it has left this many of those requests unanswered. */
+const MAX_UNANSWERED = 4;
+
+type File = NonNullable<Hello["file"]>;
+type Member = Pick<Hello, "build" | "file">;
+
+function describeFile({ code, build }: Program): File {
+  const calls = { commands: code.commands.map(fnv1a), queries: code.queries.map(fnv1a) };
+  const data = [build.version, build.oldest, Object.keys(build.indexes).sort(), build.steps.map(({ id }) => id)];
+  return {
+    shape: fnv1a(JSON.stringify([calls, data])),
+    source: fnv1a(code.source),
+    indexSource: fnv1a(code.indexSource),
+    calls,
+  };
+}
+
+/** @internal */
+export class CallRouting implements Routing {
+  readonly unbound: UnboundCalls;
+  readonly #file: File;
+  readonly #unanswered = new Map<string, number>();
+  #probedAtMs = -Infinity;
+
+  constructor(
+    private readonly node: KeyedNode,
+    private readonly rollout: Rollout,
+    private readonly background: BackgroundWork,
+  ) {
+    this.unbound = new UnboundCalls(node);
+    this.#file = describeFile(node.state.runner.program);
+  }
+
+  tell(known: Hello | null): Pick<Hello, "file"> {
+    const { calls: _, ...hashes } = this.#file;
+    return { file: known?.file?.shape === hashes.shape ? hashes : this.#file };
+  }
+
+  heard(peer: string): void {
+    this.#unanswered.delete(peer);
+  }
+
+  differsFrom(peer: string): boolean {
+    const hello = this.node.heartbeats.of(peer);
+    if (hello === null) return false;
+    // A mistake can be in an index function, which `shape` does not cover.
+    const hasMistake = hello.build?.hasMistake || this.rollout.blocker?.kind === "mistake";
+    return hello.file?.shape !== this.#file.shape || hasMistake || hello.build?.wantsLease === true ||
+      this.#compareIndexes(peer) !== 0 ||
+      (hello.build?.id !== this.node.state.runner.program.buildId && this.rollout.files.hasStepsAhead);
+  }
+
+  get isMixed(): boolean {
+    return this.node.peers.some((peer) => this.differsFrom(peer));
+  }
+
+  /** Ignores a peer on another runtime: Deno and Node.js strip types differently, so their source texts differ. */
+  hasOtherSource(peer: string): boolean {
+    const { options, state: { runner } } = this.node;
+    const { build, file, runtime = DENO } = this.node.heartbeats.of(peer) ?? {};
+    return build?.version === runner.program.build.version && runtime === (options.runtime ?? DENO) &&
+      (file?.source !== this.#file.source || file.indexSource !== this.#file.indexSource);
+  }
+
+  /** Returns a positive number if the peer can read more of its indexes than this node, and a negative one if fewer. */
+  #compareIndexes(peer: string): number {
+    return indexRank(this.node.heartbeats.of(peer)?.build) - indexRank(this.rollout.indexes);
+  }
+
+  /** Returns `undefined` if the names are unknown. */
+  #callsOf({ file }: Member): File["calls"] {
+    return file?.shape === this.#file.shape ? this.#file.calls : file?.calls;
+  }
+
+  /** Returns the names in a call that a file is known to lack. */
+  #missing(calls: File["calls"], call: Call): string[] {
+    const known = calls?.[call.kind === "query" ? "queries" : "commands"];
+    return known === undefined
+      ? []
+      : call.names.filter((name) => !name.startsWith(".") && !known.includes(fnv1a(name)));
+  }
+
+  #has(calls: File["calls"], call: Call): boolean {
+    return this.#missing(calls, call).length === 0;
+  }
+
+  #canRun(peer: string, call: Call): boolean {
+    const hello = this.node.heartbeats.of(peer)!;
+    return this.rollout.files.fitsData(hello) && this.#has(this.#callsOf(hello), call);
+  }
+
+  #runsHere(update: Update): boolean {
+    // A migration that closes the machine does so on every node, so a peer could not run the call either.
+    return (this.rollout.blockerFor(update)?.kind ?? "closed") === "closed" &&
+      this.#has(this.#file.calls, callOf(update));
+  }
+
+  hasWorkBeyond(peer: string): boolean {
+    if (!this.differsFrom(peer)) return false;
+    const waiting = [this.background.first, ...this.node.proposals.all.map(({ update }) => update)];
+    return waiting.some((update) => update !== undefined && this.#mustKeepFrom(peer, update));
+  }
+
+  #mustKeepFrom(peer: string, update: Update): boolean {
+    if (isMigration(update)) return this.rollout.unreadyPeers.includes(peer);
+    if (!isCommand(update) || !this.#runsHere(update)) return false;
+    return this.#compareIndexes(peer) < 0 || !this.#canRun(peer, callOf(update));
+  }
+
+  /** A master redirects a command only to a peer to which it will hand over its lease. */
+  peerForCommand(update: Update, self: { readonly isMaster: boolean }): string | null {
+    if (!this.isMixed || !isCommand(update)) return null;
+    const isEligible = (peer: string): boolean => !self.isMaster || this.compareAsMaster(peer) > 0;
+    return this.#pick(callOf(update), this.#runsHere(update), isEligible);
+  }
+
+  peerForQuery(text: string): string | null {
+    if (!this.isMixed) return null;
+    const call = new Call("query", text);
+    const runsHere = (this.rollout.blocker?.kind ?? "closed") === "closed" && this.#has(this.#file.calls, call);
+    return this.#pick(call, runsHere, () => true);
+  }
+
+  /**
+   * Picks the peer to which to redirect a call. Even a call that `runsHere` goes to a peer that can read more of its
+   * indexes, because only running the call shows which indexes it needs.
+   */
+  #pick(call: Call, runsHere: boolean, isEligible: (peer: string) => boolean): string | null {
+    const { env, peers, resendMs } = this.node;
+    const silenceOf = (peer: string): number => this.#unanswered.get(peer) ?? 0;
+    const able = peers.filter((peer) => !runsHere || this.#compareIndexes(peer) > 0)
+      .filter((peer) => this.#isOtherVoter(peer) && isEligible(peer) && this.#canRun(peer, call));
+    if (able.length === 0) return null;
+    if (env.now() - this.#probedAtMs >= Math.max(PROBE_INTERVAL_MS, resendMs)) {
+      this.#probedAtMs = env.now();
+      for (const peer of able) {
+        this.#unanswered.set(peer, silenceOf(peer) + 1);
+        this.node.heartbeats.ask(peer);
+      }
+    }
+    able.sort((a, b) => this.#compareIndexes(b) - this.#compareIndexes(a) || silenceOf(a) - silenceOf(b));
+    return able.find((peer) => silenceOf(peer) < MAX_UNANSWERED) ?? null;
+  }
+
+  #isOtherVoter(peer: string): boolean {
+    const hello = this.differsFrom(peer) ? this.node.heartbeats.of(peer) : null;
+    return hello !== null && hello.outvotedAt === undefined && this.node.state.members.isVoter(peer, hello.memory);
+  }
+
+  /**
+   * The better master is a node that can switch the version, then one whose file fits the data, then one that can read
+   * more of its indexes, and then one that has all the other's commands and more. This order does not depend on the
+   * load, so the lease does not move back and forth.
+   */
+  compareAsMaster(peer: string): number {
+    const hello = this.node.heartbeats.of(peer);
+    if (hello?.mode !== "master" || !this.#isOtherVoter(peer)) return 0;
+    const { version, isEmpty } = this.node.state.dataVersion;
+    const switches = ({ build }: Member): boolean => build?.wantsLease === true && (isEmpty || build.version > version);
+    const own = this.rollout.tell();
+    if (switches(hello) || switches(own)) return Number(switches(hello)) - Number(switches(own));
+    const fits = this.rollout.files.fitsData(own);
+    if (!fits || !this.rollout.files.fitsData(hello)) return Number(this.rollout.files.fitsData(hello)) - Number(fits);
+    if (this.#compareIndexes(peer) !== 0) return this.#compareIndexes(peer);
+    const ours = new Set(this.#file.calls?.commands);
+    const theirs = new Set(this.#callsOf(hello)?.commands ?? ours);
+    return Number(theirs.isSupersetOf(ours)) - Number(ours.isSupersetOf(theirs));
+  }
+
+  /**
+   * This node's blocker if no member can run calls; otherwise `null`. Waiting does not help then, so the blocker gets
+   * the advice of the finding `no_usable_file`.
+   */
+  get #blockerOfAll(): Blocker | null {
+    const { blocker } = this.rollout;
+    if (blocker === null || this.rollout.files.isUninformed) return null;
+    const [finding] = fileFindings(this.node, this.rollout, []);
+    return finding?.code === "no_usable_file" ? { ...blocker, next: finding.next } : null;
+  }
+
+  refusalOfQuery(text: string): Refusal | null {
+    const blocker = this.#blockerOfAll;
+    return blocker === null ? this.#refusalOfName(new Call("query", text)) : unavailable(blocker);
+  }
+
+  /** Returns the refusal of a call whose name this node lacks, unless all members are known to lack it. */
+  #refusalOfName(call: Call): Refusal | null {
+    const { name: self, peers } = this.node;
+    const { isUninformed } = this.rollout.files;
+    if (!isUninformed && !this.isMixed) return null;
+    const missing = this.#missing(this.#file.calls, call);
+    const isDeployed = (name: string): boolean =>
+      peers.some((peer) =>
+        this.differsFrom(peer) && !this.#missing(this.#callsOf(this.node.heartbeats.of(peer)!), call).includes(name)
+      );
+    if (missing.length === 0 || !(isUninformed || missing.every(isDeployed))) return null;
+    const text = `the file of node ${self} lacks ${shortName(missing[0]!)}, which another member may have`;
+    return REFUSALS.unavailable(`${text}: try again once all have the same file`);
+  }
+
+  /**
+   * A name that a peer has refused as unknown is part of a deploy if this node's file has it. Only the response says
+   * so, because the replicated result must not depend on this node's file.
+   */
+  codeForClient(code: string, kind: CallType, call: string): string {
+    if (code !== "unknown_name") return code;
+    const known = this.node.state.runner.program.names[kind];
+    const { names } = new Call(kind === "queries" ? "query" : "command", call);
+    return names.every((name) => known.includes(name)) ? "awaits_upgrade" : code;
+  }
+
+  /** Returns why this node must not run a query, apart from the reasons that the replica itself knows. */
+  screenQuery(call: Call): Refusal | null {
+    if (call.form === "reserved") return null;
+    const { safeguard } = this.rollout;
+    if (safeguard !== null) return unavailable(safeguard);
+    return this.node.state.dataVersion.blocker === null ? this.unbound.screen(call) : null;
+  }
+
+  /** Returns why this node must not run a command or timer now. */
+  refusalOf(update: Update): Refusal | null {
+    const blocker = this.rollout.blockerFor(update);
+    if (blocker === null) return this.unbound.screen(callOf(update)) ?? this.#refusalOfName(callOf(update));
+    // A repair must not be refused as `unavailable`. Its client would repeat it, and after the migration it would store
+    // the item's old shape in the new version.
+    if (builtInOf(callOf(update))?.inMigration === "if halted") return REFUSALS.untimelyRepair(blocker);
+    return unavailable(this.#blockerOfAll ?? blocker);
+  }
+}

@@ -1,0 +1,62 @@
+import { type Refusal, REFUSALS } from "../../store/refusals.ts";
+import type { Store } from "../../store/store.ts";
+import { type Blocker, blockerOf, type Layout, parseClosedHeader, parseLayout, versionIn } from "./layout.ts";
+import type { Program } from "../program.ts";
+import { mayConvert } from "./deploy_record.ts";
+
+/**
+ * How this node's file relates to the stored data. It differs between nodes, so applying an output may use only
+ * `version`.
+ */
+export interface DataVersion {
+  /** The data's version, which is the same on every replica. During a restore, it is the version from before. */
+  readonly version: number;
+  readonly layout: Layout;
+  /** Whether the machine has never written anything. It then takes any version without a migration. */
+  readonly isEmpty: boolean;
+  readonly isRestoring: boolean;
+  readonly blocker: Blocker | null;
+}
+
+const STARTING: Blocker = {
+  kind: "newer",
+  text: "the state machine has not started yet",
+  next: "wait until a majority has the same file, and see paxos status",
+};
+
+const OTHER_BUILD: Blocker = {
+  kind: "other",
+  text: "another build of the same version is migrating the data",
+  next: "wait for the migration, or give this build to a majority, beginning with any node that has an older version",
+};
+
+export function unavailable({ text, next }: Blocker): Refusal {
+  return REFUSALS.unavailable(`${text}: ${next}`);
+}
+
+/** Returns a cached reader. `ownHeader` has the version of data without a header. */
+export function dataVersionReader(store: Store, ownHeader: string, program: Program): () => DataVersion {
+  let known: { header: string | undefined; row: string | undefined; data: DataVersion } | undefined;
+  return () => {
+    const { header, layout: row } = store.contents.machine;
+    if (known !== undefined && known.header === header && known.row === row) return known.data;
+    const isEmpty = header === undefined;
+    const version = versionIn(header) ?? (parseClosedHeader(header)?.version || versionIn(ownHeader)!);
+    const isRestoring = !isEmpty && versionIn(header) === null;
+    const layout = parseLayout(row);
+    const found = isRestoring ? null : blockerOf(program.build, version, layout);
+    const isOther = !isRestoring && (found?.kind ?? "closed") === "closed" && !mayConvert(layout, program.buildId);
+    const blocker = isOther ? OTHER_BUILD : found !== null && isEmpty ? STARTING : found;
+    known = { header, row, data: { version, layout, isEmpty, isRestoring, blocker } };
+    return known.data;
+  };
+}
+
+/** Returns what a build has to do next. A switch also needs the consent of a majority. */
+export function dueWork({ isEmpty, isRestoring, blocker, layout }: DataVersion): "switch" | "page" | null {
+  if (isRestoring || blocker?.kind === "older" || blocker?.kind === "other" || blocker?.kind === "mistake") {
+    return null;
+  }
+  if (isEmpty || blocker?.kind === "newer") return "switch";
+  return layout.steps.length > 0 ? "page" : null;
+}

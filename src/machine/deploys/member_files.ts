@@ -1,0 +1,77 @@
+import type { Hello } from "../../protocol/messages.ts";
+import type { KeyedNode } from "../run/runtime_node.ts";
+import { mayConvert } from "./deploy_record.ts";
+import { NO_BUILD_ID } from "./build_id.ts";
+import { indexRank } from "../indexes/index_health.ts";
+
+/** How long after its start a node expects each peer's first heartbeat, in units of `syncIntervalMs`. */
+const FIRST_HEARTBEAT_INTERVALS = 3;
+
+export const SET_BUILD_ID = "set the machine's option buildId to text that changes with the code, such as the commit";
+
+/**
+ * Compares the members' files, as their heartbeats describe them, with the machine's data.
+ *
+ * @internal
+ */
+export class MemberFiles {
+  /** When this node began to run its file. */
+  #startedAtMs: number | undefined;
+  /** Whether the data has had this file's version, with no steps left, since the node has started. */
+  #hasBeenDeployed = false;
+
+  constructor(private readonly node: KeyedNode) {}
+
+  /** Call this whenever the state has changed. */
+  review(): void {
+    const { blocker, isRestoring } = this.node.state.dataVersion;
+    this.#startedAtMs ??= this.node.env.now();
+    this.#hasBeenDeployed ||= blocker === null && !isRestoring && this.node.hasVote && !this.hasStepsAhead;
+  }
+
+  /** Returns whether a member's file can run calls on the data. */
+  fitsData({ build }: Pick<Hello, "build">): boolean {
+    const data = this.node.state.dataVersion;
+    return build?.version === data.version && !build.hasMistake && mayConvert(data.layout, build.id);
+  }
+
+  /** Whether a peer can run calls, with all its indexes. */
+  get hasServingPeer(): boolean {
+    return this.node.peers.some((peer) => {
+      const hello = this.node.heartbeats.of(peer);
+      return hello !== null && this.fitsData(hello) && indexRank(hello.build) === 0;
+    });
+  }
+
+  /** Whether this node has just started, and still expects the first heartbeat of a peer. */
+  get isUninformed(): boolean {
+    const { env, heartbeats, peers, settings } = this.node;
+    return env.now() - (this.#startedAtMs ?? -Infinity) < FIRST_HEARTBEAT_INTERVALS * settings.syncIntervalMs &&
+      peers.some((peer) => heartbeats.last(peer) === null);
+  }
+
+  /** The latest version in this node's file that converts items or calls, or 0. */
+  get lastConversion(): number {
+    const { build, calls } = this.node.state.runner.program;
+    return Math.max(build.steps.at(-1)?.version ?? 0, calls.lastChange);
+  }
+
+  /**
+   * Whether this node has conversions to deploy, and would count any peer with its version as having the same ones.
+   * Those that the restore of an older backup brings back are no deploy.
+   */
+  get lacksBuildId(): boolean {
+    const { options, peers, state, state: { runner: { program: { build, buildId } } } } = this.node;
+    if (!options.isEmbedded || buildId !== undefined || peers.length === 0 || this.#hasBeenDeployed) return false;
+    // Once a build without an ID has begun the steps, stopping the nodes would only cause an outage.
+    const { version, layout } = state.dataVersion;
+    return this.hasStepsAhead && !(version === build.version && layout.deploy?.buildId === NO_BUILD_ID);
+  }
+
+  /** Whether this node's file has conversions, of items or calls, that have yet to take effect on the data. */
+  get hasStepsAhead(): boolean {
+    const { layout, version, isEmpty } = this.node.state.dataVersion;
+    return !isEmpty &&
+      (this.lastConversion > version || layout.steps.length > 0);
+  }
+}

@@ -1,0 +1,178 @@
+import type { Hello } from "../../protocol/messages.ts";
+import type { Update } from "../../store/entry.ts";
+import { isMaintenance, isMigration, type MaintenanceUpdate, migrationUpdate } from "../run/maintenance_updates.ts";
+import { dueWork } from "./data_version.ts";
+import type { Blocker } from "./layout.ts";
+import type { Build } from "../program.ts";
+import type { KeyedNode } from "../run/runtime_node.ts";
+import { Builds } from "./builds.ts";
+import { isSameBuild } from "./build_id.ts";
+import { callOf } from "../run/call.ts";
+import { builtInOf } from "../run/built_ins.ts";
+import { IndexHealth, indexRank, type IndexState } from "../indexes/index_health.ts";
+import { BuildTrial } from "./build_trial.ts";
+import { tellCollections } from "./lost_collections.ts";
+import { MemberFiles, SET_BUILD_ID } from "./member_files.ts";
+import { MigrationFailures } from "./migration_failures.ts";
+
+const MIGRATING: Blocker = {
+  kind: "closed",
+  text: "a migration is running, and may convert the item at any time",
+  next: "wait until that has finished or failed, and see paxos status",
+};
+
+/** It counts as a mistake, so that peers route calls around the node, and do not count it as ready. */
+export const ON_TRIAL: Blocker = {
+  kind: "mistake",
+  text: "the node's new file is not known to fit the data",
+  next: "try again, and see paxos status",
+};
+
+const NO_BUILD_ID: Blocker = {
+  kind: "mistake",
+  text: "its version converts items or calls, and an embedded node has no buildId by default",
+  next: SET_BUILD_ID,
+};
+
+/** The part of a heartbeat's `build` that changes while the node runs. Peers route calls and the lease by it. */
+type BuildStatus = Readonly<{ hasMistake: boolean; wantsLease: boolean; indexState: IndexState }>;
+
+/**
+ * Decides when a machine switches its version and runs its pages, and which calls this node can run.
+ *
+ * @internal
+ */
+export class Rollout {
+  readonly indexes: IndexHealth;
+  readonly files: MemberFiles;
+  readonly failures: MigrationFailures;
+  readonly trial: BuildTrial;
+  #announced: BuildStatus = { hasMistake: false, wantsLease: false, indexState: "ready" };
+
+  constructor(protected readonly node: KeyedNode) {
+    this.indexes = new IndexHealth(node);
+    this.files = new MemberFiles(node);
+    this.failures = new MigrationFailures(node);
+    this.trial = new BuildTrial(node, this.files);
+  }
+
+  get #build(): Build {
+    return this.node.state.runner.program.build;
+  }
+
+  /** Why this node's file cannot run the machine's calls now; `null` if it can. */
+  get blocker(): Blocker | null {
+    return this.safeguard ?? this.node.state.dataVersion.blocker;
+  }
+
+  /** Why this node holds back a file that could use the data, now or after a switch; `null` if it does not. */
+  get safeguard(): Blocker | null {
+    const { state } = this.node;
+    if (this.files.lacksBuildId) {
+      const { blocker, isRestoring } = state.dataVersion;
+      if (!isRestoring && blocker?.kind !== "older" && blocker?.kind !== "mistake") return NO_BUILD_ID;
+    }
+    return this.trial.holdsCalls ? ON_TRIAL : null;
+  }
+
+  /** Whether timers and a switch must wait for this node's indexes, or be left to a peer. */
+  get awaitsIndexes(): boolean {
+    const { indexState } = this.indexes;
+    return indexState === "building" ||
+      (indexState === "failed" && (this.files.hasServingPeer || this.files.isUninformed));
+  }
+
+  tell(known: Hello | null = null): Pick<Hello, "build"> {
+    const { buildId: id } = this.node.state.runner.program;
+    return {
+      build: {
+        version: this.#build.version,
+        ...(id && { id }),
+        lastConversion: this.files.lastConversion,
+        ...tellCollections(this.node, known),
+        ...this.trial.tell(),
+        ...this.#status,
+      },
+    };
+  }
+
+  get #status(): BuildStatus {
+    const { blocker, indexes: { indexState } } = this;
+    const wantsLease = this.work === "switch" && this.node.env.now() >= (this.failures.current?.leaseAtMs ?? -Infinity);
+    return { hasMistake: blocker?.kind === "mistake", indexState, wantsLease };
+  }
+
+  /** Sends heartbeats at once if the peers must route differently. Returns whether `hasMistake` has changed. */
+  announce(): boolean {
+    this.files.review();
+    this.indexes.review();
+    this.trial.review();
+    const known = this.#announced;
+    const { hasMistake, wantsLease, indexState } = this.#announced = this.#status;
+    const isNews = hasMistake !== known.hasMistake || wantsLease !== known.wantsLease ||
+      indexState !== known.indexState;
+    if (isNews) this.node.heartbeats.renew();
+    return hasMistake !== known.hasMistake;
+  }
+
+  /** The peers that are not known to be ready for this node's version. */
+  get unreadyPeers(): readonly string[] {
+    const { name: self, state: { members } } = this.node;
+    return members.names.filter((name) => {
+      if (name === self) return false;
+      const theirs = this.node.heartbeats.of(name)?.build;
+      if (
+        theirs?.version !== this.#build.version || theirs.hasMistake ||
+        this.isOtherBuild(theirs.id, theirs.lastConversion)
+      ) {
+        return true;
+      }
+      // A peer's unreadable index delays the switch only while some peer can still run calls. Once no member serves the
+      // old version, waiting for that index would make all calls unavailable.
+      return indexRank(theirs) < 0 && this.files.hasServingPeer;
+    });
+  }
+
+  /** Returns whether a peer with this node's version might convert the data differently. */
+  protected isOtherBuild(id: string | undefined, lastConversion = 0): boolean {
+    const { node, node: { state: { runner: { program } } } } = this;
+    const { version, isEmpty } = node.state.dataVersion;
+    const migrates = this.files.hasStepsAhead || (!isEmpty && lastConversion > version);
+    return !isSameBuild(id, program.buildId) && migrates &&
+      !new Builds(node, this.#build.version).arePerHost;
+  }
+
+  /**
+   * The migration work that is due on this node. A switch waits until a majority is ready for the new version, so that
+   * every quorum has a node that can run calls.
+   */
+  get work(): "switch" | "page" | null {
+    const { state, state: { clusterId, members } } = this.node;
+    if (clusterId === undefined) return null;
+    const work = dueWork(state.dataVersion);
+    if (work === null || this.safeguard !== null) return null;
+    if (work === "page") return work;
+    if (this.awaitsIndexes) return null;
+    const { unreadyPeers } = this;
+    return members.hasQuorum((name) => !unreadyPeers.includes(name)) ? work : null;
+  }
+
+  /** Returns the update that does `work`; `null` if there is none, or during the pause after a failure. */
+  next(): MaintenanceUpdate | null {
+    if (this.work === null || this.node.env.now() < (this.failures.current?.retryAtMs ?? -Infinity)) return null;
+    return migrationUpdate(this.#build.version);
+  }
+
+  /** Returns why this node must not run a command or timer now. */
+  blockerFor(update: Update): Blocker | null {
+    const { blocker } = this;
+    if (isMigration(update)) return this.next()?.value === update.value ? null : blocker ?? MIGRATING;
+    // Other maintenance is never blocked, because a migration may need the room that deleting expired answers frees.
+    if (isMaintenance(update)) return null;
+    const { inMigration } = builtInOf(callOf(update)) ?? {};
+    if (inMigration !== "if halted") return inMigration === "runs" ? null : blocker;
+    if (this.failures.current !== null) return null;
+    const isConverting = this.node.state.dataVersion.layout.steps.length > 0;
+    return blocker ?? (isConverting ? MIGRATING : null);
+  }
+}

@@ -1,0 +1,182 @@
+// Reports how a node's file relates to the data of its state machine, and how far a migration has come. Only the texts
+// of `switch_failed` and `migration_halted` may have keys or errors, because `publicStatus` replaces those.
+import { type Diagnostic, diagnostic, type ShortageCode, type ShortageReport } from "../../protocol/diagnostic.ts";
+import type { StatusResult } from "../../protocol/requests.ts";
+import { indexRank } from "../indexes/index_health.ts";
+import type { MigrationFailure } from "./migration_failures.ts";
+import { ON_TRIAL, type Rollout } from "./rollout.ts";
+import { closesMachine, type PendingStep } from "./layout.ts";
+import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { ALL_TIMERS } from "../timers/timer_rows.ts";
+import { causeOfCode } from "../../store/refusals.ts";
+import type { Store } from "../../store/store.ts";
+import type { KeyedNode } from "../run/runtime_node.ts";
+import type { DataVersion } from "./data_version.ts";
+import { mayConvert } from "./deploy_record.ts";
+import { Builds } from "./builds.ts";
+
+type MigrationReport = NonNullable<NonNullable<StatusResult["machine"]>["migration"]>;
+
+/** A status should fit in a datagram. The log has the whole text. */
+const MAX_ERROR_LENGTH = 400;
+
+export function machineReport({ state }: KeyedNode, rollout: Rollout): Pick<StatusResult, "machine"> {
+  const { name, build } = state.runner.program;
+  const data = state.dataVersion;
+  const { version, isRestoring, layout: { steps } } = data;
+  const isWaiting = rollout.blocker?.kind === "newer" && build.version > version;
+  return {
+    machine: {
+      name,
+      version,
+      next: isWaiting ? build.version : null,
+      lacking: isWaiting ? rollout.unreadyPeers : [],
+      file: { ...build, steps: build.steps.map(({ id }) => ({ id })), derived: true },
+      ...(!servesCallers(build.version, data) && { serving: false }),
+      ...(steps.length > 0 && !isRestoring && { migration: progressOf(steps, state.store) }),
+    },
+  };
+}
+
+/** Returns whether all calls that were written for this version can run. */
+function servesCallers(version: number, { version: current, layout }: DataVersion): boolean {
+  return version <= current && version >= (layout.deploy?.oldestCaller ?? current);
+}
+
+function progressOf(steps: readonly PendingStep[], { rows }: Store): MigrationReport {
+  const { kind, target, after = "", last, done = 0 } = steps[0]!;
+  const uses = [...new Set(steps.flatMap(({ uses = [] }) => uses))];
+  const progress = {
+    step: kind,
+    target,
+    done,
+    later: steps.length - 1,
+    closed: steps.some(closesMachine),
+    ...(uses.length > 0 && { uses }),
+  };
+  if (kind === "run" || kind === "eachTimer") return progress;
+  const collection = MACHINE_PREFIX + target;
+  // "0" is the character after "/".
+  const end = last === undefined ? `${collection}0` : `${collection}/${last}`;
+  return { ...progress, total: done + Math.max(rows.rank(end) - rows.rank(`${collection}/${after}`), 0) };
+}
+
+/**
+ * Returns whether a majority may be ready for this node's version. The `awaited` peers count as ready, so that a
+ * restarted node does not pass its readiness check just because it has yet to hear from them.
+ */
+function mayHaveMajority(node: KeyedNode, rollout: Rollout, awaited: readonly string[]): boolean {
+  const { unreadyPeers } = rollout;
+  return node.state.members.hasQuorum((name) => !unreadyPeers.includes(name) || awaited.includes(name));
+}
+
+/**
+ * Returns whether a majority has files that are older than the data, given that this node's is. Silent peers do not
+ * count, so that a single outdated node stays ready while a peer is down.
+ */
+function hasOlderMajority({ name: self, heartbeats, state }: KeyedNode): boolean {
+  return state.members.hasQuorum((name) => {
+    if (name === self) return true;
+    const hello = heartbeats.of(name);
+    return hello !== null && (hello.build?.version ?? Infinity) < state.dataVersion.version;
+  });
+}
+
+/** Returns what keeps a deploy from going on. `awaited` are the peers whose files are not known yet. */
+export function rolloutTroubles(node: KeyedNode, rollout: Rollout, awaited: readonly string[]): Diagnostic[] {
+  const { name, state } = node;
+  const { failures: { recent: failure }, work } = rollout;
+  const { blocker } = rollout;
+  // `trialTroubles` says why.
+  if (blocker === ON_TRIAL) return [];
+  if (blocker?.kind === "mistake") {
+    const text = `the file of node ${name} has a mistake: ${blocker.text}`;
+    return [diagnostic("migration_mistake", name, text, blocker.next)];
+  }
+  if (blocker?.kind === "older" && hasOlderMajority(node)) {
+    const text = `a majority, including node ${name}, has files that are older than the data`;
+    return [diagnostic("older_majority", name, text, "deploy the newer file, or restore a backup of the old version")];
+  }
+  const { version } = state.runner.program.build;
+  // A failed switch is reported only while a majority is still ready for it, which `work` shows. `switch_failed` stops
+  // a rollout, so it would otherwise hold up the rollback too.
+  if (failure !== null && work !== null) return [failureOf(failure, version, work)];
+  // `indexTroubles` says why the switch waits.
+  if (work === null && indexRank(rollout.indexes) < 0) return [];
+  if (blocker?.kind !== "newer" || state.dataVersion.isEmpty || !mayHaveMajority(node, rollout, awaited)) return [];
+  return [diagnostic("switch_due", name, `node ${name} has yet to try version ${version}`, "wait a moment")];
+}
+
+function failureOf({ code, text }: MigrationFailure, version: number, work: "switch" | "page"): Diagnostic {
+  const error = text.length > MAX_ERROR_LENGTH ? `${text.slice(0, MAX_ERROR_LENGTH).toWellFormed()}...` : text;
+  const moreRoom = code === "shortage" ? "give the nodes what they lack" : "raise the quota or the limit that is named";
+  const [what, next] = causeOfCode(code) === "no_room"
+    ? ["waits for room", `delete keys, or ${moreRoom}`]
+    : ["has halted", `fix the function and restart the nodes${otherRemedy(text)}`];
+  const description = `to version ${version} ${what} (${error})`;
+  return work === "page"
+    ? diagnostic("migration_halted", null, `the migration ${description}`, next)
+    : diagnostic("switch_failed", null, `the switch ${description}`, `go back to the old file, ${next}`);
+}
+
+/**
+ * Returns advice on repairing or cancelling the row on which a migration has failed. The key is parsed from the error
+ * of `Page`, because a refusal carries only text. The error of a step that is a plain function names no row.
+ */
+function otherRemedy(error: string): string {
+  const key = /migration (?:\d+|of (\S+)) has failed/.exec(error)?.[1];
+  if (key === undefined) return "";
+  if (!key.startsWith(ALL_TIMERS)) return ", or run `paxos kv put|del --repair KEY`";
+  return `, or run \`paxos machine cancel ${key.split("/").at(-1)}\``;
+}
+
+/**
+ * Reports the peers whose code has other source text. This is only a notice, because every deploy without a new version
+ * causes it, and so can another bundler.
+ */
+export function sourceFindings(
+  node: KeyedNode,
+  routing: { hasOtherSource(peer: string): boolean },
+): ShortageReport<ShortageCode>[] {
+  const others = node.peers.filter((peer) => routing.hasOtherSource(peer));
+  if (others.length === 0) return [];
+  const text = `the commands, queries or indexes of node ${node.name} differ from those of ${others.join(", ")}`;
+  return [{ code: "other_source", text, next: "finish the deploy, or roll it back" }];
+}
+
+/** Reports a file of another version or build than the data. Every rollout causes that, so it is not a diagnostic. */
+export function fileFindings(
+  node: KeyedNode,
+  rollout: Rollout,
+  awaited: readonly string[],
+): ShortageReport<ShortageCode>[] {
+  const { name, peers, heartbeats, state } = node;
+  const { blocker } = rollout;
+  if (blocker === null || blocker.kind === "mistake" || blocker.kind === "closed" || awaited.length > 0) {
+    return [];
+  }
+  const { version, layout } = state.dataVersion;
+  const isNewer = blocker.kind === "newer";
+  const isDue = isNewer && mayHaveMajority(node, rollout, []);
+  if (isDue || !node.hasVote) return [];
+  const isServed = peers.some((peer) => {
+    const hello = heartbeats.of(peer);
+    return hello !== null && !hello.build?.hasMistake && mayConvert(layout, hello.build?.id) &&
+      hello.build?.version === version;
+  });
+  const what = isServed ? "leaves calls to other nodes" : "cannot run calls, and hears no member that can";
+  const conflict = isServed || blocker.kind === "older" ? null : buildConflict(node, rollout);
+  return [{
+    code: isServed ? `${blocker.kind}_file` : "no_usable_file",
+    text: `node ${name} ${what}: ${blocker.text}`,
+    next: conflict ?? (isNewer ? "deploy the same file to a majority" : blocker.next),
+  }];
+}
+
+/** Returns the remedy if members with this node's version have different builds, none of which may migrate. */
+function buildConflict(node: KeyedNode, rollout: Rollout): string | null {
+  if (!rollout.files.hasStepsAhead) return null;
+  const { ids, majorityIds, arePerHost } = new Builds(node, node.state.runner.program.build.version);
+  if (majorityIds.length > 0 || arePerHost || new Set(ids.values()).size < 2) return null;
+  return `deploy one build to a majority, because nodes ${[...ids.keys()].join(", ")} have different ones`;
+}

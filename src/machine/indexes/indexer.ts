@@ -1,0 +1,202 @@
+import type { CallParts } from "../run/call_parts.ts";
+import { type DerivedIndex, describeIndexFailure, type IndexFailure } from "./derived_index.ts";
+import { watchedKey } from "./reader.ts";
+import type { KeyedNode } from "../run/runtime_node.ts";
+import { computeSlice, type Culprit } from "./index_slice.ts";
+import type { UpdateResult } from "../../store/session_records.ts";
+import { Call, callOf } from "../run/call.ts";
+import { isRepair } from "../run/repair.ts";
+
+/**
+ * After a crash in a slice, the guard runs each of its items in a separate event loop turn, so slices must be small.
+ */
+const SLICE_ITEMS = 2000;
+/**
+ * Marked items wait this long after a slice, because setting the time limit costs as much as indexing dozens of items.
+ * Scans compute marked items themselves, but live queries must wait for the slice, so the wait is shorter with those.
+ */
+const COLLECT_MS = { watched: 10, unwatched: 50 };
+/** Slices run back to back for this long while items are marked, so that they keep up with the largest log entries. */
+const CATCH_UP_MS = 40;
+/**
+ * The time limit of an item's first try. A pause of the host can look like an endless loop, so an item that exceeds it
+ * gets a second try, with the machine's own limit if that is longer.
+ */
+const FIRST_LIMIT_MS = 1000;
+/** The pause before a halted index is built again. It doubles with each halt. */
+const RETRY = { firstMs: 60_000, maxMs: 3_600_000 };
+/** The pause before items on which the index function has thrown are tried again. It doubles too. */
+const ITEM_RETRY = { firstMs: 500, maxMs: 60_000 };
+/** How often the failures of one index are logged. Commands on other nodes could otherwise fill the disk. */
+const LOG_INTERVAL_MS = 10_000;
+
+/** When to build a halted index again: at `repairedAtMs` if the item that halted it has changed, or else at `atMs`. */
+type Retry = Readonly<{ atMs: number; repairedAtMs: number; pauseMs: number }>;
+type ItemRetry = Readonly<{ atMs: number; pauseMs: number; failedItems: number }>;
+
+/**
+ * Builds the indexes and runs the checks of schemas in slices, keeps them up to date, and halts one that would harm the
+ * node.
+ *
+ * @internal
+ */
+export class Indexer {
+  #isScheduled = false;
+  #ranAtMs = -Infinity;
+  #slices = 0;
+  /**
+   * Set if the last slice was a trial, in which the guard runs one item that is suspected of a crash. The next item is
+   * probably a suspect too, and will end its slice, so selecting more than one would be wasted.
+   */
+  #followsTrial = false;
+  /** The item that has exceeded the limit in its first try. */
+  #suspect: Culprit | null = null;
+  /** The item of a halted index that an operator has repaired. It is tried again even if the guard still refuses it. */
+  readonly #repaired = new WeakMap<DerivedIndex, string>();
+  readonly #retries = new WeakMap<DerivedIndex, Retry>();
+  readonly #itemRetries = new WeakMap<DerivedIndex, ItemRetry>();
+  /** The indexes that have exceeded a time limit. Retrying their failed items may block the node, so it is rarer. */
+  readonly #slow = new WeakSet<DerivedIndex>();
+  readonly #wasOpen = new WeakMap<DerivedIndex, boolean>();
+  readonly #logged = new WeakMap<DerivedIndex, Readonly<{ key: string | null; atMs: number }>>();
+
+  constructor(private readonly node: KeyedNode, private readonly calls: CallParts) {}
+
+  /** Call this whenever the state has changed, and periodically. */
+  review(): void {
+    const { env, out, state: { indexes: { tasks: all } } } = this.node;
+    for (const index of all) {
+      this.#retryIfDue(index);
+      this.#retryItemsIfDue(index);
+      if (!index.isCheck) this.#report(index);
+    }
+    if (this.#isScheduled || !all.some(hasWork)) return;
+    this.#isScheduled = true;
+    const isUrgent = all.some(({ isBuilding, backlog }) => isBuilding || backlog >= SLICE_ITEMS);
+    const collectMs = this.calls.live.isEmpty ? COLLECT_MS.unwatched : COLLECT_MS.watched;
+    out.setTimer("index slice", isUrgent ? 0 : Math.max(this.#ranAtMs + collectMs - env.now(), 0));
+  }
+
+  /** Call this after each entry. */
+  applied(results: readonly UpdateResult[]): void {
+    for (const index of this.node.state.indexes.tasks) {
+      const key = index.halt?.key;
+      if (!key || !results.some((result) => repairs(result, key))) continue;
+      this.#repaired.set(index, key);
+      if (!index.isBuilding) index.build();
+    }
+  }
+
+  /** Call this when the timer expires, and then `review`. */
+  run(): void {
+    const { env, options, state: { indexes: { tasks: all } } } = this.node;
+    this.#isScheduled = false;
+    this.#ranAtMs = env.now();
+    const [largest] = all.filter(({ isBuilding, isCheck }) => isBuilding && !isCheck).sort((a, b) => b.bytes - a.bytes);
+    if (largest !== undefined && options.hasRoomForIndexes?.() === false) {
+      this.#halt(largest, { key: null, error: "it does not fit in the node's memory" });
+    }
+    for (let usedMs = 0; usedMs < CATCH_UP_MS && all.some(hasWork) && !options.callGuard?.isOnTrial;) {
+      usedMs += Math.max(this.#runSlice(all.filter(hasWork)), 1);
+      if (all.every(({ backlog }) => backlog === 0)) break;
+    }
+  }
+
+  /** Returns how long it took. */
+  #runSlice(due: DerivedIndex[]): number {
+    const { options, sizes, state: { runner } } = this.node;
+    const { live, scheduler, timeLimit } = this.calls;
+    const suspect = this.#suspect;
+    // The indexes take turns at going first, so that a slow function starves no other.
+    due.push(...due.splice(0, suspect ? due.indexOf(suspect.index) : this.#slices++ % due.length));
+    const size = this.#followsTrial ? 1 : sizes.pageWrites ?? SLICE_ITEMS;
+    const batches = due.map((index) => ({
+      index,
+      items: index.due(size / due.length),
+      repaired: this.#repaired.get(index),
+    }));
+    const limitMs = Math.max(suspect ? runner.timeLimitMs : 0, FIRST_LIMIT_MS);
+    const { tookMs, culprit } = computeSlice(batches, limitMs, timeLimit, options.callGuard);
+    for (const { index, items } of batches) {
+      const changed = index.commit(items);
+      for (const entry of live.isEmpty ? [] : changed) live.changed(watchedKey(index.definition, entry));
+    }
+    this.#followsTrial = options.callGuard?.isOnTrial ?? false;
+    scheduler.charge(new Call("index", ""), tookMs);
+    const isFirstTry = culprit?.cause === "overlong" && culprit.index !== suspect?.index;
+    this.#suspect = isFirstTry ? culprit : null;
+    if (isFirstTry) {
+      culprit.index.isLagging = true;
+      this.#slow.add(culprit.index);
+    }
+    if (culprit !== null && !isFirstTry) {
+      const what = culprit.cause === "fatal" ? "ended the process twice" : `run for more than ${limitMs} ms`;
+      this.#halt(culprit.index, { key: culprit.key, error: `the function has ${what}` });
+    }
+    return tookMs;
+  }
+
+  #halt(index: DerivedIndex, failure: IndexFailure): void {
+    const nowMs = this.node.env.now();
+    const pauseMs = index.halt === null ? RETRY.firstMs : Math.min(2 * this.#retries.get(index)!.pauseMs, RETRY.maxMs);
+    // If a change has not fixed the item, wait before the next try. A peer with another file may keep writing the item,
+    // and each try blocks this node.
+    const repairedAtMs = index.halt?.key === failure.key && index.mayBeRepaired ? nowMs + RETRY.firstMs : nowMs;
+    this.#retries.set(index, { atMs: this.#timeAfter(pauseMs), repairedAtMs, pauseMs });
+    index.stop(failure);
+  }
+
+  /** Adds jitter, so that nodes that have failed together do not block or crash at the same time again. */
+  #timeAfter(pauseMs: number): number {
+    const { env } = this.node;
+    return env.now() + pauseMs * (1 + env.random() / 2);
+  }
+
+  #retryIfDue(index: DerivedIndex): void {
+    // `failure` is `null` while a migration has yet to convert the items. A build would then halt on the next item.
+    if (index.halt === null || index.isBuilding || index.failure === null) return;
+    const { atMs, repairedAtMs } = this.#retries.get(index)!;
+    if (this.node.env.now() >= (index.mayBeRepaired ? repairedAtMs : atMs)) index.build();
+  }
+
+  /**
+   * Retries the items on which the function has thrown, even if they have not changed. The first build runs inside
+   * `runNode`, perhaps before the application has set up what the function calls.
+   */
+  #retryItemsIfDue(index: DerivedIndex): void {
+    const { failedItems } = index;
+    if (failedItems === 0 || index.awaitsMigration) return void this.#itemRetries.delete(index);
+    const last = this.#itemRetries.get(index);
+    // If fewer items fail now, reset the backoff: the probed item may have been corrected, and the others may work.
+    const retry = failedItems < (last?.failedItems ?? 0) ? undefined : last;
+    if (index.isBuilding || this.node.env.now() < (retry?.atMs ?? -Infinity)) return;
+    const { firstMs, maxMs } = this.#slow.has(index) ? RETRY : ITEM_RETRY;
+    const pauseMs = Math.min(Math.max(2 * (retry?.pauseMs ?? 0), firstMs), maxMs);
+    this.#itemRetries.set(index, { atMs: this.#timeAfter(pauseMs), pauseMs, failedItems });
+    if (retry !== undefined) index.retryFailed();
+  }
+
+  /** Invalidates the live queries if the index has become readable or unreadable, and logs a new failure. */
+  #report(index: DerivedIndex): void {
+    const { env, out } = this.node;
+    const { failure, isBuilding } = index;
+    const isOpen = failure === null && !isBuilding;
+    if (this.#wasOpen.get(index) !== isOpen) this.calls.live.invalidateAll();
+    this.#wasOpen.set(index, isOpen);
+    if (failure === null) return;
+    const last = this.#logged.get(index);
+    if (last !== undefined && (last.key === failure.key || env.now() < last.atMs + LOG_INTERVAL_MS)) return;
+    this.#logged.set(index, { key: failure.key, atMs: env.now() });
+    const { name } = index.definition;
+    const redactedText = describeIndexFailure(name, { ...failure, error: "see paxos status" });
+    out.put({ kind: "trouble", text: describeIndexFailure(name, failure), redactedText });
+  }
+}
+
+function repairs({ applied, update }: UpdateResult, key: string): boolean {
+  return applied && isRepair(update) && Object(callOf(update).argument).key === key;
+}
+
+function hasWork({ isBuilding, backlog }: DerivedIndex): boolean {
+  return isBuilding || backlog > 0;
+}

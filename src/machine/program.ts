@@ -1,0 +1,250 @@
+// How a node calls a machine. The user's file may import another copy of the library, so the node and the machine
+// share only these interfaces.
+import type { AnswerTaker } from "./run/call.ts";
+import type { Update } from "../store/entry.ts";
+import type { Applied, Command, CommandPlace, RunningMachine } from "../store/state_machine.ts";
+import type { Row } from "../store/steps.ts";
+
+export function headerOf({ name, version }: RunningMachine): string {
+  return JSON.stringify({ name, version });
+}
+
+export type Item = readonly [key: string, value: string, ...rest: unknown[]];
+
+/** The store as one call sees it, with its own writes. */
+export interface Keys {
+  get(key: string): string | null;
+  set(key: string, value: string | null): void;
+  /**
+   * Returns the items from `start` on, as long as their keys are `within` the range. Without the range's `end`, a live
+   * query depends on all later items.
+   */
+  scan(start: string, within: (key: string) => boolean, limit: number, end?: string): readonly Item[];
+  /** Like `scan`, for the items before `end`, last first. */
+  scanBefore(end: string, within: (key: string) => boolean, limit: number, start?: string): readonly Item[];
+  /**
+   * Like `get`, but does not count towards the call's limit, so that the extra reads during a migration do not reduce
+   * how much a call may read.
+   */
+  peek(key: string): string | null;
+  /** Returns whether a migration must leave the rest of its work to another call. */
+  isPageFull(): boolean;
+  /** Ends the call as `unavailable`. A timer then waits, and does not fail. */
+  defer(reason: string): never;
+  /** Undoes the writes of `write` if it throws, because the machine's code may catch the error and go on. */
+  atomically(write: () => void): void;
+  /** Returns how many keys are within the bounds. */
+  count(bounds: Bounds): number;
+  /** Like `scan`, for the first item and a few short ones after it. */
+  scanAhead(start: string, within: (key: string) => boolean): readonly Item[];
+  /** Returns the entries that the node has computed for an index, or why they cannot be read now. */
+  openIndex(index: IndexFunction): IndexReader | IndexOutage;
+  /** Set if the store would take another small row. */
+  readonly hasRoom: boolean;
+  /** Only a query has one. */
+  readonly cache: ItemCache | undefined;
+  /** Has the effects of `get`, for an item that was found in the cache. `length` includes the key. */
+  noteRead(key: string, length: number): void;
+}
+
+/** The part of `RowCache` that a library may rely on. */
+export interface ItemCache {
+  readonly wantsRow: boolean;
+  begin(scope: string): void;
+  find(name: string): Readonly<{ key: string; length: number; derived: unknown }> | undefined;
+  add(name: string, key: string, length: number, derived: unknown, bytes: number): void;
+}
+
+/** Selects the keys or entries from `start` up to just before `end`. */
+export type Bounds = Readonly<{ start: string; end: string; limit: number; reverse: boolean }>;
+
+export interface IndexReader {
+  scan(bounds: Bounds): readonly string[];
+  count(bounds: Bounds): number;
+}
+
+export type IndexOutage = "building" | "failed";
+
+/** The `code` of an error from an `IndexFunction` if a migration's conversion has thrown, not the index's function. */
+export const CONVERSION_FAILED = "conversion_failed";
+
+/** What a node needs to compute an index. The node only sorts the entries, so their format is up to the library. */
+export interface IndexFunction {
+  /** `COLLECTION.INDEX`. */
+  readonly name: string;
+  /** The prefix of the keys of its items. */
+  readonly prefix: string;
+  /**
+   * Returns a function from a stored item to its unique entry, or to `null` if the index leaves it out. It indexes the
+   * item as the file's conversions will leave it, and throws what the machine's code throws.
+   */
+  open(keys: Pick<Keys, "peek">): (key: string, text: string) => string | null;
+  /** Present if the index is unique. Splits an entry into the start that no other may have, and its item. */
+  readonly splitUnique?: (entry: string) => readonly [indexKey: string, id: string];
+}
+
+/** A step of a migration. It is stored until it has finished. */
+export interface PlannedStep {
+  /** The ID changes if the step's migration gains, loses or reorders steps. */
+  readonly id: string;
+  readonly version: number;
+  /** `run` is a plain function. */
+  readonly kind: "run" | "walk" | "eachTimer" | "each";
+  /** The name of its collection or command. */
+  readonly target: string;
+  /** The collections that calls cannot use until a `walk` has finished, which may include `TIMERS`. By default, all. */
+  readonly uses?: readonly string[];
+}
+
+/** Stands for the timers in a list of collection names. It cannot collide, because those names start with a letter. */
+export const TIMERS = ".timers";
+
+export type CallTable = "commands" | "queries";
+
+/** What past deploys have recorded in the layout row. Any part may be absent. */
+export interface DeployRecord {
+  /** The only build that may run the pending steps, and that may run calls while steps are pending. */
+  readonly buildId?: string | undefined;
+  /** For each version, a hash of the IDs of the steps with which it has taken effect. */
+  readonly applied?: Readonly<Record<number, number>>;
+  /** `CallHistory.oldest` of the build that made the last version switch. */
+  readonly oldestCaller?: number;
+  /**
+   * The version that is assumed for timers that do not state one. While this field is absent, the data's version is
+   * assumed, and new timers state none.
+   */
+  readonly timerVersion?: number | undefined;
+  /**
+   * While the assumed version equals `version`, the assumption is certain for the timers written from `revision` on.
+   * Earlier timers may be from an older version.
+   */
+  readonly timersSince?: Readonly<{ version: number; revision: number }>;
+  /**
+   * The latest versions that have changed calls. A timer from before such a version must not run in a file whose
+   * `calls` no longer lists that version's changes.
+   */
+  readonly changedCalls?: readonly number[];
+}
+
+/** What the `calls` of a definition say about earlier versions. */
+export interface CallHistory {
+  /** The oldest version whose calls can all run. */
+  readonly oldest: number;
+  /** The latest version that has changed a call, or 0. */
+  readonly lastChange: number;
+  /** Returns the version since which a call of this version has meant the same. */
+  unchangedSince(table: CallTable, name: string, version: number): number;
+  /** Returns the latest version that lists a call of this name as changed, renamed or removed. */
+  changedIn(table: CallTable, name: string): number | undefined;
+  /** Converts a call of an earlier version, passes it to `run`, and converts its result back. */
+  convert(
+    table: CallTable,
+    call: string,
+    version: number,
+    run: (call: string) => string | undefined,
+  ): string | undefined;
+  /** Returns whether the file can run a timer once these steps have finished. */
+  canRunTimer(value: string, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
+  /** Returns whether a timer that is assumed to have this version would run differently if it were in fact older. */
+  changesOlderTimers(command: string, version: number): boolean;
+}
+
+/** What a file declares about its actions. */
+export interface DeclaredActions {
+  readonly names: readonly string[];
+  /** Throws unless a worker of this version may claim now. Returns a function from a stored call to its argument. */
+  open(keys: Keys, name: string, version: number): (call: unknown) => unknown;
+  /** Like `CallHistory.canRunTimer`, for the stored call of an action. */
+  canRun(call: unknown, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
+}
+
+/** What the file of a machine declares about its data. */
+export interface Build {
+  readonly version: number;
+  /** The oldest version of the data that it can migrate. */
+  readonly oldest: number;
+  /** The hash of each index's source text, by `COLLECTION.INDEX`. Only the status shows it. */
+  readonly indexes: Readonly<Record<string, number>>;
+  readonly steps: readonly PlannedStep[];
+}
+
+/** An instance of a class that `machine` has returned. On its own, it runs on a store of its own. */
+export interface Replicable {
+  /** Runs a command, given as JSON in `value`. */
+  apply(command: Command, instanceNumber: number): Applied;
+  /** Runs a query, given as JSON, or returns the value of a key. */
+  read(key: string): string | null;
+  /** Returns all rows as plain data. */
+  save(): unknown;
+  /** Restores what `save` returned. */
+  restore(state: unknown): void;
+}
+
+/** Raise this with each change of these interfaces. A node refuses a copy of the library that has another number. */
+export const PROGRAM_INTERFACE = 1;
+
+export const PORTING_ADVICE =
+  'port it to machine(), as "Port a state machine" in src/docs/reference/upgrading.md describes';
+
+/** The property that holds the `Program` of a `Replicable`. */
+export const PROGRAM: unique symbol = Symbol.for("paxos.program") as never;
+
+/** The recurring commands of a machine. */
+export type Periods = readonly (readonly [name: string, everyMs: number])[];
+
+/** A machine as a node calls it. Results are JSON. */
+export interface Program {
+  /** The `PROGRAM_INTERFACE` of the machine's copy of the library. */
+  readonly interface: number;
+  readonly name: string;
+  readonly timeLimitMs: number;
+  readonly idempotencyTtlMs: number;
+  readonly cutsLongArguments: boolean;
+  /** The current names of its calls. */
+  readonly names: Readonly<Record<CallTable, readonly string[]>>;
+  /** Set by the node that runs the machine, if any. Reads a key or runs a query on that node's replica. */
+  readAtNode?: (key: string) => string | null;
+  readonly recurring: Periods;
+  /** The former names of renamed calls count, here and in `code`. */
+  hasCommand(name: string): boolean;
+  /** The sorted names of the calls, their source text, and that of the indexes. */
+  readonly code: Readonly<
+    { commands: readonly string[]; queries: readonly string[]; source: string; indexSource: string }
+  >;
+  /** Replaces or deletes one item, by its key in the store. */
+  repair(keys: Keys, key: string, value: string | null): void;
+  readonly build: Build;
+  readonly calls: CallHistory;
+  readonly actions: DeclaredActions;
+  /** Tells apart the files of one version (see `build_id.ts`). If the file declares no ID, the host may set one. */
+  buildId: string | undefined;
+  /** Switches the data to the build's version if need be, and runs one page of the pending steps. */
+  migrate(keys: Keys, place: CommandPlace): void;
+  readonly indexes: readonly IndexFunction[];
+  /** The stored names of its collections. */
+  readonly collections: readonly string[];
+  /** The schemas, each as an index without entries, whose function throws if an item does not fit. */
+  readonly checks: readonly IndexFunction[];
+  /** Returns text that usually changes with the schemas. It runs the machine's code. */
+  describeSchemas(): string;
+  command(keys: Keys, update: Omit<Update, "session">, place: CommandPlace): string | undefined;
+  /** Returns `null` if `taker` has accepted the answer. */
+  query(keys: Keys, key: string, place: CommandPlace, taker?: AnswerTaker): string | null;
+  /** Returns saved rows as read-only collections. */
+  inspect(rows: readonly Row[]): unknown;
+}
+
+export function programOf(machine: object | null): Program | null {
+  return (machine as { readonly [PROGRAM]?: Program } | null)?.[PROGRAM] ?? null;
+}
+
+/** Like `programOf`, but throws unless a node can run the machine. */
+export function checkedProgramOf(machine: object): Program {
+  const program = programOf(machine);
+  if (program === null) throw new Error(`the state machine was not made by machine(): ${PORTING_ADVICE}`);
+  if (program.interface === PROGRAM_INTERFACE) return program;
+  throw new Error(
+    "the state machine imports another release of the library than this node has: install the same release in its " +
+      `project, and bundle it again. If it uses defineMachine, ${PORTING_ADVICE}`,
+  );
+}

@@ -1,0 +1,88 @@
+import { Call, callOf, isCommand } from "./call.ts";
+import type { BatchCommand, BatchResult, Entry } from "../../store/entry.ts";
+import { tryParse } from "../../common/json.ts";
+import { refusalOf } from "./machine_errors.ts";
+import { kindOfCode } from "../../store/refusals.ts";
+import type { UpdateResult } from "../../store/sessions.ts";
+import { type CallReport, type CallType, OUTCOMES, type Tally } from "../../protocol/activity.ts";
+import { isMaintenance } from "./maintenance_updates.ts";
+import type { Program } from "../program.ts";
+
+/** Stands for lists of commands, built-in calls, and names that the machine lacks or the viewer may not see. */
+const OTHER = "(other)";
+const FIELDS = [...OUTCOMES, "runs", "run_ms"] as const;
+
+/**
+ * Counts the calls of a machine since the node has started. Only declared names get a tally, so callers cannot grow the
+ * maps by sending unknown names.
+ *
+ * @internal
+ */
+export class CallCounts {
+  readonly #tallies: Readonly<Record<CallType, Map<string, Tally>>>;
+
+  constructor({ commands, queries }: Program["names"]) {
+    const talliesOf = (calls: readonly string[]) => new Map([...calls, OTHER].map((name) => [name, emptyTally()]));
+    this.#tallies = { commands: talliesOf(commands), queries: talliesOf(queries) };
+  }
+
+  /** Counts the commands of a chosen entry: each one once, however often it was sent or run. */
+  applied(results: readonly UpdateResult[], outputs?: Entry["outputs"]): void {
+    for (const [at, { update, applied, result, code, isNew, expired }] of results.entries()) {
+      if (!isNew || expired || !isCommand(update) || isMaintenance(update)) continue;
+      if (update.batch === undefined) this.#count(callOf(update), applied ? null : code ?? "machine");
+      else if (applied) this.#countBatch(update.batch, result);
+      if (applied) outputs?.[at]?.folded?.forEach((name) => this.#count(new Call("timer", name), null));
+    }
+  }
+
+  /** The commands without a result are counted when their client sends them again. */
+  #countBatch(commands: readonly BatchCommand[], result = ""): void {
+    const results = tryParse(result) as BatchResult[] | null;
+    commands.slice(0, results?.length ?? 0).forEach(([text], at) => {
+      const own = results![at];
+      this.#count(new Call("command", text), Array.isArray(own) ? own[0] : null);
+    });
+  }
+
+  /** `answer` returns or throws the stored result of the query's run. */
+  queried(call: Call, answer: () => unknown): void {
+    try {
+      answer();
+      this.#count(call, null);
+    } catch (error) {
+      this.#count(call, refusalOf(error).code);
+    }
+  }
+
+  /** `code` is that of the refusal, or `null` for a success. */
+  #count(call: Call, code: string | null): void {
+    this.#tallyOf(call)[code === null ? "ok" : kindOfCode(code) ?? "refusal"]++;
+  }
+
+  /** Counts a run on this node, even if its entry is never chosen. */
+  ran(call: Call, tookMs: number): void {
+    const tally = this.#tallyOf(call);
+    tally.runs++;
+    tally.run_ms += tookMs;
+  }
+
+  report(type: CallType, isVisible: (type: CallType, name: string) => boolean): CallReport[] {
+    const named: CallReport[] = [];
+    const other = { name: OTHER, ...emptyTally() };
+    for (const [name, tally] of this.#tallies[type]) {
+      if (name !== OTHER && isVisible(type, name)) named.push({ name, ...tally });
+      else for (const field of FIELDS) other[field] += tally[field];
+    }
+    return [...named, other];
+  }
+
+  #tallyOf({ kind, form, name }: Call): Tally {
+    const tallies = this.#tallies[kind === "query" ? "queries" : "commands"];
+    return tallies.get(form === "list" ? OTHER : name) ?? tallies.get(OTHER)!;
+  }
+}
+
+function emptyTally(): Tally {
+  return Object.fromEntries(FIELDS.map((field) => [field, 0])) as Tally;
+}

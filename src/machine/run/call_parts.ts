@@ -1,0 +1,47 @@
+import type { Room } from "../../node/replication/room.ts";
+import type { QueryService } from "./runtime.ts";
+import type { KeyedNode } from "./runtime_node.ts";
+import { isQuery } from "./call.ts";
+import type { Execution } from "./commands/execution.ts";
+import { LiveQueries } from "./queries/live_queries.ts";
+import { Queries } from "./queries/queries.ts";
+import { QueryRunner } from "./queries/query_runner.ts";
+import type { Scheduler } from "./scheduler.ts";
+import { TimeLimit } from "./time_limit.ts";
+
+/** The parts that run commands and queries. */
+export interface CallParts {
+  readonly scheduler: Scheduler;
+  readonly timeLimit: TimeLimit;
+  readonly execution: Execution;
+  readonly queryRunner: QueryRunner;
+  readonly queries: Queries;
+  readonly live: LiveQueries;
+}
+
+export function buildCallParts(
+  node: KeyedNode,
+  classes: { readonly Scheduler: typeof Scheduler; readonly Execution: typeof Execution },
+  room: Room,
+): CallParts {
+  const scheduler = new classes.Scheduler(node);
+  const timeLimit = new TimeLimit(node);
+  const execution = new classes.Execution(node, room, timeLimit, scheduler);
+  const queryRunner = new QueryRunner(node, scheduler, timeLimit);
+  const queries = new Queries(node, queryRunner);
+  return { scheduler, timeLimit, execution, queryRunner, queries, live: new LiveQueries(node, queryRunner) };
+}
+
+export function queryService({ queries, queryRunner, live }: CallParts): QueryService {
+  return {
+    batches: { askAll: (...request) => queries.askAll(...request), runNow: (key) => queryRunner.runNow(key) },
+    ask(asker, key, deadlineMs, respond) {
+      if (!isQuery(key)) return false;
+      queries.ask(asker, key, deadlineMs, respond);
+      return true;
+    },
+    afterInputs: () => queryRunner.afterInputs(),
+    canWatch: isQuery,
+    live,
+  };
+}

@@ -1,0 +1,90 @@
+// Estimates how much of a machine's data the commands of each HTTP token have added. Items do not record who wrote
+// them, so the bytes are counted per collection and token, as a `Share`. The result is replicated, and thus survives
+// restarts and transfers.
+import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { rowBytes } from "../../../store/rows/row.ts";
+import type { Row } from "../../../store/steps.ts";
+import type { Share } from "../../../store/store.ts";
+import type { Table } from "../../../store/rows/table.ts";
+
+/** Every snapshot contains all shares, so their number and the length of their collection names are limited. */
+const MAX_SHARES = 64;
+const MAX_NAME_UNITS = 64;
+
+/** Returns the shares after `token` has added `total` bytes to `rows`. `replaced` has each changed key's old row. */
+export function chargeChanges(
+  shares: readonly Share[],
+  rows: Table<Row>,
+  token: string,
+  total: number,
+  replaced: Iterable<readonly [string, Row | undefined]> = rows.replaced,
+): readonly Share[] {
+  const growth = new Map<string, number>();
+  // The first collection gets the rest of the total, so that its values need not be measured again.
+  let first: string | undefined;
+  for (const [key, old] of replaced) {
+    const collection = collectionOf(key);
+    first ??= collection;
+    if (collection === first) continue;
+    const row = rows.get(key);
+    const bytes = (row ? rowBytes(row) : 0) - (old ? rowBytes(old) : 0);
+    growth.set(collection, (growth.get(collection) ?? 0) + bytes);
+    total -= bytes;
+  }
+  growth.set(first ?? "", total);
+  for (const [collection, bytes] of growth) {
+    if (collection !== "" && bytes !== 0) shares = charge(shares, collection, token, bytes);
+  }
+  return shares;
+}
+
+/** Returns the empty name for a key that is no item, such as the header. */
+function collectionOf(key: string): string {
+  const start = MACHINE_PREFIX.length;
+  const end = key.startsWith(MACHINE_PREFIX) ? key.indexOf("/", start) : -1;
+  return end < 0 ? "" : key.slice(start, Math.min(end, start + MAX_NAME_UNITS));
+}
+
+function charge(shares: readonly Share[], collection: string, token: string, growth: number): readonly Share[] {
+  const index = shares.findIndex((share) => share[0] === collection && share[1] === token);
+  const bytes = (index < 0 ? 0 : shares[index]![2]) + growth;
+  if (bytes <= 0) return deduct(index < 0 ? shares : shares.toSpliced(index, 1), collection, -bytes);
+  const own: Share = [collection, token, bytes];
+  if (index >= 0) return shares.with(index, own);
+  return limit([...shares, own]);
+}
+
+/**
+ * Makes room by subtracting the smallest share from all (Misra and Gries, *Finding Repeated Elements*). If the smallest
+ * were only replaced, two new shares would evict each other forever.
+ */
+function limit(shares: readonly Share[]): readonly Share[] {
+  if (shares.length <= MAX_SHARES) return shares;
+  const smallest = Math.min(...shares.map(([, , bytes]) => bytes));
+  return shares.map(([name, token, bytes]): Share => [name, token, bytes - smallest]).filter(([, , bytes]) =>
+    bytes > 0
+  );
+}
+
+/**
+ * A token may delete more than it has added, as a queue's consumer does. The excess is taken from the other shares of
+ * the collection, in proportion to their size.
+ */
+function deduct(shares: readonly Share[], collection: string, freed: number): readonly Share[] {
+  let total = shares.reduce((sum, [name, , bytes]) => name === collection ? sum + bytes : sum, 0);
+  return shares.map((share): Share => {
+    const [name, token, bytes] = share;
+    if (name !== collection) return share;
+    const part = Math.round(freed * bytes / total);
+    freed -= part;
+    total -= bytes;
+    return [name, token, bytes - part];
+  }).filter(([, , bytes]) => bytes > 0);
+}
+
+/** Returns the total of each named token, the largest first. */
+export function bytesByToken(shares: readonly Share[] = []): [token: string, bytes: number][] {
+  const totals = new Map<string, number>();
+  for (const [, token, bytes] of shares) if (token !== "") totals.set(token, (totals.get(token) ?? 0) + bytes);
+  return [...totals].sort((a, b) => b[1] - a[1]);
+}

@@ -1,0 +1,157 @@
+import { BackgroundWork } from "./background_work.ts";
+import { type CallParts, queryService } from "./call_parts.ts";
+import { CallRouting } from "../deploys/call_routing.ts";
+import type { CommandSource } from "./commands/command_source.ts";
+import type { Context } from "../../node/context.ts";
+import type { Entry, Update } from "../../store/entry.ts";
+import { DENO, type Hello } from "../../protocol/heartbeat.ts";
+import type { KeyedNode } from "./runtime_node.ts";
+import { KeyedSpeculation } from "./commands/speculation.ts";
+import type { Pacing, QueryService, Reports, Runtime, SlowCall } from "./runtime.ts";
+import type { Rollout } from "../deploys/rollout.ts";
+import type { UpdateResult } from "../../store/session_records.ts";
+import { Maintenance } from "./maintenance.ts";
+import { rowNamedBy } from "./built_ins.ts";
+import { callOf, isCommand } from "./call.ts";
+import { keyedReports } from "./keyed_reports.ts";
+import { Indexer } from "../indexes/indexer.ts";
+import type { TimerName } from "../../node/outbox.ts";
+import { TimerAudit } from "../timers/timer_audit.ts";
+import { handOverUpdate } from "../deploys/builds.ts";
+import { TrialLog } from "../deploys/trial_report.ts";
+import { mayCut } from "./commands/long_arguments.ts";
+
+/**
+ * Runs a machine: its calls, timers, maintenance and deploys.
+ *
+ * @internal
+ */
+export class KeyedRuntime implements Runtime {
+  readonly isCommand = isCommand;
+  readonly pacing: Pacing;
+  readonly queries: QueryService;
+  readonly background: BackgroundWork;
+  readonly routing: CallRouting;
+  readonly reports: Reports;
+  readonly #maintenance: Maintenance;
+  readonly #indexer: Indexer;
+  readonly #timerAudit: TimerAudit;
+  readonly #trialLog: TrialLog;
+  readonly #source: CommandSource = {
+    due: (now, maxBytes, others) => this.background.due(now, maxBytes, others),
+    dueAfter: (update, output) => this.background.dueAfter(update, output),
+    refusalOf: (update) => this.routing.refusalOf(update),
+    speculate: (entry, limitMs) => {
+      const page = this.background.pageLimits(limitMs);
+      const { state, options } = this.node;
+      return new KeyedSpeculation(state, this.rollout, entry, page, this.#maintenance.idempotencyTtlMs, options);
+    },
+  };
+
+  constructor(private readonly node: KeyedNode, readonly calls: CallParts, readonly rollout: Rollout) {
+    this.pacing = calls.scheduler;
+    this.queries = queryService(calls);
+    this.#maintenance = new Maintenance(node);
+    this.#indexer = new Indexer(node, calls);
+    this.#timerAudit = new TimerAudit(node);
+    this.background = new BackgroundWork(node, node.time, calls.timeLimit, this.#maintenance, calls.scheduler, rollout);
+    this.routing = new CallRouting(node, rollout, this.background);
+    calls.queryRunner.screen = (call) => this.routing.screenQuery(call);
+    this.#trialLog = new TrialLog(node, rollout.trial);
+    this.reports = keyedReports(node, calls, rollout, this.routing, this.background, this.#timerAudit);
+  }
+
+  cuts(update: Update): boolean {
+    return mayCut(this.node, update);
+  }
+
+  resultForClient(update: Update, result: string): string {
+    const { store } = this.node.state;
+    return (isCommand(update) && rowNamedBy(callOf(update))?.forClient?.(store.rows, result)) || result;
+  }
+
+  addTo(entry: Entry | null): Entry | null {
+    return this.background.addTo(entry);
+  }
+
+  complete(entry: Entry, maxBytes: number): Entry {
+    return this.calls.execution.complete(entry, maxBytes, this.#source);
+  }
+
+  applied(entry: Entry, results: readonly UpdateResult[]): void {
+    this.calls.scheduler.decided();
+    this.calls.scheduler.counts.applied(results, entry.outputs);
+    this.calls.execution.applied(entry, results);
+    this.#indexer.applied(results);
+    this.rollout.failures.applied(results);
+    this.#maintenance.applied(results);
+    this.background.applied(entry, results);
+  }
+
+  skipped(): void {
+    this.calls.execution.reservation.expire();
+    this.calls.scheduler.decided();
+  }
+
+  review(): void {
+    this.node.time.review();
+    this.#indexer.review();
+    // A live query that was refused has read nothing, so no write would run it again.
+    if (this.rollout.announce()) this.calls.live.invalidateAll();
+    this.background.review();
+  }
+
+  timerFired(name: TimerName): void {
+    const { execution: { reservation }, live, scheduler } = this.calls;
+    if (name === "sync") {
+      this.#timerAudit.advance(this.routing.isMixed);
+      this.rollout.trial.announce();
+      this.#trialLog.review();
+    }
+    if (name === "reservation") reservation.expire();
+    if (name === "reservation check") reservation.check();
+    if (name === "next slice") scheduler.nextSlice();
+    if (name === "live queries") live.runDue();
+    if (name === "index slice") this.#indexer.run();
+    if (name === "machine timer" || name === "reservation" || name === "index slice" || name === "sync") this.review();
+  }
+
+  tell(known: Hello | null): Partial<Hello> {
+    const { options: { runtime = DENO }, state: { runner: { program: { name, idempotencyTtlMs } } } } = this.node;
+    return {
+      machine: name,
+      idempotencyTtlMs,
+      ...(runtime !== DENO && { runtime }),
+      ...this.#maintenance.tell(),
+      ...this.rollout.tell(known),
+      ...this.routing.tell(known),
+    };
+  }
+
+  hear(peer: string): void {
+    this.routing.heard(peer);
+    // Each step of a deploy checked here depends on the members' heartbeats, and this heartbeat may be the last one
+    // that it was waiting for.
+    const { work, trial } = this.rollout;
+    if (work === "switch" || trial.isPending || handOverUpdate(this.node) !== null) {
+      this.node.out.setTimer("machine timer", 0);
+    }
+  }
+
+  receive(report: SlowCall): void {
+    if (!("run" in report)) return this.calls.timeLimit.remember(report.overlong);
+    this.calls.execution.receive(report.run);
+    this.background.leaveToPeer();
+    this.background.review();
+  }
+
+  leave(): boolean {
+    return this.calls.execution.reservation.leave();
+  }
+}
+
+/** For hosts and the simulator, which follow migrations and timers. */
+export function keyedRuntimeOf(node: Context | null): KeyedRuntime | null {
+  const runtime = node?.runtime;
+  return runtime instanceof KeyedRuntime ? runtime : null;
+}

@@ -1,0 +1,119 @@
+import { isResultKey } from "../actions/rows.ts";
+import type { Hello } from "../../protocol/messages.ts";
+import { commandOf } from "../timers/timer_queue.ts";
+import { describeText } from "../../store/entry_text.ts";
+import { expiryUpdate } from "./commands/kept_answers.ts";
+import { recurrenceUpdate } from "../timers/recurrences.ts";
+import { isMaintenance, isMigration, type MaintenanceUpdate } from "./maintenance_updates.ts";
+import type { UpdateResult } from "../../store/sessions.ts";
+import { fnv1a } from "../../common/hash.ts";
+import type { KeyedNode } from "./runtime_node.ts";
+import type { Rollout } from "../deploys/rollout.ts";
+import { handOverUpdate } from "../deploys/builds.ts";
+
+/** The pause after maintenance was refused, so that a persistent failure does not fill the chain with retries. */
+const RETRY_MS = 5000;
+/** How often recurrences and expired answers are checked. Checking after every entry would slow down commands. */
+const COMPARE_INTERVAL_MS = 100;
+/**
+ * How long a node leaves expired answers to the proposer of the last entry, in units of `syncIntervalMs`. No timer
+ * fires when an answer expires, so a follower might otherwise notice the expiry first, and take over the leadership by
+ * proposing it.
+ */
+const FOLLOWER_DELAY_INTERVALS = 3;
+/** How much of a timer's command is logged, in characters. */
+const MAX_LOGGED = 200;
+/** How many failures of one entry are logged singly, if their rows have the details. */
+const MAX_LINES = 5;
+
+/**
+ * Decides which maintenance a machine's rows need next, apart from migrations. `BackgroundWork` proposes it.
+ *
+ * @internal
+ */
+export class Maintenance {
+  #retryAtMs = -Infinity;
+  #compareAtMs = -Infinity;
+  #checkExpiryAtMs = -Infinity;
+  #hasProposedLast = false;
+
+  constructor(private readonly node: KeyedNode) {}
+
+  tell(): Pick<Hello, "recurring"> {
+    const { recurring } = this.node.state.runner.program;
+    return recurring.length > 0 ? { recurring: fnv1a(JSON.stringify(recurring)) } : {};
+  }
+
+  /**
+   * The longest time for keeping answers that any member's file declares. Every proposer uses this maximum, so no
+   * answer expires early during a deploy that changes the time.
+   */
+  get idempotencyTtlMs(): number {
+    const { heartbeats, peers, state: { runner } } = this.node;
+    return Math.max(
+      runner.program.idempotencyTtlMs,
+      ...peers.map((peer) => heartbeats.last(peer)?.idempotencyTtlMs ?? 0),
+    );
+  }
+
+  next(): MaintenanceUpdate | null {
+    const { env, state: { runner, store } } = this.node;
+    if (env.now() < Math.max(this.#retryAtMs, this.#compareAtMs)) return null;
+    const update = recurrenceUpdate(store.rows, runner.program.recurring);
+    if (update !== null && this.#isDeclaredByQuorum) return update;
+    this.#compareAtMs = env.now() + COMPARE_INTERVAL_MS;
+    return null;
+  }
+
+  /** Returns the update that deletes the next page of expired answers. It needs none of the machine's code. */
+  nextExpiry(now: number): MaintenanceUpdate | null {
+    const { env, settings, state: { store } } = this.node;
+    if (env.now() < Math.max(this.#retryAtMs, this.#checkExpiryAtMs)) return null;
+    const delayMs = this.#hasProposedLast ? 0 : FOLLOWER_DELAY_INTERVALS * settings.syncIntervalMs;
+    const update = expiryUpdate(store.rows, now - delayMs);
+    if (update === null) this.#checkExpiryAtMs = env.now() + COMPARE_INTERVAL_MS;
+    return update;
+  }
+
+  /** Returns the next update of a deploy: a hand-over, or a page of a migration. */
+  nextOfDeploy(rollout: Rollout): MaintenanceUpdate | null {
+    if (this.node.env.now() < this.#retryAtMs) return rollout.next();
+    return handOverUpdate(this.node) ?? rollout.next();
+  }
+
+  /**
+   * Whether a quorum declares the same recurrences as this node. Without this condition, nodes with different files
+   * would keep undoing each other's recurrences.
+   */
+  get #isDeclaredByQuorum(): boolean {
+    const { recurring } = this.tell();
+    return this.node.state.members.hasQuorum((name) => {
+      const hello = this.node.heartbeats.of(name);
+      return name === this.node.name || (hello !== null && hello.recurring === recurring);
+    });
+  }
+
+  /**
+   * Logs the timers of an entry that have failed. A timer that still has its row was only deferred, as for lack of
+   * room, and is not logged here.
+   */
+  applied(results: readonly UpdateResult[]): void {
+    const { env, name, out, paxos, state: { store } } = this.node;
+    this.#hasProposedLast = paxos.learner.chosenId?.node === name;
+    let count = 0;
+    for (const { update, update: { timer, value }, applied, result } of results) {
+      if (timer === undefined || applied || result === undefined || store.rows.get(timer) !== undefined) continue;
+      if (isMigration(update)) continue;
+      if (isMaintenance(update)) this.#retryAtMs = env.now() + RETRY_MS;
+      if (++count > MAX_LINES) continue;
+      const call = describeText(value ?? "", MAX_LOGGED);
+      const subject = isResultKey(timer) ? "an action's result" : "the timer";
+      out.put({
+        kind: "trouble",
+        text: `${subject} ${call} has failed: ${result}`,
+        redactedText: `${subject} ${timer} (${commandOf(update)}) has failed`,
+      });
+    }
+    if (count > MAX_LINES) out.put({ kind: "trouble", text: `${count} timers have failed at once: see paxos status` });
+  }
+}

@@ -1,0 +1,25 @@
+// The built-in command with which an operator replaces or deletes one item.
+import { invalidArgument, RefusalError, REFUSALS } from "../../store/refusals.ts";
+import type { Keys, Program } from "../program.ts";
+import { callOf, isCommand } from "./call.ts";
+import type { Update } from "../../store/entry.ts";
+
+export const REPAIR = ".repair";
+
+export function isRepair(update: Update): boolean {
+  return isCommand(update) && callOf(update).name === REPAIR;
+}
+
+/** `expect` is the text that the item must have, or `null` if it must not exist. */
+export function repair(keys: Keys, argument: unknown, _now: number, program: Program): { existed: boolean } {
+  const { key, value, expect } = Object(argument);
+  if (typeof key !== "string" || (typeof value !== "string" && value !== null)) {
+    throw invalidArgument('give the "key" of an item, and its "value" as text, or null to delete it');
+  }
+  const stored = keys.get(key);
+  // `program.repair` validates the key. It comes first, because the refusal below quotes the stored value, and must not
+  // reveal a key that is no item.
+  program.repair(keys, key, value);
+  if (expect !== undefined && expect !== stored) throw new RefusalError(REFUSALS.otherValue(stored, expect));
+  return { existed: stored !== null };
+}

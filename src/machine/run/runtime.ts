@@ -1,0 +1,177 @@
+// All that the chain, the strategies and the service know about running users' code. `runtimes.ts` selects the
+// implementation, and "State machines" in architecture.md maps this folder.
+import type { Activity, CallType } from "../../protocol/activity.ts";
+import type { Asker } from "../../node/replication/pending_updates.ts";
+import type { Call } from "./call.ts";
+import type { CommandRun, Overlong } from "../../protocol/messages.ts";
+import type { Diagnostic, ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
+import type { Entry, Update } from "../../store/entry.ts";
+import type { Hello } from "../../protocol/heartbeat.ts";
+import type { QueryPosition, StatusResult } from "../../protocol/responses.ts";
+import type { Refusal } from "../../store/refusals.ts";
+import type { SeenAnswer } from "../../protocol/requests.ts";
+import type { StoreUsage } from "../../protocol/status_reports.ts";
+import type { TimerName } from "../../node/outbox.ts";
+import type { UpdateResult } from "../../store/session_records.ts";
+
+/** @internal */
+export interface Runtime {
+  readonly pacing: Pacing;
+  readonly routing: Routing;
+  readonly reports: Reports;
+  readonly queries: QueryService;
+
+  /** Returns whether the update runs the user's code. */
+  isCommand(update: Update): boolean;
+  /** Returns whether this node would truncate the update's long argument when it puts the update in an entry. */
+  cuts?(update: Update): boolean;
+  /** Returns the result of an applied update as its client gets it. */
+  resultForClient?(update: Update, result: string): string;
+  /** Makes sure that there is an entry to propose while timers or maintenance are due. `complete` adds them. */
+  addTo(entry: Entry | null): Entry | null;
+  /**
+   * Adds due timers and maintenance, and the outputs of commands, to this node's own entry. An adopted entry must not
+   * change.
+   */
+  complete(entry: Entry, maxBytes: number): Entry;
+  /** Call this after each entry, before the next instance begins. */
+  applied(entry: Entry, results: readonly UpdateResult[]): void;
+  /** Call this after a snapshot was installed. */
+  skipped(): void;
+  /** Call this at the start, and whenever the state has changed. */
+  review(): void;
+  timerFired(name: TimerName): void;
+  /** Returns the runtime's fields of a heartbeat to a peer. `known` is the last heartbeat from that peer. */
+  tell(known: Hello | null): Partial<Hello>;
+  /** Call this after each heartbeat of a peer. */
+  hear(peer: string): void;
+  /** Handles a peer's report of a slow call. */
+  receive(report: SlowCall): void;
+  /**
+   * Prepares for a shutdown. Returns whether the peers would be left waiting for its reservation if this node stopped
+   * now.
+   */
+  leave(): boolean;
+}
+
+/** @internal */
+export type SlowCall = { readonly run: CommandRun } | { readonly overlong: Overlong };
+
+/**
+ * Keeps long calls and consensus from starving each other.
+ *
+ * @internal
+ */
+export interface Pacing {
+  /** The end of the latest period in which running calls kept the node from handling messages. */
+  readonly busyUntilMs: number;
+  /** Whether the next entry must wait until the host's event loop has had a turn. */
+  readonly holdsEntries: boolean;
+  /** Call this during an exchange of messages, such as a Paxos round, so that slow queries do not delay it. */
+  expectMessages(withinMs?: number): void;
+  /** Call this when a write is refused because it has waited for too long. */
+  awaitRetry(): void;
+}
+
+/**
+ * Says where calls can run while the members have different files of the machine's code, as during a deploy.
+ *
+ * @internal
+ */
+export interface Routing {
+  /** Whether `differsFrom` holds for any peer. */
+  readonly isMixed: boolean;
+  /** Returns whether the peer may be able to run other calls than this node. */
+  differsFrom(peer: string): boolean;
+  /** Returns whether work is waiting that this node can do, and the peer cannot. */
+  hasWorkBeyond(peer: string): boolean;
+  /** Returns a positive number if the peer is the better master, and a negative one if this node is. */
+  compareAsMaster(peer: string): number;
+  /** Returns where to send a command that this node cannot run. */
+  peerForCommand(update: Update, self: { readonly isMaster: boolean }): string | null;
+  peerForQuery(call: string): string | null;
+  /** Returns the refusal of a query that has failed here, if the members' files explain that better than its error. */
+  refusalOfQuery(call: string): Refusal | null;
+  /** Returns the code of a refusal as its client gets it. */
+  codeForClient(code: string, type: CallType, call: string): string;
+}
+
+/**
+ * What operators see. `awaited` are the peers whose files are not known yet.
+ *
+ * @internal
+ */
+export interface Reports {
+  status(awaited: readonly string[]): Pick<StatusResult, "machine" | "timers"> & { readonly troubles: Diagnostic[] };
+  findings(awaited: readonly string[]): ShortageReport<ShortageCode>[];
+  /** See `StatusResult.notices`. */
+  notices?(awaited: readonly string[]): ShortageReport<ShortageCode>[];
+  usage(): Pick<StoreUsage, "commandBytes" | "indexBytes">;
+  /** Returns `null` without a machine. */
+  activity(isVisible: (type: CallType, name: string) => boolean, hasQuorum: boolean): Activity | null;
+  /** Returns and forgets the name of the latest slow call, if slow calls explain a pause of this length. */
+  takeCauseOf(pausedMs: number): string | null;
+}
+
+/** @internal */
+export interface QueryService {
+  /**
+   * Runs a query when the scheduler allows it, or returns `false` at once if the key is not a query. `respond` gets
+   * `null` if the node has no time for it.
+   */
+  ask(asker: Asker, key: string, deadlineMs: number, respond: (run: QueryRun | null) => void): boolean;
+  /** Absent without a machine, as is `live`. */
+  readonly batches?: BatchService | undefined;
+  /** Call this at the end of each batch of inputs. The queries in a batch do not start before this call. */
+  afterInputs(): void;
+  /** Returns whether the key is a query, which clients can watch. */
+  canWatch(key: string): boolean;
+  readonly live?: {
+    subscribe(query: Call, watcher: QueryWatcher): (() => void) | null;
+    applied(): void;
+    skipped(): void;
+    review(): void;
+  };
+}
+
+/** @internal */
+export interface BatchService {
+  /**
+   * Runs the queries of one request. One has no run if it would delay the others, or if the node has no time for it.
+   */
+  askAll(asker: Asker, keys: readonly string[], deadlineMs: number, respond: (runs: (BatchRun | null)[]) => void): void;
+  /** Runs a query at once, outside a step and without a time limit. Returns `null` if it has a bug, or is unusual. */
+  runNow(key: string): BatchRun | null;
+}
+
+/**
+ * If `parsed` has `json`, that is the answer, and `answer` returns `null`.
+ *
+ * @internal
+ */
+export interface BatchRun {
+  readonly answer: QueryRun["answer"];
+  readonly parsed: Readonly<{ json: object | null; units: number }>;
+}
+
+/** @internal */
+export interface QueryRun {
+  /** Returns the answer to the query, or throws what it has thrown. */
+  readonly answer: () => string | null;
+  readonly ranAt: QueryPosition;
+  readonly tookMs: number;
+}
+
+/**
+ * What wakes a watcher. With `no_room`, this node cannot hold the live query, and with `unsure`, it cannot tell which
+ * answer is right. In both cases, the client must get the answer with an ordinary read.
+ *
+ * @internal
+ */
+export type QueryNews = QueryRun | "no_room" | "unsure";
+
+/** @internal */
+export interface QueryWatcher {
+  readonly seen: SeenAnswer;
+  readonly wake: (news: QueryNews) => void;
+}

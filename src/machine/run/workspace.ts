@@ -1,0 +1,253 @@
+import type { Write } from "../../store/entry.ts";
+import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../../store/limits.ts";
+import { failureQuoting, machineFailure, RefusalError, REFUSALS } from "../../store/refusals.ts";
+import { OVERHEAD_BYTES } from "../../store/rows/changes.ts";
+import { compareKeys, endOfPrefix, isBefore } from "../../common/key_order.ts";
+import { SortedMap } from "../../common/sorted_map.ts";
+import type { Bounds, IndexFunction, IndexOutage, IndexReader, Item, ItemCache, Keys } from "../program.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import type { ReadSet } from "./queries/read_set.ts";
+import { ALL_KEYS } from "../indexes/all_keys.ts";
+import { EntryReader } from "../indexes/reader.ts";
+import { IndexOverlay, type IndexSource } from "../indexes/overlay.ts";
+import { valueBytes } from "../../store/sizes.ts";
+
+/** What a call reads. */
+export interface Rows {
+  readonly cache?: ItemCache | undefined;
+  get(key: string): Item | undefined;
+  /** Returns the items at and after a key, in key order. */
+  from(key: string): Iterable<Item>;
+  /** Returns the items before a key, last first. */
+  before(key: string): Iterable<Item>;
+}
+
+const MACHINE_END = endOfPrefix(MACHINE_PREFIX);
+
+/** Where a page of a migration ends. Each limit leaves room in the call for one more item of the largest size. */
+const PAGE = { writtenWeight: 60_000, writtenBytes: 180_000, weight: 1_000_000 };
+/** The limits of `scanAhead`. It reads ahead only a few short items, so that they cannot reach a call's limit. */
+const AHEAD = { items: 32, length: 1000 };
+
+/**
+ * Collects the writes of one call as a transaction. User code never changes the store itself, so neither a stack
+ * overflow nor a callback that runs later can leave it half written.
+ */
+export class Workspace implements Keys {
+  /** The weight of what the call has read and written. */
+  weight = 0;
+  hasRoom = false;
+  dataVersion = 1;
+  /** The indexes of `rows`. They must be set before the machine's code runs, because `count` uses them too. */
+  indexes: IndexSource | undefined;
+  /** Lets the node end a page of a migration sooner. */
+  endsPage: ((writes: number) => boolean) | undefined;
+  /**
+   * Lets a migration's page grow beyond `PAGE.writtenWeight`, until its writes have this many bytes as JSON. That
+   * weight is a cautious limit, because it counts string lengths, which may be a third of the size in bytes.
+   */
+  pageBytes = 0;
+  /** Set for a live query. */
+  reads: ReadSet | undefined;
+  /** The layout row, if a query's caller has it at hand. Every call reads it, which would double a query's lookups. */
+  layoutRow: string | undefined;
+  /** The indexes including this call's writes. Created when the call first reads an index. */
+  #ownIndexes: IndexOverlay | undefined;
+  #writtenWeight = 0;
+  #writtenBytes = 0;
+  /** The highest written key. Only `scanAhead` needs it. */
+  #highest: string | undefined;
+  #deferral: RefusalError | undefined;
+  readonly #written = new Map<string, string | null>();
+  /** The written items that exist. Only scans need them in order. */
+  #sorted: SortedMap<Item> | undefined;
+  /**
+   * Maps the direction and start of a scan to the last of the leading rows that this call has overwritten or deleted.
+   * The next such scan resumes there, so removing the first item again and again takes linear time.
+   */
+  #skips: Map<string, string> | undefined;
+  /** During `atomically`, what each write has replaced in `#written`. */
+  #undoLog: { readonly key: string; readonly old: string | null | undefined }[] | undefined;
+
+  constructor(
+    private readonly rows: Rows,
+    private readonly isWritable: boolean,
+    private readonly maxWeight: number = MAX_CALL_WEIGHT,
+  ) {}
+
+  /** Sets what every call of the machine needs. */
+  prepare(indexes: IndexSource, dataVersion: number): this {
+    this.indexes = indexes;
+    this.dataVersion = dataVersion;
+    return this;
+  }
+
+  /** The cache knows nothing of a command's own writes. */
+  get cache(): ItemCache | undefined {
+    return this.isWritable ? undefined : this.rows.cache;
+  }
+
+  /** Leaves out the items that the call has both added and deleted, so the writes are no larger than the changes. */
+  get writes(): Write[] {
+    const writes: Write[] = [];
+    this.#written.forEach((value, key) => {
+      if (value !== null || this.rows.get(key) !== undefined) writes.push([key, value]);
+    });
+    return writes;
+  }
+
+  peek(key: string): string | null {
+    this.reads?.keys.add(key);
+    if (this.layoutRow !== undefined && key === LAYOUT_KEY) return this.layoutRow;
+    // Even an empty map would hash the key.
+    const written = this.#written.size === 0 ? undefined : this.#written.get(key);
+    return written === undefined ? this.rows.get(key)?.[1] ?? null : written;
+  }
+
+  get(key: string): string | null {
+    const value = this.peek(key);
+    this.#count(key, value);
+    return value;
+  }
+
+  noteRead(key: string, length: number): void {
+    this.reads?.keys.add(key);
+    this.#charge(length);
+  }
+
+  set(key: string, value: string | null): void {
+    if (!this.isWritable) throw machineFailure("only a command can change a collection: move the write into one");
+    const problem = value === null ? null : keyError(key) ?? itemTooLarge({ key, value });
+    if (problem !== null) throw failureQuoting(key, (shown) => problem.replace(key, () => shown));
+    this.#count(key, value);
+    this.#ownIndexes?.mark(key);
+    this.#undoLog?.push({ key, old: this.#written.get(key) });
+    if (this.#highest !== undefined && isBefore(this.#highest, key)) this.#highest = key;
+    this.#written.set(key, value);
+    this.#writtenWeight += key.length + (value?.length ?? 0) + OVERHEAD_BYTES;
+    if (this.pageBytes > 0) this.#writtenBytes += valueBytes([key, value]) + OVERHEAD_BYTES;
+    if (value === null) this.#sorted?.delete(key);
+    else this.#sorted?.set(key, [key, value]);
+  }
+
+  atomically(write: () => void): void {
+    const outer = this.#undoLog;
+    this.#undoLog = [];
+    try {
+      write();
+    } catch (error) {
+      // The error may be a stack overflow, so the undo must need less stack than the writes did.
+      while (this.#undoLog.length > 0) {
+        const { key, old } = this.#undoLog.pop()!;
+        if (old === undefined) this.#written.delete(key);
+        else this.#written.set(key, old);
+        this.#sorted = this.#skips = undefined;
+      }
+      throw error;
+    } finally {
+      this.#undoLog = outer;
+    }
+  }
+
+  scan(start: string, within: (key: string) => boolean, limit: number, end: string = MACHINE_END): readonly Item[] {
+    // The range is recorded first, because the query may catch an error of the scan.
+    const range = { start, end };
+    this.reads?.ranges.push(range);
+    const items = this.#scan("from", start, within, limit);
+    if (limit > 0 && items.length === limit) range.end = `${items.at(-1)![0]}\0`;
+    return items;
+  }
+
+  scanAhead(start: string, within: (key: string) => boolean): readonly Item[] {
+    this.#highest ??= [...this.#written.keys()].reduce((a, b) => isBefore(a, b) ? b : a, "");
+    // A page usually reads beyond its own writes, which then need not be sorted and merged.
+    if (!isBefore(this.#highest, start)) return this.scan(start, within, 1);
+    const items: Item[] = [];
+    for (const row of this.rows.from(start)) {
+      if (!within(row[0]) || (items.length > 0 && row[1].length > AHEAD.length)) break;
+      this.#count(row[0], row[1]);
+      if (items.push(row) === AHEAD.items) break;
+    }
+    return items;
+  }
+
+  scanBefore(
+    end: string,
+    within: (key: string) => boolean,
+    limit: number,
+    start: string = MACHINE_PREFIX,
+  ): readonly Item[] {
+    const range = { start, end };
+    this.reads?.ranges.push(range);
+    const items = this.#scan("before", end, within, limit);
+    if (limit > 0 && items.length === limit) range.start = items.at(-1)![0];
+    return items;
+  }
+
+  #scan(direction: "from" | "before", start: string, within: (key: string) => boolean, limit: number): readonly Item[] {
+    const items: Item[] = [];
+    this.#count(start, null);
+    for (const row of this.rows[direction](this.#skips?.get(direction + start) ?? start)) {
+      if (items.length >= limit || !within(row[0])) break;
+      const isReplaced = this.#written.size > 0 && this.#written.has(row[0]);
+      this.#count(row[0], isReplaced ? null : row[1]);
+      if (!isReplaced) items.push(row);
+      else if (items.length === 0) (this.#skips ??= new Map()).set(direction + start, row[0]);
+    }
+    if (this.#sorted === undefined) {
+      const sorted = new SortedMap<Item>();
+      for (const [key, value] of this.#written) if (value !== null) sorted.set(key, [key, value]);
+      this.#sorted = sorted;
+    }
+    const stored = items.length;
+    for (const item of this.#sorted[direction](start)) {
+      if (items.length - stored >= limit || !within(item[0])) break;
+      this.#count(item[0], item[1]);
+      items.push(item);
+    }
+    if (items.length === stored) return items;
+    return items.sort(([a], [b]) => direction === "from" ? compareKeys(a, b) : compareKeys(b, a)).slice(0, limit);
+  }
+
+  count(bounds: Bounds): number {
+    return (this.openIndex(ALL_KEYS) as IndexReader).count(bounds);
+  }
+
+  openIndex(index: IndexFunction): IndexReader | IndexOutage {
+    this.#ownIndexes ??= new IndexOverlay(this.indexes!, this, this.#written.keys());
+    const entries = this.#ownIndexes.open(index);
+    if (typeof entries === "string") return entries;
+    if (entries.failures > 0) return "failed";
+    return new EntryReader(index, entries, this.reads, (entry) => this.#count(entry, null));
+  }
+
+  isPageFull(): boolean {
+    const mayGrow = this.#writtenBytes < Math.min(this.pageBytes, PAGE.writtenBytes);
+    return (this.#writtenWeight >= PAGE.writtenWeight && !mayGrow) || this.weight >= PAGE.weight ||
+      (this.endsPage?.(this.#written.size) ?? false);
+  }
+
+  defer(reason: string): never {
+    throw this.#deferral = new RefusalError(REFUSALS.unavailable(reason));
+  }
+
+  /** Runs a call. If the call has used `defer`, throws that error, even if the machine's code has caught it. */
+  run<T>(call: () => T): T {
+    try {
+      const result = call();
+      if (this.#deferral === undefined) return result;
+    } catch (error) {
+      if (this.#deferral === undefined) throw error;
+    }
+    throw this.#deferral;
+  }
+
+  #count(key: string, value: string | null): void {
+    this.#charge(key.length + (value?.length ?? 0));
+  }
+
+  #charge(length: number): void {
+    this.weight = Math.min(this.weight + length + OVERHEAD_BYTES, this.maxWeight);
+    if (this.weight === this.maxWeight) throw new RefusalError(REFUSALS.callTooLarge(this.maxWeight));
+  }
+}

@@ -1,0 +1,95 @@
+// Finds the rows that a call of `.timers` may select, from its cursor on.
+import { FAILED_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { endOfPrefix } from "../../common/key_order.ts";
+import { ACTION_PREFIX, QUEUE_PREFIX, queueOf } from "../actions/rows.ts";
+import { SharedClaims } from "../actions/shared_claims.ts";
+import { foldersIn } from "../run/key_counts.ts";
+import type { Keys } from "../program.ts";
+import { countHeld, endOfDue } from "./backlogs.ts";
+import { KEPT_PREFIX } from "./timer_rows.ts";
+
+export type Selection = Readonly<Partial<Record<"id" | "name" | "state" | "kind" | "after", string>>>;
+/** A row, and the `after` that continues behind it. */
+export type Candidate = readonly [key: string, value: string, cursor: string];
+
+/**
+ * Failed timers come last, so that the pages miss none that fails meanwhile, and retry none twice. For the same reason,
+ * a command takes only failed actions from their queues: any other could move to a later place while the pages go on.
+ * A query without `kind` keeps the order of the IDs.
+ */
+export function* candidates(keys: Keys, selection: Selection, now: number, isQuery: boolean): Generator<Candidate> {
+  const { id, state = "all", kind, after = "" } = selection;
+  const isInQueues = after.startsWith(QUEUE_PREFIX);
+  for (const prefix of [TIMER_PREFIX, ACTION_PREFIX, FAILED_PREFIX, KEPT_PREFIX]) {
+    const hasActions = prefix === ACTION_PREFIX;
+    if (kind !== undefined && (kind === "action") !== hasActions) continue;
+    if (state !== "all" && !hasActions && (state === "failed") === (prefix === TIMER_PREFIX)) continue;
+    const mayUseQueues = id === undefined &&
+      (isQuery ? state !== "all" && kind !== undefined : state === "failed");
+    if (mayUseQueues && isInQueues && prefix === TIMER_PREFIX) continue;
+    if (mayUseQueues && hasActions && (isInQueues || (after < prefix && countHeld(keys) === 0))) {
+      yield* queued(keys, { ...selection, after: isInQueues ? after : "" }, now);
+      continue;
+    }
+    const isTimed = isQuery && id === undefined && prefix === TIMER_PREFIX && state !== "all";
+    if (isTimed && state !== "pending" && state !== "waiting") continue;
+    const start = isTimed && state === "pending" ? endOfDue(prefix, now) : prefix + (id ?? "");
+    const end = id !== undefined ? `${start}\0` : isTimed && state === "waiting" ? endOfDue(prefix, now) : null;
+    for (const [key, value] of rowsIn(keys, start, end ?? endOfPrefix(prefix), after)) yield [key, value, key];
+  }
+}
+
+function* rowsIn(
+  keys: Keys,
+  start: string,
+  end: string,
+  after: string,
+): Generator<readonly [string, string, ...unknown[]]> {
+  let [row] = keys.scan(after < start ? start : `${after}\0`, (key) => key < end, 1);
+  for (; row !== undefined; [row] = keys.scan(`${row[0]}\0`, (key) => key < end, 1)) yield row;
+}
+
+/** Yields the actions in one state without passing the others. */
+function* queued(keys: Keys, { name, state, after = "" }: Selection, now: number): Generator<Candidate> {
+  const names = [...foldersIn(keys, QUEUE_PREFIX)].filter((stored) => stored === (name ?? stored));
+  for (const name of state === "failed" ? names.reverse() : names) {
+    for (
+      const cursor of state === "failed" ? failedKeys(keys, name, after) : queueKeys(keys, name, state, after, now)
+    ) {
+      const key = ACTION_PREFIX + cursor.slice(cursor.lastIndexOf("/") + 1);
+      const value = keys.get(key);
+      if (value !== null) yield [key, value, cursor];
+    }
+  }
+}
+
+/** The latest failure comes first, so that an action that is retried and fails again is behind the cursor. */
+function* failedKeys(keys: Keys, name: string, after: string): Generator<string> {
+  const prefix = queueOf(name, "failed");
+  const end = endOfPrefix(prefix);
+  const before = (key: string) => keys.scanBefore(key, (key) => key.startsWith(prefix), 1, prefix)[0]?.[0];
+  for (let key = before(after !== "" && after < end ? after : end); key !== undefined; key = before(key)) yield key;
+}
+
+function* queueKeys(
+  keys: Keys,
+  name: string,
+  state: string | undefined,
+  after: string,
+  now: number,
+): Generator<string> {
+  if (state === "running") {
+    const ids = new SharedClaims(keys).of(name).flatMap(({ at, ids }) => at > now ? ids : []);
+    yield* [...new Set(ids)].map((id) => queueOf(name, "pending") + id).filter((key) => key > after).sort();
+  }
+  for (const queue of ["pending", "running", "suspect"] as const) {
+    const prefix = queueOf(name, queue);
+    const due = endOfDue(prefix, now);
+    const rows = state === "waiting"
+      ? rowsIn(keys, prefix, due, after)
+      : state === (queue === "pending" ? queue : "running")
+      ? rowsIn(keys, due, endOfPrefix(prefix), after)
+      : [];
+    for (const [key] of rows) yield key;
+  }
+}

@@ -1,0 +1,72 @@
+// A recurring command has one ordinary timer, and a row that holds the ID of that timer. The ID includes the period, so
+// a replica schedules the next run from the store alone, whatever its own file declares.
+import type { Keys, Periods } from "../program.ts";
+import { paddedTime, RECURRING_PREFIX, timeOf } from "./timer_rows.ts";
+import { TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { type MaintenanceUpdate, maintenanceUpdate } from "../run/maintenance_updates.ts";
+import { type Rows, Workspace } from "../run/workspace.ts";
+
+const RECURRING_ID = /^\d+-every-([1-9]\d*)-(.+)$/;
+
+/** Returns whether a key belongs to a recurring command: either its timer, or the row that holds the timer's ID. */
+export function isRecurrenceKey(key: string): boolean {
+  const isTimer = key.startsWith(TIMER_PREFIX) && RECURRING_ID.test(key.slice(TIMER_PREFIX.length));
+  return isTimer || key.startsWith(RECURRING_PREFIX);
+}
+
+/** Returns the recurrence whose next run this timer is, or `null`. A failed run that is retried belongs to none. */
+export function recurrenceOf(keys: Keys, id: string): readonly [name: string, everyMs: number] | null {
+  const match = RECURRING_ID.exec(id);
+  return match && keys.get(RECURRING_PREFIX + match[2]) === id ? [match[2]!, Number(match[1])] : null;
+}
+
+/** Returns the period in the ID of a recurring command's timer; `null` for any other ID. */
+export function periodOf(id: string): number | null {
+  return Number(RECURRING_ID.exec(id)?.[1]) || null;
+}
+
+/** Deletes a timer. If its command recurs, schedules the next run. */
+export function endTimer(keys: Keys, key: string, now: number): void {
+  keys.set(key, null);
+  const id = key.slice(TIMER_PREFIX.length);
+  const recurrence = recurrenceOf(keys, id);
+  if (recurrence === null) return;
+  const [name, everyMs] = recurrence;
+  schedule(keys, name, everyMs, nextMultiple(everyMs, Math.max(now, timeOf(id))));
+}
+
+/** Makes the stored recurrences match the declared ones. Writes nothing if they do. */
+export function setRecurrences(keys: Keys, periods: Periods, now: number): void {
+  const unscheduled = new Map(periods);
+  const overdue = new Map<string, number>();
+  for (const [key, id] of keys.scan(RECURRING_PREFIX, (key) => key.startsWith(RECURRING_PREFIX), Infinity)) {
+    const name = key.slice(RECURRING_PREFIX.length);
+    const hasTimer = keys.get(TIMER_PREFIX + id) !== null;
+    const isCurrent = hasTimer && recurrenceOf(keys, id)?.[1] === unscheduled.get(name);
+    if (isCurrent && unscheduled.delete(name)) continue;
+    // A change of the period must not skip a run that is already due.
+    if (hasTimer && timeOf(id) <= now) overdue.set(name, timeOf(id));
+    keys.set(key, null);
+    keys.set(TIMER_PREFIX + id, null);
+  }
+  for (const [name, everyMs] of unscheduled) {
+    schedule(keys, name, everyMs, overdue.get(name) ?? nextMultiple(everyMs, now));
+  }
+}
+
+export function nextMultiple(everyMs: number, after: number): number {
+  return (Math.floor(after / everyMs) + 1) * everyMs;
+}
+
+function schedule(keys: Keys, name: string, everyMs: number, at: number): void {
+  const id = `${paddedTime(at)}-every-${everyMs}-${name}`;
+  keys.set(TIMER_PREFIX + id, JSON.stringify([name]));
+  keys.set(RECURRING_PREFIX + name, id);
+}
+
+/** Returns the update that makes the stored recurrences match the declared ones; `null` if they do. */
+export function recurrenceUpdate(rows: Rows, periods: Periods = []): MaintenanceUpdate | null {
+  const trial = new Workspace(rows, true, Infinity);
+  setRecurrences(trial, periods, 0);
+  return trial.writes.length === 0 ? null : maintenanceUpdate(".recurring", periods);
+}

@@ -1,0 +1,96 @@
+import type { KeyedNode } from "../run/runtime_node.ts";
+import { ALL_TIMERS } from "./timer_rows.ts";
+import { MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { commandOf } from "./timer_queue.ts";
+import { isRecurrenceKey } from "./recurrences.ts";
+import { stepsAhead } from "../deploys/layout.ts";
+import type { DataVersion } from "../deploys/data_version.ts";
+import { ACTION_PREFIX, parseAction } from "../actions/rows.ts";
+import { timerOf } from "./timer_calls.ts";
+import { firstKnownRevision, mayPredate } from "./unversioned_timers.ts";
+
+/** How many characters of timers one step reads. That takes about 20 ms. */
+const STEP_LENGTH = 2_000_000;
+/**
+ * The pause after a pass that has found nothing. It grows with each such pass, and is reset when a deploy or a restore
+ * may have brought new timers.
+ */
+const PAUSE_MS = 30_000;
+
+/**
+ * Finds the scheduled timers that this node's file cannot run, so that they are reported during the deploy, and not
+ * only once they are due. Also finds the timers without a stored version that may be older than a conversion. The scan
+ * is repeated, because peers with another file keep scheduling timers.
+ *
+ * @internal
+ */
+export class TimerAudit {
+  /** Those of the names in `commands` that belong to actions. */
+  readonly actions = new Set<string>();
+  #cursor = TIMER_PREFIX;
+  #nextPassAtMs = -Infinity;
+  #pauseMs = PAUSE_MS;
+  #isFirstPass = true;
+  #wasMixed = false;
+  #data: DataVersion | null = null;
+  /** The commands that the current pass and the last one have found. */
+  #found = new Set<string>();
+  #foundLast = new Set<string>();
+  /** Likewise, the commands that have timers of unknown version, and a conversion that those might need. */
+  #doubted = new Set<string>();
+  #doubtedLast = new Set<string>();
+
+  constructor(private readonly node: KeyedNode) {}
+
+  get commands(): ReadonlySet<string> {
+    return this.#found.union(this.#foundLast);
+  }
+
+  get unversioned(): ReadonlySet<string> {
+    return this.#doubted.union(this.#doubtedLast);
+  }
+
+  /** Call this periodically. */
+  advance(isMixed: boolean): void {
+    const { env, state: { store, runner: { program }, dataVersion: data } } = this.node;
+    if (isMixed !== this.#wasMixed || data !== this.#data) [this.#nextPassAtMs, this.#pauseMs] = [-Infinity, PAUSE_MS];
+    [this.#wasMixed, this.#data] = [isMixed, data];
+    if (data.isRestoring || env.now() < this.#nextPassAtMs) return;
+    const { actions, build, calls } = program;
+    const steps = stepsAhead(data.layout, data.version, build);
+    const deploy = { ...data.layout.deploy, timerVersion: data.layout.deploy?.timerVersion ?? data.version };
+    const header = store.rows.get(MACHINE_PREFIX);
+    const firstKnown = header ? firstKnownRevision(header, data.layout.deploy) : 0;
+    let length = 0;
+    // A file that is older than the data will never run a timer again, so its timers need no check.
+    for (const row of data.blocker?.kind === "older" ? [] : store.rows.from(this.#cursor)) {
+      const [key, value] = row;
+      if (!key.startsWith(ALL_TIMERS)) break;
+      this.#cursor = key;
+      if (length >= STEP_LENGTH) return;
+      length += key.length + value.length;
+      const [command, , stated] = mayPredate(row, firstKnown) ? timerOf(row, 0).call : [];
+      if (typeof command === "string" && !stated && calls.changesOlderTimers(command, deploy.timerVersion)) {
+        this.#doubted.add(command);
+      }
+      const isAction = key.startsWith(ACTION_PREFIX);
+      if (!isAction && !key.startsWith(TIMER_PREFIX)) continue;
+      const call = isAction ? parseAction("", value)?.call : undefined;
+      const canRun = isAction ? call && actions.canRun(call, deploy, steps) : calls.canRunTimer(value, deploy, steps);
+      if (canRun !== false || isRecurrenceKey(key)) continue;
+      const name = call?.[0] ?? commandOf({ value });
+      // While the members' files differ, a name that first appears in a later pass is not reported. It may be a new
+      // command in a peer's file, which is about to replace this node's.
+      const isStranded = !isMixed || this.#isFirstPass || this.#foundLast.has(name) || data.blocker?.kind === "newer";
+      if (isStranded) this.#found.add(name);
+      if (isStranded && isAction) this.actions.add(name);
+    }
+    this.#isFirstPass = false;
+    if (this.#found.size + this.#doubted.size === 0 && data.blocker?.kind !== "newer") {
+      this.#nextPassAtMs = env.now() + this.#pauseMs;
+      this.#pauseMs *= 10;
+    }
+    [this.#foundLast, this.#found, this.#cursor] = [this.#found, new Set(), TIMER_PREFIX];
+    [this.#doubtedLast, this.#doubted] = [this.#doubted, new Set()];
+  }
+}

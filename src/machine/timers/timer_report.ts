@@ -1,0 +1,79 @@
+// Reports the timers that have failed or cannot run. Callers without rights on keys may read a status, so it has the
+// names of commands, but neither arguments nor errors.
+import type { Store } from "../../store/store.ts";
+import type { Activity } from "../../protocol/activity.ts";
+import { DROPPED_KEY, KEPT_PREFIX } from "./timer_rows.ts";
+import { FAILED_PREFIX } from "../../store/machine_keys.ts";
+import type { KeyedNode } from "../run/runtime_node.ts";
+import type { TimerReport } from "../../protocol/responses.ts";
+import { droppedIn } from "./failed_timers.ts";
+import { timerOf } from "./timer_calls.ts";
+import { type Backlog, type Backlogs, withoutNames } from "../../protocol/backlogs.ts";
+import type { Bounds, Program } from "../program.ts";
+import { Workspace } from "../run/workspace.ts";
+import { backlogsOf } from "./backlogs.ts";
+
+/** How many failed timers are read for the names of their commands. */
+const SAMPLED_ROWS = 20;
+/** A status must fit in a datagram. */
+const MAX_NAMES = 5;
+const MAX_NAME_LENGTH = 100;
+/** An action is reported as unclaimed once it has been due for this long. Restarting its workers takes less time. */
+const UNCLAIMED_MS = 60_000;
+
+const shortened = (name: unknown): string =>
+  typeof name === "string" ? name.slice(0, MAX_NAME_LENGTH).toWellFormed() : "(invalid)";
+
+/** `waiting` has the reason for each command whose due timers cannot run. */
+export function timerReport({ state, time }: KeyedNode, waiting: ReadonlyMap<string, string>): TimerReport {
+  const { store, now } = state;
+  const { timers, actions, held } = storedBacklogs(store, time.forQuery);
+  const failing = actions.filter(({ failed }) => failed > 0);
+  const oldest = [KEPT_PREFIX, FAILED_PREFIX].flatMap((
+    prefix,
+  ) => [...Iterator.from(store.rows.withPrefix(prefix)).take(SAMPLED_ROWS)]);
+  const names = [
+    ...failing.map(({ name }) => name),
+    ...oldest.map((row) => timerOf(row, now).call[0]),
+  ];
+  const unclaimed = actions.filter(({ waiting_ms }) => waiting_ms >= UNCLAIMED_MS);
+  return {
+    ...(held > 0 && { held }),
+    failed: sumOf([timers, ...actions], "failed"),
+    ...(failing.length > 0 && { failedActions: sumOf(failing, "failed"), actionNames: failing.length }),
+    dropped: droppedIn(store.rows.get(DROPPED_KEY)?.[1]),
+    names: [...new Set(names.map(shortened))].slice(0, MAX_NAMES),
+    waiting: [
+      ...waiting,
+      ...unclaimed.map(({ name }) => [name, "no_worker"] as const),
+    ].slice(0, MAX_NAMES).map(([name, reason]) => ({ name: shortened(name), reason })),
+  };
+}
+
+/** The totals of `timers` include the actions, and count a running one as pending. */
+export function timerActivity(
+  store: Store,
+  now: number,
+  program: Program | null,
+  showsNames: boolean,
+): Pick<Activity, "timers" | "backlogs"> {
+  const backlogs = storedBacklogs(store, now, program);
+  const all = [backlogs.timers, ...backlogs.actions];
+  const timers = {
+    pending: sumOf(all, "pending") + sumOf(all, "running"),
+    overdue: sumOf(all, "waiting"),
+    overdue_ms: Math.max(...all.map(({ waiting_ms }) => waiting_ms)),
+    failed: sumOf(all, "failed"),
+  };
+  return { timers, backlogs: showsNames ? backlogs : withoutNames(backlogs) };
+}
+
+function storedBacklogs({ rows }: Store, now: number, program: Program | null = null): Backlogs {
+  const count = ({ start, end }: Bounds): number => rows.rank(end) - rows.rank(start);
+  const keys = Object.assign(new Workspace(rows, false, Infinity), { count });
+  return backlogsOf(keys, now, program);
+}
+
+function sumOf(backlogs: readonly Backlog[], field: keyof Backlog): number {
+  return backlogs.reduce((sum, backlog) => sum + backlog[field], 0);
+}

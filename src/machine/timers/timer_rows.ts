@@ -1,0 +1,97 @@
+// A timer is an item of a machine, so logs, transfers and backups carry it. Its value is the command, and its ID
+// starts with its time.
+import type { Update } from "../../store/entry.ts";
+import { fromJson } from "../../common/json.ts";
+import type { Item } from "../program.ts";
+import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import type { Rows } from "../run/workspace.ts";
+import { timerKeyOf } from "../run/maintenance_updates.ts";
+
+/** The failed timers that were to record the results of actions. */
+export const KEPT_PREFIX = `${MACHINE_PREFIX}.timers_kept/`;
+/** Holds the number of failed timers that release 0.9 or an earlier one has dropped. */
+export const DROPPED_KEY = `${MACHINE_PREFIX}.dropped_timers`;
+export const RECURRING_PREFIX = `${MACHINE_PREFIX}.recurring/`;
+
+/**
+ * The common prefix of the rows that the `.timers` calls show and change. A token needs the right to this prefix for
+ * those calls. The right to all of the machine's own calls is not enough.
+ */
+export const ALL_TIMERS = `${MACHINE_PREFIX}.timers`;
+
+export const TIME_DIGITS = 15;
+const RESULT_MARK = "-result-";
+
+/** The characters in a page of timers. At three bytes each, and escaped, they still fit in one transaction. */
+const PAGE_LENGTH = 200_000;
+
+export function timeOf(id: string): number {
+  return Number(id.slice(0, TIME_DIGITS)) || 0;
+}
+
+export function paddedTime(at: number): string {
+  return String(at).padStart(TIME_DIGITS, "0");
+}
+
+/** Returns the key of the timer that records the result of an action. */
+export function resultKey(now: number, actionId: string): string {
+  return `${TIMER_PREFIX}${paddedTime(now)}${RESULT_MARK}${actionId}`;
+}
+
+/** Returns the ID of the action whose result this timer records, if it does. */
+export function actionOfResult(timerId: string): string | null {
+  return timerId.startsWith(RESULT_MARK, TIME_DIGITS) ? timerId.slice(TIME_DIGITS + RESULT_MARK.length) : null;
+}
+
+/** Returns the key that a timer has once it has failed. */
+export function failedKeyOf(id: string): string {
+  return (actionOfResult(id) === null ? FAILED_PREFIX : KEPT_PREFIX) + id;
+}
+
+/** Returns whether the update is a timer that has run, or was cancelled. */
+export function hasEnded(rows: Rows, update: Update): boolean {
+  const key = timerKeyOf(update);
+  return key !== undefined && rows.get(key) === undefined;
+}
+
+/** Yields as many rows as one built-in call handles. */
+export function* pageOf<Row extends Item>(rows: Iterable<Row>): Generator<Row, void> {
+  let length = 0;
+  for (const row of rows) {
+    yield row;
+    length += row[0].length + row[1].length;
+    if (length >= PAGE_LENGTH) return;
+  }
+}
+
+/** Returns the update that runs a timer. */
+export function timerUpdate(key: string, value: string): Update {
+  return { value, session: [0, "", 0], timer: key };
+}
+
+/** Yields the timers after a key, earliest first, each as the update that runs it. */
+export function* timersIn(rows: Rows, after: string = TIMER_PREFIX): Generator<readonly [at: number, Update], void> {
+  for (const [key, value] of rows.from(`${after}\0`)) {
+    if (!key.startsWith(TIMER_PREFIX)) return;
+    const at = timeOf(key.slice(TIMER_PREFIX.length));
+    yield [at, timerUpdate(key, value)];
+  }
+}
+
+/** Adds a version to the JSON of a timer's call. See `timerVersion` in `DeployRecord`. */
+export function withVersion(call: string, hasArgument: boolean, version: number | undefined): string {
+  if (version === undefined) return call;
+  const rest = hasArgument ? [{ version }] : [null, { version, omitted: true }];
+  return `${call.slice(0, -1)},${JSON.stringify(rest).slice(1)}`;
+}
+
+/** Returns a timer's call as it was scheduled. The result of an action has always stated its version, and keeps it. */
+export function withoutVersion(call: readonly unknown[]): readonly unknown[] {
+  const { version, omitted, result } = Object(call[2]);
+  return version === undefined || result ? call : call.slice(0, omitted ? 1 : 2);
+}
+
+/** Returns the value of a timer's or action's row with another call, which is given as JSON. */
+export function withCall([key, value]: Item, call: string): string {
+  return key.startsWith(TIMER_PREFIX) ? call : JSON.stringify({ ...fromJson<object>(value), call: fromJson(call) });
+}

@@ -1,0 +1,46 @@
+// What clients hear from a node that has no state to serve: it differs from that of the majority, or has not arrived
+// yet.
+import type { Asker } from "../replication/pending_updates.ts";
+import type { ClientRequest } from "../../protocol/requests.ts";
+import type { ChainView } from "./chain_view.ts";
+import { redirection, refuse, respond } from "./replies.ts";
+
+/** Tells the client to ask another node, if this one must not handle the request. Returns whether it did. */
+export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }: ClientRequest): boolean {
+  const reason = whyUnavailable(node);
+  if (reason === null || operation === "status" || operation === "explain") return false;
+  if (!["propose", "remove", "advance", "watch", "changes"].includes(operation)) {
+    refuse(node, asker, "busy", reason);
+    return true;
+  }
+  // A refusal would mean "not chosen", but this node may have proposed an earlier copy of the request.
+  redirectToServingPeer(node, asker);
+  return true;
+}
+
+export function whyUnavailable(node: ChainView): string | null {
+  return node.stateChecksums.verdict ?? whyEmpty(node);
+}
+
+/**
+ * Redirects to a peer that serves, or stays silent. It never refuses: a client that watches an idle key would hear
+ * nothing else, and give up.
+ */
+export function redirectToServingPeer(node: ChainView, asker: Asker): void {
+  const donor = node.transfer.report?.from;
+  const peer = node.peers.find((name) => donor === undefined ? isServing(node, name) : name === donor);
+  const redirect = redirection(node, peer ?? null);
+  if (redirect !== null) respond(node, asker, redirect);
+}
+
+/** A local read would report that no key exists, for as long as the transfer takes. */
+function whyEmpty({ name, state, transfer }: ChainView): string | null {
+  return transfer.stage !== null && state.clusterId === undefined
+    ? `node ${name} is still receiving the store: try again later, or ask another node`
+    : null;
+}
+
+function isServing({ heartbeats }: ChainView, name: string): boolean {
+  const hello = heartbeats.of(name);
+  return hello !== null && hello.outvotedAt === undefined;
+}

@@ -1,0 +1,107 @@
+import { AHEAD_RATE, timeAheadNotice } from "../../protocol/time_ahead.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { Heartbeats } from "../membership/heartbeats.ts";
+import type { Context } from "../context.ts";
+
+/** A smaller lead is not reported, because a delayed heartbeat makes its sender's clock seem behind. */
+const MIN_AHEAD_MS = 5000;
+
+/**
+ * Adds the cluster timestamp to proposed entries, for state machines that use it. Taking the median of the members'
+ * clocks tolerates one faulty clock. While that is behind the last timestamp, the time goes on by this node's monotonic
+ * clock.
+ *
+ * @internal
+ */
+export class ClusterTime {
+  #askedInInstance = -1;
+  /**
+   * The base for extrapolation: the latest timestamp that was ahead of the extrapolated time, and when the node saw it.
+   */
+  #anchor = { now: 0, atMs: 0 };
+  #isAhead = false;
+
+  constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
+
+  /** Timestamps an entry that has updates, if there is a state machine. */
+  addTo(entry: Entry | null): Entry | null {
+    const { hasMachine, now: last } = this.node.state;
+    if (entry?.updates === undefined || !hasMachine) return entry;
+    const now = this.#estimate();
+    if (now !== null) return now <= last ? entry : { ...entry, now };
+    const { name: self, env, peers, instanceNumber, state: { members } } = this.node;
+    if (!env.wallNow || members.hasQuorum((name) => name === self || this.heartbeats.of(name) !== null)) return entry;
+    // After an outage, votes can arrive long before heartbeats. The updates stay pending, or they would run at the time
+    // of the last write.
+    if (this.#askedInInstance !== instanceNumber) peers.forEach((name) => this.heartbeats.ask(name));
+    this.#askedInInstance = instanceNumber;
+    return { ...entry, updates: [] };
+  }
+
+  /** The time that a query sees. It advances even without writes. */
+  get forQuery(): number {
+    const { now, hasMachine } = this.node.state;
+    return hasMachine ? Math.max(now, this.#estimate() ?? now) : now;
+  }
+
+  /** Call this whenever the state has changed, and periodically. */
+  review(): void {
+    const { env, out, state: { now } } = this.node;
+    // Restarting the extrapolation at every timestamp would lose the time that each decision takes.
+    if (now > this.#extrapolated || now < this.#anchor.now) this.#anchor = { now, atMs: env.now() };
+    const leadMs = this.#leadMs();
+    if (leadMs === null) return;
+    if (leadMs > MIN_AHEAD_MS && !this.#isAhead) {
+      const { text, next } = timeAheadNotice(leadMs);
+      out.put({ kind: "trouble", text: `${text}: ${next}` });
+    }
+    this.#isAhead = leadMs > (this.#isAhead ? 0 : MIN_AHEAD_MS);
+  }
+
+  /** How far the cluster time is ahead of the clocks, if that is worth a notice. */
+  get aheadMs(): number | undefined {
+    const leadMs = this.#leadMs() ?? 0;
+    return leadMs > MIN_AHEAD_MS ? Math.round(leadMs) : undefined;
+  }
+
+  /** The median of the members' clocks, or else this node's clock, if it has one. */
+  get clockMs(): number | undefined {
+    return this.#median() ?? this.node.env.wallNow?.();
+  }
+
+  /**
+   * Returns the lead over all clocks of some quorum, and over this node's own. The median would not do: it may be the
+   * one slow clock while a member is down, or come from heartbeats that have waited while this node was paused.
+   */
+  #leadMs(): number | null {
+    const { env, state: { members, now } } = this.node;
+    const time = now === 0 ? undefined : this.#clocks()[members.quorumSize - 1];
+    return time === undefined ? null : this.#extrapolated - Math.max(time, env.wallNow?.() ?? time);
+  }
+
+  get #extrapolated(): number {
+    const { now, atMs } = this.#anchor;
+    return now === 0 ? 0 : now + Math.floor(AHEAD_RATE * (this.node.env.now() - atMs));
+  }
+
+  #estimate(): number | null {
+    const median = this.#median();
+    return median === null ? null : Math.max(median, this.#extrapolated);
+  }
+
+  /** Returns the members' clocks that are known, earliest first. */
+  #clocks(): number[] {
+    const { name: self, env, state: { members } } = this.node;
+    return members.names
+      .map((name) => name === self ? env.wallNow?.() ?? null : this.heartbeats.timeOf(name))
+      .filter((time) => time !== null)
+      .sort((a, b) => a - b);
+  }
+
+  #median(): number | null {
+    const { members } = this.node.state;
+    const times = this.#clocks();
+    // Take the lower median, so that a clock far in the future is ignored even if only two are known.
+    return times.length < members.quorumSize ? null : Math.round(times[Math.floor((times.length - 1) / 2)]!);
+  }
+}

@@ -1,0 +1,40 @@
+import { MAX_GROWN_ENTRY_BYTES } from "../../store/limits.ts";
+import type { Context } from "../context.ts";
+import { SMALL_BYTES } from "./links.ts";
+import type { Heartbeats } from "../membership/heartbeats.ts";
+import { SLOW_LINK_MS } from "../membership/round_trips.ts";
+
+/** A peer counts as catching up if its heartbeat is more than this many instances behind. */
+const MAX_LAG = 8;
+
+/**
+ * Limits a batch of updates to what flow control lets through in one round trip.
+ *
+ * One instance is open at a time, so on a distant link the limit may exceed the usual one.
+ */
+export class EntrySize {
+  /** The peers that were behind at their last heartbeat. Large entries could outrun their transfers. */
+  readonly #lagging = new Set<string>();
+
+  constructor(
+    private readonly node: Context,
+    private readonly heartbeats: Heartbeats,
+  ) {}
+
+  /** The maximum JSON size of the next batch. */
+  get maxBytes(): number {
+    const { peers, proposals, sizes } = this.node;
+    if (proposals.bytes <= Math.min(SMALL_BYTES, sizes.entry)) return sizes.entry;
+    const { heartbeats } = this;
+    const mayGrow = heartbeats.roundTrips.quorumMs >= SLOW_LINK_MS &&
+      !peers.some((name) => this.#lagging.has(name) && heartbeats.of(name) !== null);
+    return Math.min(this.node.links?.entryBytes ?? sizes.entry, mayGrow ? MAX_GROWN_ENTRY_BYTES : sizes.entry);
+  }
+
+  /** Call this with the instance in each heartbeat. */
+  heard(from: string, instanceNumber: number): void {
+    const isLagging = instanceNumber < this.node.instanceNumber - MAX_LAG && this.node.peers.includes(from);
+    if (isLagging) this.#lagging.add(from);
+    else this.#lagging.delete(from);
+  }
+}

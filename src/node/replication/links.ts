@@ -1,0 +1,25 @@
+import type { Update } from "../../store/entry.ts";
+
+/** The timer input with which flow control reports that its answers have changed. */
+export const LINKS_CHANGED = "flow control";
+
+/** Flow control neither holds back an update of this size, nor limits an entry to less. */
+export const SMALL_BYTES = 4000;
+
+/**
+ * What a node asks the flow control of its host. A custom host has none, and sends all messages whole.
+ *
+ * @internal
+ */
+export interface Links {
+  /**
+   * The size of the largest entry that reaches a majority without a queue; `null` if a live peer has no flow control.
+   */
+  readonly entryBytes: number | null;
+  /** The round trip to a majority behind the large messages that are on their way; 0 without any. */
+  readonly roundTripMs: number;
+  /** The peers that do not acknowledge what is sent to them. */
+  readonly silentPeers: readonly string[];
+  /** Returns whether an update of this size may be proposed. A large one must first reach a majority. */
+  mayPropose(update: Update, bytes: number): boolean;
+}

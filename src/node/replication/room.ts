@@ -1,0 +1,179 @@
+import type { Hello } from "../../protocol/messages.ts";
+import type { Entry, Update } from "../../store/entry.ts";
+import { COMMAND_RESERVE_BYTES, MAX_KEYED_RESULT_BYTES } from "../../store/limits.ts";
+import { updateBytes } from "../../store/sizes.ts";
+import type { Context } from "../context.ts";
+import type { Heartbeats } from "../membership/heartbeats.ts";
+import { Growth } from "./growth.ts";
+import { type Lack, resultFor, standInFor } from "../../store/stand_in.ts";
+
+/** The timer input by which a host asks for a measurement. */
+export const ROOM_CHANGED = "room";
+
+/** The ceiling of a host that knows none of its limits. */
+const UNLIMITED = 2 ** 40;
+
+/**
+ * The following are in units of `sizes.segment`. A node measures and reports again once the store has changed by this
+ * much.
+ */
+const REPORT_STEP = 2;
+/** A peer whose last report is this far behind is down or lagging, so the quorum does not consist of it. */
+const MAX_LAG = 20;
+/** While writes are refused, this much is still available for locks, leases and records such as those of `elect`. */
+const RESERVE = 0.25;
+
+/** The largest write that may use the reserve. */
+const SMALL_WEIGHT = 2000;
+/** A small record may grow by this much even without a reserve, so that a counter in it can gain a digit. */
+const SLIGHT_GROWTH = 16;
+/** An update up to this size needs no free working space on disk, because the reserve file covers it. */
+const SMALL_UPDATE_BYTES = 16_000;
+/** No update adds more weight per byte of its JSON. */
+const MAX_WEIGHT_PER_BYTE = 5;
+
+type Report = NonNullable<Hello["room"]>;
+
+/**
+ * Refuses writes that no quorum has room for.
+ *
+ * Each member reports a ceiling: the weight up to which its host can hold the store. Unlike free space, a ceiling stays
+ * true while writes go on, and a proposer knows the exact weight before its entry. So a burst cannot outrun the
+ * reports, and a deletion makes room at once.
+ *
+ * @internal
+ */
+export class Room {
+  #own: Report | null = null;
+  /**
+   * The weight in the last immediate report. Comparing with the last measurement instead would miss growth in small
+   * steps.
+   */
+  #sentWeight = 0;
+  /**
+   * The store's weight when the reserve was first used. Ceilings cannot serve, because a member may already be far past
+   * its own.
+   */
+  #reserveFrom = Infinity;
+  /** The size up to which commands may grow existing keys during a shortage. */
+  #commandLimit = Infinity;
+  /**
+   * The size up to which the long results of commands may grow during a shortage. The longest fits, even if escapes
+   * double it.
+   */
+  #resultLimit = Infinity;
+  /** Each update keeps one stand-in, because forwarding recognizes an update by object identity. */
+  readonly #standIns = new WeakMap<Update, Update>();
+
+  constructor(private readonly node: Context, private readonly heartbeats: Heartbeats) {}
+
+  /** Returns the heartbeat field. */
+  tell(): Pick<Hello, "room"> {
+    return this.#own === null ? {} : { room: this.#own };
+  }
+
+  /** Measures the host's room, and reports a large change to the peers. Call it at startup and periodically. */
+  measure(): void {
+    const { options, state: { contents }, sizes } = this.node;
+    if (options.measureRoom === undefined) return;
+    const weight = contents.weight;
+    const before = this.#own;
+    const { resource, spareWeight, entryBytes } = options.measureRoom();
+    const ceiling = Math.floor(Math.min(Math.max(weight + spareWeight, 0), UNLIMITED));
+    this.#own = { resource, ceiling, weight, ...(entryBytes !== undefined && { entryBytes }) };
+    if (this.lacksFor(SMALL_WEIGHT).length === 0) this.#reserveFrom = this.#commandLimit = this.#resultLimit = Infinity;
+    if (before === null) return void (this.#sentWeight = weight);
+    const hasMoved = Math.abs(weight - this.#sentWeight) >= REPORT_STEP * sizes.segment;
+    if (hasMoved) this.#sentWeight = weight;
+    const hasCrossed = ceiling > weight !== before.ceiling > before.weight;
+    if (hasMoved || hasCrossed || entryBytes !== before.entryBytes) this.heartbeats.renew();
+  }
+
+  /** Call this when the store may have changed. */
+  review(): void {
+    const { state: { contents }, sizes } = this.node;
+    if (this.#own === null) return;
+    if (Math.abs(contents.weight - this.#own.weight) >= REPORT_STEP * sizes.segment) this.measure();
+  }
+
+  /**
+   * Returns the members that have no room for this growth in weight, or for an entry of this size. It is empty if a
+   * quorum has room.
+   */
+  lacksFor(growth: number, entryBytes = 0): Lack[] {
+    const { name: self, state: { contents, members }, sizes } = this.node;
+    if (this.#own === null) return [];
+    const { weight } = contents;
+    const lacks: Lack[] = [];
+    let roomy = 0;
+    for (const name of members.names) {
+      const hello: Partial<Hello> | null = name === self ? { room: this.#own } : this.heartbeats.of(name);
+      const isFirst = hello?.stampMs !== undefined && hello.echoMs === undefined;
+      if (hello === null || isFirst) continue;
+      // A host that does not measure its room has no known limit.
+      if (hello.room === undefined) return [];
+      if (growth > 0 && weight + growth > hello.room.ceiling) lacks.push({ name, resource: hello.room.resource });
+      else if (entryBytes > (hello.room.entryBytes ?? Infinity)) lacks.push({ name, resource: "disk" });
+      else if (weight - hello.room.weight <= MAX_LAG * sizes.segment) roomy++;
+    }
+    return roomy >= members.quorumSize ? [] : lacks;
+  }
+
+  /**
+   * Replaces the updates that do not fit with stand-ins. Only running a command shows its growth, so the entry states a
+   * limit for it.
+   */
+  screen(entry: Entry | null): Entry | null {
+    const { state: { contents }, proposals, runtime } = this.node;
+    if (entry?.updates === undefined) return entry;
+    const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * Math.max(proposals.bytes, 1), proposals.bytes);
+    if (near.length === 0) return entry;
+    const scales = new Set(near.map(({ resource }) => resource !== "disk"));
+    const growths = [...scales].map((isMemory) => new Growth(contents, isMemory));
+    let added = 0;
+    let saved = 0;
+    const updates = entry.updates.map((update) => {
+      const { weight, wholeWeight, addsKeys } = runtime.isCommand(update)
+        ? { weight: 0, wholeWeight: 0, addsKeys: false }
+        : growths.map((growth) => growth.of(update)).sort((a, b) => b.weight - a.weight)[0]!;
+      const bytes = largeBytes(update);
+      const lacks = this.lacksFor(weight > 0 ? added + weight : 0, bytes > 0 ? saved + bytes : 0);
+      const isSmall = bytes === 0 && wholeWeight <= SMALL_WEIGHT && !addsKeys;
+      const fits = lacks.length === 0 || (isSmall && (weight <= SLIGHT_GROWTH || this.#fitsReserve(added + weight)));
+      if (!fits) return this.#standInFor(update, lacks);
+      added += Math.max(weight, 0);
+      saved += bytes;
+      return update;
+    });
+    const lacks = this.node.state.hasMachine ? this.lacksFor(1) : [];
+    if (lacks.length === 0) return { ...entry, updates };
+    this.#commandLimit = Math.min(this.#commandLimit, contents.rows.bytes + COMMAND_RESERVE_BYTES);
+    this.#resultLimit = Math.min(this.#resultLimit, contents.leases.bytes + 3 * MAX_KEYED_RESULT_BYTES);
+    const shortage = { result: resultFor(lacks), maxBytes: this.#commandLimit, maxLeaseBytes: this.#resultLimit };
+    return { ...entry, updates, shortage };
+  }
+
+  /** Returns why no quorum can save an entry with writes of this size; `null` if one can. */
+  refusalToSave(bytes: number): string | null {
+    const lacks = bytes > SMALL_UPDATE_BYTES ? this.lacksFor(0, bytes) : [];
+    return lacks.length === 0 ? null : resultFor(lacks);
+  }
+
+  #fitsReserve(growth: number): boolean {
+    const { weight } = this.node.state.contents;
+    this.#reserveFrom = Math.min(this.#reserveFrom, weight);
+    return weight + growth <= this.#reserveFrom + RESERVE * this.node.sizes.segment;
+  }
+
+  #standInFor(update: Update, lacks: readonly Lack[]): Update {
+    if (!this.#standIns.has(update)) this.#standIns.set(update, standInFor(update, lacks));
+    return this.#standIns.get(update)!;
+  }
+}
+
+/** Returns the size of an update that needs working space; 0 if it is small or writes no value. */
+function largeBytes(update: Update): number {
+  const writes = update.steps?.some(({ op }) => op === "set") ?? update.value !== null;
+  const bytes = writes ? updateBytes(update) : 0;
+  return bytes > SMALL_UPDATE_BYTES ? bytes : 0;
+}

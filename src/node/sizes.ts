@@ -1,0 +1,46 @@
+import { MAX_ENTRY_BYTES } from "../store/limits.ts";
+
+/**
+ * The thresholds of entries, the change log and transfers, as weights: bytes of JSON, plus a flat rate per change.
+ *
+ * @internal
+ */
+export interface Sizes {
+  /** A batch of updates as JSON, unless a slow link makes it grow. */
+  readonly entry: number;
+  /** The changes in one slice of a transfer, and also its page. Both and one large value fit in a message. */
+  readonly slice: number;
+  /** The largest slice that a node sends to a peer that has not asked for a transfer. */
+  readonly unasked: number;
+  /** The changes in one segment. Its page has twice as much. */
+  readonly segment: number;
+  /** The changes that a state file holds. Beyond this, a save waits for segments. */
+  readonly tail: number;
+  /**
+   * Beyond this much in all segments, covered ones are dropped even if the history has their changes. The limit is for
+   * the smallest history, which takes 24 MB with its pages, or up to twice that if large values overfill them. It grows
+   * with the history.
+   */
+  readonly kept: number;
+  /** A limit on the history, below the store's own. */
+  readonly history: number;
+  /** The changes in one answer to a watcher, as JSON. It ends with the revision that reaches this size. */
+  readonly answer: number;
+  /** A limit on the number of writes in a page of a migration, which otherwise ends by size and time. */
+  readonly pageWrites?: number;
+  /** Lowers the number of quick calls after which a command counts as quick. */
+  readonly quickCalls?: number;
+  /** Set while the disk is nearly full. */
+  readonly savesSpace?: boolean;
+}
+
+export const DEFAULT_SIZES: Sizes = {
+  entry: MAX_ENTRY_BYTES,
+  slice: 800_000,
+  unasked: 30_000,
+  segment: 400_000,
+  tail: 3_000_000,
+  kept: 48_000_000,
+  history: Infinity,
+  answer: 250_000,
+};

@@ -1,0 +1,132 @@
+import type { ProposalId } from "../paxos/instance/proposal_id.ts";
+import type { Predecessor } from "./successor.ts";
+
+/** A heartbeat: the sender's configuration and progress. Receivers ignore unknown keys. */
+export interface Hello {
+  /** The node's storage ID. */
+  readonly memory: string;
+  /** Whether the sender requests a heartbeat in reply. */
+  readonly asks: boolean;
+  /** The version of its program. */
+  readonly program?: string;
+  /** The configured initial members, which must match on all of them. Absent on a joining node. */
+  readonly founders?: readonly string[];
+  /** `master` if the sender may become master, otherwise `plain`. */
+  readonly mode?: string;
+  /** Set if the sender respects leases. */
+  readonly follows?: boolean;
+  /** The name of the sender's state machine, if it has one. */
+  readonly machine?: string;
+  /** The runtime that has printed the source text of that machine. Absent for Deno. */
+  readonly runtime?: string;
+  /**
+   * Set if it has a machine. `indexState` is `ready`, `building` or `failed`. `id` is its build ID,
+   * and `lastConversion` the highest version that has a step or changes a call. `collectionsHash` covers the stored
+   * names of the collections, and `collections` has a hash of each if the receiver has other ones.
+   * `misfits` counts the items that fail each schema or unique index, by a hash of its name, and is
+   * incomplete while the node `isChecking`. A build `isOnTrial` until it is known to fit the data.
+   */
+  readonly build?: Readonly<
+    {
+      version: number;
+      hasMistake?: boolean;
+      wantsLease?: boolean;
+      indexState?: string;
+      id?: string;
+      lastConversion?: number;
+      collectionsHash?: number;
+      collections?: readonly number[];
+      misfits?: readonly (readonly [name: number, count: number])[];
+      isChecking?: boolean;
+      isOnTrial?: boolean;
+    }
+  >;
+  /**
+   * Hashes of a machine's file. `shape` covers all that decides which calls it can run, `source` the text of
+   * its calls, and `indexSource` that of its indexes. `calls` has the names of the calls, unless the receiver is known
+   * to have the same shape.
+   */
+  readonly file?: Readonly<
+    { shape: number; source: number; indexSource?: number; calls?: Record<"commands" | "queries", readonly number[]> }
+  >;
+  /** A hash of the recurring commands that its active version declares. Absent if there are none. */
+  readonly recurring?: number;
+  /** The `idempotencyTtlMs` of its file. */
+  readonly idempotencyTtlMs?: number;
+  /** The weight of the sender's store, the most that its host can hold, and the largest entry it can save. */
+  readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
+  /** @internal */
+  readonly predecessors?: readonly Predecessor[];
+  /**
+   * Set if the sender is empty, and ready to become an initial member. `clusterId` is that of the cluster which it
+   * would create with the storage IDs that it has heard.
+   */
+  readonly bootstrap?: { readonly address: string; readonly firstInstance: number; readonly clusterId?: string };
+  /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
+  readonly timeMs?: number;
+  /** The last checksum of its state. */
+  readonly checksum?: StateChecksum;
+  /** The checksums before that one. */
+  readonly earlierChecksums?: readonly (readonly [instanceNumber: number, sum: number])[];
+  /** The instance after which a majority had another state than the sender, which has therefore withdrawn. */
+  readonly outvotedAt?: number;
+  /** The reading of its monotonic clock, in milliseconds. */
+  readonly stampMs?: number;
+  /**
+   * The last `stampMs` of the receiver, plus the time since that arrived. The receiver's clock is one round trip ahead
+   * of it.
+   */
+  readonly echoMs?: number;
+  /** How long the sender's saves take, in milliseconds. */
+  readonly saveMs?: number;
+  /** The sender's progress, if it votes. */
+  readonly progress?: Progress;
+  /** The progress that the sender has recorded for the receiver's storage ID. */
+  readonly recalls?: { readonly memory: string; readonly progress: Progress | null };
+  /** Identifies the sender's rollback check while it needs answers: the reading of its monotonic clock at startup. */
+  readonly check?: number;
+  /** The `check` in the receiver's latest heartbeat. */
+  readonly answersCheck?: number;
+  /** The sender's configured address. */
+  readonly address?: string;
+  /** The sender's current instance, if the member list does not have its storage ID at its address. */
+  readonly awayIn?: number;
+  /** Sent if `awayIn` is not: a number that grows with each start from the sender's state file. */
+  readonly start?: number;
+  /**
+   * What the sender has heard from the receiver's listed address: the highest start number, and how much longer it
+   * counts as running.
+   */
+  readonly sighted?: { readonly memory: string; readonly start: number; readonly runsForMs: number };
+}
+
+/** A checksum of the replicated state. It must be the same on all nodes. */
+export interface StateChecksum {
+  /** The last instance that was applied. */
+  readonly instanceNumber: number;
+  /** The hash of the state as JSON. */
+  readonly sum: number;
+}
+
+/** A node's durable progress. It is monotonic, so a state file that is behind it has been rolled back. */
+export interface Progress {
+  /** The current instance. */
+  readonly instanceNumber: number;
+  /** The highest promised ID. */
+  readonly promisedId: ProposalId | null;
+  /** The highest ID that was accepted in the current instance. */
+  readonly acceptedId: ProposalId | null;
+}
+
+/** A peer's recorded progress. */
+export interface PeerProgress {
+  /** The peer. */
+  readonly name: string;
+  /** The peer's storage ID. */
+  readonly memory: string;
+  /** A lower bound on the progress of that storage ID. */
+  readonly progress: Progress;
+}
+
+/** The `runtime` of a node whose heartbeat names none. */
+export const DENO = "deno";

@@ -1,0 +1,203 @@
+// The messages between nodes, as plain data.
+import type { PaxosMessage } from "../paxos/instance/messages.ts";
+import type { Snapshot } from "../store/snapshot.ts";
+import type { Cursor, Digest, InstanceChanges, Page } from "../store/rows/changes.ts";
+import type { Entry, Holder, Output, Update } from "../store/entry.ts";
+import type { BasePosition, Typed } from "../paxos/chain/messages.ts";
+import type { Flow } from "./chunks.ts";
+import type { Hello } from "./heartbeat.ts";
+import type { PositionMessage, PositionRequestMessage } from "./positions.ts";
+import type { Successor } from "./successor.ts";
+
+export type * from "./heartbeat.ts";
+export type * from "./positions.ts";
+
+/** The sender's position in the chain. */
+export interface Place extends BasePosition {
+  /**
+   * In a leadership transfer: the receiver's ticket, which proves that the proposal was made after the ticket was
+   * issued.
+   */
+  readonly ticket?: number;
+  /** In a vote under load: the sender has no clients, so it may get its accepts late and in bursts. */
+  readonly mayLag?: boolean;
+  /** In an accept: the followers whose clients wait for it, and which therefore count the votes too. */
+  readonly learners?: readonly string[];
+}
+
+/** A message of Paxos together with its instance. */
+export type ChainMessage = PaxosMessage<Entry> & Place;
+
+/**
+ * Without optional fields, tells a peer which instance the sender has reached, so that the one that is behind can catch
+ * up. Most of those fields make it another kind of message, such as a heartbeat. `sync.ts` lists the kinds.
+ */
+export interface SyncMessage extends Typed<"sync">, Place {
+  /** Makes the message a heartbeat. */
+  readonly hello?: Hello;
+  /** Updates that the sender asks the receiver to propose. */
+  readonly updates?: readonly Update[];
+  /** With `updates`: a removal of a member that the sender asks the receiver to check and propose. */
+  readonly removal?: { readonly name: string; readonly instead: string; readonly force: boolean };
+  /** With `updates`: a skip that the sender asks the receiver to propose. */
+  readonly skipTo?: number;
+  /** With `updates`: asks a follower to pass the message on to its leader. */
+  readonly relay?: boolean;
+  /**
+   * Commands that took the sender long to run.
+   *
+   * @internal
+   */
+  readonly run?: CommandRun;
+  /**
+   * A call that the sender has stopped at the time limit.
+   *
+   * @internal
+   */
+  readonly overlong?: Overlong;
+  /**
+   * In a reply to another cluster: the clusters that the sender's has replaced in a recovery.
+   *
+   * @internal
+   */
+  readonly successor?: Successor;
+  /**
+   * Asks for a piece of the store.
+   *
+   * @internal
+   */
+  readonly fetch?: Fetch;
+  /**
+   * Answers `fetch` with a slice that is not the last, and the size of the whole store.
+   *
+   * @internal
+   */
+  readonly piece?: { readonly slice: Slice; readonly size: Digest };
+  /**
+   * With `fetch` and most heartbeats: set if the sender has flow control. With `fetch`, it lists the large updates that
+   * have arrived.
+   *
+   * @internal
+   */
+  readonly has?: readonly string[];
+  /**
+   * Makes it a message of flow control, which only such peers get.
+   *
+   * @internal
+   */
+  readonly flow?: Flow;
+}
+
+/**
+ * Updates with the outputs that they produced when they were run in this instance, at this cluster time.
+ *
+ * @internal
+ */
+export interface CommandRun {
+  readonly instanceNumber: number;
+  readonly now: number;
+  readonly updates: readonly Update[];
+  readonly outputs: readonly (Output | null)[];
+}
+
+/**
+ * A command or query that exceeded the time limit. `id` covers its argument too, and `text` is the refusal for its
+ * client.
+ *
+ * @internal
+ */
+export interface Overlong {
+  readonly id: string;
+  /** Its kind and name, as in "the command add". */
+  readonly name: string;
+  readonly text: string;
+}
+
+/** What a node knows of the lease: the holder, that there is none, or nothing. */
+export type LeaseView = Holder | "none" | "unknown";
+
+/** Brings a node up to date. */
+export interface SnapshotMessage extends Typed<"snapshot"> {
+  /** The current instance of the sender. */
+  readonly instanceNumber: number;
+  /** The replicated state before that instance. A digest stands for the keys. */
+  readonly snapshot: Snapshot;
+  /** What the sender knows of the lease. */
+  readonly lease: LeaseView;
+  /**
+   * With a lease that has expired: the sender votes, so no master has extended the lease without its knowledge.
+   */
+  readonly hasVote?: boolean;
+  /** The storage ID whose `join` this answers; `null` if this is not an answer. */
+  readonly answers: string | null;
+  /**
+   * What the receiver seems to lack, if `snapshot` has only a digest of the keys.
+   *
+   * @internal
+   */
+  readonly slice?: Slice;
+}
+
+/**
+ * A piece of the store: the changes of the instances from `since` to before `upTo`, and then perhaps a page as it is
+ * before `upTo`.
+ *
+ * @internal
+ */
+export interface Slice {
+  readonly since: number;
+  readonly upTo: number;
+  readonly changes: readonly InstanceChanges[];
+  readonly page?: Page;
+}
+
+/**
+ * Asks for the next slice. The last one comes with a snapshot.
+ *
+ * @internal
+ */
+export interface Fetch {
+  /** The ID of the cluster, to which the sender may not belong yet. */
+  readonly of: string;
+  /** The first instance whose changes the sender lacks; `null` if it has nothing yet. */
+  readonly since: number | null;
+  /** Where the next page begins; `null` if the sender needs only changes. */
+  readonly cursor: Cursor | null;
+  /** The value that the final snapshot must have as its `answers`. */
+  readonly answers: string | null;
+}
+
+/** A node that requests admission. */
+export interface Applicant {
+  /** The node's name. */
+  readonly name: string;
+}
+
+/** Asks for the newest snapshot and for a seat. Sent by a node whose storage ID is not in the list. */
+export interface JoinMessage extends Typed<"join"> {
+  /** The storage ID of the sender. */
+  readonly memory: string;
+  /** Where the sender listens. */
+  readonly address: string;
+  /** The current state of the seat it wants; `null` if it only wants a snapshot. */
+  readonly instead: string | null;
+  /** The applicant, if the request is forwarded. */
+  readonly for?: Applicant;
+  /** The sender's current instance, once it has a cluster ID. The answer then has only later changes. */
+  readonly instanceNumber?: number;
+}
+
+/** Any message between nodes. */
+export type PeerMessage =
+  & (
+    | ChainMessage
+    | SyncMessage
+    | SnapshotMessage
+    | JoinMessage
+    | PositionRequestMessage
+    | PositionMessage
+  )
+  & {
+    /** The ID of the sender's cluster, once it has one. `Outbox` adds it. */
+    readonly clusterId?: string;
+  };

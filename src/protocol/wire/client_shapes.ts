@@ -1,0 +1,248 @@
+// Schemas of client requests and responses. Unknown keys are rejected in requests, to expose typos, and ignored in
+// responses, so that a later release can add some.
+import { MAX_PARTS } from "../../store/rows/listing.ts";
+import { MAX_SKIP_TO } from "../instance_numbers.ts";
+import type { Decision } from "../decision.ts";
+import type { Diagnostic } from "../diagnostic.ts";
+import type {
+  CapacityReport,
+  ClientRequest,
+  ClientResponse,
+  PeerReport,
+  SecretsReport,
+  StaleKeyClient,
+  TransferReport,
+  VersionReport,
+} from "../requests.ts";
+import { MAX_BATCH_CALLS, MAX_KEY_UNITS, MAX_QUERY_UNITS } from "../../store/limits.ts";
+import {
+  anything,
+  flag,
+  type Keys,
+  listOf,
+  oneOf,
+  openRecord,
+  orNull,
+  record,
+  recordOf,
+  type Shape,
+  text,
+  tuple,
+  typed,
+  unionOf,
+  whole,
+} from "./shapes.ts";
+import { member, name, predecessors, proposalId, update } from "./peer_shapes.ts";
+import { detailedLease, keyChange, leaseId, revision, row, usage } from "./store_shapes.ts";
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+const timeoutMs = whole(0, DAY_MS);
+const requestId = text(64, 1);
+
+const request = (fields: Keys, optional?: Keys): Shape =>
+  record({ requestId, ...fields }, { ...optional, clusterId: name });
+
+const plain = update("refuse");
+const transaction = record({
+  value: (json) => json === null ? null : " must be null",
+  session: anything,
+  steps: anything,
+}, { quota: anything, restores: anything });
+const plainOrTransaction: Shape = (json) =>
+  plain(json) ?? ("steps" in (json as object) || "quota" in (json as object) ? transaction(json) : null);
+
+const safeInteger = whole(0, Number.MAX_SAFE_INTEGER);
+const ranAt = tuple([safeInteger, safeInteger]);
+const seenAnswer = record({ ranAt, hash: safeInteger });
+
+export const clientRequest: Shape = unionOf<ClientRequest, "operation", "requestId" | "clusterId">(
+  "operation",
+  request,
+  {
+    open: [{}, { renews: flag }],
+    propose: [{ update: plainOrTransaction, timeoutMs }, { token: name }],
+    get: [{ local: flag, timeoutMs }, {
+      key: text(MAX_QUERY_UNITS),
+      token: name,
+      after: seenAnswer,
+      batch: listOf(text(MAX_QUERY_UNITS), MAX_BATCH_CALLS),
+      atLeast: safeInteger,
+    }],
+    list: [{ key: text(MAX_KEY_UNITS), prefix: flag, local: flag, timeoutMs }, {
+      keysOnly: flag,
+      limit: whole(1),
+      after: text(),
+      separator: text(MAX_KEY_UNITS, 1),
+      within: listOf(tuple([text(MAX_KEY_UNITS), flag]), MAX_PARTS),
+    }],
+    leases: [{ timeoutMs }, { lease: leaseId, limit: whole(1), after: leaseId, maxKeys: whole() }],
+    watch: [{ from: orNull(whole()), timeoutMs }, { key: text(MAX_KEY_UNITS), prefix: flag }],
+    changes: [{ key: text(MAX_KEY_UNITS), prefix: flag, after: revision, timeoutMs }],
+    status: [{ reach: flag }, { tcp: flag }],
+    explain: [{ instanceNumber: whole() }],
+    remove: [{ member: name, memory: orNull(name), timeoutMs }, { force: flag }],
+    create: [{ memory: name }],
+    advance: [{ instanceNumber: whole(0, MAX_SKIP_TO), timeoutMs }],
+  },
+);
+
+const decision = recordOf<Decision>("remove", {
+  instanceNumber: whole(),
+  proposalId,
+  text: text(),
+  acceptedBy: listOf(name),
+  promises: orNull(listOf(openRecord({ acceptor: name, acceptedId: orNull(proposalId) }))),
+  promisedEarlier: flag,
+}, { description: text() });
+const peer = recordOf<PeerReport>("remove", { name, heardMs: orNull(typed("number")), answers: orNull(flag) });
+const tcpLink = openRecord({ name, address: text(), connects: orNull(flag) }, {
+  reason: text(),
+  dropsLargePackets: flag,
+});
+const diagnostic = recordOf<Diagnostic>("remove", { kind: text(), about: orNull(name), text: text() }, {
+  code: text(),
+  next: text(),
+});
+
+const versions = { version: whole(1), next: orNull(whole()), lacking: listOf(name) };
+const rules = recordOf<VersionReport>("remove", versions);
+const machine = openRecord({ name: text(100), ...versions }, {
+  file: openRecord({
+    version: whole(1),
+    oldest: whole(1),
+    indexes: record({}, {}, "keep"),
+    steps: listOf(openRecord({ id: text() })),
+  }, { derived: flag }),
+  serving: flag,
+  migration: openRecord({ step: text(), target: text(), done: whole(), later: whole(), closed: flag }, {
+    uses: listOf(text()),
+    total: whole(),
+  }),
+});
+const staleKeyClient = recordOf<StaleKeyClient>("remove", {
+  host: text(),
+  fingerprint: text(),
+  signs: flag,
+  heardMs: typed("number"),
+});
+const secrets = recordOf<SecretsReport>("remove", {
+  fingerprints: listOf(text()),
+  allowsSigned: flag,
+  stragglers: listOf(staleKeyClient),
+});
+const capacity = listOf(recordOf<CapacityReport>("remove", {
+  resource: text(),
+  level: text(),
+  limitBytes: whole(),
+  neededBytes: whole(),
+  neededAtQuotaBytes: whole(),
+}, { freeBytes: whole() }));
+const transfer = recordOf<TransferReport>("remove", {
+  from: name,
+  keys: whole(),
+  bytes: whole(),
+  totalKeys: whole(),
+  totalBytes: whole(),
+  instancesBehind: whole(),
+});
+
+const response = (fields: Keys, optional?: Keys): Shape =>
+  openRecord({ requestId, node: name, ...fields }, { ...optional, clusterId: name });
+const maybeText = orNull(text());
+const maybeWhole = orNull(whole());
+const parsedAnswer = tuple([anything]);
+const refusalDetails = { cause: text(), code: text(), data: text() };
+const refusedAnswer = openRecord({ result: oneOf("refused"), reason: text() }, refusalDetails);
+const batchAnswer: Shape = (json) =>
+  json === false
+    ? null
+    : (Array.isArray(json) ? parsedAnswer : json instanceof Object ? refusedAnswer : maybeText)(json);
+
+export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestId" | "node" | "clusterId">(
+  "result",
+  response,
+  {
+    opened: [{ session: tuple([whole(), text(16)]) }, { stale: flag }],
+    proposed: [{
+      outcome: oneOf("chosen", "not_chosen", "unknown"),
+      instanceNumber: maybeWhole,
+      text: maybeText,
+    }, {
+      cause: text(),
+      code: text(),
+      data: text(),
+      revision,
+      replaced: flag,
+      deletedCount: whole(),
+      failedStep: whole(),
+      failure: text(),
+    }],
+    value: [{
+      value: maybeText,
+      instanceNumber: maybeWhole,
+      nodeInstanceNumber: whole(),
+      read: oneOf("linearizable", "local"),
+    }, { ranAt, answers: listOf(batchAnswer) }],
+    listed: [{
+      rows: listOf(row),
+      revision,
+      nodeInstanceNumber: whole(),
+      read: oneOf("linearizable", "local"),
+    }, { more: flag }],
+    leases: [{ leases: listOf(detailedLease), revision }, { more: flag }],
+    updates: [{ from: whole(), next: whole(), updates: listOf(tuple([whole(), maybeText])) }],
+    changes: [{ changes: listOf(keyChange), through: revision }, { more: flag }],
+    gap: [{ oldest: revision }],
+    status: [{
+      nodeInstanceNumber: whole(),
+      value: maybeText,
+      promisedId: orNull(proposalId),
+      acceptedId: orNull(proposalId),
+      master: orNull(name),
+      leaseRemainingMs: orNull(typed("number")),
+      leaseWaitMs: typed("number"),
+      mode: oneOf("plain", "master"),
+      pid: whole(),
+      uptimeMs: typed("number"),
+      votes: flag,
+      members: listOf(member("remove")),
+      peers: listOf(peer),
+      troubles: listOf(diagnostic),
+    }, {
+      rules,
+      memory: name,
+      secrets,
+      machine,
+      voters: listOf(name),
+      outvoted: flag,
+      takesBatches: flag,
+      usage,
+      timers: openRecord({
+        failed: whole(),
+        dropped: whole(),
+        names: listOf(text()),
+        waiting: listOf(openRecord({ name: text(), reason: text() })),
+      }, { held: whole(), failedActions: whole(), actionNames: whole() }),
+      timeAheadMs: typed("number"),
+      clockMs: typed("number"),
+      reachesQuorum: flag,
+      capacity,
+      volatileFileSystem: text(),
+      predecessors,
+      credentials: openRecord({
+        tokens: orNull(text()),
+        certificateExpiresMs: orNull(whole()),
+        warnings: listOf(openRecord({ text: text(), next: text() })),
+      }),
+      programs: listOf(openRecord({ name, version: text() })),
+      noRoom: listOf(openRecord({ name, resource: text() })),
+      refusals: listOf(openRecord({ code: text(), text: text(), next: text() }, { token: text() })),
+      notices: listOf(openRecord({ code: text(), text: text(), next: text() })),
+      transfer,
+      tcp: openRecord({ links: listOf(tcpLink) }, { listens: flag }),
+    }],
+    explained: [{ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }],
+    refused: [{ reason: text() }, refusalDetails],
+    redirected: [{ master: name, address: text(300) }],
+  },
+);

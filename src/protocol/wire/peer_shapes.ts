@@ -1,0 +1,236 @@
+// Schemas of peer messages. Unknown keys are ignored.
+import { MAX_SKIP_TO } from "../instance_numbers.ts";
+import type { CommandRun, Hello, Overlong, PeerMessage, Progress } from "../messages.ts";
+import type { Entry, Holder, Output, Update } from "../../store/entry.ts";
+import type { Member } from "../../store/members.ts";
+import type { Snapshot } from "../../store/snapshot.ts";
+import {
+  idempotencyKeyError,
+  MAX_BATCH_CALLS,
+  MAX_KEY_UNITS,
+  MAX_NAMED,
+  MAX_STREAM_UNITS,
+} from "../../store/limits.ts";
+import {
+  anything,
+  flag,
+  type Keys,
+  listOf,
+  oneOf,
+  openRecord,
+  orNull,
+  record,
+  recordOf,
+  type Shape,
+  text,
+  tuple,
+  typed,
+  unionOf,
+  type UnknownKeys,
+  variant,
+  whole,
+} from "./shapes.ts";
+import { cursor, digest, quota, revision, slice, steps, storedId, storeState } from "./store_shapes.ts";
+
+/** An object whose unknown keys are preserved, because every node must forward replicated data unchanged. */
+const replicatedRecord = (required: Keys, optional?: Keys): Shape => record(required, optional, "keep");
+
+/** A node name or storage ID. */
+export const name: Shape = text(64, 1);
+
+export const proposalId: Shape = openRecord({ number: whole(), node: name });
+
+const idempotencyKey: Shape = (json) => idempotencyKeyError(json) && " is invalid";
+const withoutKey = tuple([text()]);
+const withKey = tuple([text(), idempotencyKey]);
+const batchCommand: Shape = (json) => (Object(json).length === 2 ? withKey : withoutKey)(json);
+
+export function update(unknownKeys: UnknownKeys): Shape {
+  return recordOf<Update>(unknownKeys, { value: orNull(text()), session: tuple([whole(), text(16), whole()]) }, {
+    key: text(MAX_KEY_UNITS),
+    expect: orNull(text()),
+    expectInstance: whole(),
+    steps,
+    quota,
+    restores: flag,
+    idempotencyKey,
+    batch: listOf(batchCommand, MAX_BATCH_CALLS),
+    // Only a proposer runs a timer.
+    timer: unknownKeys === "refuse" ? () => " is unknown" : text(MAX_KEY_UNITS),
+    token: unknownKeys === "refuse" ? () => " is unknown" : name,
+  });
+}
+
+const refusalCode = text(32, 1);
+const output = recordOf<Output>("keep", {}, {
+  writes: listOf(tuple([text(), orNull(text())])),
+  result: text(),
+  refusal: text(),
+  code: refusalCode,
+  data: text(),
+  lacksRoom: flag,
+  isCut: flag,
+  folded: listOf(text()),
+});
+const updates = listOf(update("keep"));
+const outputs = listOf(orNull(output));
+
+const change = variant("kind", {
+  admit: (kind) => replicatedRecord({ ...kind, name, address: text(300), memory: name, instead: text(100) }),
+  remove: (kind) => replicatedRecord({ ...kind, name, instead: text(100) }),
+});
+const holder = recordOf<Holder>("keep", { node: name, memory: name }, { windowMs: whole(1) });
+const leaseKeyword = oneOf("none", "unknown");
+const leaseView: Shape = (json) => typeof json === "string" ? leaseKeyword(json) : holder(json);
+const entry = recordOf<Entry>("keep", {}, {
+  version: whole(),
+  members: listOf(change),
+  lease: holder,
+  idleUpTo: whole(),
+  skipTo: whole(0, MAX_SKIP_TO),
+  updates,
+  outputs,
+  reservedBy: name,
+  expired: listOf(tuple([storedId, revision])),
+  shortage: replicatedRecord({ result: text(300), maxBytes: whole(), maxLeaseBytes: whole() }),
+  leaseClockMs: whole(),
+  now: whole(),
+  clusterId: name,
+});
+
+export function member(unknownKeys: UnknownKeys): Shape {
+  return recordOf<Member>(unknownKeys, { name, address: text(300), memory: orNull(name), since: whole() });
+}
+
+const result = text();
+const position = whole();
+const resultOrPosition: Shape = (json) => typeof json === "number" ? position(json) : result(json);
+const snapshot = recordOf<Snapshot>("keep", {
+  members: replicatedRecord({ members: listOf(member("keep"), 64), removed: listOf(member("keep"), 64) }),
+  sessions: listOf(tuple([whole(), text(16), whole(), whole(), flag, resultOrPosition], 5)),
+  watermark: whole(-1),
+  machine: anything,
+  version: whole(1),
+  quota,
+}, {
+  now: whole(),
+  closedUpTo: whole(),
+  refusalCodes: listOf(tuple([text(16), refusalCode])),
+  refusalData: listOf(tuple([text(16), text()])),
+  changedIn: whole(),
+  leaseWindowMs: whole(1),
+  store: storeState,
+  digest,
+  leaseClock: replicatedRecord({ nowMs: whole(), marks: listOf(tuple([revision, whole()])) }),
+  clusterId: name,
+  runs: replicatedRecord({ name: text(100), version: whole(1) }),
+});
+const wholeOrHead: Shape = (json) => {
+  const { digest, clusterId } = Object(json);
+  return snapshot(json) ?? (digest === undefined || clusterId !== undefined ? null : ".digest needs a cluster ID");
+};
+const progress = recordOf<Progress>("remove", {
+  instanceNumber: whole(),
+  promisedId: orNull(proposalId),
+  acceptedId: orNull(proposalId),
+});
+/** A monotonic clock has an arbitrary origin, so readings may be negative. */
+const clockReading = typed("number");
+export const predecessors: Shape = listOf(tuple([name, whole()]), 64);
+const hello = recordOf<Hello>("remove", { memory: name, asks: flag }, {
+  program: text(64),
+  founders: listOf(name),
+  mode: text(16),
+  follows: flag,
+  timeMs: whole(),
+  saveMs: whole(),
+  stampMs: clockReading,
+  echoMs: clockReading,
+  check: clockReading,
+  answersCheck: clockReading,
+  checksum: openRecord({ instanceNumber: whole(), sum: whole() }),
+  earlierChecksums: listOf(tuple([whole(), whole()]), 64),
+  outvotedAt: whole(),
+  predecessors,
+  bootstrap: openRecord({ address: text(300), firstInstance: whole(1, MAX_SKIP_TO) }, { clusterId: name }),
+  machine: text(100),
+  runtime: text(16),
+  recurring: whole(),
+  idempotencyTtlMs: whole(),
+  build: openRecord({ version: whole(1) }, {
+    hasMistake: flag,
+    wantsLease: flag,
+    indexState: text(16),
+    id: text(32),
+    lastConversion: whole(),
+    collectionsHash: whole(),
+    collections: listOf(whole()),
+    misfits: listOf(tuple([whole(), whole()])),
+    isChecking: flag,
+    isOnTrial: flag,
+  }),
+  file: openRecord({ shape: whole(), source: whole() }, {
+    indexSource: whole(),
+    calls: openRecord({ commands: listOf(whole()), queries: listOf(whole()) }),
+  }),
+  room: openRecord({ resource: text(16), ceiling: whole(), weight: whole() }, { entryBytes: whole() }),
+  progress,
+  recalls: openRecord({ memory: name, progress: orNull(progress) }),
+  address: text(300),
+  awayIn: whole(),
+  start: typed("number"),
+  sighted: openRecord({ memory: name, start: typed("number"), runsForMs: whole() }),
+});
+const streamId = text(64);
+const offset = whole(0, MAX_STREAM_UNITS);
+const echoed = { id: streamId, offset, sentAtMs: clockReading, tcp: flag };
+const flow = openRecord({}, {
+  chunk: openRecord({ ...echoed, kind: oneOf("update", "proposal", "slice", "message"), length: offset, text: text() }),
+  ack: openRecord({ ...echoed, upTo: offset }),
+  abridged: anything,
+  wants: streamId,
+});
+const instance = { instanceNumber: whole() };
+const proposal = { ...instance, proposalId };
+const decided = { decidedId: orNull(proposalId) };
+
+const message = (required: Keys, optional?: Keys): Shape => openRecord(required, { ...optional, clusterId: name });
+
+/** Fields that need no shape in every message type: `Place` declares them for more messages than carry them. */
+type Unchecked = "clusterId" | "decidedId" | "ticket" | "mayLag" | "learners";
+
+export const peerMessage: Shape = unionOf<PeerMessage, "type", Unchecked>("type", message, {
+  prepare: [proposal, decided],
+  promise: [{ ...proposal, acceptedId: orNull(proposalId), acceptedValue: orNull(entry) }],
+  nack: [{ ...proposal, promisedId: orNull(proposalId) }],
+  accept: [{ ...proposal, value: entry }, { ...decided, ticket: whole(), learners: listOf(name, 64) }],
+  accepted: [proposal, { mayLag: flag }],
+  sync: [instance, {
+    ...decided,
+    updates,
+    run: recordOf<CommandRun>("remove", { ...instance, now: whole(), updates, outputs }),
+    overlong: recordOf<Overlong>("remove", { id: text(), name: text(), text: text() }),
+    relay: flag,
+    removal: openRecord({ name, instead: text(100), force: flag }),
+    skipTo: whole(0, MAX_SKIP_TO),
+    hello,
+    successor: openRecord({ predecessors, address: text(300), members: whole() }),
+    fetch: openRecord({ of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) }),
+    piece: openRecord({ slice, size: digest }),
+    has: listOf(streamId, MAX_NAMED),
+    flow,
+  }],
+  snapshot: [{ ...instance, snapshot: wholeOrHead, lease: leaseView, answers: orNull(name) }, {
+    hasVote: flag,
+    slice,
+  }],
+  join: [
+    { memory: name, address: text(300), instead: orNull(text(100)) },
+    { ...instance, for: openRecord({ name }) },
+  ],
+  position_request: [{ poll: whole() }, { wantsTicket: flag, extension: openRecord({ ...instance, number: whole() }) }],
+  position: [
+    { ...instance, poll: whole(), voter: orNull(name), hasAccepted: flag },
+    { hasQuorum: flag, ticket: whole(), extended: whole() },
+  ],
+});

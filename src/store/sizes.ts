@@ -1,0 +1,105 @@
+// Computes JSON sizes without serializing. They must be exact, because all nodes evict sessions based on them.
+import type { Output, Update } from "./entry.ts";
+import { jsonBytes } from "./limits.ts";
+import type { KeyLease } from "./steps.ts";
+
+const NOT_PRINTABLE_ASCII = /[^ -~]/;
+/** Up to this length, counting the escapes of a text is faster than serializing it. */
+const MAX_COUNTED_TEXT = 500;
+
+export function isShortAscii(text: string): boolean {
+  return text.length <= MAX_COUNTED_TEXT && !NOT_PRINTABLE_ASCII.test(text);
+}
+
+function countOf(character: string, text: string): number {
+  let count = 0;
+  for (let at = text.indexOf(character); at >= 0; at = text.indexOf(character, at + 1)) count++;
+  return count;
+}
+
+function measureText(text: string): number {
+  const mayHaveManyEscapes = text.length > MAX_COUNTED_TEXT && (text.includes('"') || text.includes("\\"));
+  if (mayHaveManyEscapes || NOT_PRINTABLE_ASCII.test(text)) return jsonBytes(text);
+  return text.length + 2 + countOf('"', text) + countOf("\\", text);
+}
+
+/** Returns the JSON size of a value, with fast paths for ASCII strings, integers and arrays. */
+export function valueBytes(value: unknown): number {
+  if (!Array.isArray(value) || value.length === 0) return scalarBytes(value);
+  let bytes = 1 + value.length;
+  // V8 does not inline a recursive call.
+  for (let index = 0; index < value.length; index++) bytes += scalarBytes(value[index]);
+  return bytes;
+}
+
+/** Texts up to this length are not cached, because measuring them again is faster. */
+const SHORT_TEXT = 64;
+
+/** Caches the last result, because a write measures its value twice: for the quota and for the history. */
+const lastMeasured = { text: "", bytes: 2 };
+
+function textBytes(text: string): number {
+  const isLong = text.length > SHORT_TEXT;
+  if (isLong && text === lastMeasured.text) return lastMeasured.bytes;
+  const bytes = measureText(text);
+  if (!isLong) return bytes;
+  lastMeasured.text = text;
+  return lastMeasured.bytes = bytes;
+}
+
+export function scalarBytes(value: unknown): number {
+  if (typeof value === "string") return textBytes(value);
+  if (typeof value === "boolean") return value ? 4 : 5;
+  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) return jsonBytes([value]) - 2;
+  let digits = 1;
+  for (let limit = 10; limit <= value; limit *= 10) digits++;
+  return digits;
+}
+
+/** A list whose elements never change, with its size as JSON in bytes. */
+
+export function updateBytes(update: Update): number {
+  let bytes = 1;
+  for (const key in update) {
+    const value = update[key as keyof Update];
+    if (value !== undefined) bytes += key.length + '"":,'.length + valueBytes(value);
+  }
+  return bytes;
+}
+
+/** A proposer checks the size of a new output against several limits. */
+let lastOutput: readonly [Output, bytes: number] | undefined;
+
+/** Returns about the JSON size of an output, without the names of its fields. */
+export function outputBytes(output: Output | null): number {
+  if (output === null) return 0;
+  if (output === lastOutput?.[0]) return lastOutput[1];
+  let bytes = valueBytes(output.result ?? output.refusal ?? "");
+  if (output.data !== undefined) bytes += valueBytes(output.data);
+  if (output.folded !== undefined) bytes += valueBytes(output.folded);
+  for (const part of output.writes ?? []) bytes += valueBytes(part) + 1;
+  lastOutput = [output, bytes];
+  return bytes;
+}
+
+const REVISION_BYTES = valueBytes(Number.MAX_SAFE_INTEGER);
+
+/**
+ * Returns the JSON size of a lease without the keys that it delays. Revisions count at their full width, so that a
+ * renewal never grows it.
+ */
+export function leaseBytes(lease: KeyLease): number {
+  let bytes = 1;
+  for (const key in lease) {
+    const value = lease[key as keyof KeyLease];
+    if (value === undefined || key === "delayedKeys") continue;
+    bytes += valueBytes(key) + ":,".length +
+      (key === "revision" || key === "createRevision" ? REVISION_BYTES : valueBytes(value));
+  }
+  return bytes;
+}
+
+/** V8 stores a string with two bytes per character if any of them is beyond Latin-1. */
+export function heapBytes(text: string): number {
+  return text.length * (/[\u0100-\uffff]/.test(text) ? 2 : 1);
+}

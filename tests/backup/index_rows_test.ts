@@ -1,0 +1,30 @@
+import { withoutIndexRows } from "../../src/backup/index_rows.ts";
+import { assertEquals } from "../assert.ts";
+
+const LAYOUT = "_machine/.layout";
+
+function loaded(values: Record<string, string>): Record<string, string> {
+  const items = Object.entries(values).map(([key, value]) => ({ key, value }));
+  const kept = withoutIndexRows({ count: items.length, items: () => items });
+  assertEquals(kept.count, [...kept.items()].length);
+  return Object.fromEntries(Array.from(kept.items(), ({ key, value }) => [key, value]));
+}
+
+Deno.test("index rows and the steps that fill them are dropped, and other steps stay", () => {
+  const conversion = { id: "2 1/1 each orders", version: 2, kind: "each", target: "orders" };
+  const filling = { id: "index orders", version: 2, kind: "index", target: "orders" };
+  const { [LAYOUT]: layout, ...others } = loaded({
+    "_machine/.index/orders/byEmail/zoe!#a1!": "#a1",
+    "_machine/.indexed/orders/#a1": "byEmail/zoe!#a1!",
+    [LAYOUT]: JSON.stringify({ indexes: { "orders.byEmail": 0 }, unfilled: [], steps: [conversion, filling] }),
+    "_machine/orders/#a1": "{}",
+  });
+  assertEquals(others, { "_machine/orders/#a1": "{}" });
+  assertEquals(JSON.parse(layout!).steps, [conversion]);
+});
+
+Deno.test("a layout without indexes, or a damaged one, keeps its text", () => {
+  for (const text of ['{"indexes":{},"unfilled":[],"steps":[],"deploy":{}}', "{", "null", '{"indexes":{"a":0}}']) {
+    assertEquals(loaded({ [LAYOUT]: text }), { [LAYOUT]: text });
+  }
+});

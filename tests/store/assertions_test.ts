@@ -1,0 +1,86 @@
+// The assertions of the store and the change log stop a node at a bug, and never because of its input.
+import { Sweep } from "../../src/node/log/sweep.ts";
+import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
+import { Stage } from "../../src/node/replication/transfer/stage.ts";
+import type { InstanceChanges } from "../../src/store/rows/changes.ts";
+import { Contents } from "../../src/store/rows/contents.ts";
+import { revisionAt } from "../../src/store/steps.ts";
+import { assertEquals, assertThrows } from "../assert.ts";
+import { transact } from "../node/execution/store_requests.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
+import { Replica, set } from "./replica.ts";
+
+const TWO_WRITES = [{ key: "k", value: "1" }, { key: "k", value: "2" }];
+const recordAt = (at: number): InstanceChanges => [at, [["k", "", at]]];
+
+function assertViolates(rule: string, run: () => unknown): void {
+  assertThrows(run, Error, `invariant violated: ${rule}`);
+}
+
+Deno.test("a repeated or falling revision stops the node instead of becoming a refusal", () => {
+  for (const slope of [0, -1]) {
+    const replica = new Replica();
+    Object.assign(replica.state, { revisionAt: (at: number, position: number) => revisionAt(at, slope * position) });
+    assertViolates("revisions rise", () => replica.apply(TWO_WRITES));
+  }
+});
+
+Deno.test("a node stops if it applies an entry at an earlier instance", () => {
+  const cluster = new VirtualCluster({ nodes: ["A"] });
+  transact(cluster, set("k", "1"));
+  const node = cluster.node("A");
+  node.instanceNumber = 0;
+  const entry = { updates: [{ value: "late", session: [0, "late", 1] }] } as const;
+  assertViolates("the history is in the order", () => node["applyChosenEntry"](entry));
+});
+
+Deno.test("a change that bypasses the size accounting stops the next update or expiry", () => {
+  const bugs: Record<string, (contents: Contents) => void> = {
+    "keys": ({ rows }) => rows.finishWrites(7),
+    "leases": ({ leases }) => leases.write("l", { id: "l", createRevision: 1, revision: 1 }),
+    "lock delays": ({ delays }) => delays.add("k", "l"),
+  };
+  for (const [what, bug] of Object.entries(bugs)) {
+    const replica = new Replica();
+    bug(replica.store.contents);
+    assertViolates(`the size of the ${what}`, () => replica.run({ op: "delete", key: "k" }));
+    assertViolates(`the size of the ${what}`, () => replica.apply([], { expired: [] }));
+  }
+});
+
+Deno.test("the change log stops at a segment that does not continue it, a wrong weight, or an older save", () => {
+  const sweep = new Sweep(new Contents(), 1, DEFAULT_SIZES);
+  for (const at of [1, 2]) sweep.contents.record(recordAt(at));
+  const segment = sweep.cut(false, null)!;
+  assertViolates("a segment holds the oldest", () => sweep.written({ ...segment, changes: segment.changes.slice(1) }));
+  assertViolates("a page begins", () => sweep.written({ ...segment, page: { ...segment.page, cursor: "kz" } }));
+  sweep.contents.record(recordAt(3), 0);
+  assertViolates("the weight of the tail", () => sweep.written(segment));
+  sweep.saved(4);
+  assertViolates("the saved instance", () => sweep.saved(3));
+});
+
+Deno.test("a slice whose changes are out of order, or beyond its end, is ignored", () => {
+  const copying = new Stage("first", null);
+  copying.add({ since: 5, upTo: 5, changes: [], page: { cursor: "", next: "kb", rows: [], leases: [] } }, null);
+  for (const stage of [copying, new Stage("first", 5)]) {
+    const add = (...instances: number[]) => stage.add({ since: 5, upTo: 8, changes: instances.map(recordAt) }, null);
+    assertEquals([add(7, 6), add(6, 8), add(6, 7)], [false, false, true]);
+  }
+});
+
+Deno.test("a saved log whose changes are out of order loads, and takes further changes", () => {
+  const sweep = new Sweep(new Contents(), 1, DEFAULT_SIZES);
+  const log = { directory: "d", generation: 1, first: 0, next: 0, historyFrom: 0, tail: [7, 6, 99].map(recordAt) };
+  sweep.load(log, 11, () => null!);
+  sweep.contents.record(recordAt(8));
+  assertEquals(sweep.contents.history.latest, 8);
+});
+
+Deno.test("a peer's rows from the future, repeated keys and absurd instance number stop no write", () => {
+  const replica = new Replica();
+  replica.state.restore({ ...replica.state.save(), machine: [["k", "", 99], ["k", "again", 98]] });
+  assertEquals([replica.run(set("k")), replica.run({ op: "delete", key: "k" })], ["ok", "ok"]);
+  replica.instanceNumber = 2 ** 51;
+  assertEquals(replica.apply(TWO_WRITES).map(({ applied }) => applied), [true, true]);
+});

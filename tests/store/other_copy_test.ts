@@ -1,0 +1,16 @@
+// A query string makes Deno load a module a second time.
+import { MISSING } from "../../src/store/snapshot.ts?copy";
+import { Contents } from "../../src/store/rows/contents.ts?copy";
+import { assertEquals } from "../assert.ts";
+import { Replica } from "./replica.ts";
+
+Deno.test("a node restores the keys that a host with another copy of the library has loaded", () => {
+  const { state } = new Replica();
+  state.apply({ updates: [{ key: "k", value: "v", session: [0, "s", 1] }] }, 2);
+  const loaded = new Contents();
+  loaded.rows.load(state.contents.rows.list);
+  const head = { ...state.head(), [MISSING]: loaded };
+  const restarted = new Replica().state;
+  restarted.restore(head);
+  assertEquals(restarted.read("k"), "v");
+});
