@@ -32,7 +32,8 @@ import {
   unionOf,
   whole,
 } from "./shapes.ts";
-import { member, name, predecessors, proposalId, update } from "./peer_shapes.ts";
+import { name, update } from "./entry_shapes.ts";
+import { member, predecessors, proposalId } from "./peer_shapes.ts";
 import { detailedLease, keyChange, leaseId, revision, row, usage } from "./store_shapes.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;

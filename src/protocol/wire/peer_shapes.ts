@@ -1,16 +1,9 @@
 // Schemas of peer messages. Unknown keys are ignored.
 import { MAX_SKIP_TO } from "../instance_numbers.ts";
 import type { CommandRun, Hello, Overlong, PeerMessage, Progress } from "../messages.ts";
-import type { Entry, Holder, Output, Update } from "../../store/entry.ts";
 import type { Member } from "../../store/members.ts";
 import type { Snapshot } from "../../store/snapshot.ts";
-import {
-  idempotencyKeyError,
-  MAX_BATCH_CALLS,
-  MAX_KEY_UNITS,
-  MAX_NAMED,
-  MAX_STREAM_UNITS,
-} from "../../store/limits.ts";
+import { MAX_NAMED, MAX_STREAM_UNITS } from "../../store/limits.ts";
 import {
   anything,
   flag,
@@ -19,7 +12,6 @@ import {
   oneOf,
   openRecord,
   orNull,
-  record,
   recordOf,
   type Shape,
   text,
@@ -27,77 +19,15 @@ import {
   typed,
   unionOf,
   type UnknownKeys,
-  variant,
   whole,
 } from "./shapes.ts";
-import { cursor, digest, quota, revision, slice, steps, storedId, storeState } from "./store_shapes.ts";
-
-/** An object whose unknown keys are preserved, because every node must forward replicated data unchanged. */
-const replicatedRecord = (required: Keys, optional?: Keys): Shape => record(required, optional, "keep");
-
-/** A node name or storage ID. */
-export const name: Shape = text(64, 1);
+import { entry, holder, name, outputs, refusalCode, replicatedRecord, updates } from "./entry_shapes.ts";
+import { cursor, digest, quota, revision, slice, storeState } from "./store_shapes.ts";
 
 export const proposalId: Shape = openRecord({ number: whole(), node: name });
 
-const idempotencyKey: Shape = (json) => idempotencyKeyError(json) && " is invalid";
-const withoutKey = tuple([text()]);
-const withKey = tuple([text(), idempotencyKey]);
-const batchCommand: Shape = (json) => (Object(json).length === 2 ? withKey : withoutKey)(json);
-
-export function update(unknownKeys: UnknownKeys): Shape {
-  return recordOf<Update>(unknownKeys, { value: orNull(text()), session: tuple([whole(), text(16), whole()]) }, {
-    key: text(MAX_KEY_UNITS),
-    expect: orNull(text()),
-    expectInstance: whole(),
-    steps,
-    quota,
-    restores: flag,
-    idempotencyKey,
-    batch: listOf(batchCommand, MAX_BATCH_CALLS),
-    // Only a proposer runs a timer.
-    timer: unknownKeys === "refuse" ? () => " is unknown" : text(MAX_KEY_UNITS),
-    token: unknownKeys === "refuse" ? () => " is unknown" : name,
-  });
-}
-
-const refusalCode = text(32, 1);
-const output = recordOf<Output>("keep", {}, {
-  writes: listOf(tuple([text(), orNull(text())])),
-  result: text(),
-  refusal: text(),
-  code: refusalCode,
-  data: text(),
-  lacksRoom: flag,
-  isCut: flag,
-  folded: listOf(text()),
-});
-const updates = listOf(update("keep"));
-const outputs = listOf(orNull(output));
-
-const change = variant("kind", {
-  admit: (kind) => replicatedRecord({ ...kind, name, address: text(300), memory: name, instead: text(100) }),
-  remove: (kind) => replicatedRecord({ ...kind, name, instead: text(100) }),
-});
-const holder = recordOf<Holder>("keep", { node: name, memory: name }, { windowMs: whole(1) });
 const leaseKeyword = oneOf("none", "unknown");
 const leaseView: Shape = (json) => typeof json === "string" ? leaseKeyword(json) : holder(json);
-const entry = recordOf<Entry>("keep", {}, {
-  version: whole(),
-  members: listOf(change),
-  lease: holder,
-  idleUpTo: whole(),
-  skipTo: whole(0, MAX_SKIP_TO),
-  updates,
-  outputs,
-  reservedBy: name,
-  expired: listOf(tuple([storedId, revision])),
-  shortage: replicatedRecord({ result: text(300), maxBytes: whole(), maxLeaseBytes: whole() }),
-  leaseClockMs: whole(),
-  now: whole(),
-  clusterId: name,
-});
-
 export function member(unknownKeys: UnknownKeys): Shape {
   return recordOf<Member>(unknownKeys, { name, address: text(300), memory: orNull(name), since: whole() });
 }

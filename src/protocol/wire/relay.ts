@@ -1,7 +1,7 @@
 // The client protocol over HTTP: `POST /rpc?node=NAME`, with one request as its body.
 import type { ClientResponse } from "../requests.ts";
 import { clientResponse } from "./client_shapes.ts";
-import { name } from "./peer_shapes.ts";
+import { name } from "./entry_shapes.ts";
 import { listOf, openRecord, orNull, type Shape, text } from "./shapes.ts";
 
 /** How long a node holds a long poll. A client that hears nothing for longer knows that the connection is dead. */

@@ -10,7 +10,8 @@ import {
   sameProposalId,
 } from "../../paxos/instance/proposal_id.ts";
 import { tryParse } from "../../common/json.ts";
-import { name as isName, peerMessage, proposalId as isProposalId } from "../../protocol/wire/peer_shapes.ts";
+import { name as isName } from "../../protocol/wire/entry_shapes.ts";
+import { peerMessage, proposalId as isProposalId } from "../../protocol/wire/peer_shapes.ts";
 import { anything, listOf, orNull, record, text, typed, whole } from "../../protocol/wire/shapes.ts";
 import { TRACE_FORMAT } from "./trace.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
