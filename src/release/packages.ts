@@ -58,7 +58,9 @@ function buildClient(source: string, folder: string): void {
   run(source, Deno.execPath(), "pack", "--allow-dirty", "--output=types.tgz");
   Deno.writeTextFileSync(`${source}/src/server/http/ui_files.ts`, builtInPage(source));
   for (const path of SELECTORS) rewrite(`${source}/${path}`, withoutTopLevelAwait);
-  for (const layer of ["client", "embed", "server", "system"]) injectSteadyGlobals(`${source}/src/${layer}`, "..");
+  for (const layer of ["backup", "client", "embed", "server", "system"]) {
+    injectSteadyGlobals(`${source}/src/${layer}`, "..");
+  }
   for (const [format, output] of [["esm", `${source}/package`], ["cjs", `${source}/package/cjs`]] as const) {
     Deno.mkdirSync(output);
     run(output, "tar", "-xf", `${source}/types.tgz`, "--strip-components=1");

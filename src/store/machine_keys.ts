@@ -1,4 +1,4 @@
-// The keys of a machine that the store itself must recognize. `node/machine` defines their values.
+// The keys of a machine that the store itself must recognize. `src/machine` defines their values.
 
 /** The prefix of a machine's items. The key itself is the header, which names the machine that they belong to. */
 export const MACHINE_PREFIX = "_machine/";

@@ -1,6 +1,5 @@
 // Structural rules for the source tree: layering, purity and import cycles.
-import { importsOf, type Token, tokensOf } from "../support/source.ts";
-import { bypassesRuntime, checkMachineImport, isReplicated } from "./runtime_boundary.ts";
+import { eagerImportsOf, importsOf, type Token, tokensOf } from "../support/source.ts";
 
 /** File contents by path from the repository root. */
 export type Files = ReadonlyMap<string, string>;
@@ -8,117 +7,47 @@ export type Files = ReadonlyMap<string, string>;
 type Imports = Map<string, readonly string[]>;
 
 /** The folders of `src`, each of which imports only from those before it. `mod.ts` composes the shipped nodes. */
-export const GROUPS: readonly string[] = [
-  ...["version.ts", "paxos", "node", "mod.ts", "machine", "system", "client", "server", "embed"],
-  ...["sim", "learn", "cli", "release", "main.ts"],
+const LAYERS: readonly string[] = [
+  ...["version.ts", "paxos/instance", "paxos/core.ts", "paxos/chain", "paxos/strategies", "paxos/example.ts"],
+  ...["common", "store", "protocol", "machine", "node", "mod.ts"],
+  ...["system/platform", "system/net", "system/security", "system/config", "system/storage", "system/processes"],
+  ...["client", "backup"],
+  ...["server/host", "server/user_code", "server/http", "server/credentials", "server/consul", "server/logs"],
+  ...["server/ui", "embed", "sim", "learn/exercises", "learn/lab", "cli", "release", "main.ts"],
 ];
 
-const INSTANCE = "paxos/instance";
-const CHAIN = "paxos/chain";
-const STRATEGIES = "paxos/strategies";
-const STATE = "node/state";
-/** It stands for all the folders that `isReplicated` selects. */
-const REPLICATED = "node/machine/replicated";
-const APPLY = "node/apply";
-const PROTOCOL = "node/protocol";
-const REPLICA = "node/replica";
-const MACHINE = "node/machine";
-const WIRE = "node/wire";
-const PLATFORM = "system/platform";
-const NET = "system/net";
-const SECURITY = "system/security";
-const CONFIG = "system/config";
-const STORAGE = "system/storage";
-const JOBS = "client/jobs";
-const HOST = "server/host";
-const HTTP = "server/http";
+/** The top-level folders, in the same order. */
+export const GROUPS: readonly string[] = [...new Set(LAYERS.map((layer) => layer.split("/")[0]!))];
 
-/** The replicated state, and the code that applies entries to it. */
-const STORED = [STATE, REPLICATED, APPLY];
-/** The node and the layers whose types appear in its interface. */
-const NODE = [CHAIN, ...STORED, PROTOCOL, REPLICA];
-const COMPOSED = [INSTANCE, STRATEGIES, ...NODE, "node/service", "node/strategies"];
-const CONSENSUS = [...COMPOSED, "mod.ts", WIRE, "node/flow"];
-/** The layers that use the operating system and that servers and clients share. */
-const SYSTEM = [PLATFORM, NET, SECURITY, CONFIG];
-
-/** What each layer may import besides itself. A file belongs to the innermost folder that is listed here. */
-const LAYERS: Readonly<Record<string, readonly string[]>> = {
-  [INSTANCE]: [],
-  "paxos/core.ts": [INSTANCE],
-  [CHAIN]: [INSTANCE],
-  [STRATEGIES]: [INSTANCE, CHAIN],
-  "paxos/example.ts": [INSTANCE, CHAIN, STRATEGIES],
-  // For `invariant`.
-  [STATE]: [CHAIN],
-  [REPLICATED]: [CHAIN, STATE],
-  [APPLY]: [STATE, REPLICATED],
-  [PROTOCOL]: [INSTANCE, CHAIN, STATE],
-  [REPLICA]: [INSTANCE, CHAIN, STATE, APPLY, PROTOCOL],
-  [MACHINE]: NODE,
-  "node/service": [INSTANCE, ...NODE],
-  "node/strategies": [INSTANCE, STRATEGIES, ...NODE],
-  [WIRE]: [INSTANCE, STATE, PROTOCOL],
-  "node/flow": [...NODE, WIRE],
-  "mod.ts": [...COMPOSED, "paxos/core.ts"],
-  "machine": NODE,
-  [PLATFORM]: NODE,
-  [NET]: [PLATFORM],
-  [SECURITY]: [...NODE, WIRE, PLATFORM],
-  [CONFIG]: [...NODE, PLATFORM, NET],
-  [STORAGE]: [INSTANCE, ...NODE, PLATFORM],
-  "system/processes": [PLATFORM],
-  "client": [INSTANCE, STATE, REPLICATED, PROTOCOL, WIRE, "machine", ...SYSTEM],
-  [JOBS]: [PLATFORM, "client"],
-  "client/backup": [...NODE, WIRE, PLATFORM, CONFIG, STORAGE, "machine", "client", JOBS],
-  "client/diagnosis": [STATE, PROTOCOL, "node/service", ...SYSTEM, "client"],
-  [HOST]: [...CONSENSUS, ...SYSTEM, STORAGE, "version.ts"],
-  "server/user_code": [STATE, REPLICATED, "mod.ts", "machine", PLATFORM, CONFIG, HOST],
-  [HTTP]: [INSTANCE, ...STORED, PROTOCOL, REPLICA, "node/service", WIRE, ...SYSTEM, HOST, "client", JOBS, "version.ts"],
-  "server/credentials": [PROTOCOL, ...SYSTEM, HTTP],
-  "server/consul": [STATE, PROTOCOL, WIRE, NET, SECURITY, "client", HTTP, "version.ts"],
-  "server/logs": [...STORED, PROTOCOL, REPLICA, "node/service", PLATFORM, HOST, HTTP],
-  "server/ui": [STATE, "machine", PLATFORM, "client", JOBS],
-  // Of HTTP, it uses the routes. The server of `serve` would fail the check for Node.js.
-  "embed": [
-    ...[...STORED, REPLICA, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "server/credentials"],
-    ...["machine", "client", "client/backup"],
-  ],
-  "sim": [...CONSENSUS, MACHINE, "machine"],
-  // The model checker uses the simulator's reports and planted bugs.
-  "sim/model_checker": [...CONSENSUS, "machine", "sim"],
-  // The exercises extend the standalone chain. They borrow the simulator's random numbers and event queue.
-  "learn/exercises": [INSTANCE, CHAIN, STRATEGIES, "node/strategies", "machine", "sim"],
-  "learn/lab": [...CONSENSUS, "machine", "server/ui", "sim", "sim/model_checker", "learn/exercises"],
-  "version.ts": [],
-  "cli": [
-    ...[...CONSENSUS, "machine", ...SYSTEM, STORAGE, "system/processes"],
-    ...["client", JOBS, "client/backup", "client/diagnosis"],
-    ...[HOST, "server/user_code", HTTP, "server/credentials", "server/consul", "server/logs"],
-    ...["sim", "sim/model_checker", "learn/exercises", "learn/lab", "version.ts"],
-  ],
-  "main.ts": ["cli"],
-  // Build scripts, which are not shipped.
-  "release": [PLATFORM, HTTP, "cli", "learn/lab", "version.ts"],
-};
-
-/** The deterministic layers: no I/O, clock, randomness or await. */
+/** The deterministic layers: no I/O, clock, randomness or await. They import only each other. */
 export const PURE: readonly string[] = [
-  ...CONSENSUS,
-  ...["paxos/core.ts", MACHINE, "machine", "sim", "sim/model_checker", "learn/exercises"],
+  ...["paxos/instance", "paxos/core.ts", "paxos/chain", "paxos/strategies"],
+  ...["common", "store", "protocol", "machine", "node", "mod.ts", "sim", "learn/exercises"],
 ];
-/** The layers that may import `node:` modules. */
-const USES_NODE_MODULES = [
-  ...SYSTEM,
-  STORAGE,
-  "system/processes",
-  "client/backup",
-  HOST,
-  "server/user_code",
-  "server/credentials",
-  "server/logs",
-  "cli",
+
+/** Imports that the order allows, but that would tie two parts together. The paths are relative to `src`. */
+const FORBIDDEN: readonly (readonly [from: RegExp, to: RegExp, reason: string])[] = [
+  [/^node\/strategies\//, /^node\/execution\//, "a strategy only decides when messages are sent"],
+  [/^node\/(?!strategies\/)/, /^(paxos|node)\/strategies\//, "strategies must stay swappable"],
+  [/^client\/(?!diagnosis\/)/, /^(node\/|mod\.ts|system\/storage\/)/, "the client knows only the protocol"],
+  [/^server\/(host|logs)\//, /^(client|backup)\//, "a node runs without the client"],
+  [
+    /^server\/(http\/(?!node_view\.ts)|consul\/|credentials\/|ui\/)/,
+    /^(node\/|mod\.ts|server\/host\/(?!(log|messenger)\.ts))/,
+    "use NodeView",
+  ],
+  [/^learn\/lab\//, /^(system|client|backup|embed|server(?!\/ui))\//, "the lab runs in a browser"],
+  [/^main\.ts$/, /^(?!cli\/)/, "it only starts the command line"],
 ];
+
+/** Users bundle these entry points into their programs, so they must not load the node. */
+const WITHOUT_NODE = ["src/client/client.ts", "src/machine/machine.ts"];
+/** All of the node but its default settings and its clock, which the configuration and the platform need. */
+const NODE = /^src\/(mod\.ts|node\/(?!(ports|clock)\.ts))/;
+
+/** The files that may import `node:` modules. Of HTTP, these are the ones that handle sockets and files. */
+const USES_NODE_MODULES =
+  /^src\/(system|backup|cli|server\/(host|user_code|credentials|logs|http\/(connections|page_sources)))\b/;
 
 /** Each package is imported by one typed wrapper, because the npm copy of the standard library has no types. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
@@ -146,14 +75,6 @@ const NAME = /^[\w$#]+$/;
 /** A longer file may have more than one job. Comments and blank lines do not count, so that nobody squeezes them. */
 const LONG_FILE_LINES = 250;
 
-/** The only files in `src/node/execution` that may import Chain. The others use ChainView. */
-const CHAIN_IMPORTERS: readonly string[] = ["src/node/execution/chain_view.ts", "src/node/replicated_value.ts"];
-/** The only part of `src/server/http` that handles sockets, and so may import `node:` modules. */
-const HTTP_SERVER = "src/server/http/connections/";
-const PAGE_SOURCES = "src/server/http/page_sources.ts";
-/** The only file in `src/server/http` that may import the node, or more of the server than its events and counters. */
-const NODE_VIEW = "src/server/http/node_view.ts";
-const NODE_INTERNALS = /^src\/(node\/(replica|service)|server\/host(?!\/(log|messenger)\.ts))\//;
 /** Keeps src/paxos/instance short enough to read first. Comments and blank lines do not count. */
 const MAX_CORE_LINES = 250;
 
@@ -178,16 +99,8 @@ const PROCESS_CONTROL = /^(exit|exitCode|abort|kill|on|once|addListener|prependL
 
 /** `src/paxos/instance/learner.ts` is in layer `paxos/instance`, `src/cli/kv/put.ts` in `cli`. */
 export function layerOf(path: string): string {
-  if (isReplicated(path)) return REPLICATED;
   const [group, part] = path.replace(/^src\//, "").split("/");
-  return `${group}/${part}` in LAYERS ? `${group}/${part}` : group!;
-}
-
-/** Returns the layers that may import from a later group, or from a later layer of their own. */
-export function misordered(): string[] {
-  const layers = Object.keys(LAYERS);
-  const rank = (layer: string) => GROUPS.indexOf(layer.split("/")[0]!) * layers.length + layers.indexOf(layer);
-  return layers.filter((layer) => rank(layer) < 0 || LAYERS[layer]!.some((imported) => rank(imported) >= rank(layer)));
+  return LAYERS.includes(`${group}/${part}`) ? `${group}/${part}` : group!;
 }
 
 /** Returns every rule violation, as `path:line: message`. */
@@ -198,10 +111,10 @@ export function violations(files: Files): string[] {
   for (const [path, source] of files) {
     const tokens = tokensOf(source);
     const specifiers = importsOf(tokens);
-    imports.set(path, targetsOf(path, specifiers));
+    imports.set(path, targetsOf(path, specifiers.map(({ text }) => text)));
     const report = (line: number, what: string): number => found.push(`${path}:${line}: ${what}`);
     const layer = layerOf(path);
-    if (!(layer in LAYERS)) report(1, `unknown layer ${layer}: add it to LAYERS`);
+    if (!LAYERS.includes(layer)) report(1, `unknown layer ${layer}: add it to LAYERS`);
     for (const { text, line } of specifiers) {
       const violation = checkImport(path, text);
       if (violation !== null) report(line, violation);
@@ -213,8 +126,8 @@ export function violations(files: Files): string[] {
       if (token.text === "any" && tokens[i - 1]?.text !== ".") anyUses.push(`${path}:${token.line}`);
     }
   }
-  found.push(...cycles(imports), ...unportable(files, imports));
-  const core = [...files].filter(([path]) => [INSTANCE, "paxos/core.ts"].includes(layerOf(path)));
+  found.push(...cycles(imports), ...unportable(files, imports), ...nodeLoaders(files));
+  const core = [...files].filter(([path]) => ["paxos/instance", "paxos/core.ts"].includes(layerOf(path)));
   const coreLines = core.reduce((sum, [, source]) => sum + new Set(tokensOf(source).map(({ line }) => line)).size, 0);
   if (coreLines > MAX_CORE_LINES) {
     found.push(`src/paxos/instance: it has ${coreLines} lines of code; the limit is ${MAX_CORE_LINES}`);
@@ -279,36 +192,44 @@ function unportable(files: Files, imports: Imports): string[] {
   });
 }
 
-function targetsOf(path: string, specifiers: readonly Token[]): string[] {
-  const relative = specifiers.filter(({ text }) => text.startsWith("."));
-  return relative.map(({ text }) => new URL(text, `file:///${path}`).pathname.slice(1));
+/** Reports the imports through which an entry point for users' programs loads the node. */
+function nodeLoaders(files: Files): string[] {
+  const found: string[] = [];
+  const loaded = new Set(WITHOUT_NODE);
+  for (const path of loaded) {
+    for (const target of targetsOf(path, eagerImportsOf(files.get(path) ?? ""))) {
+      if (NODE.test(target)) found.push(`${path}:1: it loads ${target} into users' programs`);
+      else loaded.add(target);
+    }
+  }
+  return found;
+}
+
+function targetsOf(path: string, specifiers: readonly string[]): string[] {
+  const relative = specifiers.filter((specifier) => specifier.startsWith("."));
+  return relative.map((specifier) => new URL(specifier, `file:///${path}`).pathname.slice(1));
 }
 
 function checkImport(path: string, specifier: string): string | null {
   if (specifier.startsWith("node:")) {
-    return USES_NODE_MODULES.includes(layerOf(path)) || path.startsWith(HTTP_SERVER) || path === PAGE_SOURCES
+    return USES_NODE_MODULES.test(path)
       ? null
       : `it imports ${specifier}, which only the system layers and the command line may use`;
   }
-  if (!specifier.startsWith(".")) {
+  const [target] = targetsOf(path, [specifier]);
+  if (target === undefined) {
     return PACKAGES[path]?.includes(specifier) ? null : `it imports ${specifier}, which is wrapped elsewhere`;
   }
-  const target = new URL(specifier, `file:///${path}`).pathname.slice(1);
   const from = layerOf(path);
   const to = layerOf(target);
-  if (from === "node/service" && target === "src/node/chain.ts" && !CHAIN_IMPORTERS.includes(path)) {
-    return "it imports the whole chain: use ChainView";
-  }
-  if (from === HTTP && NODE_INTERNALS.test(target) && path !== NODE_VIEW) return "it imports the node: use NodeView";
-  const verdict = checkMachineImport(path, target);
-  if (verdict !== undefined) return verdict;
-  if (from === to || LAYERS[from]?.includes(to)) return null;
-  return `${from} must not import ${to} (${specifier})`;
+  const isEarlier = LAYERS.slice(0, LAYERS.indexOf(from) + 1).includes(to);
+  if (!isEarlier || (PURE.includes(from) && !PURE.includes(to))) return `${from} must not import ${to} (${specifier})`;
+  const [source, imported] = [path, target].map((file) => file.replace(/^src\//, ""));
+  const rule = FORBIDDEN.find(([from, to]) => from.test(source!) && to.test(imported!));
+  return rule === undefined ? null : `it must not import ${target}: ${rule[2]}`;
 }
 
 function checkToken(path: string, layer: string, { text }: Token, before?: Token, beforeThat?: Token): string | null {
-  const owner = before?.text === "." ? beforeThat?.text : undefined;
-  if (bypassesRuntime(path, text, owner)) return `it uses ${text}: ask the Runtime`;
   if (PURE.includes(layer)) {
     if (["async", "await", "Date", "Temporal"].includes(text)) return `${text} in a pure layer`;
     if (text === "random" && before?.text === "." && beforeThat?.text === "Math") return "Math.random in a pure layer";
@@ -321,6 +242,6 @@ function checkToken(path: string, layer: string, { text }: Token, before?: Token
       return "Math.random in the lab's model";
     }
   }
-  const isBugSwitch = /bug/i.test(text) && !["sim", "sim/model_checker", "learn/lab", "cli"].includes(layer);
+  const isBugSwitch = /bug/i.test(text) && !["sim", "learn/lab", "cli"].includes(layer);
   return isBugSwitch ? `${text}: planted bugs belong in src/sim/bugs, as subclasses` : null;
 }

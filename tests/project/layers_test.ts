@@ -1,12 +1,12 @@
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { importsOf, ROOT, sourceFiles, tokensOf } from "../support/source.ts";
-import { type Files, layerOf, misordered, PURE, violations, warnings } from "./layers.ts";
+import { type Files, layerOf, PURE, violations, warnings } from "./layers.ts";
 
 /** Long files that are accepted as they are. Split a new one, or add it here if it has only one job. */
 const ONE_JOB = [
   "client/jobs/job.ts",
-  "node/apply/chain_state.ts",
+  "store/chain_state.ts",
   "server/host/server.ts",
   "sim/storms/liveness.ts",
   "sim/world/host.ts",
@@ -28,78 +28,47 @@ systemTest(
   },
 );
 
-Deno.test("no layer may import from a later one", () => {
-  assertEquals(misordered(), []);
-});
-
 Deno.test("the layer check reports import cycles, including type-only ones", () => {
   const files = new Map([
-    ["src/node/replica/a.ts", 'import type { B } from "./b.ts";'],
-    ["src/node/replica/b.ts", 'import { x } from "./outside.ts"; export type * from "./c.ts";'],
-    ["src/node/replica/c.ts", 'import { a } from "./a.ts";'],
-    ["src/node/replica/outside.ts", 'import { d } from "./d.ts";'],
-    ["src/node/replica/d.ts", ""],
-    ["src/node/replica/itself.ts", 'import "./itself.ts";'],
-    ["src/node/replica/above.ts", 'import "./a.ts";'],
+    ["src/node/a.ts", 'import type { B } from "./b.ts";'],
+    ["src/node/b.ts", 'import { x } from "./outside.ts"; export type * from "./c.ts";'],
+    ["src/node/c.ts", 'import { a } from "./a.ts";'],
+    ["src/node/outside.ts", 'import { d } from "./d.ts";'],
+    ["src/node/d.ts", ""],
+    ["src/node/itself.ts", 'import "./itself.ts";'],
+    ["src/node/above.ts", 'import "./a.ts";'],
   ]);
   assertEquals(violations(files), [
-    "src/node/replica/a.ts:1: import cycle: src/node/replica/a.ts > src/node/replica/b.ts > src/node/replica/c.ts > src/node/replica/a.ts",
-    "src/node/replica/b.ts:1: import cycle: src/node/replica/b.ts > src/node/replica/c.ts > src/node/replica/a.ts > src/node/replica/b.ts",
-    "src/node/replica/c.ts:1: import cycle: src/node/replica/c.ts > src/node/replica/a.ts > src/node/replica/b.ts > src/node/replica/c.ts",
-    "src/node/replica/itself.ts:1: import cycle: src/node/replica/itself.ts > src/node/replica/itself.ts",
+    "src/node/a.ts:1: import cycle: src/node/a.ts > src/node/b.ts > src/node/c.ts > src/node/a.ts",
+    "src/node/b.ts:1: import cycle: src/node/b.ts > src/node/c.ts > src/node/a.ts > src/node/b.ts",
+    "src/node/c.ts:1: import cycle: src/node/c.ts > src/node/a.ts > src/node/b.ts > src/node/c.ts",
+    "src/node/itself.ts:1: import cycle: src/node/itself.ts > src/node/itself.ts",
   ]);
 });
 
 Deno.test("the layer check rejects imports from forbidden layers", () => {
   const wrong: [string, string, string][] = [
-    [
-      "src/paxos/instance/a.ts",
-      'import { x } from "../../node/replica/b.ts";',
-      "paxos/instance must not import node/replica",
-    ],
-    ["src/paxos/instance/a.ts", '\nexport * from "../../node/wire/b.ts";', "paxos/instance must not import node/wire"],
-    ["src/node/replica/a.ts", 'import type { x } from "../../mod.ts";', "node/replica must not import mod.ts"],
-    [
-      "src/node/replica/a.ts",
-      'const x = await import("../strategies/b.ts");',
-      "node/replica must not import node/strategies",
-    ],
-    ["src/node/strategies/a.ts", 'import "../wire/b.ts";', "node/strategies must not import node/wire"],
-    ["src/node/strategies/a.ts", 'import "../service/b.ts";', "node/strategies must not import node/service"],
-    [
-      "src/node/service/a.ts",
-      'import type { Chain } from "../replica/chain.ts";',
-      "it imports the whole chain: use ChainView",
-    ],
-    ["src/server/http/a.ts", 'import "../../node/service/replicated_value.ts";', "it imports the node: use NodeView"],
-    ["src/node/strategies/a.ts", 'import "../machine/timers/timer_queue.ts";', "use the Runtime"],
-    ["src/node/service/a.ts", 'import "../machine/replicated/built_ins.ts";', "use the Runtime"],
-    ["src/node/chain.ts", 'import "../machine/runtimes.ts";', "use the Runtime"],
-    ["src/node/service/a.ts", "const { program } = node.state.runner;", "ask the Runtime"],
-    ["src/node/lifecycle.ts", "node.state.runner.policyOf();", "ask the Runtime"],
-    ["src/node/machine/replicated/a.ts", 'import "../keyed/b.ts";', "replicated must not import node/machine"],
-    ["src/node/machine/timers/replicated/a.ts", 'import "../b.ts";', "replicated must not import node/machine"],
-    ["src/node/machine/indexes/derived/a.ts", 'import "../../../replica/b.ts";', "must not import node/replica"],
-    ["src/node/machine/replicated/a.ts", 'import "../../apply/chain_state.ts";', "must not import node/apply"],
-    ["src/node/state/a.ts", 'import "../machine/replicated/program.ts";', "node/state must not import node/machine"],
-    ["src/machine/run/runtime_node.ts", 'import "./keyed/keyed_runtime.ts";', "use the Runtime"],
-    ["src/node/lifecycle.ts", "node.state.runner.program;", "ask the Runtime"],
-    ["src/node/strategies/a.ts", "update.timer;", "ask the Runtime"],
-    ["src/node/machine/calls/a.ts", 'import "../deploys/rollout.ts";', "use the Runtime"],
-    ["src/cli/a.ts", 'import "../node/machine/calls/execution.ts";', "use the Runtime"],
-    ["src/node/machine/a.ts", 'import "../service/health.ts";', "node/machine must not import node/service"],
-    ["src/server/http/a.ts", 'import "../host/server.ts";', "it imports the node: use NodeView"],
-    ["src/server/http/a.ts", 'import "../../mod.ts";', "server/http must not import mod.ts"],
-    ["src/server/consul/a.ts", 'import "../../node/service/health.ts";', "server/consul must not import node/service"],
+    ["src/paxos/instance/a.ts", 'import { x } from "../chain/b.ts";', "paxos/instance must not import paxos/chain"],
+    ["src/paxos/chain/a.ts", '\nexport * from "../../common/b.ts";', "paxos/chain must not import common"],
+    ["src/node/a.ts", 'import type { x } from "../mod.ts";', "node must not import mod.ts"],
+    ["src/node/a.ts", 'const x = await import("./strategies/b.ts");', "strategies must stay swappable"],
+    ["src/node/strategies/a.ts", 'import "../execution/b.ts";', "only decides when messages are sent"],
+    ["src/store/a.ts", 'import type { x } from "../machine/program.ts";', "store must not import machine"],
+    ["src/store/a.ts", 'import "../node/b.ts";', "store must not import node"],
+    ["src/machine/run/a.ts", 'import type { x } from "../../node/b.ts";', "machine must not import node"],
+    ["src/server/http/a.ts", 'import "../../node/replicated_value.ts";', "use NodeView"],
+    ["src/server/http/a.ts", 'import "../host/server.ts";', "use NodeView"],
+    ["src/server/consul/a.ts", 'import "../../mod.ts";', "use NodeView"],
+    ["src/client/a.ts", 'import "../node/b.ts";', "the client knows only the protocol"],
     ["src/mod.ts", 'import { x } from "./server/host/b.ts";', "mod.ts must not import server/host"],
-    ["src/node/wire/a.ts", "import { x } from '../../server/host/b.ts';", "node/wire must not import server/host"],
+    ["src/protocol/a.ts", "import { x } from '../server/host/b.ts';", "protocol must not import server/host"],
     ["src/sim/bugs/a.ts", 'import { x } from "../../server/host/b.ts";', "sim must not import server/host"],
-    ["src/server/host/a.ts", 'import { x } from "../../client/b.ts";', "server/host must not import client"],
+    ["src/server/host/a.ts", 'import { x } from "../../client/b.ts";', "a node runs without the client"],
     ["src/server/host/a.ts", 'import { x } from "../../sim/b.ts";', "server/host must not import sim"],
     ["src/client/a.ts", 'import { x } from "../server/host/b.ts";', "client must not import server/host"],
     ["src/client/a.ts", 'import { x } from "../cli/b.ts";', "client must not import cli"],
     ["src/paxos/instance/a.ts", 'import { x } from "../../../tests/b.ts";', "paxos/instance must not import tests"],
-    ["main.ts", 'import { x } from "./src/server/host/b.ts";', "main.ts must not import server/host"],
+    ["main.ts", 'import { x } from "./src/server/host/b.ts";', "it only starts the command line"],
     ["src/server/host/a.ts", 'import * as std from "@std/path/posix";', "it imports @std/path/posix"],
     ["src/sim/a.ts", 'import dns from "node:dns";', "it imports node:dns"],
     ["src/new/a.ts", "", "unknown layer new"],
@@ -114,12 +83,21 @@ Deno.test("the layer check rejects imports from forbidden layers", () => {
 Deno.test("the layer check accepts imports from allowed layers", () => {
   const right: [string, string][] = [
     ["src/paxos/instance/a.ts", 'import { x } from "./b.ts";'],
-    ["src/node/strategies/a.ts", 'import { x } from "../replica/b.ts";'],
+    ["src/node/strategies/a.ts", 'import { x } from "../replication/b.ts";'],
     ["src/sim/bugs/a.ts", 'import { x } from "../../mod.ts"; import { y } from "../world.ts";'],
     ["src/cli/a.ts", 'import { x } from "../server/host/b.ts";'],
     ["main.ts", 'import { x } from "./src/cli/b.ts";'],
   ];
   for (const [path, source] of right) assertEquals(violations(planted(path, source)), []);
+});
+
+Deno.test("the layer check lets the client and the machine library use the node's types, but not load it", () => {
+  const check = (source: string) =>
+    violations(new Map([["src/client/client.ts", 'import "../system/net/a.ts";'], ["src/system/net/a.ts", source]]));
+  assertEquals(check('import type { B } from "../../node/b.ts";'), []);
+  assertEquals(check('import { b } from "../../node/b.ts";'), [
+    "src/system/net/a.ts:1: it loads src/node/b.ts into users' programs",
+  ]);
 });
 
 Deno.test("the layer check rejects randomness, clocks and await only in pure layers", () => {
@@ -138,7 +116,7 @@ Deno.test("the layer check rejects randomness, clocks and await only in pure lay
       const path of [
         "src/paxos/instance/a.ts",
         "src/mod.ts",
-        "src/node/wire/b.ts",
+        "src/protocol/wire/b.ts",
         "src/sim/bugs/c.ts",
         "src/sim/model_checker/d.ts",
       ]
@@ -203,7 +181,7 @@ Deno.test("the layer check ignores comments, strings and regular expressions", (
 
 Deno.test("the layer check rejects bug switches in production code", () => {
   for (const source of ["if (bug) x();", "if (this.options.bugName) x();", "const BUGS = 1;"]) {
-    assertEquals(violations(planted("src/node/replica/a.ts", source)).length, 1, source);
+    assertEquals(violations(planted("src/node/a.ts", source)).length, 1, source);
     assertEquals(violations(planted("src/sim/a.ts", source)), [], source);
   }
 });

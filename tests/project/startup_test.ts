@@ -3,34 +3,23 @@
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
-import { tokensOf } from "../support/source.ts";
+import { eagerImportsOf } from "../support/source.ts";
 
 /** The commands that scripts run in loops. */
 const COMMANDS = ["kv get", "kv put", "get", "propose"];
 
 const ALLOWED = [
   /^main\.ts$/,
-  /^src\/(cli|client(?!\/(backup|diagnosis|jobs)\/)|system\/(config|net|platform|security)|node\/wire)\//,
-  // Constants and small functions that clients share with nodes.
-  /^src\/node\/replica\/ports\.ts$/,
-  /^src\/machine\/migrations\/call_changes\.ts$/,
-  /^src\/node\/protocol\/(instance_numbers|requests|result_text)\.ts$/,
-  /^src\/node\/state\/(calls|entry|in_flight_map|json|limits|protocol_version|refusals|sizes)\.ts$/,
-  /^src\/node\/state\/store\/(digest|key_order|listing|row|steps)\.ts$/,
+  /^src\/(cli|client(?!\/(diagnosis|jobs)\/)|system\/(config|net|platform|security))\//,
+  // The types, constants and small functions that clients share with nodes.
+  /^src\/(common|protocol)\//,
+  /^src\/store\/(?!(chain_state|store|\w*writer)\.ts)/,
+  /^src\/machine\/(run\/call|migrations\/call_changes)\.ts$/,
+  /^src\/node\/ports\.ts$/,
   /^src\/server\/http\/\w*json\.ts$/,
   /^@std\/(cli\/parse-args|path\/posix\/.+)$/,
 ];
 const MAX_MODULES = 120;
-
-/** Returns the specifiers that load with a file, which leaves out `import type` and `import()`. */
-function eagerImportsOf(source: string): string[] {
-  const words = tokensOf(source).map(({ text }) => text);
-  return words.flatMap((word, at) => {
-    if (!word.startsWith('"') || !["from", "import"].includes(words[at - 1]!)) return [];
-    const keyword = words.findLastIndex((earlier, index) => index < at && ["import", "export"].includes(earlier));
-    return words[keyword + 1] === "type" ? [] : [word.slice(1, -1)];
-  });
-}
 
 function resolve(specifier: string, importer: string): string {
   return specifier.startsWith(".") ? new URL(specifier, `file:///${importer}`).pathname.slice(1) : specifier;

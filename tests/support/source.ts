@@ -86,6 +86,16 @@ export function importsOf(tokens: readonly Token[]): Token[] {
   });
 }
 
+/** Returns the specifiers that load with a file, which leaves out `import type` and `import()`. */
+export function eagerImportsOf(source: string): string[] {
+  const words = tokensOf(source).map(({ text }) => text);
+  return words.flatMap((word, at) => {
+    if (!word.startsWith('"') || !["from", "import"].includes(words[at - 1]!)) return [];
+    const keyword = words.findLastIndex((earlier, index) => index < at && ["import", "export"].includes(earlier));
+    return words[keyword + 1] === "type" ? [] : [word.slice(1, -1)];
+  });
+}
+
 export const ROOT = new URL("../../", import.meta.url);
 
 /** Returns the TypeScript files under a folder, by their paths from the root. The manual's examples are left out. */
