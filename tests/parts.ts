@@ -23,7 +23,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/sim/faults/hosts_test.ts",
     "tests/sim/faults/extra_faults_test.ts",
     "tests/cli/sim_keyed_test.ts",
-    "tests/machine/keyed_cluster_test.ts",
+    "tests/machine/cluster_test.ts",
     "tests/node/membership/bootstrap_test.ts",
     "tests/node/strategies/group_commit_test.ts",
     "tests/client/calls/following_test.ts",

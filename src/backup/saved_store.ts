@@ -1,7 +1,7 @@
 // Reads a whole backup into memory, for a machine without a cluster.
 import { statSync } from "node:fs";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../store/machine_keys.ts";
-import type { Build } from "../machine/program.ts";
+import type { DataModel } from "../machine/program.ts";
 import type { RunningMachine } from "../store/state_machine.ts";
 import { createRow, pickContent } from "../store/rows/row.ts";
 import { revisionAt, type Row } from "../store/steps.ts";
@@ -27,7 +27,7 @@ export interface SavedStore extends Origin {
 export function readSavedStore(
   path: string,
   machine: RunningMachine,
-  build: Build,
+  model: DataModel,
   options: { readonly now?: number; readonly holdActions?: boolean; readonly at?: string | undefined },
 ): SavedStore {
   const input = fileInput(path, "the backup", "Name a file that `paxos backup` wrote");
@@ -37,7 +37,7 @@ export function readSavedStore(
   try {
     const archived = readIfArchive(path, options.at, { warn: console.warn });
     backup = archived ?? readBackup(new JsonScanner(text, path), { warn: console.warn });
-    const problem = mismatch(backup, machine, build);
+    const problem = mismatch(backup, machine, model);
     if (problem !== null) throw new ConfigurationError(`Cannot load ${path}: ${problem}.`);
     const now = options.now ?? archived?.point.time ?? Math.floor(statSync(path).mtimeMs);
     work = restoredWork(backup, { ...options, now, warn: console.warn });
@@ -54,7 +54,7 @@ export function readSavedStore(
   }
 }
 
-function mismatch(backup: Backup, { name, version }: RunningMachine, build: Build): string | null {
+function mismatch(backup: Backup, { name, version }: RunningMachine, model: DataModel): string | null {
   const first = firstOfMachine(backup);
   const saved = machineOf(first);
   const problem = headerProblem(backup.origin, first);
@@ -66,5 +66,5 @@ function mismatch(backup: Backup, { name, version }: RunningMachine, build: Buil
   }
   const next = Iterator.from(backup.items()).find(({ key }) => key >= LAYOUT_KEY);
   const layout = next?.key === LAYOUT_KEY ? next.value : undefined;
-  return layoutProblem("the machine", build, saved.version, layout);
+  return layoutProblem("the machine", model, saved.version, layout);
 }

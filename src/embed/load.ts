@@ -21,7 +21,7 @@ export function load<M extends MachineInstance>(
   options: { readonly now?: number; readonly holdActions?: boolean; readonly at?: Date | string | number } = {},
 ): M {
   const standalone = standaloneOf(machine);
-  const { definition: { name, version }, catalog: { build }, limits } = standalone;
+  const { definition: { name, version }, catalog: { model }, limits } = standalone;
   if (typeof path !== "string") throw new TypeError("load needs the path of a backup, as a string");
   if (!Number.isSafeInteger(options.now ?? 0)) {
     throw new Error(`the time is ${options.now}: use whole Unix milliseconds`);
@@ -29,7 +29,7 @@ export function load<M extends MachineInstance>(
   const { rows, now, instance = 0, quota = DEFAULT_QUOTA_BYTES } = readSavedStore(
     path,
     { name, version },
-    build,
+    model,
     { ...options, at: textOfPoint(options) },
   );
   limits.quota = standalone.hasNodeLimits ? quota : Infinity;

@@ -98,9 +98,9 @@
  *
  * @module
  */
-import { KeyedMachine } from "./define/keyed_machine.ts";
+import { StandaloneMachine } from "./define/standalone_machine.ts";
 import { Declaration } from "./define/declaration.ts";
-import type * as keyed from "./define/collection_types.ts";
+import type * as collections from "./define/collection_types.ts";
 import type * as types from "./define/option_types.ts";
 import { definitionOf } from "./define/options.ts";
 
@@ -115,7 +115,7 @@ export { migrate, type OldData } from "./migrations/migrate.ts";
 export { each, eachTimer, walk } from "./migrations/steps.ts";
 export { Refusal } from "./define/refusal.ts";
 export { type StandardSchema, withSchema } from "./define/schema.ts";
-export { setTime } from "./timers/set_time.ts";
+export { setTime } from "./define/standalone.ts";
 export type { Applied, Command } from "../store/state_machine.ts";
 export type { Replicable } from "./program.ts";
 
@@ -123,11 +123,11 @@ export type { Replicable } from "./program.ts";
  * Declares a {@link Collection}. Give it schemas, as in `collection({ key: z.string(), value: Order })`, so that a node
  * can compare the code with the stored items. The types of the keys and values are inferred from them.
  */
-export function collection<K extends keyed.Key, Value>(
-  options: keyed.CollectionOptions<K, Value>,
-): keyed.CollectionDeclaration<K, Value>;
+export function collection<K extends collections.Key, Value>(
+  options: collections.CollectionOptions<K, Value>,
+): collections.CollectionDeclaration<K, Value>;
 /** Declares a {@link Collection} without schemas, as in `collection<string, Order>()`. Nothing checks its items. */
-export function collection<K extends keyed.Key, Value>(): keyed.CollectionDeclaration<K, Value>;
+export function collection<K extends collections.Key, Value>(): collections.CollectionDeclaration<K, Value>;
 // With one signature, `names.map(collection)` would no longer compile.
 export function collection(options?: unknown): unknown {
   return new Declaration(options);
@@ -152,7 +152,7 @@ export function collection(options?: unknown): unknown {
  * ```
  */
 export function machine<
-  S extends keyed.Schema,
+  S extends collections.Schema,
   Calls extends types.CommandsOf<S, Actions>,
   Asks extends types.QueriesOf<S>,
   Actions = unknown,
@@ -167,7 +167,7 @@ export function machine<
   Actions
 > {
   const checked = definitionOf(definition as never);
-  return class extends KeyedMachine {
+  return class extends StandaloneMachine {
     static readonly definition = checked;
 
     constructor() {

@@ -159,7 +159,7 @@ export interface DeclaredActions {
 }
 
 /** What the file of a machine declares about its data. */
-export interface Build {
+export interface DataModel {
   readonly version: number;
   /** The oldest version of the data that it can migrate. */
   readonly oldest: number;
@@ -213,7 +213,7 @@ export interface Program {
   >;
   /** Replaces or deletes one item, by its key in the store. */
   repair(keys: Keys, key: string, value: string | null): void;
-  readonly build: Build;
+  readonly model: DataModel;
   readonly calls: CallHistory;
   readonly actions: DeclaredActions;
   /** Tells apart the files of one version (see `build_id.ts`). If the file declares no ID, the host may set one. */

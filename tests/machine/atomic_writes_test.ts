@@ -4,7 +4,7 @@ import { LAYOUT_KEY } from "../../src/store/machine_keys.ts";
 import { Workspace } from "../../src/machine/run/workspace.ts";
 import { Contents } from "../../src/store/rows/contents.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
-import { KeyedReplica } from "./keyed_replica.ts";
+import { MachineReplica } from "./machine_replica.ts";
 
 const Shop = machine({
   name: "shop",
@@ -18,10 +18,10 @@ const Shop = machine({
 
 for (const call of [["set", ["milk", 2]], ["set", ["tea", 2]], ["delete", "tea"]]) {
   Deno.test(`${JSON.stringify(call)} writes neither an item nor a marker, wherever the limit strikes`, () => {
-    const shop = new KeyedReplica(new Shop()).migrate();
+    const shop = new MachineReplica(new Shop()).migrate();
     shop.do("set", ["tea", 1]);
     const { program, store: { rows } } = shop;
-    const { steps } = program.build;
+    const { steps } = program.model;
     rows.put(LAYOUT_KEY, [LAYOUT_KEY, JSON.stringify({ indexes: {}, unfilled: [], steps }), 1]);
     const place = { instanceNumber: 9, position: 0, now: 0 };
     const run = (keys: Workspace) => program.command(keys, { value: JSON.stringify(call) }, place);

@@ -3,7 +3,7 @@ import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { ClientResponse } from "../../src/protocol/requests.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
-import { keyedRuntimeOf } from "../../src/machine/run/keyed_runtime.ts";
+import { machineRuntimeOf } from "../../src/machine/run/machine_runtime.ts";
 import { machineOptions } from "./machines.ts";
 
 const FIRST = machineOptions({
@@ -127,7 +127,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     const cluster = new Deployment(First, options);
     const [first, second] = cluster.order;
     cluster.deploy(Failing, first, second);
-    assert(keyedRuntimeOf(cluster.node(first))!.rollout.failures.current !== null);
+    assert(machineRuntimeOf(cluster.node(first))!.rollout.failures.current !== null);
     const { handovers } = cluster;
     cluster.run(15_000);
     cluster.expect("ok");

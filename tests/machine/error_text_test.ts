@@ -1,7 +1,6 @@
 // The errors that are stored for failed actions, timers and migrations.
-import { endAfterError } from "../../src/machine/actions/attempt_end.ts";
+import { endAfterError, MAX_ACTION_ERROR } from "../../src/machine/actions/worker_protocol.ts";
 import { collection, machine, Refusal } from "../../src/machine/machine.ts";
-import { MAX_ACTION_ERROR } from "../../src/machine/actions/worker_protocol.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 import { systemTest } from "../permissions.ts";

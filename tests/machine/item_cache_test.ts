@@ -5,7 +5,7 @@ import { ReadSet } from "../../src/machine/run/queries/read_set.ts";
 import type { Rows } from "../../src/machine/run/workspace.ts";
 import { cacheBytesFor } from "../../src/node/status/headroom.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { KeyedReplica } from "./keyed_replica.ts";
+import { MachineReplica } from "./machine_replica.ts";
 
 const PLACE = { instanceNumber: 1, position: 0, now: 0 };
 
@@ -61,7 +61,7 @@ function machineOf(version: number) {
 }
 
 /** Returns all that a node learns from a query. */
-function ask(replica: KeyedReplica, rows: Rows, scan: Scan, maxWeight?: number): unknown {
+function ask(replica: MachineReplica, rows: Rows, scan: Scan, maxWeight?: number): unknown {
   const reads = new ReadSet();
   const keys = Object.assign(replica.workspace(rows, false, maxWeight), { reads });
   let answer;
@@ -73,18 +73,18 @@ function ask(replica: KeyedReplica, rows: Rows, scan: Scan, maxWeight?: number):
   return { answer, weight: keys.weight, keys: [...reads.keys], ranges: reads.ranges };
 }
 
-function withoutCache({ store: { rows } }: KeyedReplica): Rows {
+function withoutCache({ store: { rows } }: MachineReplica): Rows {
   return { get: (key) => rows.get(key), from: (key) => rows.from(key), before: (key) => rows.before(key) };
 }
 
-function filled(count: number): KeyedReplica {
-  const replica = new KeyedReplica(machineOf(1)).migrate();
+function filled(count: number): MachineReplica {
+  const replica = new MachineReplica(machineOf(1)).migrate();
   for (let id = 0; id < count; id++) replica.do("put", ["items", id, TEXTS[0]]);
   return replica;
 }
 
 /** Returns how many items a scan of all of them parses. */
-function parsedBy(replica: KeyedReplica): number {
+function parsedBy(replica: MachineReplica): number {
   const { parse } = JSON;
   let count = 0;
   JSON.parse = (text) => (count += Number(text === TEXTS[0]), parse(text));
@@ -104,7 +104,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
     // The larger store splits its leaves, which moves rows.
     const size = seed % 2 === 0 ? 20 : 400;
     let version = 1;
-    let replica = new KeyedReplica(machineOf(version)).migrate();
+    let replica = new MachineReplica(machineOf(version)).migrate();
     let backup = replica.rows;
     let hits = 0;
     const put = () => replica.run(["put", [pick(["items", "items", "other"]), below(size), pick([null, ...TEXTS])]]);
@@ -129,7 +129,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
     for (let step = 1; step <= 240; step++) {
       const { rows } = replica.store;
       if (step % 80 === 0) {
-        replica = new KeyedReplica(machineOf(++version), replica.rows);
+        replica = new MachineReplica(machineOf(++version), replica.rows);
         do {
           replica.apply(replica.page(() => below(40) === 0));
           compare(5);

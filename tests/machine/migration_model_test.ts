@@ -5,7 +5,7 @@ import { closesMachine, isClosedBy } from "../../src/machine/deploys/layout.ts";
 import { Overlay } from "../../src/machine/run/commands/overlay.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
-import { KeyedReplica } from "./keyed_replica.ts";
+import { MachineReplica } from "./machine_replica.ts";
 
 const NAMES = ["a", "b"] as const;
 type Name = typeof NAMES[number];
@@ -37,7 +37,7 @@ function play(random: Random, seen: Set<string>) {
   const model = { a: new Map<number, string>(), b: new Map<number, string>() };
   const migrations: Record<number, MigrationStep[]> = {};
   let index: string | null = "first";
-  let replica = new KeyedReplica(build(migrations, index));
+  let replica = new MachineReplica(build(migrations, index));
   const layout = () => replica.data().layout;
   const page = () => replica.apply(replica.page(() => random.chance(0.3)));
   const ask = (...call: unknown[]) => replica.ask(call);
@@ -72,7 +72,7 @@ function play(random: Random, seen: Set<string>) {
         random.chance(0.3)
       );
       index = random.pick([index, index, "first", "second", null]);
-      replica = new KeyedReplica(build(migrations, index), replica.rows);
+      replica = new MachineReplica(build(migrations, index), replica.rows);
       replica.indexes.finish();
       page();
     }
@@ -117,7 +117,7 @@ sampledTest(
 
 Deno.test("an overlay yields the same rows backwards as forwards", () => {
   const random = new Random(1);
-  const { rows } = new KeyedReplica(build({}, null)).store;
+  const { rows } = new MachineReplica(build({}, null)).store;
   const keyOf = (number: number) => `${number}${["", "\uffff", "😀"][number % 3]}`;
   rows.load(Array.from({ length: 1500 }, (_, number) => [keyOf(2 * number), "old", 0]));
   const overlay = new Overlay(rows);

@@ -10,7 +10,7 @@ import {
 } from "../../src/machine/machine.ts";
 import { migrationUpdate } from "../../src/machine/run/maintenance_updates.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
-import { KeyedReplica } from "./keyed_replica.ts";
+import { MachineReplica } from "./machine_replica.ts";
 import { ByPrice, CENTS, Cents } from "./shops.ts";
 
 const old = (count: number) => ({
@@ -82,7 +82,7 @@ Deno.test("a migration that fails names the item and the reason", () => {
 });
 
 Deno.test("code that is older than the data is refused, and changes nothing", () => {
-  const stored = new KeyedReplica(new Cents()).migrate();
+  const stored = new MachineReplica(new Cents()).migrate();
   for (const id of [0, 1, 2]) stored.do("put", [id, `${id}`, 100]);
   const text = "file has version 1, and its data has version 2";
   const shop = variant({ versions: {} });

@@ -1,7 +1,7 @@
 import { collection, machine } from "../../src/machine/machine.ts";
 import { FollowingNode } from "../../src/mod.ts";
 import { assertComplete, assertCurrent, assertNoEffect } from "../../src/machine/run/commands/invariants.ts";
-import { keyedRuntimeOf } from "../../src/machine/run/keyed_runtime.ts";
+import { machineRuntimeOf } from "../../src/machine/run/machine_runtime.ts";
 import { PLAIN_RUNTIME } from "../../src/machine/run/plain_runtime.ts";
 import { migrationUpdate } from "../../src/machine/run/maintenance_updates.ts";
 import type { Entry, Update } from "../../src/store/entry.ts";
@@ -71,7 +71,7 @@ Deno.test("a run without the output of a new command violates an invariant", () 
 });
 
 Deno.test("a query that bypasses the scheduler after a full slice violates an invariant", () => {
-  const { scheduler } = keyedRuntimeOf(new MachineCluster(Counter).node("A"))!.calls;
+  const { scheduler } = machineRuntimeOf(new MachineCluster(Counter).node("A"))!.calls;
   const call = new Call("query", '["count"]');
   scheduler.charge(call, 100);
   assertThrows(() => scheduler.charge(call, 1), InvariantViolation);

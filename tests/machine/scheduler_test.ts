@@ -2,7 +2,7 @@ import { collection, machine } from "../../src/machine/machine.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
-import { keyedRuntimeOf } from "../../src/machine/run/keyed_runtime.ts";
+import { machineRuntimeOf } from "../../src/machine/run/machine_runtime.ts";
 import { machineOptions } from "./machines.ts";
 
 let runs = 0;
@@ -163,7 +163,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.command("plan", [1, 1000, "order", null]);
     cluster.write({ value: null, steps: [], quota: cluster.node("A").state.store.bytes });
     assert(cluster.runUntil(() => countOf(cluster, "orders") === 2, 1100));
-    const waiting = () => [...keyedRuntimeOf(cluster.node(firstOf(cluster)))!.background.waiting];
+    const waiting = () => [...machineRuntimeOf(cluster.node(firstOf(cluster)))!.background.waiting];
     assertEquals(waiting(), [["note", "no_room"]]);
     cluster.write({ value: null, steps: [], quota: 10_000_000 });
     cluster.run(7000);
@@ -178,7 +178,7 @@ sampledTest("any number of timers of a suspended command delay no other", (scale
   cluster.command("plan", [scale(2100, 5000), 1000, "loop", null]);
   cluster.command("plan", [1, 20_000, "order", null]);
   assert(cluster.runUntil(() => countOf(cluster, "orders") === 1, 20_200));
-  assertEquals([...keyedRuntimeOf(cluster.node("B"))!.background.waiting], [["loop", "suspended"]]);
+  assertEquals([...machineRuntimeOf(cluster.node("B"))!.background.waiting], [["loop", "suspended"]]);
 });
 
 /** Returns a cluster in which timers for a command that it lacks fall due in half a second. */

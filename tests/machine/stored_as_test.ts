@@ -79,7 +79,7 @@ Deno.test("steps and migrate take either name", () => {
 
 Deno.test("a rename changes neither the IDs of the steps nor what they use, so a migration can go on", () => {
   const planOf = (meter: ReturnType<typeof original | typeof renamed>) =>
-    programOf(meter)!.build.steps.map(({ id, target, uses }) => ({ id, target, uses }));
+    programOf(meter)!.model.steps.map(({ id, target, uses }) => ({ id, target, uses }));
   for (const name of NAMES) assertEquals(planOf(renamed(stepsWith(name))), planOf(original(stepsWith("events"))));
 });
 

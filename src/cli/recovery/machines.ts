@@ -15,6 +15,6 @@ export const emptyMachine: ConversionOptions["emptyMachine"] = (name) => {
 export async function loadNextMachine(path: string): Promise<NextMachine> {
   const { createMachine } = await loadComposition(path, false);
   const { program } = new ChainState(new Members([]), createMachine?.()).runner;
-  if (program?.build !== undefined) return { path, name: program.name, build: program.build };
+  if (program?.model !== undefined) return { path, name: program.name, model: program.model };
   throw new ConfigurationError(`${path} exports no state machine: name a file with export default machine({ ... }).`);
 }

@@ -19,12 +19,12 @@ export type IndexMistake = Readonly<{ what: string; why: string; cause?: unknown
 
 /** Returns a function that looks for an index that is impure, throws or loops, in successive states, given as JSON. */
 export function indexFunctionCheck(machine: Replicable): (state: string, rule?: string) => IndexMistake | null {
-  const { build, indexes = [] } = programOf(machine)!;
+  const { model, indexes = [] } = programOf(machine)!;
   if (indexes.length === 0) return () => null;
   const checks = indexes.map((index) => checkOf(index, bulkLimitMs(machine)));
   return (state, rule) => {
     const rows = fromJson<Row[]>(state);
-    return isMigrated(rows, build!) ? checks.values().map((check) => check(rows, rule)).find(Boolean) ?? null : null;
+    return isMigrated(rows, model!) ? checks.values().map((check) => check(rows, rule)).find(Boolean) ?? null : null;
   };
 }
 

@@ -1,5 +1,5 @@
 // Extracts the command generator and invariant from a state machine's definition.
-import { synchronous } from "../../machine/define/handlers.ts";
+import { synchronous } from "../../machine/define/calls.ts";
 import type { MachineDefinition, Schema } from "../../machine/machine.ts";
 import { programOf, type Replicable } from "../../machine/program.ts";
 

@@ -1,5 +1,5 @@
 // The build that `--from` names, and what the dry run learns about migrations.
-import type { DeclaredStep } from "../../machine/migrations/build.ts";
+import type { DeclaredStep } from "../../machine/migrations/data_model.ts";
 import { programOf, type Replicable } from "../../machine/program.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
 import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
@@ -62,7 +62,7 @@ export class MigrationWatch {
 }
 
 function stepsOf(machine: Replicable): readonly DeclaredStep[] {
-  return programOf(machine)!.build!.steps as DeclaredStep[];
+  return programOf(machine)!.model!.steps as DeclaredStep[];
 }
 
 function refuseImpure(what: string): never {

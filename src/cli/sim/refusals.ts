@@ -1,5 +1,5 @@
 // Tells the refusals that are bugs from the deliberate ones.
-import { RETURNED_PROMISE } from "../../machine/define/handlers.ts";
+import { RETURNED_PROMISE } from "../../machine/define/calls.ts";
 import { describeBuiltInError, describeThrown } from "../../machine/run/machine_errors.ts";
 import { markOf } from "../../store/refusals.ts";
 import type { Diagnosis } from "./diagnosis.ts";

@@ -1,4 +1,4 @@
-import type { KeyedMachine } from "../../machine/define/keyed_machine.ts";
+import type { StandaloneMachine } from "../../machine/define/standalone_machine.ts";
 import { standaloneOf } from "../../machine/define/standalone.ts";
 import type { Update } from "../../store/entry.ts";
 import { fromJson } from "../../common/json.ts";
@@ -17,7 +17,7 @@ export class Replica {
   /** What the last command has thrown. A node keeps only its text. */
   thrown: unknown;
   readonly timeLimitMs: number;
-  readonly #machine: KeyedMachine;
+  readonly #machine: StandaloneMachine;
 
   constructor(machine: Replicable) {
     this.#machine = standaloneOf(machine);

@@ -1,28 +1,28 @@
 // Gives a worker only the arguments that its version understands.
 import type { Catalog } from "../define/catalog.ts";
 import { type DeclaredActions, TIMERS } from "../program.ts";
-import type { DeclaredBuild } from "../migrations/build.ts";
+import type { DeclaredModel } from "../migrations/data_model.ts";
 import { RefusalError } from "../../store/refusals.ts";
-import { TimerCall } from "../migrations/timer_versions.ts";
+import { TimerCall } from "../timers/timer_versions.ts";
 import { isClosedBy } from "../deploys/layout.ts";
 import { timerCall } from "../timers/timers.ts";
 import { unchangedSince } from "../migrations/call_changes.ts";
 
-export function declaredActions(catalog: Catalog, build: DeclaredBuild): DeclaredActions {
+export function declaredActions(catalog: Catalog, model: DeclaredModel): DeclaredActions {
   const { calls } = catalog;
   return {
     names: [...calls.actions.keys()],
     open(keys, name, version) {
       // Its results could not run, and a rollback would strand them.
-      if (version > build.version) {
-        const text = `the worker has version ${version}, and the data has version ${build.version}: finish the deploy`;
+      if (version > model.version) {
+        const text = `the worker has version ${version}, and the data has version ${model.version}: finish the deploy`;
         throw new RefusalError({ code: "awaits_upgrade", text });
       }
       // A migration that the file no longer has may have had such a step too.
-      const step = build.steps.findLast(({ kind, target }) => kind === "eachTimer" && target === name);
+      const step = model.steps.findLast(({ kind, target }) => kind === "eachTimer" && target === name);
       const since = Math.max(
-        unchangedSince(calls.changes, "commands", name, build.version),
-        step?.version ?? build.oldest,
+        unchangedSince(calls.changes, "commands", name, model.version),
+        step?.version ?? model.oldest,
       );
       if (version < since) {
         const text = `the worker has version ${version}, and ${name} needs version ${since}: deploy the newer worker`;
@@ -32,7 +32,7 @@ export function declaredActions(catalog: Catalog, build: DeclaredBuild): Declare
         keys.defer("the timers and actions are being migrated: try again later, and see paxos status");
       }
       return (stored) => {
-        const call = new TimerCall(calls, catalog.deployIn(keys), stored).in(build.version, build.steps);
+        const call = new TimerCall(calls, catalog.deployIn(keys), stored).in(model.version, model.steps);
         if (call === null) throw new Error("add a conversion to calls, and retry it");
         // The converted argument has the same limits.
         timerCall(name, call[1], [name]);

@@ -24,11 +24,16 @@
 // attempt that only `release` gives back. A cancelled action has no effect afterwards, because no row of it remains.
 import { CLAIM_MS } from "./worker_protocol.ts";
 import { fnv1a } from "../../common/hash.ts";
-import type { Keys } from "../program.ts";
-import { actionOfResult, KEPT_PREFIX, resultKey } from "../timers/timer_rows.ts";
+import type { Keys, Program } from "../program.ts";
+import { actionOfResult, KEPT_PREFIX, resultKey, withVersion } from "../timers/timer_rows.ts";
 import { TIMER_PREFIX } from "../../store/machine_keys.ts";
 import { type Action, ACTION_PREFIX, deleteAction, isRunning, RESULT_PREFIX, updateAction } from "./rows.ts";
 import { isUntried, MAX_SHARED, sharedKey, writeShared } from "./shared_claims.ts";
+import type { RetryPolicy } from "./declaration.ts";
+import { Random } from "../define/random.ts";
+import type { CommandPlace } from "../../store/state_machine.ts";
+import { fromJson } from "../../common/json.ts";
+import { refusalOf } from "../run/machine_errors.ts";
 
 /** The longest pause before a retry, unless `retryMs` is longer. */
 export const MAX_BACKOFF_MS = 3_600_000;
@@ -172,4 +177,45 @@ export function cancelAction(keys: Keys, id: string): boolean {
   const rows = [TIMER_PREFIX + timerId, KEPT_PREFIX + timerId].filter((key) => keys.peek(key) !== null);
   for (const key of [...rows, RESULT_PREFIX + id]) keys.set(key, null);
   return rows.length > 0;
+}
+
+const hex = (number: number, digits: number): string => (number % 16 ** digits).toString(16).padStart(digits, "0");
+
+/**
+ * Returns a UUID of version 7. After the time, it has the place of the call, so that actions queue up as they were
+ * scheduled. The rest tells clusters apart, which may use one account of the other service.
+ */
+export function actionId({ instanceNumber, position, now }: CommandPlace, count: number, call: string): string {
+  const time = hex(Math.max(Math.floor(now), 0), 12);
+  const rest = hex(count, 4) + hex(new Random(instanceNumber, fnv1a(call)).below(2 ** 32), 8);
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${hex(instanceNumber, 3)}-8${hex(position, 3)}-${rest}`;
+}
+
+export function newAction(id: string, at: number, call: string, { attempts, retryMs }: RetryPolicy): Action {
+  const token = nextToken({ id, token: "" }, at);
+  return { id, call: fromJson(call), state: "pending", at, left: attempts, attempts, retryMs, token };
+}
+
+// Moves an action to another name, for `.timers.retry` with `as`.
+
+/** Returns why the action has kept its name; `null` if it has the new one. */
+export function rename(keys: Keys, action: Action, now: number, name: string, program: Program): string | null {
+  // A rename would make the worker lose its claim, and another one would repeat the side effect.
+  if (isRunning(action) && !action.held && action.at > now) return "it is running: try again when it has ended";
+  const { actions, model } = program;
+  const [oldName, argument, stated] = action.call;
+  // A file that lacks the old name has the conversions under the new one, including any `eachTimer` that has passed
+  // this action by.
+  const source = actions.names.includes(oldName) ? action.call : [name, argument, { ...Object(stated), renamed: true }];
+  const argumentOf = actions.open(keys, source[0], model.version);
+  let call: Action["call"];
+  try {
+    const converted = argumentOf(source);
+    const hasArgument = converted !== undefined;
+    call = fromJson(withVersion(JSON.stringify(hasArgument ? [name, converted] : [name]), hasArgument, model.version));
+  } catch (error) {
+    return `it cannot be converted: ${refusalOf(error).text}`;
+  }
+  renameAction(keys, action, now, call);
+  return null;
 }

@@ -1,10 +1,9 @@
-import { type AttemptEnd, type Claim, MAX_ACTION_BATCH } from "./worker_protocol.ts";
+import { type AttemptEnd, type Claim, endAfterError, MAX_ACTION_BATCH } from "./worker_protocol.ts";
 import type { Commands, Names, Queries } from "../define/definition.ts";
 import type { KeyedInstance, Schema } from "../define/collection_types.ts";
 import type { ActionArgument, ClaimedAction } from "./definition.ts";
 import { PLACE } from "../../store/state_machine.ts";
 import { standaloneOf } from "../define/standalone.ts";
-import { endAfterError } from "./attempt_end.ts";
 import { resultKey, timerUpdate } from "../timers/timer_rows.ts";
 
 /**

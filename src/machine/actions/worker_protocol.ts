@@ -1,5 +1,8 @@
 // What the workers of actions exchange with the nodes, through built-in calls.
 
+import { explain } from "../../common/error_text.ts";
+import { markOf } from "../../store/refusals.ts";
+
 /** How long a claim lasts unless it is renewed. It outlasts an election, and a command with the default time limit. */
 export const CLAIM_MS = 10_000;
 /** The longest term that a renewal can ask for. A dead worker delays its actions by at most this long. */
@@ -51,4 +54,14 @@ export interface AttemptEnd {
  */
 export function isResultCall(call: unknown): call is readonly [name: string, argument?: unknown] {
   return Array.isArray(call) && call.length <= 2 && typeof call[0] === "string" && /^[^.]/.test(call[0]);
+}
+
+/** Returns how an attempt ends if its handler throws this. Only a `Refusal` has data. */
+export function endAfterError(thrown: unknown): AttemptEnd {
+  const { data } = markOf(thrown);
+  const text = [explain(thrown, MAX_ACTION_ERROR), data].filter(Boolean).join(": ");
+  return {
+    error: text.slice(0, MAX_ACTION_ERROR).toWellFormed() || "the handler gave no reason",
+    retry: data === undefined,
+  };
 }

@@ -1,19 +1,17 @@
 import { isClosedBy, type Layout, parseLayout, stepsAhead, versionIn } from "../deploys/layout.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import { CONVERSION_FAILED, type DeployRecord, type IndexFunction, type Keys } from "../program.ts";
-import { buildOf, type DeclaredBuild } from "../migrations/build.ts";
+import { dataModelOf, type DeclaredModel } from "../migrations/data_model.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
-import { StoredCollection } from "./collection.ts";
+import { IndexedItems, StoredCollection } from "./collection.ts";
 import { type DeclaredCollection, declaredCollections } from "./declaration.ts";
 import type { Schema } from "./collection_types.ts";
 import type { KeyedDefinition } from "./option_types.ts";
 import { Items } from "./items.ts";
-import { type DeclaredIndex, entryOf } from "../indexes/index_entry.ts";
-import { indexView } from "../indexes/indexes.ts";
-import { splitUnique } from "../indexes/unique.ts";
+import { type DeclaredIndex, entryOf, splitUnique } from "../indexes/index_entry.ts";
+import { indexView } from "../indexes/index_view.ts";
 import { failureQuoting } from "../../store/refusals.ts";
 import { misfitOf } from "./item_schemas.ts";
-import { IndexedItems } from "./indexed_items.ts";
 import { CallConversions } from "../migrations/call_conversions.ts";
 import { describeThrown } from "../run/machine_errors.ts";
 
@@ -22,7 +20,7 @@ export class Catalog {
   /** By their stored names. */
   readonly collections: ReadonlyMap<string, DeclaredCollection>;
   readonly calls: CallConversions;
-  readonly build: DeclaredBuild;
+  readonly model: DeclaredModel;
   readonly indexFunctions = new Map<DeclaredIndex, IndexFunction>();
   /** See `Program.checks`. */
   readonly checks: IndexFunction[] = [];
@@ -31,7 +29,7 @@ export class Catalog {
   constructor(readonly definition: KeyedDefinition<Schema, object, object>) {
     this.collections = declaredCollections(definition.collections);
     this.calls = new CallConversions(definition);
-    this.build = buildOf(definition, this.collections, [
+    this.model = dataModelOf(definition, this.collections, [
       ...this.calls.names.commands,
       ...this.calls.actions.keys(),
     ]);
@@ -65,13 +63,13 @@ export class Catalog {
   }
 
   #functionOf(collection: string, name: string, compute: (id: string, text: string) => string | null): IndexFunction {
-    const { build } = this;
+    const { model } = this;
     const prefix = `${MACHINE_PREFIX}${collection}/`;
     const open: IndexFunction["open"] = (keys) => {
-      const version = versionIn(keys.peek(MACHINE_PREFIX)) ?? build.version;
-      const steps = stepsAhead(this.#parse(keys.peek(LAYOUT_KEY)), version, build);
+      const version = versionIn(keys.peek(MACHINE_PREFIX)) ?? model.version;
+      const steps = stepsAhead(this.#parse(keys.peek(LAYOUT_KEY)), version, model);
       // `converted` only peeks.
-      const items = steps.length === 0 ? null : new ConvertingItems(keys as Keys, collection, build, steps);
+      const items = steps.length === 0 ? null : new ConvertingItems(keys as Keys, collection, model, steps);
       return (key, text) => {
         const id = key.slice(prefix.length);
         return compute(id, items === null ? text : convertForIndex(items, id, text));
@@ -86,7 +84,7 @@ export class Catalog {
     const collections: Record<string, object> = {};
     for (const declared of this.collections.values()) {
       const name = declared.storedName;
-      const items = steps.length === 0 ? new Items(keys, name) : new ConvertingItems(keys, name, this.build, steps);
+      const items = steps.length === 0 ? new Items(keys, name) : new ConvertingItems(keys, name, this.model, steps);
       collections[declared.name] = steps.length > 0 && isClosedBy(steps, name)
         ? closedCollection(keys, declared.name, declared.indexes)
         : this.#withIndexes(items, declared);

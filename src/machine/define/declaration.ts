@@ -1,8 +1,8 @@
 import { fnv1a } from "../../common/hash.ts";
 import type { CollectionOptions, Key, Schema } from "./collection_types.ts";
 import type { DeclaredIndex } from "../indexes/index_entry.ts";
-import { isSchema } from "./schema.ts";
 import type { ItemSchemas } from "./item_schemas.ts";
+import { isSchema } from "./schema.ts";
 
 const INDEXES: unique symbol = Symbol.for("paxos.indexes") as never;
 const OPTIONS: unique symbol = Symbol.for("paxos.collection") as never;

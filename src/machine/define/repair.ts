@@ -6,14 +6,14 @@ import { describeThrown } from "../run/machine_errors.ts";
 import { invalidArgument, quote } from "../../store/refusals.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
 import type { Catalog } from "./catalog.ts";
-import { checkSchemas } from "./indexed_items.ts";
+import { checkSchemas } from "./collection.ts";
 import { decodeKey, encodeKey } from "./key_encoding.ts";
 import { toJson } from "./plain_json.ts";
 import { entryOf } from "../indexes/index_entry.ts";
 
 /** Replaces or deletes an item. The value has the shape of the stored one, so a halted migration still converts it. */
 export function repair(catalog: Catalog, keys: Keys, key: string, value: string | null): void {
-  const { build, collections } = catalog;
+  const { model, collections } = catalog;
   const [name, id] = itemAt(key);
   // The items of a collection that the file no longer declares can still be deleted.
   if (!key.startsWith(MACHINE_PREFIX) || name === "" || (value !== null && !(collections.has(name) && isEncoded(id)))) {
@@ -23,7 +23,7 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
   }
   const text = value === null ? null : normalized(value);
   const layout = catalog.layoutIn(keys);
-  const items = new ConvertingItems(keys, name, build, layout.steps);
+  const items = new ConvertingItems(keys, name, model, layout.steps);
   const declared = collections.get(name)?.indexes ?? [];
   if (text === null) return items.write(id, null);
   if (items.stored(id) === null && layout.steps.some(({ target }) => target === name)) {
@@ -31,10 +31,10 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
       `${quote(key)} does not exist, so its version is unknown: add it once the migration has finished`,
     );
   }
-  const version = versionIn(keys.get(MACHINE_PREFIX)) ?? build.version;
+  const version = versionIn(keys.get(MACHINE_PREFIX)) ?? model.version;
   keys.set(key, text);
   // This build's schemas and index functions do not fit the item yet.
-  if (blockerOf(build, version, layout) !== null || isClosedBy(layout.steps, name)) return;
+  if (blockerOf(model, version, layout) !== null || isClosedBy(layout.steps, name)) return;
   try {
     const converted = items.converted(id, text);
     checkSchemas(collections.get(name)!, id, converted);

@@ -2,14 +2,15 @@
 import { programOf, type Replicable } from "../program.ts";
 import type { Commands, Queries } from "./definition.ts";
 import type { KeyedInstance, ReadonlyCollections, Schema } from "./collection_types.ts";
-import type { KeyedMachine } from "./keyed_machine.ts";
+import type { StandaloneMachine } from "./standalone_machine.ts";
+import { PLACE } from "../../store/state_machine.ts";
 
 /** `instanceof` would not do, because each entry point of the npm package has its own copy of the classes. */
-export function standaloneOf(machine: Replicable): KeyedMachine {
+export function standaloneOf(machine: Replicable): StandaloneMachine {
   const program = programOf(machine);
   if (program === null) throw new Error("pass an instance of a state machine, as in new Shop()");
   if (program.readAtNode) throw new Error("a node runs this machine and has its data: use a client, or a new instance");
-  return machine as KeyedMachine;
+  return machine as StandaloneMachine;
 }
 
 /**
@@ -72,4 +73,26 @@ function reopening(open: () => object, methods: readonly string[]): object {
 export function enforceLimits<M extends Replicable>(machine: M): M {
   standaloneOf(machine).hasNodeLimits = true;
   return machine;
+}
+
+/**
+ * Sets the `now` of a machine without a cluster, in Unix milliseconds. Its clock starts at 0, and moves only when it is
+ * set.
+ *
+ * The timers and recurring commands that are due then run once, with this `now`. If some fail, the first error is
+ * thrown after the last timer. {@link Timers} has an example.
+ */
+export function setTime(instance: Replicable, now: number): void {
+  if (!Number.isSafeInteger(now)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);
+  const machine = standaloneOf(instance);
+  // Recurrences begin before the clock moves, as they would in a cluster that has been running.
+  machine.runMaintenance();
+  machine[PLACE] = { ...machine[PLACE], now };
+  const failures = machine.dueTimers(now).flatMap((timer) => {
+    const { instanceNumber } = machine[PLACE];
+    machine[PLACE] = { instanceNumber: instanceNumber + 1, position: 0, now };
+    const { applied, result } = machine.apply(timer, instanceNumber);
+    return applied || result === undefined ? [] : [`the timer ${timer.value} has failed: ${result}`];
+  });
+  if (failures.length > 0) throw new Error(failures[0]);
 }

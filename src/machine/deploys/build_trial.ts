@@ -4,10 +4,17 @@
 import type { Hello } from "../../protocol/heartbeat.ts";
 import { fnv1a } from "../../common/hash.ts";
 import type { DerivedIndex } from "../indexes/derived_index.ts";
-import { type Misfits, misfitsIn } from "../indexes/misfits.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
-import { awaitsCollections, seemingRename } from "./lost_collections.ts";
-import type { MemberFiles } from "./member_files.ts";
+import { type Misfits, misfitsIn } from "../indexes/derived_indexes.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
+import { awaitsCollections, lostCollectionAdvice, seemingRename } from "./lost_collections.ts";
+import type { MemberBuilds } from "./member_builds.ts";
+import {
+  type Diagnostic,
+  diagnostic,
+  type ShortageCode,
+  type ShortageReport,
+  withoutItems,
+} from "../../protocol/diagnostic.ts";
 
 type PeerBuild = Hello["build"];
 
@@ -23,7 +30,7 @@ export class BuildTrial {
   #servesSinceMs: number | undefined;
   #announced: string | undefined;
 
-  constructor(private readonly node: KeyedNode, private readonly files: MemberFiles) {}
+  constructor(private readonly node: MachineNode, private readonly builds: MemberBuilds) {}
 
   /** Whether the build has yet to pass. Data that the file cannot use at all, as during a restore, proves nothing. */
   get isPending(): boolean {
@@ -38,7 +45,7 @@ export class BuildTrial {
   get holdsCalls(): boolean {
     if (!this.isPending) return false;
     // A node that is cut off must not run a call when it is back, before it has heard a heartbeat.
-    return this.#servingPeers.length > 0 || this.files.isUninformed || (!this.#hearsQuorum && !this.#isBeyondDoubt);
+    return this.#servingPeers.length > 0 || this.builds.isUninformed || (!this.#hearsQuorum && !this.#isBeyondDoubt);
   }
 
   /** Whether some stored items have not been checked once. */
@@ -118,7 +125,7 @@ export class BuildTrial {
     // A silent peer may come back with a file that fits.
     const hasHeardAll = peers.every((peer) => heartbeats.of(peer) !== null);
     return hasHeardAll || state.dataVersion.isEmpty ||
-      (this.#isBeyondDoubt && this.#hearsQuorum && !this.files.isUninformed);
+      (this.#isBeyondDoubt && this.#hearsQuorum && !this.builds.isUninformed);
   }
 
   /** Whether no peer could raise an objection, whatever its file. */
@@ -138,7 +145,7 @@ export class BuildTrial {
   /** A peer on trial does not count, or two new nodes would each leave the calls to the other. */
   get #servingPeers(): PeerBuild[] {
     const hellos = this.node.peers.flatMap((peer) => this.node.heartbeats.of(peer) ?? []);
-    return hellos.filter((hello) => this.files.fitsData(hello) && !hello.build?.isOnTrial).map(({ build }) => build);
+    return hellos.filter((hello) => this.builds.fitsData(hello) && !hello.build?.isOnTrial).map(({ build }) => build);
   }
 
   get #tasks(): DerivedIndex[] {
@@ -149,4 +156,64 @@ export class BuildTrial {
 /** A peer without such a schema or index has no misfits. */
 function exceeds({ name, count }: Misfits, peer: PeerBuild): boolean {
   return count > (peer?.misfits?.find(([hash]) => hash === fnv1a(name))?.[1] ?? 0);
+}
+
+// Reports how a node's file fits the stored items. The keys of items are in parentheses, which `withoutItems` removes.
+
+/** A status should fit in a datagram. */
+const MAX_REPORTED = 3;
+const MAX_EXAMPLE_LENGTH = 400;
+/** How often one kind of problem is logged at most. Its text changes with the items. */
+const LOG_INTERVAL_MS = 60_000;
+
+export function trialTroubles({ name, options }: MachineNode, trial: BuildTrial): Diagnostic[] {
+  const describe = ({ summary, example }: Misfits): string =>
+    `${summary} (${example.slice(0, MAX_EXAMPLE_LENGTH).toWellFormed()})`;
+  const objection = trial.holdsCalls
+    ? trial.objection ?? (options.hasHeardOtherProtocol?.() ? trial.doubt : null)
+    : null;
+  if (objection !== null) {
+    const [reason, next] = "renamed" in objection
+      ? [`it does not declare ${objection.renamed}, which has items`, lostCollectionAdvice(objection.renamed)]
+      : [describe(objection.misfits), objection.misfits.next];
+    const text = `node ${name} runs no calls, because its file does not fit the data: ${reason}`;
+    return [diagnostic("unfit_file", name, text, next)];
+  }
+  if (trial.holdsCalls || (trial.isPending && trial.isChecking)) {
+    return [diagnostic("checking_items", name, `node ${name} is comparing its file with the data`, "wait a moment")];
+  }
+  const misfits = trial.isChecking ? [] : trial.misfits.filter((own) => !trial.fitsPeerBetter(own));
+  return misfits.slice(0, MAX_REPORTED).map((own) =>
+    diagnostic("misfit_items", name, `on node ${name}, ${describe(own)}`, own.next)
+  );
+}
+
+/** Reports items that only a peer's file accepts. That is a notice, because a harmless deploy can cause it. */
+export function otherSchemaFindings({ name }: MachineNode, trial: BuildTrial): ShortageReport<ShortageCode>[] {
+  const misfits = trial.isPending ? undefined : trial.misfits.find((own) => trial.fitsPeerBetter(own));
+  if (misfits === undefined) return [];
+  const text = `on node ${name}, ${misfits.summary}, unlike on another node`;
+  return [{ code: "other_schema", text, next: "finish the deploy or the rollback, and see paxos status again" }];
+}
+
+/** Logs the problems of `trialTroubles` when they begin, with their items. */
+export class TrialLog {
+  readonly #logged = new Map<Diagnostic["code"], Readonly<{ text: string; atMs: number }>>();
+
+  constructor(private readonly node: MachineNode, private readonly trial: BuildTrial) {}
+
+  /** Call this periodically. */
+  review(): void {
+    const { env, out } = this.node;
+    const troubles = trialTroubles(this.node, this.trial).filter(({ code }) => code !== "checking_items");
+    const [first] = troubles;
+    if (first === undefined) return;
+    const text = troubles.map(({ text }) => text).join();
+    const last = this.#logged.get(first.code);
+    if (last !== undefined && (last.text === text || env.now() < last.atMs + LOG_INTERVAL_MS)) return;
+    this.#logged.set(first.code, { text, atMs: env.now() });
+    for (const { text } of troubles) {
+      out.put({ kind: "trouble", code: "misfit", text, redactedText: withoutItems(text) });
+    }
+  }
 }

@@ -16,7 +16,7 @@ import type { Rollout } from "./rollout.ts";
 import { fileFindings } from "./rollout_report.ts";
 import type { BackgroundWork } from "../run/background_work.ts";
 import type { CallType } from "../../protocol/activity.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
 import type { Routing } from "../run/runtime.ts";
 import { shortName } from "../run/call_names.ts";
 import { UnboundCalls } from "./unbound_calls.ts";
@@ -30,9 +30,9 @@ const MAX_UNANSWERED = 4;
 type File = NonNullable<Hello["file"]>;
 type Member = Pick<Hello, "build" | "file">;
 
-function describeFile({ code, build }: Program): File {
+function describeFile({ code, model }: Program): File {
   const calls = { commands: code.commands.map(fnv1a), queries: code.queries.map(fnv1a) };
-  const data = [build.version, build.oldest, Object.keys(build.indexes).sort(), build.steps.map(({ id }) => id)];
+  const data = [model.version, model.oldest, Object.keys(model.indexes).sort(), model.steps.map(({ id }) => id)];
   return {
     shape: fnv1a(JSON.stringify([calls, data])),
     source: fnv1a(code.source),
@@ -49,7 +49,7 @@ export class CallRouting implements Routing {
   #probedAtMs = -Infinity;
 
   constructor(
-    private readonly node: KeyedNode,
+    private readonly node: MachineNode,
     private readonly rollout: Rollout,
     private readonly background: BackgroundWork,
   ) {
@@ -73,7 +73,7 @@ export class CallRouting implements Routing {
     const hasMistake = hello.build?.hasMistake || this.rollout.blocker?.kind === "mistake";
     return hello.file?.shape !== this.#file.shape || hasMistake || hello.build?.wantsLease === true ||
       this.#compareIndexes(peer) !== 0 ||
-      (hello.build?.id !== this.node.state.runner.program.buildId && this.rollout.files.hasStepsAhead);
+      (hello.build?.id !== this.node.state.runner.program.buildId && this.rollout.builds.hasStepsAhead);
   }
 
   get isMixed(): boolean {
@@ -84,7 +84,7 @@ export class CallRouting implements Routing {
   hasOtherSource(peer: string): boolean {
     const { options, state: { runner } } = this.node;
     const { build, file, runtime = DENO } = this.node.heartbeats.of(peer) ?? {};
-    return build?.version === runner.program.build.version && runtime === (options.runtime ?? DENO) &&
+    return build?.version === runner.program.model.version && runtime === (options.runtime ?? DENO) &&
       (file?.source !== this.#file.source || file.indexSource !== this.#file.indexSource);
   }
 
@@ -112,7 +112,7 @@ export class CallRouting implements Routing {
 
   #canRun(peer: string, call: Call): boolean {
     const hello = this.node.heartbeats.of(peer)!;
-    return this.rollout.files.fitsData(hello) && this.#has(this.#callsOf(hello), call);
+    return this.rollout.builds.fitsData(hello) && this.#has(this.#callsOf(hello), call);
   }
 
   #runsHere(update: Update): boolean {
@@ -185,8 +185,10 @@ export class CallRouting implements Routing {
     const switches = ({ build }: Member): boolean => build?.wantsLease === true && (isEmpty || build.version > version);
     const own = this.rollout.tell();
     if (switches(hello) || switches(own)) return Number(switches(hello)) - Number(switches(own));
-    const fits = this.rollout.files.fitsData(own);
-    if (!fits || !this.rollout.files.fitsData(hello)) return Number(this.rollout.files.fitsData(hello)) - Number(fits);
+    const fits = this.rollout.builds.fitsData(own);
+    if (!fits || !this.rollout.builds.fitsData(hello)) {
+      return Number(this.rollout.builds.fitsData(hello)) - Number(fits);
+    }
     if (this.#compareIndexes(peer) !== 0) return this.#compareIndexes(peer);
     const ours = new Set(this.#file.calls?.commands);
     const theirs = new Set(this.#callsOf(hello)?.commands ?? ours);
@@ -199,7 +201,7 @@ export class CallRouting implements Routing {
    */
   get #blockerOfAll(): Blocker | null {
     const { blocker } = this.rollout;
-    if (blocker === null || this.rollout.files.isUninformed) return null;
+    if (blocker === null || this.rollout.builds.isUninformed) return null;
     const [finding] = fileFindings(this.node, this.rollout, []);
     return finding?.code === "no_usable_file" ? { ...blocker, next: finding.next } : null;
   }
@@ -212,7 +214,7 @@ export class CallRouting implements Routing {
   /** Returns the refusal of a call whose name this node lacks, unless all members are known to lack it. */
   #refusalOfName(call: Call): Refusal | null {
     const { name: self, peers } = this.node;
-    const { isUninformed } = this.rollout.files;
+    const { isUninformed } = this.rollout.builds;
     if (!isUninformed && !this.isMixed) return null;
     const missing = this.#missing(this.#file.calls, call);
     const isDeployed = (name: string): boolean =>

@@ -44,7 +44,7 @@ export function dataVersionReader(store: Store, ownHeader: string, program: Prog
     const version = versionIn(header) ?? (parseClosedHeader(header)?.version || versionIn(ownHeader)!);
     const isRestoring = !isEmpty && versionIn(header) === null;
     const layout = parseLayout(row);
-    const found = isRestoring ? null : blockerOf(program.build, version, layout);
+    const found = isRestoring ? null : blockerOf(program.model, version, layout);
     const isOther = !isRestoring && (found?.kind ?? "closed") === "closed" && !mayConvert(layout, program.buildId);
     const blocker = isOther ? OTHER_BUILD : found !== null && isEmpty ? STARTING : found;
     known = { header, row, data: { version, layout, isEmpty, isRestoring, blocker } };

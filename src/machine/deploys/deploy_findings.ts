@@ -1,18 +1,17 @@
 // Reports the mistakes of a deploy that stop no call.
-import type { KeyedNode } from "../run/runtime_node.ts";
-import { Builds } from "./builds.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
+import { BuildsOfVersion, SET_BUILD_ID } from "./member_builds.ts";
 import type { Rollout } from "./rollout.ts";
 import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
 import { editedVersions } from "./deploy_record.ts";
-import { SET_BUILD_ID } from "./member_files.ts";
 import { listOf, shortName } from "../run/call_names.ts";
 
 type Finding = ShortageReport<ShortageCode>;
 
-export function editFindings({ name, state }: KeyedNode): Finding[] {
-  const { build } = state.runner.program;
+export function editFindings({ name, state }: MachineNode): Finding[] {
+  const { model } = state.runner.program;
   const { layout, isRestoring } = state.dataVersion;
-  const edited = isRestoring ? [] : editedVersions(build, layout);
+  const edited = isRestoring ? [] : editedVersions(model, layout);
   if (edited.length === 0) return [];
   return [{
     code: "edited_migration",
@@ -22,12 +21,12 @@ export function editFindings({ name, state }: KeyedNode): Finding[] {
 }
 
 /** Reports that a majority has this node's version, but no single build of it has a majority. */
-export function buildFindings(node: KeyedNode, rollout: Rollout): Finding[] {
-  const { members, runner: { program: { build } } } = node.state;
-  if (!rollout.files.hasStepsAhead) return [];
-  const { ids, majorityIds, arePerHost } = new Builds(node, build.version);
+export function buildFindings(node: MachineNode, rollout: Rollout): Finding[] {
+  const { members, runner: { program: { model } } } = node.state;
+  if (!rollout.builds.hasStepsAhead) return [];
+  const { ids, majorityIds, arePerHost } = new BuildsOfVersion(node, model.version);
   if (majorityIds.length > 0 || !members.hasQuorum((name) => ids.has(name))) return [];
-  const text = `nodes ${[...ids.keys()].join(", ")} have different builds of version ${build.version}`;
+  const text = `nodes ${[...ids.keys()].join(", ")} have different builds of version ${model.version}`;
   if (arePerHost) {
     const next = "give all nodes the same files, or set buildId";
     return [{ code: "different_builds", text: `${text}, and any of them may convert the data`, next }];
@@ -39,13 +38,13 @@ export function buildFindings(node: KeyedNode, rollout: Rollout): Finding[] {
   return [{ code: "different_builds", text: `${text}, so it cannot take effect`, next }];
 }
 
-export function buildIdFindings({ name }: KeyedNode, rollout: Rollout): Finding[] {
-  if (!rollout.files.lacksBuildId) return [];
+export function buildIdFindings({ name }: MachineNode, rollout: Rollout): Finding[] {
+  if (!rollout.builds.lacksBuildId) return [];
   const text = `node ${name} has a version to deploy, but no buildId, so an abandoned build could convert the data`;
   return [{ code: "missing_build_id", text, next: SET_BUILD_ID }];
 }
 
-export function strandedTimerFindings({ name }: KeyedNode, commands: readonly string[]): Finding[] {
+export function strandedTimerFindings({ name }: MachineNode, commands: readonly string[]): Finding[] {
   if (commands.length === 0) return [];
   return [{
     code: "missing_command",
@@ -54,7 +53,7 @@ export function strandedTimerFindings({ name }: KeyedNode, commands: readonly st
   }];
 }
 
-export function strandedActionFindings({ name }: KeyedNode, actions: readonly string[]): Finding[] {
+export function strandedActionFindings({ name }: MachineNode, actions: readonly string[]): Finding[] {
   if (actions.length === 0) return [];
   return [{
     code: "missing_command",
@@ -64,7 +63,7 @@ export function strandedActionFindings({ name }: KeyedNode, actions: readonly st
   }];
 }
 
-export function unversionedTimerFindings({ name }: KeyedNode, commands: readonly string[]): Finding[] {
+export function unversionedTimerFindings({ name }: MachineNode, commands: readonly string[]): Finding[] {
   if (commands.length === 0) return [];
   return [{
     code: "unversioned_timers",

@@ -1,16 +1,13 @@
 // Maintains the `DeployRecord` in the layout.
-import type { Build, DeployRecord, Keys, Program } from "../program.ts";
+import type { DataModel, DeployRecord, Keys, Program } from "../program.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
-import { formatLayout, type Layout, NO_LAYOUT, parseLayout, versionIn } from "./layout.ts";
+import { formatLayout, type Layout, NO_LAYOUT, parseLayout, RECORDED_VERSIONS, versionIn } from "./layout.ts";
 import { fnv1a } from "../../common/hash.ts";
 import { isSameBuild, NO_BUILD_ID } from "./build_id.ts";
-import { firstKnownRevision, rowIn } from "../timers/unversioned_timers.ts";
+import { firstKnownRevision, rowIn } from "../timers/timer_versions.ts";
 import type { CommandPlace } from "../../store/state_machine.ts";
 
-/** How many versions the record covers. Every page writes the layout, and a full store has little reserve for it. */
-export const RECORDED_VERSIONS = 32;
-
-function stepsHash({ steps }: Build, version: number): number {
+function stepsHash({ steps }: DataModel, version: number): number {
   return fnv1a(steps.filter((step) => step.version === version).map(({ id }) => id).join());
 }
 
@@ -36,16 +33,16 @@ function startTimerVersions(keys: Keys, from: number | null, version: number): v
 
 /** Runs the next page of a migration, and records the build if that has switched the version. */
 export function migrate(keys: Keys, _version: number, _now: number, program: Program, place: CommandPlace): void {
-  const { build, buildId = NO_BUILD_ID, calls } = program;
+  const { model, buildId = NO_BUILD_ID, calls } = program;
   const from = versionIn(keys.peek(MACHINE_PREFIX));
-  const { oldest, version } = build;
+  const { oldest, version } = model;
   if (from !== version) startTimerVersions(keys, from, version);
   const { deploy = {} } = parseLayout(keys.peek(LAYOUT_KEY));
   program.migrate(keys, place);
   if (from === version) return amend(keys, deploy);
   const applied: Record<number, number> = {};
   for (let number = Math.max(oldest, version - RECORDED_VERSIONS) + 1; number <= version; number++) {
-    const hash = number > (from ?? 0) ? stepsHash(build, number) : deploy.applied?.[number];
+    const hash = number > (from ?? 0) ? stepsHash(model, number) : deploy.applied?.[number];
     if (hash !== undefined) applied[number] = hash;
   }
   amend(keys, {
@@ -71,9 +68,9 @@ export function mayConvert({ deploy }: Layout, buildId: string | undefined): boo
  * Returns the versions whose steps in the file differ from those that took effect. Ignores a migration that was deleted
  * or emptied.
  */
-export function editedVersions(build: Build, { deploy }: Layout): number[] {
-  return [...new Set(build.steps.map(({ version }) => version))].filter((version) => {
+export function editedVersions(model: DataModel, { deploy }: Layout): number[] {
+  return [...new Set(model.steps.map(({ version }) => version))].filter((version) => {
     const applied = deploy?.applied?.[version];
-    return applied !== undefined && applied !== stepsHash(build, version);
+    return applied !== undefined && applied !== stepsHash(model, version);
   });
 }

@@ -1,11 +1,14 @@
 // The shape of a machine's data is itself data: the header has its version, and one row has the pending
 // steps. Replicas apply writes to these as to any row, so they agree whatever their files declare (C12 in safety.md).
 import { tryParse } from "../../common/json.ts";
-import type { Build, DeployRecord, PlannedStep } from "../program.ts";
+import type { DataModel, DeployRecord, PlannedStep } from "../program.ts";
 import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
 
 /** Followed by `COLLECTION/ID`, it marks an item that was written before its conversion reached it. */
 export const MARKER_PREFIX = `${MACHINE_PREFIX}.converted/`;
+
+/** How many versions the `DeployRecord` covers. Every page writes the layout, and a full store has little reserve. */
+export const RECORDED_VERSIONS = 32;
 
 export interface PendingStep extends PlannedStep {
   /** The last key that the step has handled, without the prefix of its target. */
@@ -37,7 +40,7 @@ export interface Blocker {
 }
 
 /** The part of a build that decides which data it can use. */
-type Declared = Omit<Build, "steps" | "indexes"> & { readonly steps: readonly Pick<PlannedStep, "id" | "uses">[] };
+type Declared = Omit<DataModel, "steps" | "indexes"> & { readonly steps: readonly Pick<PlannedStep, "id" | "uses">[] };
 
 export const NO_LAYOUT: Layout = { steps: [] };
 
@@ -58,8 +61,8 @@ export function formatLayout({ steps, deploy }: Layout): string {
 }
 
 /** Returns the steps between the items of a version and a build, whether or not the build has taken effect. */
-export function stepsAhead({ steps }: Layout, from: number, build: Build): readonly PendingStep[] {
-  const added = build.steps.filter((step) => step.version > from);
+export function stepsAhead({ steps }: Layout, from: number, model: DataModel): readonly PendingStep[] {
+  const added = model.steps.filter((step) => step.version > from);
   return [
     ...steps,
     ...added.map(({ id, version, kind, target, uses }) => ({ id, version, kind, target, ...(uses && { uses }) })),
@@ -96,25 +99,25 @@ export function isClosedBy(steps: readonly PlannedStep[], name: string): boolean
 }
 
 /** Returns why a build cannot run calls on data with this version and layout; `null` if it can. */
-export function blockerOf(build: Declared, version: number, { steps }: Layout): Blocker | null {
-  const versions = `the state machine's file has version ${build.version}, and its data has version ${version}`;
-  if (build.version < version) {
+export function blockerOf(model: Declared, version: number, { steps }: Layout): Blocker | null {
+  const versions = `the state machine's file has version ${model.version}, and its data has version ${version}`;
+  if (model.version < version) {
     return { kind: "older", text: versions, next: "deploy the newer file, or restore an older backup" };
   }
-  if (version < build.oldest) {
-    const next = `put version ${build.oldest} into versions`;
+  if (version < model.oldest) {
+    const next = `put version ${model.oldest} into versions`;
     return { kind: "mistake", text: `${versions}, but a migration is missing`, next };
   }
-  const lost = steps.find(({ id }) => !build.steps.some((step) => step.id === id));
+  const lost = steps.find(({ id }) => !model.steps.some((step) => step.id === id));
   if (lost !== undefined) {
     const text = `migration ${lost.version} is unfinished, and the file lacks it or has other steps for it`;
     return { kind: "mistake", text, next: "put its steps back, and change only their functions" };
   }
-  if (build.version > version) {
+  if (model.version > version) {
     return { kind: "newer", text: versions, next: "see in paxos status whether the switch is waiting or has failed" };
   }
   // The library closes single collections, so a file whose step lacks `uses` must wait for the whole step.
-  const isNarrow = ({ id, uses }: PendingStep) => uses && build.steps.some((step) => step.id === id && step.uses);
+  const isNarrow = ({ id, uses }: PendingStep) => uses && model.steps.some((step) => step.id === id && step.uses);
   if (steps.filter(isExclusive).every(isNarrow)) return null;
   const text = `the state machine is migrating to version ${version}`;
   return { kind: "closed", text, next: "try again later, and see paxos status" };

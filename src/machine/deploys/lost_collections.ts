@@ -4,13 +4,13 @@ import type { Hello } from "../../protocol/heartbeat.ts";
 import { fnv1a } from "../../common/hash.ts";
 import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import { endOfPrefix } from "../../common/key_order.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
 import { listOf } from "../run/call_names.ts";
 
 type PeerBuild = Hello["build"];
 
 /** Returns the names of the collections that have items. */
-function storedCollections({ state: { store } }: KeyedNode): string[] {
+function storedCollections({ state: { store } }: MachineNode): string[] {
   const names: string[] = [];
   // The library's own rows start with a dot, which sorts before all letters.
   let [row] = store.rows.from(`${MACHINE_PREFIX}A`);
@@ -28,7 +28,7 @@ function hashOf(collections: readonly string[]): number {
 
 /** Leaves out the names unless the peer may need them, so that a heartbeat usually fits in one packet. */
 export function tellCollections(
-  { state: { runner: { program: { collections } } } }: KeyedNode,
+  { state: { runner: { program: { collections } } } }: MachineNode,
   known: Hello | null,
 ): Pick<NonNullable<PeerBuild>, "collections" | "collectionsHash"> {
   const collectionsHash = hashOf(collections);
@@ -37,7 +37,7 @@ export function tellCollections(
 }
 
 /** Returns whether the peer has other collections, and will list them once it has heard this node's current hash. */
-export function awaitsCollections(node: KeyedNode, peer: PeerBuild): boolean {
+export function awaitsCollections(node: MachineNode, peer: PeerBuild): boolean {
   const own = hashOf(node.state.runner.program.collections);
   return (peer?.collectionsHash ?? own) !== own && peer?.collections === undefined;
 }
@@ -51,7 +51,7 @@ function declares(peer: PeerBuild, name: string, own: readonly string[]): boolea
  * Returns a collection with items that this node lacks and the peer may declare, if this node also has an empty one
  * that the peer may lack.
  */
-export function seemingRename(node: KeyedNode, peer?: PeerBuild): string | undefined {
+export function seemingRename(node: MachineNode, peer?: PeerBuild): string | undefined {
   const stored = storedCollections(node);
   const { collections: own } = node.state.runner.program;
   if (!own.some((name) => !stored.includes(name) && declares(peer, name, own) !== true)) return undefined;
@@ -64,7 +64,7 @@ export function lostCollectionAdvice(name: string): string {
     "otherwise declare it again, until a walk has deleted its items";
 }
 
-export function lostCollectionFindings(node: KeyedNode, awaited: readonly string[]): ShortageReport<ShortageCode>[] {
+export function lostCollectionFindings(node: MachineNode, awaited: readonly string[]): ShortageReport<ShortageCode>[] {
   const { name, heartbeats, peers, state: { runner: { program: { collections } }, dataVersion: data } } = node;
   if (data.isRestoring || data.blocker?.kind === "older" || awaited.length > 0) return [];
   const builds = peers.map((peer) => heartbeats.last(peer)?.build);

@@ -3,7 +3,7 @@ import { causeOfCode } from "../../store/refusals.ts";
 import { lacksIn } from "../../protocol/result_text.ts";
 import { whoLacks } from "../../store/stand_in.ts";
 import type { UpdateResult } from "../../store/sessions.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
 import { isRepair } from "../run/repair.ts";
 
 /** The pause before a failed page is tried again. */
@@ -35,7 +35,7 @@ export interface MigrationFailure {
 export class MigrationFailures {
   #failure: MigrationFailure | null = null;
 
-  constructor(private readonly node: KeyedNode) {}
+  constructor(private readonly node: MachineNode) {}
 
   /** The last failure, unless the migration has moved on since. */
   get current(): MigrationFailure | null {
@@ -50,16 +50,16 @@ export class MigrationFailures {
   /** Call this after each entry. */
   applied(results: readonly UpdateResult[]): void {
     const { env, out, state } = this.node;
-    const { build } = state.runner.program;
+    const { model } = state.runner.program;
     for (const { update, applied, code, result = "" } of results) {
       if (applied) {
         if (this.#failure !== null && isRepair(update)) this.#failure = null;
-      } else if (isMigration(update) && update.value === migrationUpdate(build.version).value) {
+      } else if (isMigration(update) && update.value === migrationUpdate(model.version).value) {
         const text = code === "shortage" ? whoLacks(lacksIn(result)) : result;
         const known = this.recent;
         // Log only new failures. For lack of room, compare the codes, because the sizes in the text vary.
         if (causeOfCode(code) === "no_room" ? code !== known?.code : text !== known?.text) {
-          const redactedText = `version ${build.version} has halted`;
+          const redactedText = `version ${model.version} has halted`;
           out.put({ kind: "trouble", text: `${redactedText}: ${text}`, redactedText });
         }
         const retryAtMs = env.now() + (code === "overlong" ? OVERLONG_RETRY_MS : RETRY_MS);

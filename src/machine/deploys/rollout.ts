@@ -3,16 +3,15 @@ import type { Update } from "../../store/entry.ts";
 import { isMaintenance, isMigration, type MaintenanceUpdate, migrationUpdate } from "../run/maintenance_updates.ts";
 import { dueWork } from "./data_version.ts";
 import type { Blocker } from "./layout.ts";
-import type { Build } from "../program.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
-import { Builds } from "./builds.ts";
+import type { DataModel } from "../program.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
+import { BuildsOfVersion, MemberBuilds, SET_BUILD_ID } from "./member_builds.ts";
 import { isSameBuild } from "./build_id.ts";
 import { callOf } from "../run/call.ts";
 import { builtInOf } from "../run/built_ins.ts";
 import { IndexHealth, indexRank, type IndexState } from "../indexes/index_health.ts";
 import { BuildTrial } from "./build_trial.ts";
 import { tellCollections } from "./lost_collections.ts";
-import { MemberFiles, SET_BUILD_ID } from "./member_files.ts";
 import { MigrationFailures } from "./migration_failures.ts";
 
 const MIGRATING: Blocker = {
@@ -44,20 +43,20 @@ type BuildStatus = Readonly<{ hasMistake: boolean; wantsLease: boolean; indexSta
  */
 export class Rollout {
   readonly indexes: IndexHealth;
-  readonly files: MemberFiles;
+  readonly builds: MemberBuilds;
   readonly failures: MigrationFailures;
   readonly trial: BuildTrial;
   #announced: BuildStatus = { hasMistake: false, wantsLease: false, indexState: "ready" };
 
-  constructor(protected readonly node: KeyedNode) {
+  constructor(protected readonly node: MachineNode) {
     this.indexes = new IndexHealth(node);
-    this.files = new MemberFiles(node);
+    this.builds = new MemberBuilds(node);
     this.failures = new MigrationFailures(node);
-    this.trial = new BuildTrial(node, this.files);
+    this.trial = new BuildTrial(node, this.builds);
   }
 
-  get #build(): Build {
-    return this.node.state.runner.program.build;
+  get #model(): DataModel {
+    return this.node.state.runner.program.model;
   }
 
   /** Why this node's file cannot run the machine's calls now; `null` if it can. */
@@ -68,7 +67,7 @@ export class Rollout {
   /** Why this node holds back a file that could use the data, now or after a switch; `null` if it does not. */
   get safeguard(): Blocker | null {
     const { state } = this.node;
-    if (this.files.lacksBuildId) {
+    if (this.builds.lacksBuildId) {
       const { blocker, isRestoring } = state.dataVersion;
       if (!isRestoring && blocker?.kind !== "older" && blocker?.kind !== "mistake") return NO_BUILD_ID;
     }
@@ -79,16 +78,16 @@ export class Rollout {
   get awaitsIndexes(): boolean {
     const { indexState } = this.indexes;
     return indexState === "building" ||
-      (indexState === "failed" && (this.files.hasServingPeer || this.files.isUninformed));
+      (indexState === "failed" && (this.builds.hasServingPeer || this.builds.isUninformed));
   }
 
   tell(known: Hello | null = null): Pick<Hello, "build"> {
     const { buildId: id } = this.node.state.runner.program;
     return {
       build: {
-        version: this.#build.version,
+        version: this.#model.version,
         ...(id && { id }),
-        lastConversion: this.files.lastConversion,
+        lastConversion: this.builds.lastConversion,
         ...tellCollections(this.node, known),
         ...this.trial.tell(),
         ...this.#status,
@@ -104,7 +103,7 @@ export class Rollout {
 
   /** Sends heartbeats at once if the peers must route differently. Returns whether `hasMistake` has changed. */
   announce(): boolean {
-    this.files.review();
+    this.builds.review();
     this.indexes.review();
     this.trial.review();
     const known = this.#announced;
@@ -122,14 +121,14 @@ export class Rollout {
       if (name === self) return false;
       const theirs = this.node.heartbeats.of(name)?.build;
       if (
-        theirs?.version !== this.#build.version || theirs.hasMistake ||
+        theirs?.version !== this.#model.version || theirs.hasMistake ||
         this.isOtherBuild(theirs.id, theirs.lastConversion)
       ) {
         return true;
       }
       // A peer's unreadable index delays the switch only while some peer can still run calls. Once no member serves the
       // old version, waiting for that index would make all calls unavailable.
-      return indexRank(theirs) < 0 && this.files.hasServingPeer;
+      return indexRank(theirs) < 0 && this.builds.hasServingPeer;
     });
   }
 
@@ -137,9 +136,9 @@ export class Rollout {
   protected isOtherBuild(id: string | undefined, lastConversion = 0): boolean {
     const { node, node: { state: { runner: { program } } } } = this;
     const { version, isEmpty } = node.state.dataVersion;
-    const migrates = this.files.hasStepsAhead || (!isEmpty && lastConversion > version);
+    const migrates = this.builds.hasStepsAhead || (!isEmpty && lastConversion > version);
     return !isSameBuild(id, program.buildId) && migrates &&
-      !new Builds(node, this.#build.version).arePerHost;
+      !new BuildsOfVersion(node, this.#model.version).arePerHost;
   }
 
   /**
@@ -160,7 +159,7 @@ export class Rollout {
   /** Returns the update that does `work`; `null` if there is none, or during the pause after a failure. */
   next(): MaintenanceUpdate | null {
     if (this.work === null || this.node.env.now() < (this.failures.current?.retryAtMs ?? -Infinity)) return null;
-    return migrationUpdate(this.#build.version);
+    return migrationUpdate(this.#model.version);
   }
 
   /** Returns why this node must not run a command or timer now. */

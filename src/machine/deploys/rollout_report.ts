@@ -10,29 +10,29 @@ import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import { ALL_TIMERS } from "../timers/timer_rows.ts";
 import { causeOfCode } from "../../store/refusals.ts";
 import type { Store } from "../../store/store.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
 import type { DataVersion } from "./data_version.ts";
 import { mayConvert } from "./deploy_record.ts";
-import { Builds } from "./builds.ts";
+import { BuildsOfVersion } from "./member_builds.ts";
 
 type MigrationReport = NonNullable<NonNullable<StatusResult["machine"]>["migration"]>;
 
 /** A status should fit in a datagram. The log has the whole text. */
 const MAX_ERROR_LENGTH = 400;
 
-export function machineReport({ state }: KeyedNode, rollout: Rollout): Pick<StatusResult, "machine"> {
-  const { name, build } = state.runner.program;
+export function machineReport({ state }: MachineNode, rollout: Rollout): Pick<StatusResult, "machine"> {
+  const { name, model } = state.runner.program;
   const data = state.dataVersion;
   const { version, isRestoring, layout: { steps } } = data;
-  const isWaiting = rollout.blocker?.kind === "newer" && build.version > version;
+  const isWaiting = rollout.blocker?.kind === "newer" && model.version > version;
   return {
     machine: {
       name,
       version,
-      next: isWaiting ? build.version : null,
+      next: isWaiting ? model.version : null,
       lacking: isWaiting ? rollout.unreadyPeers : [],
-      file: { ...build, steps: build.steps.map(({ id }) => ({ id })), derived: true },
-      ...(!servesCallers(build.version, data) && { serving: false }),
+      file: { ...model, steps: model.steps.map(({ id }) => ({ id })), derived: true },
+      ...(!servesCallers(model.version, data) && { serving: false }),
       ...(steps.length > 0 && !isRestoring && { migration: progressOf(steps, state.store) }),
     },
   };
@@ -65,7 +65,7 @@ function progressOf(steps: readonly PendingStep[], { rows }: Store): MigrationRe
  * Returns whether a majority may be ready for this node's version. The `awaited` peers count as ready, so that a
  * restarted node does not pass its readiness check just because it has yet to hear from them.
  */
-function mayHaveMajority(node: KeyedNode, rollout: Rollout, awaited: readonly string[]): boolean {
+function mayHaveMajority(node: MachineNode, rollout: Rollout, awaited: readonly string[]): boolean {
   const { unreadyPeers } = rollout;
   return node.state.members.hasQuorum((name) => !unreadyPeers.includes(name) || awaited.includes(name));
 }
@@ -74,7 +74,7 @@ function mayHaveMajority(node: KeyedNode, rollout: Rollout, awaited: readonly st
  * Returns whether a majority has files that are older than the data, given that this node's is. Silent peers do not
  * count, so that a single outdated node stays ready while a peer is down.
  */
-function hasOlderMajority({ name: self, heartbeats, state }: KeyedNode): boolean {
+function hasOlderMajority({ name: self, heartbeats, state }: MachineNode): boolean {
   return state.members.hasQuorum((name) => {
     if (name === self) return true;
     const hello = heartbeats.of(name);
@@ -83,7 +83,7 @@ function hasOlderMajority({ name: self, heartbeats, state }: KeyedNode): boolean
 }
 
 /** Returns what keeps a deploy from going on. `awaited` are the peers whose files are not known yet. */
-export function rolloutTroubles(node: KeyedNode, rollout: Rollout, awaited: readonly string[]): Diagnostic[] {
+export function rolloutTroubles(node: MachineNode, rollout: Rollout, awaited: readonly string[]): Diagnostic[] {
   const { name, state } = node;
   const { failures: { recent: failure }, work } = rollout;
   const { blocker } = rollout;
@@ -97,7 +97,7 @@ export function rolloutTroubles(node: KeyedNode, rollout: Rollout, awaited: read
     const text = `a majority, including node ${name}, has files that are older than the data`;
     return [diagnostic("older_majority", name, text, "deploy the newer file, or restore a backup of the old version")];
   }
-  const { version } = state.runner.program.build;
+  const { version } = state.runner.program.model;
   // A failed switch is reported only while a majority is still ready for it, which `work` shows. `switch_failed` stops
   // a rollout, so it would otherwise hold up the rollback too.
   if (failure !== null && work !== null) return [failureOf(failure, version, work)];
@@ -135,7 +135,7 @@ function otherRemedy(error: string): string {
  * causes it, and so can another bundler.
  */
 export function sourceFindings(
-  node: KeyedNode,
+  node: MachineNode,
   routing: { hasOtherSource(peer: string): boolean },
 ): ShortageReport<ShortageCode>[] {
   const others = node.peers.filter((peer) => routing.hasOtherSource(peer));
@@ -146,7 +146,7 @@ export function sourceFindings(
 
 /** Reports a file of another version or build than the data. Every rollout causes that, so it is not a diagnostic. */
 export function fileFindings(
-  node: KeyedNode,
+  node: MachineNode,
   rollout: Rollout,
   awaited: readonly string[],
 ): ShortageReport<ShortageCode>[] {
@@ -174,9 +174,9 @@ export function fileFindings(
 }
 
 /** Returns the remedy if members with this node's version have different builds, none of which may migrate. */
-function buildConflict(node: KeyedNode, rollout: Rollout): string | null {
-  if (!rollout.files.hasStepsAhead) return null;
-  const { ids, majorityIds, arePerHost } = new Builds(node, node.state.runner.program.build.version);
+function buildConflict(node: MachineNode, rollout: Rollout): string | null {
+  if (!rollout.builds.hasStepsAhead) return null;
+  const { ids, majorityIds, arePerHost } = new BuildsOfVersion(node, node.state.runner.program.model.version);
   if (majorityIds.length > 0 || arePerHost || new Set(ids.values()).size < 2) return null;
   return `deploy one build to a majority, because nodes ${[...ids.keys()].join(", ")} have different ones`;
 }

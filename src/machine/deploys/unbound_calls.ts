@@ -1,7 +1,7 @@
 import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
 import type { Call } from "../run/call.ts";
 import { type Refusal, REFUSALS } from "../../store/refusals.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
 import { listOf } from "../run/call_names.ts";
 
 /** How long a call is reported after it last came unbound. A script may run only once an hour. */
@@ -17,7 +17,7 @@ export class UnboundCalls {
   /** When each name was last called. Only the names in the file's `calls` get here. */
   readonly #seenAtMs = new Map<string, number>();
 
-  constructor(private readonly node: KeyedNode) {}
+  constructor(private readonly node: MachineNode) {}
 
   /** Call this for each call that this node is about to run. Returns why it must not. */
   screen(call: Call): Refusal | null {

@@ -4,8 +4,11 @@ import { fromJson } from "../../common/json.ts";
 import type { Key } from "../define/collection_types.ts";
 import { decodeKey, encodeIndexPart, encodeKey } from "../define/key_encoding.ts";
 import { failureQuoting, machineFailure } from "../../store/refusals.ts";
-import { synchronous } from "../define/handlers.ts";
+import { synchronous } from "../define/calls.ts";
 import { findNonJson } from "../define/plain_json.ts";
+import type { IndexReader } from "../program.ts";
+import { endOfPrefix } from "../../common/key_order.ts";
+import { Refusal } from "../define/refusal.ts";
 
 export const ENTRY_START = "/";
 const MAX_ENTRY_LENGTH = 2048;
@@ -67,4 +70,26 @@ export function itemIn(entry: string): readonly [id: string, start: number] {
   for (let parts = Math.max(length, 1); parts > 0; parts--) separator = entry.lastIndexOf("!", separator - 1);
   const start = Math.max(separator + 1, ENTRY_START.length);
   return [entry.slice(start, end), start];
+}
+
+/** See `IndexFunction`. */
+export function splitUnique(entry: string): readonly [indexKey: string, id: string] {
+  const [id, start] = itemIn(entry);
+  return [entry.slice(0, start), id];
+}
+
+/**
+ * Refuses an item's new entry if another item has its index key. An item that keeps its index key passes, so that a
+ * duplicate from before the index was unique can still be edited.
+ */
+export function refuseDuplicate(reader: IndexReader, entry: string, collection: string, index: string): void {
+  const start = indexKeyIn(entry);
+  const scan = (start: string, end: string, limit: number) => reader.scan({ start, end, limit, reverse: false });
+  const [first] = scan(start, endOfPrefix(start), 1);
+  if (first === undefined || first === entry || scan(entry, `${entry}\0`, 1).length > 0) return;
+  // If the index has lists of several lengths, longer ones start in the same way.
+  const hasSameKey = (other: string): boolean => indexKeyIn(other) === start;
+  if (!hasSameKey(first) && !scan(start, endOfPrefix(start), Infinity).some(hasSameKey)) return;
+  const message = `another item of ${collection} has the same key in the unique index ${index}`;
+  throw new Refusal({ code: "duplicate", collection, index }, message);
 }

@@ -1,5 +1,5 @@
 import type { IndexOutage } from "../program.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
 
 export type IndexState = "ready" | IndexOutage;
 
@@ -23,7 +23,7 @@ export class IndexHealth {
   /** Set from a restore until this node has built its indexes again. */
   followsRestore = false;
 
-  constructor(private readonly node: KeyedNode) {}
+  constructor(private readonly node: MachineNode) {}
 
   get indexState(): IndexState {
     return this.node.state.indexes.outage ?? "ready";

@@ -1,5 +1,5 @@
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 
 /** A status should fit in a datagram. Further failures appear only in the log. */
@@ -9,7 +9,11 @@ const MAX_FAILURES = 3;
  * Reports the indexes that this node cannot read. `awaited` are the peers whose files are not known yet. The key and
  * the error of an item are in parentheses, which `publicStatus` removes.
  */
-export function indexTroubles({ name, state }: KeyedNode, rollout: Rollout, awaited: readonly string[]): Diagnostic[] {
+export function indexTroubles(
+  { name, state }: MachineNode,
+  rollout: Rollout,
+  awaited: readonly string[],
+): Diagnostic[] {
   const { indexState } = rollout.indexes;
   if (indexState === "building") {
     // After a restore, all nodes build their indexes at once. The code `restoring` keeps them ready meanwhile.
@@ -19,7 +23,7 @@ export function indexTroubles({ name, state }: KeyedNode, rollout: Rollout, awai
   // `index_failed` makes the node unready, so it is used only if a peer may be able to serve instead. Otherwise one bad
   // item could take all nodes out of service, or stall the deploy that fixes it.
   const isReplaceable = indexState === "failed" && !rollout.indexes.sharesFailure &&
-    (rollout.files.hasServingPeer || awaited.length > 0);
+    (rollout.builds.hasServingPeer || awaited.length > 0);
   const code = isReplaceable ? "index_failed" : "index_halted";
   const failed = state.indexes.all.filter(({ failure }) => failure !== null).slice(0, MAX_FAILURES);
   return failed.map(({ definition, failure, failedItems }) => {

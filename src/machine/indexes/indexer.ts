@@ -1,11 +1,13 @@
 import type { CallParts } from "../run/call_parts.ts";
-import { type DerivedIndex, describeIndexFailure, type IndexFailure } from "./derived_index.ts";
+import { type DerivedIndex, describeIndexFailure, type DueItem, type IndexFailure } from "./derived_index.ts";
 import { watchedKey } from "./reader.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
-import { computeSlice, type Culprit } from "./index_slice.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
 import type { UpdateResult } from "../../store/session_records.ts";
 import { Call, callOf } from "../run/call.ts";
 import { isRepair } from "../run/repair.ts";
+import type { CallGuard } from "../run/call_guard.ts";
+import { fnv1a } from "../../common/hash.ts";
+import type { TimeLimit } from "../run/time_limit.ts";
 
 /**
  * After a crash in a slice, the guard runs each of its items in a separate event loop turn, so slices must be small.
@@ -60,7 +62,7 @@ export class Indexer {
   readonly #wasOpen = new WeakMap<DerivedIndex, boolean>();
   readonly #logged = new WeakMap<DerivedIndex, Readonly<{ key: string | null; atMs: number }>>();
 
-  constructor(private readonly node: KeyedNode, private readonly calls: CallParts) {}
+  constructor(private readonly node: MachineNode, private readonly calls: CallParts) {}
 
   /** Call this whenever the state has changed, and periodically. */
   review(): void {
@@ -199,4 +201,60 @@ function repairs({ applied, update }: UpdateResult, key: string): boolean {
 
 function hasWork({ isBuilding, backlog }: DerivedIndex): boolean {
   return isBuilding || backlog > 0;
+}
+
+/** No further item starts after this time. Committing the slice takes about as long again. */
+const SLICE_MS = 10;
+
+export type IndexBatch = Readonly<{ index: DerivedIndex; items: readonly DueItem[]; repaired?: string | undefined }>;
+/** The item at which a slice has stopped, because it has exceeded the time limit, or has crashed the process before. */
+export type Culprit = Readonly<{ index: DerivedIndex; key: string; cause: "overlong" | "fatal" }>;
+
+/** Computes entries with the protections that calls have: a time limit, and the guard's record of crashes. */
+export function computeSlice(
+  batches: readonly IndexBatch[],
+  limitMs: number,
+  timeLimit: TimeLimit,
+  guard: CallGuard | undefined,
+): Readonly<{ tookMs: number; culprit: Culprit | null }> {
+  const calls = batches.map((batch) => guard ? callsOf(batch, guard) : []);
+  guard?.announce("index", calls.flat(), limitMs + SLICE_MS);
+  let culprit: Culprit | null = null;
+  const tookMs = timeLimit.run(limitMs + SLICE_MS, (elapsedMs) => {
+    let hasStarted = false;
+    for (const [number, { index, items, repaired }] of batches.entries()) {
+      index.compute(items, (position) => {
+        if (hasStarted && (elapsedMs() >= SLICE_MS || guard?.isOnTrial)) return false;
+        const call = calls[number]![position] ?? calls[number]![0]!;
+        const { key, row } = items[position]!;
+        // Only a refusal of this particular item counts. The guard may also suspend the index's name, but obeying that
+        // would stop the items that a repair has made harmless too.
+        const isFatal = row && key !== repaired && guard?.refusalOf("index", call) && !guard.isSuspended("index", call);
+        culprit = { index, key, cause: isFatal ? "fatal" : "overlong" };
+        if (isFatal) return false;
+        guard?.starts("index", call);
+        return hasStarted = true;
+      });
+      if (culprit?.cause === "fatal") return;
+      culprit = null;
+    }
+  });
+  return { tookMs: Math.min(tookMs, limitMs), culprit };
+}
+
+/**
+ * Naming each item to the guard costs more than checking it, so a check is a single call until a crash has made
+ * something a suspect.
+ */
+function callsOf({ index, items }: IndexBatch, guard: CallGuard): string[] {
+  if (index.isCheck && !guard.hasSuspects) return [`["${index.definition.name}"]`];
+  return items.map((item) => itemCallOf(index, item));
+}
+
+/**
+ * Each item is a separate call, so that the guard can tell which one has crashed the process. The call omits the item's
+ * value, because peers may keep changing that, and the guard would not recognize the call again.
+ */
+function itemCallOf({ definition: { name, prefix } }: DerivedIndex, { key }: DueItem): string {
+  return `["${name}",${fnv1a(key.slice(prefix.length))}]`;
 }

@@ -1,7 +1,7 @@
 import { isBefore, isPlainKey } from "../../common/key_order.ts";
 import type { Bounds, IndexFunction, IndexReader } from "../program.ts";
 import type { KeyRange, ReadSet } from "../run/queries/read_set.ts";
-import type { IndexEntries } from "./layer.ts";
+import type { IndexEntries } from "./layers.ts";
 
 /** Returns the key that stands for an entry in a live query's read set. For `ALL_KEYS`, that is the key itself. */
 export function watchedKey({ prefix, name }: IndexFunction, entry: string): string {

@@ -1,11 +1,10 @@
-import { type Call, parseCommands, parseQuery } from "../define/calls.ts";
+import { type Call, parseCommands, parseQuery, synchronous, withinResultLimit } from "../define/calls.ts";
 import type { CallConversion, Schema } from "../define/collection_types.ts";
 import type { KeyedDefinition } from "../define/option_types.ts";
 import { type CallChanges, changeIn, isNewName, parseCallName } from "./call_changes.ts";
 import type { CallHistory, CallTable } from "../program.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import { fromJson } from "../../common/json.ts";
-import { synchronous, withinResultLimit } from "../define/handlers.ts";
 import { policiesOf, type RetryPolicy } from "../actions/declaration.ts";
 
 type Definition = KeyedDefinition<Schema, object, object>;

@@ -6,7 +6,7 @@ import { storedNameOf } from "../define/declaration.ts";
 import { encodeKey } from "../define/key_encoding.ts";
 import { toJson } from "../define/plain_json.ts";
 import { standaloneOf } from "../define/standalone.ts";
-import { actionId, newAction } from "../actions/schedule.ts";
+import { actionId, newAction } from "../actions/lifecycle.ts";
 import { addAction } from "../actions/rows.ts";
 
 /** The data of an earlier version, for {@link migrate}. */

@@ -8,7 +8,7 @@ import type { Scheduler } from "./scheduler.ts";
 import type { TimeLimit } from "./time_limit.ts";
 import { commandOf, type Obstacle, TimerQueue } from "../timers/timer_queue.ts";
 import type { Maintenance } from "./maintenance.ts";
-import type { KeyedNode } from "./runtime_node.ts";
+import type { MachineNode } from "./runtime_node.ts";
 import type { PageLimits } from "./commands/speculation.ts";
 import { isMaintenance } from "./maintenance_updates.ts";
 import { TIMERS } from "../program.ts";
@@ -77,7 +77,7 @@ export class BackgroundWork {
   #followsResults = false;
 
   constructor(
-    private readonly node: KeyedNode,
+    private readonly node: MachineNode,
     private readonly time: ClusterTime,
     timeLimit: TimeLimit,
     private readonly maintenance: Maintenance,

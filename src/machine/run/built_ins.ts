@@ -5,13 +5,18 @@ import { cancelTimers, listTimers, retriedAs, retryTimers } from "../timers/time
 import type { Rows, Workspace } from "./workspace.ts";
 import { expireAnswers } from "./commands/kept_answers.ts";
 import { handOver, migrate } from "../deploys/deploy_record.ts";
-import { actionsDue, renewClaims, takeActions } from "../actions/claims.ts";
-import { withActions } from "../actions/claim_answers.ts";
-import { finishActions } from "../actions/finish.ts";
+import {
+  actionsDue,
+  finishActions,
+  renewClaims,
+  resultCommands,
+  rightToAction,
+  takeActions,
+  withActions,
+} from "../actions/worker_calls.ts";
 import type { Call } from "./call.ts";
 import type { CommandPlace } from "../../store/state_machine.ts";
 import { ALL_TIMERS } from "../timers/timer_rows.ts";
-import { resultCommands, rightToAction } from "../actions/arguments.ts";
 import { backlogsOf } from "../timers/backlogs.ts";
 import { listCollections, rightToCollection } from "./key_counts.ts";
 import { REPAIR, repair } from "./repair.ts";

@@ -1,6 +1,6 @@
 import type { Room } from "../../node/replication/room.ts";
 import type { QueryService } from "./runtime.ts";
-import type { KeyedNode } from "./runtime_node.ts";
+import type { MachineNode } from "./runtime_node.ts";
 import { isQuery } from "./call.ts";
 import type { Execution } from "./commands/execution.ts";
 import { LiveQueries } from "./queries/live_queries.ts";
@@ -20,7 +20,7 @@ export interface CallParts {
 }
 
 export function buildCallParts(
-  node: KeyedNode,
+  node: MachineNode,
   classes: { readonly Scheduler: typeof Scheduler; readonly Execution: typeof Execution },
   room: Room,
 ): CallParts {

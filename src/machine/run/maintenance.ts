@@ -7,9 +7,9 @@ import { recurrenceUpdate } from "../timers/recurrences.ts";
 import { isMaintenance, isMigration, type MaintenanceUpdate } from "./maintenance_updates.ts";
 import type { UpdateResult } from "../../store/sessions.ts";
 import { fnv1a } from "../../common/hash.ts";
-import type { KeyedNode } from "./runtime_node.ts";
+import type { MachineNode } from "./runtime_node.ts";
 import type { Rollout } from "../deploys/rollout.ts";
-import { handOverUpdate } from "../deploys/builds.ts";
+import { handOverUpdate } from "../deploys/member_builds.ts";
 
 /** The pause after maintenance was refused, so that a persistent failure does not fill the chain with retries. */
 const RETRY_MS = 5000;
@@ -37,7 +37,7 @@ export class Maintenance {
   #checkExpiryAtMs = -Infinity;
   #hasProposedLast = false;
 
-  constructor(private readonly node: KeyedNode) {}
+  constructor(private readonly node: MachineNode) {}
 
   tell(): Pick<Hello, "recurring"> {
     const { recurring } = this.node.state.runner.program;

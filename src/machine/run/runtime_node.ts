@@ -16,11 +16,11 @@ export interface RuntimeNode extends Context {
 }
 
 /**
- * A node with a machine. `KeyedRuntime` is used only there, so its parts need not check that these fields are set.
+ * A node with a machine. `MachineRuntime` is used only there, so its parts need not check that these fields are set.
  *
  * @internal
  */
-export type KeyedNode = RuntimeNode & {
+export type MachineNode = RuntimeNode & {
   readonly state: {
     readonly runner: { readonly program: Program };
     readonly dataVersion: DataVersion;

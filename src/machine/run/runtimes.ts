@@ -1,7 +1,7 @@
 import { buildCallParts } from "./call_parts.ts";
 import { Execution } from "./commands/execution.ts";
-import type { KeyedNode, RuntimeNode } from "./runtime_node.ts";
-import { KeyedRuntime } from "./keyed_runtime.ts";
+import type { MachineNode, RuntimeNode } from "./runtime_node.ts";
+import { MachineRuntime } from "./machine_runtime.ts";
 import { PLAIN_RUNTIME } from "./plain_runtime.ts";
 import { Rollout } from "../deploys/rollout.ts";
 import type { Room } from "../../node/replication/room.ts";
@@ -15,6 +15,6 @@ export const RUNTIME_CLASSES = { Scheduler, Execution, Rollout };
 
 export function createRuntime(node: RuntimeNode, classes: typeof RUNTIME_CLASSES, room: Room): Runtime {
   if (node.state.runner.program === null) return PLAIN_RUNTIME;
-  const keyed = node as KeyedNode;
-  return new KeyedRuntime(keyed, buildCallParts(keyed, classes, room), new classes.Rollout(keyed));
+  const keyed = node as MachineNode;
+  return new MachineRuntime(keyed, buildCallParts(keyed, classes, room), new classes.Rollout(keyed));
 }

@@ -17,7 +17,7 @@ import { nameHashOf } from "./call_names.ts";
 import { CallCounts } from "./call_counts.ts";
 import { TimeUsage } from "./time_usage.ts";
 import type { Pacing } from "./runtime.ts";
-import type { KeyedNode } from "./runtime_node.ts";
+import type { MachineNode } from "./runtime_node.ts";
 import { invariant } from "../../paxos/chain/invariant.ts";
 
 /** No further call starts in a slice after this time. */
@@ -66,7 +66,7 @@ export class Scheduler implements Pacing {
   #expectsUntilMs = -Infinity;
   #awaitsRetryUntilMs = -Infinity;
 
-  constructor(private readonly node: KeyedNode) {
+  constructor(private readonly node: MachineNode) {
     this.usage = new TimeUsage(node);
     this.counts = new CallCounts(node.state.runner.program.names);
   }

@@ -7,9 +7,8 @@ import { SortedMap } from "../../common/sorted_map.ts";
 import type { Bounds, IndexFunction, IndexOutage, IndexReader, Item, ItemCache, Keys } from "../program.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import type { ReadSet } from "./queries/read_set.ts";
-import { ALL_KEYS } from "../indexes/all_keys.ts";
+import { ALL_KEYS, IndexOverlay, type IndexSource } from "../indexes/layers.ts";
 import { EntryReader } from "../indexes/reader.ts";
-import { IndexOverlay, type IndexSource } from "../indexes/overlay.ts";
 import { valueBytes } from "../../store/sizes.ts";
 
 /** What a call reads. */

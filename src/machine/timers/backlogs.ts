@@ -1,7 +1,7 @@
 // Counts a machine's timers and actions by the ranks of their keys, so that no count has to scan the rows.
 import { FAILED_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
 import { endOfPrefix } from "../../common/key_order.ts";
-import { dueKeys } from "../actions/claims.ts";
+import { dueKeys } from "../actions/worker_calls.ts";
 import { ACTION_PREFIX, type ActionState, isRunning, QUEUE_PREFIX, queueOf, readAction } from "../actions/rows.ts";
 import { SharedClaims } from "../actions/shared_claims.ts";
 import { countWithPrefix, foldersIn } from "../run/key_counts.ts";

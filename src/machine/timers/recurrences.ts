@@ -5,6 +5,7 @@ import { paddedTime, RECURRING_PREFIX, timeOf } from "./timer_rows.ts";
 import { TIMER_PREFIX } from "../../store/machine_keys.ts";
 import { type MaintenanceUpdate, maintenanceUpdate } from "../run/maintenance_updates.ts";
 import { type Rows, Workspace } from "../run/workspace.ts";
+import { keyError } from "../../store/limits.ts";
 
 const RECURRING_ID = /^\d+-every-([1-9]\d*)-(.+)$/;
 
@@ -69,4 +70,25 @@ export function recurrenceUpdate(rows: Rows, periods: Periods = []): Maintenance
   const trial = new Workspace(rows, true, Infinity);
   setRecurrences(trial, periods, 0);
   return trial.writes.length === 0 ? null : maintenanceUpdate(".recurring", periods);
+}
+
+/** About 31 years. The time of the next run must fit in the ID of a timer. */
+const MAX_PERIOD_MS = 1e12;
+
+/** Validates the `recurring` of a definition. The result is sorted, so that nodes can compare it. */
+export function periodsOf(commands: object, recurring: object = {}): Periods {
+  const declared = Object.entries(recurring).filter(([, schedule]) => schedule !== undefined);
+  return declared.sort(([a], [b]) => a < b ? -1 : 1).map(([name, schedule]) => {
+    const subject = `the recurring command ${JSON.stringify(name)}`;
+    if (!Object.hasOwn(commands, name)) throw new Error(`${subject} does not exist: add it to commands`);
+    if (!/^.{1,100}$/.test(name) || keyError(name) !== null) {
+      throw new Error(`${subject} needs a name that fits in a key: use 1 to 100 printable characters`);
+    }
+    const { everyMs, ...others } = Object(schedule);
+    if (!Number.isInteger(everyMs) || everyMs < 1 || everyMs > MAX_PERIOD_MS || Object.keys(others).length > 0) {
+      const advice = `use { everyMs } with a whole number from 1 to ${MAX_PERIOD_MS}`;
+      throw new Error(`${subject} has ${JSON.stringify(schedule)}: ${advice}`);
+    }
+    return [name, everyMs];
+  });
 }

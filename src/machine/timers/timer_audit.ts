@@ -1,4 +1,4 @@
-import type { KeyedNode } from "../run/runtime_node.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
 import { ALL_TIMERS } from "./timer_rows.ts";
 import { MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
 import { commandOf } from "./timer_queue.ts";
@@ -7,7 +7,7 @@ import { stepsAhead } from "../deploys/layout.ts";
 import type { DataVersion } from "../deploys/data_version.ts";
 import { ACTION_PREFIX, parseAction } from "../actions/rows.ts";
 import { timerOf } from "./timer_calls.ts";
-import { firstKnownRevision, mayPredate } from "./unversioned_timers.ts";
+import { firstKnownRevision, mayPredate } from "./timer_versions.ts";
 
 /** How many characters of timers one step reads. That takes about 20 ms. */
 const STEP_LENGTH = 2_000_000;
@@ -40,7 +40,7 @@ export class TimerAudit {
   #doubted = new Set<string>();
   #doubtedLast = new Set<string>();
 
-  constructor(private readonly node: KeyedNode) {}
+  constructor(private readonly node: MachineNode) {}
 
   get commands(): ReadonlySet<string> {
     return this.#found.union(this.#foundLast);
@@ -56,8 +56,8 @@ export class TimerAudit {
     if (isMixed !== this.#wasMixed || data !== this.#data) [this.#nextPassAtMs, this.#pauseMs] = [-Infinity, PAUSE_MS];
     [this.#wasMixed, this.#data] = [isMixed, data];
     if (data.isRestoring || env.now() < this.#nextPassAtMs) return;
-    const { actions, build, calls } = program;
-    const steps = stepsAhead(data.layout, data.version, build);
+    const { actions, model, calls } = program;
+    const steps = stepsAhead(data.layout, data.version, model);
     const deploy = { ...data.layout.deploy, timerVersion: data.layout.deploy?.timerVersion ?? data.version };
     const header = store.rows.get(MACHINE_PREFIX);
     const firstKnown = header ? firstKnownRevision(header, data.layout.deploy) : 0;

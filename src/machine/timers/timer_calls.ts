@@ -7,11 +7,10 @@ import { endTimer, recurrenceOf } from "./recurrences.ts";
 import { ALL_TIMERS, DROPPED_KEY, KEPT_PREFIX, pageOf, timeOf, withoutVersion, withVersion } from "./timer_rows.ts";
 import { FAILED_PREFIX, LAYOUT_KEY, TIMER_PREFIX } from "../../store/machine_keys.ts";
 import { parseLayout } from "../deploys/layout.ts";
-import { stateVersion } from "./unversioned_timers.ts";
+import { stateVersion } from "./timer_versions.ts";
 import { type Action, ACTION_PREFIX, isRunning, parseAction, readAction } from "../actions/rows.ts";
-import { cancelAction, endRecording, releaseHold, resultTimerOf, retryAction } from "../actions/lifecycle.ts";
+import { cancelAction, endRecording, releaseHold, rename, resultTimerOf, retryAction } from "../actions/lifecycle.ts";
 import { SharedClaims } from "../actions/shared_claims.ts";
-import { rename } from "../actions/renaming.ts";
 
 const STATES: readonly string[] = ["pending", "waiting", "running", "held", "failed", "all"];
 const NO_REASON = "its worker has died, its conversion has failed, or the store was full: see the workers' logs";
@@ -138,9 +137,9 @@ function deleteFailure(keys: Keys, { id }: Timer): void {
 }
 
 /** Returns a timer's call under another name. That name refers to the current file, so the call gets its version. */
-function redirected({ call: [, ...rest] }: Timer, name: string, { build }: Program): string {
+function redirected({ call: [, ...rest] }: Timer, name: string, { model }: Program): string {
   const hasArgument = rest.length > 0 && !Object(rest[1]).omitted;
-  return withVersion(JSON.stringify(hasArgument ? [name, rest[0]] : [name]), hasArgument, build.version);
+  return withVersion(JSON.stringify(hasArgument ? [name, rest[0]] : [name]), hasArgument, model.version);
 }
 
 function isNextRun(keys: Keys, { id, state }: Timer): boolean {

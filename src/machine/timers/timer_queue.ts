@@ -6,7 +6,7 @@ import { TIMER_PREFIX } from "../../store/machine_keys.ts";
 import type { UpdateResult } from "../../store/sessions.ts";
 import type { Row } from "../../store/steps.ts";
 import type { TimeLimit } from "../run/time_limit.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
 import { Call, callOf } from "../run/call.ts";
 
 /** The pause between the retries of two timers that were deferred, as by a full store. */
@@ -40,7 +40,7 @@ export class TimerQueue {
   #failedRetries = 0;
   #hasJustFailed = false;
 
-  constructor(private readonly node: KeyedNode, private readonly timeLimit: TimeLimit) {}
+  constructor(private readonly node: MachineNode, private readonly timeLimit: TimeLimit) {}
 
   /** The commands that have due timers which cannot run. */
   get waiting(): ReadonlyMap<string, Obstacle> {

@@ -2,11 +2,10 @@
 // names of commands, but neither arguments nor errors.
 import type { Store } from "../../store/store.ts";
 import type { Activity } from "../../protocol/activity.ts";
-import { DROPPED_KEY, KEPT_PREFIX } from "./timer_rows.ts";
+import { DROPPED_KEY, droppedIn, KEPT_PREFIX } from "./timer_rows.ts";
 import { FAILED_PREFIX } from "../../store/machine_keys.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
 import type { TimerReport } from "../../protocol/responses.ts";
-import { droppedIn } from "./failed_timers.ts";
 import { timerOf } from "./timer_calls.ts";
 import { type Backlog, type Backlogs, withoutNames } from "../../protocol/backlogs.ts";
 import type { Bounds, Program } from "../program.ts";
@@ -25,7 +24,7 @@ const shortened = (name: unknown): string =>
   typeof name === "string" ? name.slice(0, MAX_NAME_LENGTH).toWellFormed() : "(invalid)";
 
 /** `waiting` has the reason for each command whose due timers cannot run. */
-export function timerReport({ state, time }: KeyedNode, waiting: ReadonlyMap<string, string>): TimerReport {
+export function timerReport({ state, time }: MachineNode, waiting: ReadonlyMap<string, string>): TimerReport {
   const { store, now } = state;
   const { timers, actions, held } = storedBacklogs(store, time.forQuery);
   const failing = actions.filter(({ failed }) => failed > 0);

@@ -1,11 +1,14 @@
 // A timer is an item of a machine, so logs, transfers and backups carry it. Its value is the command, and its ID
 // starts with its time.
-import type { Update } from "../../store/entry.ts";
-import { fromJson } from "../../common/json.ts";
-import type { Item } from "../program.ts";
+import type { Update, Write } from "../../store/entry.ts";
+import { fromJson, tryParse } from "../../common/json.ts";
+import type { Item, Keys } from "../program.ts";
 import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
 import type { Rows } from "../run/workspace.ts";
 import { timerKeyOf } from "../run/maintenance_updates.ts";
+import { MAX_KEYS } from "../../store/limits.ts";
+import type { Contents } from "../../store/rows/contents.ts";
+import type { Reclaimable, StoreLimits } from "../../store/writer.ts";
 
 /** The failed timers that were to record the results of actions. */
 export const KEPT_PREFIX = `${MACHINE_PREFIX}.timers_kept/`;
@@ -94,4 +97,31 @@ export function withoutVersion(call: readonly unknown[]): readonly unknown[] {
 /** Returns the value of a timer's or action's row with another call, which is given as JSON. */
 export function withCall([key, value]: Item, call: string): string {
   return key.startsWith(TIMER_PREFIX) ? call : JSON.stringify({ ...fromJson<object>(value), call: fromJson(call) });
+}
+
+// A timer that has failed keeps its ID, and moves to `FAILED_PREFIX`. Only an operator runs it again.
+
+/** Returns the row that replaces the row of a timer. */
+export function failedRow([key, call]: Item, now: number, error: string): Write {
+  const value = JSON.stringify({ call: tryParse(call), failed_at: now, error });
+  const id = key.slice(TIMER_PREFIX.length);
+  return [failedKeyOf(id), value];
+}
+
+/** Reads the value of `DROPPED_KEY`. A restore can write any text there. */
+export function droppedIn(value: string | null | undefined): number {
+  return /^\d{1,15}$/.test(value ?? "") ? Number(value) : 0;
+}
+
+/** Returns the write that counts a dropped row. Only `usesOldRules` needs it. */
+export function countDropped(keys: Keys): Write {
+  return [DROPPED_KEY, String(droppedIn(keys.get(DROPPED_KEY)) + 1)];
+}
+
+/** Returns how much of the space of failed timers counts as free with `usesOldRules`. */
+export function reclaimableIn({ failedTimers }: Contents, { quota }: StoreLimits): Reclaimable {
+  return {
+    bytes: Math.min(failedTimers.bytes, Math.floor(quota / 10)),
+    keys: Math.min(failedTimers.count, Math.floor(MAX_KEYS / 10)),
+  };
 }

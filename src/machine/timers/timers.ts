@@ -9,9 +9,8 @@ import type { Timers } from "../define/collection_types.ts";
 import { failureQuoting, machineFailure } from "../../store/refusals.ts";
 import { parseCommands } from "../define/calls.ts";
 import { ACTION_PREFIX, addAction } from "../actions/rows.ts";
-import { cancelAction, endRecording } from "../actions/lifecycle.ts";
+import { actionId, cancelAction, endRecording, newAction } from "../actions/lifecycle.ts";
 import type { Catalog } from "../define/catalog.ts";
-import { actionId, newAction } from "../actions/schedule.ts";
 
 const padded = (number: number, digits: number): string => String(number).padStart(digits, "0");
 

@@ -25,9 +25,9 @@ export class ServedBuilds {
    */
   open(program: Program | null, sourcePath: string): void {
     if (program === null) return;
-    const { build, code, collections, describeSchemas, indexes } = program;
+    const { model, code, collections, describeSchemas, indexes } = program;
     const unique = indexes.filter(({ splitUnique }) => splitUnique).map(({ name }) => name);
-    const declared = JSON.stringify([build.version, code, collections, unique, describeSchemas()]);
+    const declared = JSON.stringify([model.version, code, collections, unique, describeSchemas()]);
     this.#own = `${sourceHash(sourcePath).toString(36)}-${fnv1a(declared).toString(36)}`;
     const text = ignoreErrors(() => new TextDecoder().decode(this.host.files.readFileSync(this.#path)));
     this.#builds = text?.split("\n").filter(Boolean) ?? [];

@@ -1,7 +1,7 @@
 // Planted bugs in actions.
 import { action, machine } from "../../machine/machine.ts";
 import { FollowingNode } from "../../mod.ts";
-import { finishActions } from "../../machine/actions/finish.ts";
+import { finishActions } from "../../machine/actions/worker_calls.ts";
 import { readAction } from "../../machine/actions/rows.ts";
 import { BUILT_INS } from "../../machine/run/built_ins.ts";
 import type { Input } from "../../node/ports.ts";

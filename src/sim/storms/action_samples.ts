@@ -12,12 +12,12 @@ export interface ActionSample {
 
 export function actionSamples({ createMachine }: Subject): ActionSample[] {
   const machine = createMachine?.() ?? null;
-  const { actions, build } = programOf(machine) ?? {};
+  const { actions, model } = programOf(machine) ?? {};
   return (actions?.names ?? []).map((name) => {
     const { sample }: ActionOptions = Object(machine).definition.actions[name];
     return {
       name,
-      version: build!.version,
+      version: model!.version,
       resultOf: (random, argument) => sample?.(random, argument) ?? undefined,
     };
   });

@@ -1,7 +1,7 @@
 import { standaloneOf } from "../../machine/define/standalone.ts";
 import { isExclusive, type Layout, parseLayout, versionIn } from "../../machine/deploys/layout.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
-import { type Build, type PlannedStep, programOf, type Replicable } from "../../machine/program.ts";
+import { type DataModel, type PlannedStep, programOf, type Replicable } from "../../machine/program.ts";
 import type { Row } from "../../store/steps.ts";
 import { actionsOfAllBuilds } from "./action_samples.ts";
 import type { Subject } from "./subject.ts";
@@ -41,7 +41,7 @@ export function machineView({ createMachine }: Subject): MachineView {
   const machine = createMachine();
   const program = programOf(machine)!;
   const emptyRows = standaloneOf(machine).save();
-  return (rows = emptyRows) => isReadable(rows, program.build) ? program.inspect(rows) as object : null;
+  return (rows = emptyRows) => isReadable(rows, program.model) ? program.inspect(rows) as object : null;
 }
 
 function shapeOf(rows: readonly Row[]): Readonly<{ version: number | null; layout: Layout }> {
@@ -49,15 +49,15 @@ function shapeOf(rows: readonly Row[]): Readonly<{ version: number | null; layou
   return { version: versionIn(textOf(MACHINE_PREFIX)), layout: parseLayout(textOf(LAYOUT_KEY)) };
 }
 
-export function isMigrated(rows: readonly Row[], build: Build): boolean {
+export function isMigrated(rows: readonly Row[], model: DataModel): boolean {
   const { version, layout } = shapeOf(rows);
-  return version === build.version && layout.steps.length === 0;
+  return version === model.version && layout.steps.length === 0;
 }
 
-function isReadable(rows: readonly Row[], build: Build): boolean {
+function isReadable(rows: readonly Row[], model: DataModel): boolean {
   const { version, layout } = shapeOf(rows);
-  const convertsOnRead = (step: PlannedStep) => !isExclusive(step) && build.steps.some(({ id }) => id === step.id);
-  return version === null || (version === build.version && layout.steps.every(convertsOnRead));
+  const convertsOnRead = (step: PlannedStep) => !isExclusive(step) && model.steps.some(({ id }) => id === step.id);
+  return version === null || (version === model.version && layout.steps.every(convertsOnRead));
 }
 
 export function withoutBookkeeping(rows: readonly Row[]): Row[] {

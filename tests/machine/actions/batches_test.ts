@@ -3,7 +3,7 @@ import { restoredWork } from "../../../src/backup/restored_work.ts";
 import { action, collection, machine, Refusal } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/define/random.ts";
 import { timerActivity } from "../../../src/machine/timers/timer_report.ts";
-import { withActions } from "../../../src/machine/actions/claim_answers.ts";
+import { withActions } from "../../../src/machine/actions/worker_calls.ts";
 import { ACTION_PREFIX } from "../../../src/machine/actions/rows.ts";
 import { Overlay } from "../../../src/machine/run/commands/overlay.ts";
 import type { Rows } from "../../../src/machine/run/workspace.ts";

@@ -2,23 +2,23 @@
 import { each } from "../../../src/machine/machine.ts";
 import { LAYOUT_KEY } from "../../../src/store/machine_keys.ts";
 import { assertEquals } from "../../assert.ts";
-import { KeyedReplica } from "../keyed_replica.ts";
+import { MachineReplica } from "../machine_replica.ts";
 import { Board, boardWith } from "./boards.ts";
 
 const Converting = boardWith({ migration: each("cards", () => ({ column: "converted" })) });
 const Keeping = boardWith({ migration: each("cards", (card) => card) });
 
 /** Returns a node with five cards, of which a page has converted the first. */
-function afterFirstPage(): KeyedReplica {
-  const old = new KeyedReplica(new Board()).migrate();
+function afterFirstPage(): MachineReplica {
+  const old = new MachineReplica(new Board()).migrate();
   old.do("fill", 5);
-  const replica = new KeyedReplica(new Converting(), old.rows);
+  const replica = new MachineReplica(new Converting(), old.rows);
   replica.apply(replica.page(() => true));
   assertConverted(replica, 5);
   return replica;
 }
 
-function assertConverted(replica: KeyedReplica, count: number): void {
+function assertConverted(replica: MachineReplica, count: number): void {
   replica.indexes.finish();
   assertEquals(replica.ask(["count", "converted"]), count);
 }
@@ -35,7 +35,7 @@ Deno.test("an index follows pages of another file that write no item, and a rest
   const replica = afterFirstPage();
   const [, layout] = replica.store.rows.get(LAYOUT_KEY)!;
   for (const [endsAtOnce, converted] of [[true, 4], [false, 1]] as const) {
-    replica.apply(new KeyedReplica(new Keeping(), replica.rows).page(() => endsAtOnce));
+    replica.apply(new MachineReplica(new Keeping(), replica.rows).page(() => endsAtOnce));
     assertConverted(replica, converted);
     replica.apply([[LAYOUT_KEY, layout]]);
     assertConverted(replica, 5);

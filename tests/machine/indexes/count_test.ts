@@ -1,7 +1,7 @@
 // Where `count` is available. `model_test.ts` compares its answers with scans.
 import { collection, machine, migrate, walk } from "../../../src/machine/machine.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { KeyedReplica } from "../keyed_replica.ts";
+import { MachineReplica } from "../machine_replica.ts";
 import { MachineCluster, NAMES } from "../machine_cluster.ts";
 import { Board } from "./boards.ts";
 import { machineOptions } from "../machines.ts";
@@ -34,7 +34,7 @@ Deno.test("an index named count hides the method of its collection", () => {
 });
 
 Deno.test("counting an index does not read its items", () => {
-  const replica = new KeyedReplica(new Board()).migrate();
+  const replica = new MachineReplica(new Board()).migrate();
   replica.do("fill", 600);
   replica.indexes.finish();
   assertEquals(replica.ask(["count", "todo"]), 600);

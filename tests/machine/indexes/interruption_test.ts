@@ -5,7 +5,7 @@ import { SortedMap } from "../../../src/common/sorted_map.ts";
 import { runWithin } from "../../../src/system/platform/run_within.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
-import { KeyedReplica } from "../keyed_replica.ts";
+import { MachineReplica } from "../machine_replica.ts";
 
 const Scores = machine({
   name: "scores",
@@ -26,7 +26,7 @@ const Scores = machine({
   },
 });
 
-function assertIntact(replica: KeyedReplica): void {
+function assertIntact(replica: MachineReplica): void {
   const expected = replica.ask(["sorted"]);
   assertEquals(replica.ask(["indexed"]), expected);
   replica.indexes.finish();
@@ -56,7 +56,7 @@ function interruptAfter(operations: number, run: () => void): boolean {
 Deno.test("a scan of marked items leaves the index intact, before whichever operation it is interrupted", () => {
   let operations = 0;
   for (let wasInterrupted = true; wasInterrupted; operations++) {
-    const replica = new KeyedReplica(new Scores()).migrate();
+    const replica = new MachineReplica(new Scores()).migrate();
     replica.do("shuffle", [1, 8]);
     replica.indexes.finish();
     // The interrupted scan then extends the layer of an earlier one.
@@ -72,7 +72,7 @@ Deno.test("a scan of marked items leaves the index intact, before whichever oper
 
 longTest("scans and slices that the real time limit interrupts leave the index intact", () => {
   const random = new Random(1);
-  const replica = new KeyedReplica(new Scores()).migrate();
+  const replica = new MachineReplica(new Scores()).migrate();
   const index = replica.indexes.all[0]!;
   for (let round = 0; round < 20; round++) {
     replica.do("shuffle", [round, 2000]);

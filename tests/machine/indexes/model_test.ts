@@ -2,7 +2,7 @@
 import { collection, each, machine, type MigrationStep, walk } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/define/random.ts";
 import { Overlay } from "../../../src/machine/run/commands/overlay.ts";
-import { IndexOverlay } from "../../../src/machine/indexes/overlay.ts";
+import { IndexOverlay } from "../../../src/machine/indexes/layers.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/store/machine_keys.ts";
 import { ReadSet } from "../../../src/machine/run/queries/read_set.ts";
 import type { Write } from "../../../src/store/entry.ts";
@@ -10,7 +10,7 @@ import { Contents } from "../../../src/store/rows/contents.ts";
 import { isBefore } from "../../../src/common/key_order.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
-import { KeyedReplica } from "../keyed_replica.ts";
+import { MachineReplica } from "../machine_replica.ts";
 
 /** In ascending order. A value whose position is beyond them is left out of the index. */
 const PARTS = ["", false, true, -1e30, -0.5, 0, 0.25, 7, "a!"];
@@ -68,9 +68,9 @@ function machineWith(versions: readonly Step[][], converts = true) {
 
 class Model {
   readonly #versions: Step[][] = [];
-  #serving = new KeyedReplica(machineWith([])).migrate();
+  #serving = new MachineReplica(machineWith([])).migrate();
   /** A node with the next version, which builds its index before the switch. */
-  #waiting: KeyedReplica | null = null;
+  #waiting: MachineReplica | null = null;
   #backup = this.#serving.rows;
   /** The queries that no change has invalidated. */
   #live: { call: unknown[]; answer: unknown; reads: ReadSet }[] = [];
@@ -126,7 +126,7 @@ class Model {
     if (this.#waiting === null && random.chance(0.03)) {
       const step = (): Step => ({ kind: random.chance(0.25) ? "walk" : "each", adds: random.below(4) });
       this.#versions.push(Array.from({ length: random.below(3) }, step));
-      this.#waiting = new KeyedReplica(machineWith(this.#versions), this.#serving.rows);
+      this.#waiting = new MachineReplica(machineWith(this.#versions), this.#serving.rows);
     }
     this.#waiting?.slice(3);
     if (this.#waiting?.indexes.outage !== null || random.chance(0.7)) return;
@@ -140,7 +140,7 @@ class Model {
     const { indexes, indexes: { outage }, program, rows } = this.#serving;
     let proposer = this.#serving;
     if (this.random.chance(0.3)) {
-      proposer = new KeyedReplica(machineWith(this.#versions.slice(0, program.build.version - 1), false), rows);
+      proposer = new MachineReplica(machineWith(this.#versions.slice(0, program.model.version - 1), false), rows);
       this.seen.add("page of another file");
     }
     this.#apply(proposer.page(() => this.random.chance(0.2)));

@@ -1,7 +1,7 @@
 // How the writes of a cluster reach its indexes and their live queries, and what that costs.
 import { ReadSet } from "../../../src/machine/run/queries/read_set.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
-import { KeyedReplica } from "../keyed_replica.ts";
+import { MachineReplica } from "../machine_replica.ts";
 import { MachineCluster, MODES } from "../machine_cluster.ts";
 import { watch } from "../watch.ts";
 import { Board, boardWith, callAt } from "./boards.ts";
@@ -47,7 +47,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 }
 
 Deno.test("a live count is told of an item that has left and returned between two slices", () => {
-  const replica = new KeyedReplica(new Board()).migrate();
+  const replica = new MachineReplica(new Board()).migrate();
   replica.do("fill", 3);
   replica.indexes.finish();
   replica.do("move", [1, "done"]);
@@ -58,7 +58,7 @@ Deno.test("a live count is told of an item that has left and returned between tw
 });
 
 Deno.test("a scan waits for a slice if more items are marked than it may compute", () => {
-  const replica = new KeyedReplica(new Board()).migrate();
+  const replica = new MachineReplica(new Board()).migrate();
   replica.indexes.finish();
   replica.do("fill", 5);
   const index = replica.indexes.all.find(({ definition }) => definition.name === "cards.byColumn")!;

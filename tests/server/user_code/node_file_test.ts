@@ -88,7 +88,7 @@ systemTest("the manual has the heading that the porting advice names", () => {
 systemTest("an exported object is checked and built by machine()", async () => {
   const withVersion = (version: string) => load(`export default { ${MINIMAL}, versions: { 2: ${version} } };`);
   const { createMachine } = await withVersion("{ calls: {} }");
-  assertEquals(programOf(createMachine!())!.build.version, 2);
+  assertEquals(programOf(createMachine!())!.model.version, 2);
   await assertRejects(() => withVersion("{ data() {} }"), ConfigurationError, "does not say which calls");
 });
 

@@ -48,7 +48,7 @@ export class KeptAnswers {
     private readonly rows: Rows,
     private readonly quota: number,
     private readonly ttlMs: number,
-    private readonly program: Pick<Program, "build" | "calls">,
+    private readonly program: Pick<Program, "model" | "calls">,
   ) {}
 
   /** Returns the kept answer or a refusal if the idempotency key keeps the command from running; otherwise `null`. */
@@ -87,8 +87,8 @@ export class KeptAnswers {
   writesFor(update: Update, { result, refusal, code, data }: Output, now: number): Write[] {
     if (refusal !== undefined && kindOfCode(code) !== "refusal") return [];
     const id = idOf(callOf(update));
-    const { build } = this.program;
-    const version = build && Math.min(callOf(update).binding?.version ?? Infinity, build.version);
+    const { model } = this.program;
+    const version = model && Math.min(callOf(update).binding?.version ?? Infinity, model.version);
     const answer = JSON.stringify({ ...fingerprintOf(callOf(update)), result, refusal, data, version });
     const expiresAt = Math.ceil((now + this.ttlMs) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
     const expiryKey = `${EXPIRIES}${paddedTime(expiresAt)}/${id}`;

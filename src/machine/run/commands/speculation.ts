@@ -9,13 +9,13 @@ import { Overlay } from "./overlay.ts";
 import { hasEnded } from "../../timers/timer_rows.ts";
 import { KeptAnswers } from "./kept_answers.ts";
 import { FULL_INSTANCE_WEIGHT, MAX_KEYS } from "../../../store/limits.ts";
-import type { KeyedNode } from "../runtime_node.ts";
+import type { MachineNode } from "../runtime_node.ts";
 import type { Rollout } from "../../deploys/rollout.ts";
 import type { Speculation } from "./command_source.ts";
 import { dueWork } from "../../deploys/data_version.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
 import { isMaintenance, isMigration } from "../maintenance_updates.ts";
-import { IndexOverlay } from "../../indexes/overlay.ts";
+import { IndexOverlay } from "../../indexes/layers.ts";
 import { callOf } from "../call.ts";
 import { looksBuiltIn, rowNamedBy } from "../built_ins.ts";
 
@@ -36,12 +36,12 @@ export class KeyedSpeculation implements Speculation {
   #weight = 0;
 
   constructor(
-    private readonly state: KeyedNode["state"],
+    private readonly state: MachineNode["state"],
     private readonly rollout: Rollout,
     { shortage, updates }: Entry,
     private readonly page: PageLimits,
     idempotencyTtlMs: number,
-    private readonly options: Pick<KeyedNode["options"], "showsErrors" | "hasSecret"> = {},
+    private readonly options: Pick<MachineNode["options"], "showsErrors" | "hasSecret"> = {},
   ) {
     const { quota } = state;
     this.#rows = new Overlay(state.store.rows);

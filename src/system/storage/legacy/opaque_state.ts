@@ -1,6 +1,6 @@
 // A class, a machine with `initial` and a subclass of `Values` with its own `save` stored JSON that only their code
 // understands. A conversion keeps it verbatim in a collection, from where a migration of the user's can move it.
-import type { Build } from "../../../machine/program.ts";
+import type { DataModel } from "../../../machine/program.ts";
 import { itemTooLarge } from "../../../store/limits.ts";
 import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
 import type { Row } from "../../../store/steps.ts";
@@ -20,7 +20,7 @@ export interface NextMachine {
   /** The file that exports it. */
   readonly path: string;
   readonly name: string;
-  readonly build: Pick<Build, "oldest" | "steps">;
+  readonly model: Pick<DataModel, "oldest" | "steps">;
 }
 
 type Pair = readonly [key: string, value: string];
@@ -67,7 +67,7 @@ export function storeOpaque(
 
 function checkMigration(next: NextMachine, { name, version }: { name: string; version: number }): void {
   checkName(next, name);
-  const { oldest, steps } = next.build;
+  const { oldest, steps } = next.model;
   const walks = steps.some((step) => step.kind === "walk" && step.target === COLLECTION && step.version > version);
   if (walks && oldest <= version) return;
   throw new ConfigurationError(

@@ -3,14 +3,13 @@ import { dryRun } from "../../../../src/cli/sim/dry_run.ts";
 import { loadSubject } from "../../../../src/cli/sim/job.ts";
 import { optionsOf } from "../../../../src/cli/sim/machine_definition.ts";
 import { action, machine } from "../../../../src/machine/machine.ts";
-import { renewClaims, takeActions } from "../../../../src/machine/actions/claims.ts";
+import { finishActions, renewClaims, takeActions } from "../../../../src/machine/actions/worker_calls.ts";
 import type { Keys } from "../../../../src/machine/program.ts";
-import { finishActions } from "../../../../src/machine/actions/finish.ts";
 import type { Output, Write } from "../../../../src/store/entry.ts";
 import { FollowingNode } from "../../../../src/mod.ts";
 import { ACTION_PREFIX } from "../../../../src/machine/actions/rows.ts";
 import { resultKey } from "../../../../src/machine/timers/timer_rows.ts";
-import { keyedRuntimeOf } from "../../../../src/machine/run/keyed_runtime.ts";
+import { machineRuntimeOf } from "../../../../src/machine/run/machine_runtime.ts";
 import type { Input } from "../../../../src/node/ports.ts";
 import { nodeFinishingWith, nodeReplacing } from "../../../../src/sim/bugs/actions.ts";
 import { findBug } from "../../../../src/sim/bugs/index.ts";
@@ -83,7 +82,7 @@ const dropping = (part: string): NodeClass => rewriting((key, value) => [[key, k
 function withoutFolding(Base: NodeClass): NodeClass {
   return class extends (Base as typeof FollowingNode) {
     override step(input: Input): void {
-      keyedRuntimeOf(this)!.background.dueAfter = () => [];
+      machineRuntimeOf(this)!.background.dueAfter = () => [];
       super.step(input);
     }
   };

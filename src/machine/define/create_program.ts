@@ -1,17 +1,15 @@
 import { declaredBuildId } from "../deploys/build_id.ts";
-import { IndexLayer } from "../indexes/layer.ts";
-import { IndexOverlay } from "../indexes/overlay.ts";
+import { IndexLayer, IndexOverlay } from "../indexes/layers.ts";
 import { type Program, PROGRAM_INTERFACE } from "../program.ts";
 import { Workspace } from "../run/workspace.ts";
-import { isRecurrenceKey } from "../timers/recurrences.ts";
+import { isRecurrenceKey, periodsOf } from "../timers/recurrences.ts";
 import { tryParse } from "../../common/json.ts";
 import { Contents } from "../../store/rows/contents.ts";
 import { declaredActions } from "../actions/conversions.ts";
-import { Handlers } from "./handlers.ts";
+import { Handlers } from "./calls.ts";
 import { unchangedSince } from "../migrations/call_changes.ts";
 import { Page } from "../migrations/page.ts";
-import { changesOlderTimers, TimerCall } from "../migrations/timer_versions.ts";
-import { periodsOf } from "../timers/recurring.ts";
+import { changesOlderTimers, TimerCall } from "../timers/timer_versions.ts";
 import { timersOf } from "../timers/timers.ts";
 import type { Catalog } from "./catalog.ts";
 import { describeSchemas } from "./item_schemas.ts";
@@ -25,7 +23,7 @@ function sourceOf(functions: object = {}): string {
 
 /** Returns a machine as a node calls it. */
 export function createProgram(catalog: Catalog): Program {
-  const { definition, build, calls } = catalog;
+  const { definition, model, calls } = catalog;
   const { name, buildId, timeLimitMs, idempotencyTtlMs, cutsLongArguments = false } = definition;
   const handlers = new Handlers(definition);
   const commands = Object.keys(definition.commands);
@@ -36,7 +34,7 @@ export function createProgram(catalog: Catalog): Program {
     idempotencyTtlMs,
     cutsLongArguments,
     names: { commands, queries: Object.keys(definition.queries ?? {}) },
-    build,
+    model,
     buildId: buildId && declaredBuildId(buildId),
     calls: {
       oldest: calls.oldest,
@@ -49,9 +47,9 @@ export function createProgram(catalog: Catalog): Program {
         return name !== null && calls.isCurrent("commands", name);
       },
       changesOlderTimers: (name, version) =>
-        calls.isCurrent("commands", name) && changesOlderTimers(calls, build, name, version),
+        calls.isCurrent("commands", name) && changesOlderTimers(calls, model, name, version),
     },
-    actions: declaredActions(catalog, build),
+    actions: declaredActions(catalog, model),
     code: {
       commands: calls.names.commands.toSorted(),
       queries: calls.names.queries.toSorted(),
@@ -76,7 +74,7 @@ export function createProgram(catalog: Catalog): Program {
       if (command.timer !== undefined) {
         // The nodes schedule a recurring command themselves, so it counts as a call of the file's own version.
         const deploy = isRecurrenceKey(command.timer) ? {} : catalog.deployIn(keys);
-        const call = new TimerCall(calls, deploy, tryParse(command.value!)).in(calls.version, build.steps);
+        const call = new TimerCall(calls, deploy, tryParse(command.value!)).in(calls.version, model.steps);
         if (call === null) keys.defer("the timer is from an earlier version, and has no conversion: add one to calls");
         command = { ...command, value: JSON.stringify(call) };
       }

@@ -1,5 +1,5 @@
 // Validates the steps in the `versions` of a definition.
-import { type Build, type PlannedStep, TIMERS } from "../program.ts";
+import { type DataModel, type PlannedStep, TIMERS } from "../program.ts";
 import type { Schema } from "../define/collection_types.ts";
 import type { KeyedDefinition } from "../define/option_types.ts";
 import { type DeclaredCollection, storedNameOf } from "../define/declaration.ts";
@@ -10,16 +10,16 @@ type Collections = ReadonlyMap<string, DeclaredCollection>;
 
 export type DeclaredStep = PlannedStep & { readonly run: (...given: unknown[]) => unknown };
 
-export interface DeclaredBuild extends Build {
+export interface DeclaredModel extends DataModel {
   readonly steps: readonly DeclaredStep[];
 }
 
 /** `commands` includes the former names. */
-export function buildOf(
+export function dataModelOf(
   definition: Definition,
   collections: Collections,
   commands: readonly string[],
-): DeclaredBuild {
+): DeclaredModel {
   const { version, migrations } = definition;
   const indexes = [...collections.values()].flatMap(({ indexes }) => indexes);
   const versions = Object.keys(migrations);

@@ -1,12 +1,15 @@
 // A timer is converted when it runs, so `calls` adds no step to a migration. From the first switch on, a timer's row
 // states the version of its call: `[NAME, ARGUMENT, { version }]`. A version without a list leaves timers as they are.
-import type { Call } from "../define/calls.ts";
-import { callAfter, type CallConversions, type ConversionPath, isConvertible } from "./call_conversions.ts";
-import type { DeployRecord, PlannedStep } from "../program.ts";
-import { changeIn } from "./call_changes.ts";
-import { RECORDED_VERSIONS } from "../deploys/deploy_record.ts";
-import type { DeclaredBuild, DeclaredStep } from "./build.ts";
-import { synchronous } from "../define/handlers.ts";
+import { type Call, synchronous } from "../define/calls.ts";
+import { callAfter, type CallConversions, type ConversionPath, isConvertible } from "../migrations/call_conversions.ts";
+import type { DeployRecord, Item, Keys, PlannedStep } from "../program.ts";
+import { changeIn } from "../migrations/call_changes.ts";
+import { parseLayout, RECORDED_VERSIONS, versionIn } from "../deploys/layout.ts";
+import type { DeclaredModel, DeclaredStep } from "../migrations/data_model.ts";
+import { invalidArgument } from "../../store/refusals.ts";
+import { revisionOf, type Row } from "../../store/steps.ts";
+import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { withCall, withVersion } from "./timer_rows.ts";
 
 /** Returns the record with which a file takes over the timers of a version. */
 export function withTimerVersions(calls: CallConversions, from: number, deploy: DeployRecord = {}): DeployRecord {
@@ -23,16 +26,16 @@ export function withTimerVersions(calls: CallConversions, from: number, deploy: 
  */
 export function changesOlderTimers(
   calls: CallConversions,
-  build: DeclaredBuild,
+  model: DeclaredModel,
   name: string,
   version: number,
 ): boolean {
-  const step = build.steps.findLast((step) =>
+  const step = model.steps.findLast((step) =>
     step.kind === "eachTimer" && step.target === name && step.version <= version
   );
   return calls.changed.some((other) => {
     const change = changeIn(calls.changes[other], "commands", name);
-    if (change === undefined || other > version || other <= (step?.version ?? build.oldest)) return false;
+    if (change === undefined || other > version || other <= (step?.version ?? model.oldest)) return false;
     return !isConvertible(change) || change.argument !== undefined || (change.as ?? name) !== name;
   });
 }
@@ -101,4 +104,57 @@ export class TimerCall {
     }
     return this.#pathTo(this.calls.version)?.name ?? null;
   }
+}
+
+// Stored data may have had a switch that left its timers without a version. The timers that
+// existed at such a switch can be of any earlier version, so it is unknown whether they need a conversion that is added
+// to `calls` later.
+
+const REVISION_IN_ID = /\/\d+-(\d{16})-\d+$/;
+
+/** Unlike `get`, this returns the revision too. */
+export function rowIn(keys: Keys, key: string): Item | undefined {
+  return keys.scan(key, (other) => other === key, 1)[0];
+}
+
+/**
+ * A timer that states no version is assumed to have `timerVersion`, or else the data's version. Returns the first
+ * revision from which that assumption is known to be right.
+ */
+export function firstKnownRevision(header: Item, { timerVersion, timersSince }: DeployRecord = {}): number {
+  if (timersSince?.version === (timerVersion ?? versionIn(header[1]))) return timersSince.revision;
+  // Every switch and every restore writes the header, so later timers were scheduled by the data's current version.
+  return timerVersion === undefined ? revisionOf(header as Row) : Infinity;
+}
+
+/**
+ * Returns whether a timer may have been scheduled before the revision `firstKnown`. The IDs of actions, results and
+ * recurrences do not match `REVISION_IN_ID`. The first two state their version, and recurrences need none.
+ */
+export function mayPredate(row: Item, firstKnown: number): boolean {
+  const scheduled = Number(REVISION_IN_ID.exec(row[0])?.[1]);
+  // If the revision in the ID is later than the row's own, the timer was restored from another cluster's backup.
+  return firstKnown > 0 && (scheduled < firstKnown || scheduled > revisionOf(row as Row));
+}
+
+/** Stores the version that an operator has given in those `timers` whose version is unknown. Returns their number. */
+export function stateVersion(
+  keys: Keys,
+  timers: readonly { id: string; call: readonly unknown[] }[],
+  text: string,
+): number {
+  const header = rowIn(keys, MACHINE_PREFIX)!;
+  const newest = versionIn(header[1])!;
+  if (!/^[1-9]\d*$/.test(text) || Number(text) > newest) {
+    throw invalidArgument(`"version" must be the one that has scheduled the timers, from "1" to "${newest}"`);
+  }
+  const firstKnown = firstKnownRevision(header, parseLayout(keys.peek(LAYOUT_KEY)).deploy);
+  let count = 0;
+  for (const { id, call } of timers) {
+    const row = rowIn(keys, TIMER_PREFIX + id) ?? rowIn(keys, FAILED_PREFIX + id);
+    if (row === undefined || !mayPredate(row, firstKnown) || ![1, 2].includes(call.length)) continue;
+    keys.set(row[0], withCall(row, withVersion(JSON.stringify(call), call.length > 1, Number(text))));
+    count++;
+  }
+  return count;
 }

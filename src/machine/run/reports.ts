@@ -1,7 +1,7 @@
 import type { BackgroundWork } from "./background_work.ts";
 import type { CallRouting } from "../deploys/call_routing.ts";
 import type { CallParts } from "./call_parts.ts";
-import type { KeyedNode } from "./runtime_node.ts";
+import type { MachineNode } from "./runtime_node.ts";
 import type { Reports } from "./runtime.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 import { bytesByToken } from "./commands/command_bytes.ts";
@@ -20,13 +20,13 @@ import {
   unversionedTimerFindings,
 } from "../deploys/deploy_findings.ts";
 import { lostCollectionFindings } from "../deploys/lost_collections.ts";
-import { otherSchemaFindings, trialTroubles } from "../deploys/trial_report.ts";
+import { otherSchemaFindings, trialTroubles } from "../deploys/build_trial.ts";
 
 /** Maximum number of suspended calls in a status, which must fit in a datagram. */
 const MAX_SUSPENDED = 8;
 
-export function keyedReports(
-  node: KeyedNode,
+export function machineReports(
+  node: MachineNode,
   { scheduler, timeLimit }: CallParts,
   rollout: Rollout,
   routing: CallRouting,

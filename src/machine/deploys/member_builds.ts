@@ -1,8 +1,9 @@
 import type { Hello } from "../../protocol/messages.ts";
-import type { KeyedNode } from "../run/runtime_node.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
 import { mayConvert } from "./deploy_record.ts";
-import { NO_BUILD_ID } from "./build_id.ts";
+import { isDeclared, isSameBuild, NO_BUILD_ID } from "./build_id.ts";
 import { indexRank } from "../indexes/index_health.ts";
+import { type MaintenanceUpdate, maintenanceUpdate } from "../run/maintenance_updates.ts";
 
 /** How long after its start a node expects each peer's first heartbeat, in units of `syncIntervalMs`. */
 const FIRST_HEARTBEAT_INTERVALS = 3;
@@ -14,13 +15,13 @@ export const SET_BUILD_ID = "set the machine's option buildId to text that chang
  *
  * @internal
  */
-export class MemberFiles {
+export class MemberBuilds {
   /** When this node began to run its file. */
   #startedAtMs: number | undefined;
   /** Whether the data has had this file's version, with no steps left, since the node has started. */
   #hasBeenDeployed = false;
 
-  constructor(private readonly node: KeyedNode) {}
+  constructor(private readonly node: MachineNode) {}
 
   /** Call this whenever the state has changed. */
   review(): void {
@@ -52,8 +53,8 @@ export class MemberFiles {
 
   /** The latest version in this node's file that converts items or calls, or 0. */
   get lastConversion(): number {
-    const { build, calls } = this.node.state.runner.program;
-    return Math.max(build.steps.at(-1)?.version ?? 0, calls.lastChange);
+    const { model, calls } = this.node.state.runner.program;
+    return Math.max(model.steps.at(-1)?.version ?? 0, calls.lastChange);
   }
 
   /**
@@ -61,11 +62,11 @@ export class MemberFiles {
    * Those that the restore of an older backup brings back are no deploy.
    */
   get lacksBuildId(): boolean {
-    const { options, peers, state, state: { runner: { program: { build, buildId } } } } = this.node;
+    const { options, peers, state, state: { runner: { program: { model, buildId } } } } = this.node;
     if (!options.isEmbedded || buildId !== undefined || peers.length === 0 || this.#hasBeenDeployed) return false;
     // Once a build without an ID has begun the steps, stopping the nodes would only cause an outage.
     const { version, layout } = state.dataVersion;
-    return this.hasStepsAhead && !(version === build.version && layout.deploy?.buildId === NO_BUILD_ID);
+    return this.hasStepsAhead && !(version === model.version && layout.deploy?.buildId === NO_BUILD_ID);
   }
 
   /** Whether this node's file has conversions, of items or calls, that have yet to take effect on the data. */
@@ -74,4 +75,47 @@ export class MemberFiles {
     return !isEmpty &&
       (this.lastConversion > version || layout.steps.length > 0);
   }
+}
+
+// Decides which of the members' files may migrate the data (C17 in safety.md).
+
+/** The members that have one version, with their build IDs. */
+export class BuildsOfVersion {
+  readonly ids = new Map<string, string | undefined>();
+
+  constructor(private readonly node: MachineNode, version: number) {
+    const { name: self, heartbeats, state: { members, runner: { program } } } = node;
+    for (const name of members.names) {
+      const build = name === self ? { ...program.model, id: program.buildId } : heartbeats.of(name)?.build;
+      if (build?.version === version) this.ids.set(name, build.id);
+    }
+  }
+
+  hasMajority(id: string | undefined): boolean {
+    return this.node.state.members.hasQuorum((name) => this.ids.has(name) && isSameBuild(this.ids.get(name), id));
+  }
+
+  /** The build IDs that a majority has. They can differ only if some member has no ID (see `isSameBuild`). */
+  get majorityIds(): (string | undefined)[] {
+    return [...this.ids.values()].filter((id) => this.hasMajority(id));
+  }
+
+  /**
+   * Whether each host seems to build its own file: all members have the version, none declares an ID, and no ID has a
+   * majority. Any build may then migrate, because the migration could otherwise never run.
+   */
+  get arePerHost(): boolean {
+    return this.ids.size === this.node.state.members.names.length && !this.ids.values().some(isDeclared) &&
+      this.majorityIds.length === 0;
+  }
+}
+
+/** Returns the update with which another build takes over the pending steps, as when a fix is deployed. */
+export function handOverUpdate(node: MachineNode): MaintenanceUpdate | null {
+  const { version, isRestoring, layout: { deploy } } = node.state.dataVersion;
+  if (deploy?.buildId === undefined || isRestoring) return null;
+  const builds = new BuildsOfVersion(node, version);
+  if (builds.hasMajority(deploy.buildId)) return null;
+  const { majorityIds, arePerHost } = builds;
+  return majorityIds.length > 0 || arePerHost ? maintenanceUpdate(".migrate.handOver", majorityIds[0] ?? null) : null;
 }

@@ -1,11 +1,10 @@
 import type { Key, Range } from "../define/collection_types.ts";
-import type { Items } from "../define/items.ts";
+import type { Items, ParsedItem } from "../define/items.ts";
 import type { Bounds, IndexOutage, IndexReader, Keys } from "../program.ts";
 import { type DeclaredIndex, ENTRY_START, indexKeyIn, itemIn } from "./index_entry.ts";
 import { boundsOf, refuseMissingPrefix } from "../define/range.ts";
 import { decodeKey, encodeIndexPart, encodeKey } from "../define/key_encoding.ts";
 import { endOfPrefix } from "../../common/key_order.ts";
-import type { ParsedItem } from "../define/parsed_item.ts";
 import { machineFailure } from "../../store/refusals.ts";
 
 /** Returns the entries of an index, or ends the call as `unavailable`. */

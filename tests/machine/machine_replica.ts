@@ -13,7 +13,7 @@ import type { AnyMachine } from "./machines.ts";
 
 const PLACE = { instanceNumber: 1, position: 0, now: 0 };
 
-export class KeyedReplica {
+export class MachineReplica {
   readonly store = new Store();
   readonly program: Program;
   readonly data: () => DataVersion;

@@ -1,13 +1,12 @@
 import type { Output, Update } from "../../store/entry.ts";
 import { runCommand } from "../run/commands/outputs.ts";
 import { refusedOutput } from "../../store/refusals.ts";
-import { checkAnswer, checkCommand, checkQuery } from "./node_limits.ts";
-import { createProgram } from "./keyed_program.ts";
+import { createProgram } from "./create_program.ts";
 import { CommandWriter } from "../run/commands/command_writer.ts";
 import { headerOf, PROGRAM, type Program, type Replicable } from "../program.ts";
 import { Call, isCommand, isQuery } from "../run/call.ts";
 import { hasEnded, timersIn } from "../timers/timer_rows.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../store/limits.ts";
+import { DEFAULT_QUOTA_BYTES, jsonBytes, MAX_UPDATE_BYTES, queryTooLong } from "../../store/limits.ts";
 import { describeThrown, refusalOf } from "../run/machine_errors.ts";
 import { type Applied, type Command, type CommandPlace, PLACE } from "../../store/state_machine.ts";
 import { revisionAt, type Row } from "../../store/steps.ts";
@@ -20,13 +19,13 @@ import { isMaintenance, maintenanceUpdate, migrationUpdate } from "../run/mainte
 import { recurrenceUpdate } from "../timers/recurrences.ts";
 import { describeIndexFailure } from "../indexes/derived_index.ts";
 import { fromJson } from "../../common/json.ts";
-import { misfitsIn } from "../indexes/misfits.ts";
+import { misfitsIn } from "../indexes/derived_indexes.ts";
 
 /**
  * Runs a machine on a store of its own, as in a unit test. A node takes only the program, and uses the replicated
  * store.
  */
-export class KeyedMachine implements Replicable {
+export class StandaloneMachine implements Replicable {
   [PLACE]: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
   readonly [PROGRAM]: Program;
   readonly catalog: Catalog;
@@ -37,7 +36,7 @@ export class KeyedMachine implements Replicable {
   readonly #writer: CommandWriter;
 
   constructor(readonly definition: KeyedDefinition<Schema, object, object>) {
-    if (this.apply !== KeyedMachine.prototype.apply || this.read !== KeyedMachine.prototype.read) {
+    if (this.apply !== StandaloneMachine.prototype.apply || this.read !== StandaloneMachine.prototype.read) {
       throw new Error(`nodes would bypass a class around ${definition.name}: move its code into commands and queries`);
     }
     this.catalog = new Catalog(definition);
@@ -81,10 +80,10 @@ export class KeyedMachine implements Replicable {
    * first. That of a deploy, such as a migration's page, is returned alone.
    */
   dueTimers(now: number): Update[] {
-    const { build, buildId, readAtNode, recurring } = this[PROGRAM];
+    const { model, buildId, readAtNode, recurring } = this[PROGRAM];
     const data = this.#writer.keyed.dataVersion();
     if (data.blocker?.kind === "other") return [maintenanceUpdate(".migrate.handOver", buildId ?? null)];
-    if (dueWork(data) !== null) return [migrationUpdate(build.version)];
+    if (dueWork(data) !== null) return [migrationUpdate(model.version)];
     if (data.blocker !== null) throw new Error(unavailable(data.blocker).text);
     this.#writer.keyed.indexes.finish();
     for (const { definition, failure } of this.#writer.keyed.indexes.all) {
@@ -156,4 +155,28 @@ export class KeyedMachine implements Replicable {
   restore(rows: unknown): void {
     this.#store.rows.load(rows as readonly Row[]);
   }
+}
+
+// The limits that clients and nodes check around a call. A machine checks all others itself.
+
+/** A node counts the client's session as part of a command. This one is a little longer than a real one. */
+const SESSION = "x".repeat(80);
+
+export function checkCommand(value: string): void {
+  checkSize("command", { value, session: SESSION }, "split its argument");
+}
+
+export function checkQuery(query: string): void {
+  const problem = queryTooLong(query);
+  if (problem !== null) throw new Error(problem);
+}
+
+export function checkAnswer(answer: string | null): void {
+  checkSize("answer", answer, "return it in pages");
+}
+
+function checkSize(what: string, data: unknown, advice: string): void {
+  const bytes = jsonBytes(data);
+  if (bytes <= MAX_UPDATE_BYTES) return;
+  throw new Error(`the ${what} takes ${bytes} bytes as JSON, and ${MAX_UPDATE_BYTES} is the limit: ${advice}`);
 }

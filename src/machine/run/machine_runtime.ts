@@ -5,7 +5,7 @@ import type { CommandSource } from "./commands/command_source.ts";
 import type { Context } from "../../node/context.ts";
 import type { Entry, Update } from "../../store/entry.ts";
 import { DENO, type Hello } from "../../protocol/heartbeat.ts";
-import type { KeyedNode } from "./runtime_node.ts";
+import type { MachineNode } from "./runtime_node.ts";
 import { KeyedSpeculation } from "./commands/speculation.ts";
 import type { Pacing, QueryService, Reports, Runtime, SlowCall } from "./runtime.ts";
 import type { Rollout } from "../deploys/rollout.ts";
@@ -13,12 +13,12 @@ import type { UpdateResult } from "../../store/session_records.ts";
 import { Maintenance } from "./maintenance.ts";
 import { rowNamedBy } from "./built_ins.ts";
 import { callOf, isCommand } from "./call.ts";
-import { keyedReports } from "./keyed_reports.ts";
+import { machineReports } from "./reports.ts";
 import { Indexer } from "../indexes/indexer.ts";
 import type { TimerName } from "../../node/outbox.ts";
 import { TimerAudit } from "../timers/timer_audit.ts";
-import { handOverUpdate } from "../deploys/builds.ts";
-import { TrialLog } from "../deploys/trial_report.ts";
+import { handOverUpdate } from "../deploys/member_builds.ts";
+import { TrialLog } from "../deploys/build_trial.ts";
 import { mayCut } from "./commands/long_arguments.ts";
 
 /**
@@ -26,7 +26,7 @@ import { mayCut } from "./commands/long_arguments.ts";
  *
  * @internal
  */
-export class KeyedRuntime implements Runtime {
+export class MachineRuntime implements Runtime {
   readonly isCommand = isCommand;
   readonly pacing: Pacing;
   readonly queries: QueryService;
@@ -48,7 +48,7 @@ export class KeyedRuntime implements Runtime {
     },
   };
 
-  constructor(private readonly node: KeyedNode, readonly calls: CallParts, readonly rollout: Rollout) {
+  constructor(private readonly node: MachineNode, readonly calls: CallParts, readonly rollout: Rollout) {
     this.pacing = calls.scheduler;
     this.queries = queryService(calls);
     this.#maintenance = new Maintenance(node);
@@ -58,7 +58,7 @@ export class KeyedRuntime implements Runtime {
     this.routing = new CallRouting(node, rollout, this.background);
     calls.queryRunner.screen = (call) => this.routing.screenQuery(call);
     this.#trialLog = new TrialLog(node, rollout.trial);
-    this.reports = keyedReports(node, calls, rollout, this.routing, this.background, this.#timerAudit);
+    this.reports = machineReports(node, calls, rollout, this.routing, this.background, this.#timerAudit);
   }
 
   cuts(update: Update): boolean {
@@ -151,7 +151,7 @@ export class KeyedRuntime implements Runtime {
 }
 
 /** For hosts and the simulator, which follow migrations and timers. */
-export function keyedRuntimeOf(node: Context | null): KeyedRuntime | null {
+export function machineRuntimeOf(node: Context | null): MachineRuntime | null {
   const runtime = node?.runtime;
-  return runtime instanceof KeyedRuntime ? runtime : null;
+  return runtime instanceof MachineRuntime ? runtime : null;
 }
