@@ -3,7 +3,7 @@ import type { JoinMessage } from "../../protocol/messages.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
 import { QuorumCheck } from "../../node/membership/quorum_check.ts";
 import { isStall } from "../../protocol/diagnostic.ts";
-import { STALL_RULE } from "../drills/stall.ts";
+import { STALL_RULE } from "../drills/slow_links.ts";
 import { Health } from "../../node/status/health.ts";
 import { type BugDefinition, causing, PLAIN, WITH_MASTER, withBuggyParts, withChange } from "./bug.ts";
 

@@ -1,17 +1,12 @@
 import type { Checker } from "./checker.ts";
 import { AgreementChecker } from "./agreement.ts";
-import { ChainChecker } from "./chain.ts";
-import { ChecksumChecker } from "./divergence.ts";
-import { ExplanationChecker } from "./explanations.ts";
-import { ExactlyOnceChecker } from "./exactly_once.ts";
-import { MastershipChecker } from "./mastership.ts";
-import { OutcomeChecker } from "./outcomes.ts";
+import { ChainChecker, ChecksumChecker } from "./chain.ts";
+import { ExplanationChecker, MastershipChecker } from "./reports.ts";
+import { ExactlyOnceChecker, OutcomeChecker, ProposalChecker, ValidityChecker } from "./entries.ts";
 import { PromiseChecker } from "./promises.ts";
-import { ProposalChecker } from "./proposals.ts";
 import { ResumptionChecker } from "./resumption.ts";
 import { StoreChecker } from "./store.ts";
 import type { TrueChain } from "./true_chain.ts";
-import { ValidityChecker } from "./validity.ts";
 import { WatchChecker } from "./watches.ts";
 
 /**

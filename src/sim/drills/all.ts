@@ -3,15 +3,12 @@ import type { Subject } from "../storms/subject.ts";
 import type { Violation } from "../world/events.ts";
 import { isCrowded } from "../world/small_limits.ts";
 import { corruptOneReplica } from "./corruption.ts";
-import { fillDisks } from "./disks.ts";
+import { catchUpUnderLoad, fillDisks, reuseRenewalSession } from "./storage.ts";
 import { type Drill, Interruption } from "./drill.ts";
 import { fillWithLockDelays, pauseMajority, restartInTurn } from "./leases.ts";
 import { abandonSkip, crashAfterAcknowledgment, operateDistantNode } from "./load.ts";
 import { recoverOneNode } from "./recoveries.ts";
-import { reuseRenewalSession } from "./sessions.ts";
-import { useSlowLinks } from "./slow_links.ts";
-import { stallOneWrite } from "./stall.ts";
-import { catchUpUnderLoad } from "./transfers.ts";
+import { stallOneWrite, useSlowLinks } from "./slow_links.ts";
 import { nextTimer, takeTurns } from "./turns.ts";
 
 type Script = (drill: Drill) => void;

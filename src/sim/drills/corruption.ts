@@ -1,6 +1,6 @@
 // The fault `corruption`. It follows the liveness phase, because a replica that withdraws in a storm could take the
 // last quorum with it.
-import { corrupted, isCorrupt } from "../checkers/divergence.ts";
+import { corrupted, isCorrupt } from "../checkers/chain.ts";
 import type { Datagram } from "../world/datagram.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { Drill } from "./drill.ts";

@@ -7,7 +7,7 @@ import { APPLICATION, type Datagram } from "../world/datagram.ts";
 import type { Scheduler, WorldEvent } from "../world/events.ts";
 import { CALL_MS, type Host } from "../world/host.ts";
 import { finalDeploys, lacksRoomToMigrate, unfinishedMigration } from "../faults/deploys.ts";
-import { StatusCheck } from "../checkers/status.ts";
+import { StatusCheck } from "../checkers/reports.ts";
 import { resumeBootstrap, wipeStrandedMembers } from "../faults/bootstrap.ts";
 import {
   activeMemberLists,

@@ -20,9 +20,8 @@ import { growingSizes, wholeSavedState, wholeStateOf } from "./logging.ts";
 import { FlowControl } from "../../node/flow/flow_control.ts";
 import { FlowLoop } from "../../node/flow/flow_loop.ts";
 import { sizeOf } from "./datagram.ts";
-import { SimSegments } from "./segments.ts";
+import { finiteDisk, SimSegments } from "./segments.ts";
 import { Random } from "../../machine/define/random.ts";
-import { finiteDisk } from "./finite_disk.ts";
 
 /** A class of nodes. */
 export type NodeClass = new (options: NodeOptions) => ReplicatedValue;

@@ -4,7 +4,7 @@ import { decodeState } from "../../node/node_state.ts";
 import type { Announcement } from "../../node/ports.ts";
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { Checker } from "../checkers/checker.ts";
-import { isCorrupt, repaired } from "../checkers/divergence.ts";
+import { isCorrupt, repaired } from "../checkers/chain.ts";
 import type { Violation } from "./events.ts";
 import type { Host } from "./host.ts";
 import { EARLIER_CLUSTER } from "./twin.ts";

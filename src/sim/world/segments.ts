@@ -1,7 +1,12 @@
-// The segment files of a simulated disk.
+// The segment files of a simulated disk, and its free space.
+import type { Draft } from "../../common/draft.ts";
+import { Random } from "../../machine/define/random.ts";
 import type { Segment, SegmentFiles } from "../../node/log/segment.ts";
 import { StateDamage } from "../../node/node_state.ts";
-import type { Random } from "../../machine/define/random.ts";
+import type { NodeOptions } from "../../node/ports.ts";
+import { DEFAULT_SIZES, type Sizes } from "../../node/sizes.ts";
+import { keptOnDisk, spareOnDisk } from "../../node/status/headroom.ts";
+import type { ChainState } from "../../store/chain_state.ts";
 
 interface File {
   readonly text: string;
@@ -98,4 +103,44 @@ export class SimSegments implements SegmentFiles {
   wipe(): void {
     this.#files.clear();
   }
+}
+
+interface Host {
+  readonly node: { readonly state: ChainState; readonly sizes: Draft<Sizes> } | null;
+  readonly segments: SimSegments;
+  readonly options: {
+    readonly seed: number;
+    readonly sizes?: Sizes;
+    readonly sharedUntilMs?: number;
+    trueNow(): number;
+  };
+}
+
+/** How long another program takes the free space of a disk, or leaves it alone. */
+const PERIOD_MS = 300;
+
+/**
+ * Returns the options for the node of a host with a finite disk. It gets its own sizes, because measurements change
+ * them.
+ */
+export function finiteDisk(host: Host): Pick<NodeOptions, "sizes" | "measureRoom"> {
+  return { sizes: { ...host.options.sizes ?? DEFAULT_SIZES }, measureRoom: () => measureDisk(host) };
+}
+
+/**
+ * Measures a simulated disk as a server does. Until `sharedUntilMs`, another program leaves no room for growth half of
+ * the time.
+ */
+function measureDisk({ node, segments, options }: Host): { resource: string; spareWeight: number } {
+  const nowMs = options.trueNow();
+  const ownBytes = segments.bytes;
+  const contents = node?.state.contents;
+  const isTaken = nowMs < options.sharedUntilMs! && new Random(options.seed, Math.floor(nowMs / PERIOD_MS)).chance(0.5);
+  const disk = { freeBytes: isTaken ? 0 : segments.capacity - ownBytes, ownBytes, stateFileBytes: 0 };
+  // Like a server, the host gives up history before it fills the disk.
+  if (node !== null && 2 * ownBytes > segments.capacity) {
+    node.sizes.kept = Math.min(node.sizes.kept, keptOnDisk(disk, contents?.bytes ?? 0));
+  }
+  const { bytes = 0, rows, longestValue = 0 } = contents ?? {};
+  return { resource: "disk", spareWeight: spareOnDisk(disk, bytes, rows?.size ?? 0, longestValue) };
 }

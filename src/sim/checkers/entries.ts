@@ -1,0 +1,151 @@
+// Checks what is proposed and chosen: valid values, one value for each proposal, one effect for each write.
+import { MAINTENANCE_KEY } from "../../machine/run/call.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { Effect } from "../../node/ports.ts";
+import { footprintOf } from "../../node/replication/footprint.ts";
+import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
+import type { Entry } from "../../store/entry.ts";
+import { excerptOf } from "../../store/limits.ts";
+import type { Violation } from "../world/events.ts";
+import { getOrInsert } from "../world/get_or_insert.ts";
+import type { Checker, Witness } from "./checker.ts";
+import { textOf } from "./true_chain.ts";
+
+/** Validity: only proposed values are chosen, and no two conditional writes to a key share a fencing token. */
+export class ValidityChecker implements Checker {
+  #proposed = new Set<string>();
+
+  proposed(value: string): void {
+    this.#proposed.add(value);
+    // An entry has only the start of a report whose results were folded into it.
+    if (value.startsWith('[".actions.finish"')) this.#proposed.add(excerptOf(value));
+  }
+
+  requested(request: ClientRequest): void {
+    if (request.operation === "propose" && request.update.value !== null) this.proposed(request.update.value);
+  }
+
+  announced({ name }: Witness, effect: Effect): Violation | null {
+    if (effect.kind !== "chosen") return null;
+    const fenced = new Set<string>();
+    for (const { update, applied, isNew } of effect.results) {
+      const { written, isConditional } = footprintOf(update);
+      const shared = written.find((key) => fenced.has(key));
+      if (shared !== undefined && applied && isNew) {
+        const shownKey = JSON.stringify(shared);
+        const message = `instance ${effect.instanceNumber} writes ${shownKey} again after a conditional write`;
+        return { kind: "validity", message };
+      }
+      if (isConditional) { for (const key of written) fenced.add(key); }
+    }
+    const unproposed = effect.entry.updates?.find(({ value, timer }) =>
+      value !== null && !timer && !this.#proposed.has(value)
+    );
+    if (unproposed === undefined) return null;
+    const value = JSON.stringify(unproposed.value);
+    const message =
+      `node ${name} says that instance ${effect.instanceNumber} chose ${value}, which nobody has proposed`;
+    return { kind: "validity", message };
+  }
+}
+
+/** A proposal has one value: no ID is used for two values in an instance. */
+export class ProposalChecker implements Checker {
+  #values = new Map<string, string>();
+
+  sent(_name: string, message: PeerMessage): Violation | null {
+    if (message.type !== "accept") return null;
+    return this.#compare(message.instanceNumber, message.proposalId, message.value);
+  }
+
+  /** Compares a value that was accepted but not announced. */
+  survived(_name: string, { instanceNumber, acceptor: { acceptedId, acceptedValue } }: NodeState): Violation | null {
+    if (acceptedId === null || acceptedValue === null) return null;
+    return this.#compare(instanceNumber, acceptedId, acceptedValue);
+  }
+
+  #compare(instanceNumber: number, proposalId: ProposalId, entry: Entry): Violation | null {
+    const id = formatProposalId(proposalId);
+    const value = textOf(entry);
+    const before = getOrInsert(this.#values, `${instanceNumber} ${id}`, () => value);
+    if (before === value) return null;
+    const message = `proposal ${id} of instance ${instanceNumber} stands for two values, ${before} and ${value}`;
+    return { kind: "proposals", message };
+  }
+}
+
+/**
+ * No write is applied in two instances. Writes are identified by their values, which the default workload keeps unique.
+ */
+export class ExactlyOnceChecker implements Checker {
+  #instanceOfWrite = new Map<string, number>();
+
+  /** With `repeats`, values need not be unique, and writes are identified by session and sequence number. */
+  constructor(readonly repeats = false) {}
+
+  /** Compares the new values of an instance with earlier ones. A repeated update must have no effect. */
+  announced(_witness: Witness, effect: Effect): Violation | null {
+    if (effect.kind !== "chosen") return null;
+    const { instanceNumber, results } = effect;
+    for (const { update: { value, session, timer }, applied, isNew } of results) {
+      if (!applied || !isNew || value === null || timer === MAINTENANCE_KEY) continue;
+      const write = timer ?? (this.repeats ? String(session) : value);
+      const before = this.#instanceOfWrite.get(write) ?? instanceNumber;
+      this.#instanceOfWrite.set(write, before);
+      if (before === instanceNumber) continue;
+      const written = JSON.stringify(value);
+      const message = `${written} was written once, but instances ${before} and ${instanceNumber} both apply it`;
+      return { kind: "exactly-once", message };
+    }
+    return null;
+  }
+}
+
+/** Compares every final outcome that a node sends with the chain, whether or not a client receives it. */
+export class OutcomeChecker implements Checker {
+  /** The session tag of each request for an update. */
+  readonly #tags = new Map<string, string>();
+  /**
+   * By tag: the instance that applied the update, or `null` if it failed there or was refused for good, and who says
+   * so.
+   */
+  readonly #outcomes = new Map<string, { readonly appliedAt: number | null; readonly source: string }>();
+
+  requested(request: ClientRequest): void {
+    if (request.operation === "propose") this.#tags.set(request.requestId, String(request.update.session));
+  }
+
+  announced(_witness: Witness, effect: Effect): Violation | null {
+    if (effect.kind !== "chosen") return null;
+    const { instanceNumber, results } = effect;
+    for (const { update, applied, isNew, expired } of results) {
+      if (!isNew || expired) continue;
+      const violation = this.#compare(String(update.session), applied ? instanceNumber : null, "the chain");
+      if (violation !== null) return violation;
+    }
+    return null;
+  }
+
+  answered(response: ClientResponse): Violation | null {
+    const tag = this.#tags.get(response.requestId);
+    if (tag === undefined || response.result !== "proposed" || response.outcome === "unknown") return null;
+    return this.#compare(tag, response.outcome === "chosen" ? response.instanceNumber : null, `node ${response.node}`);
+  }
+
+  #compare(tag: string, appliedAt: number | null, source: string): Violation | null {
+    const earlier = this.#outcomes.get(tag);
+    if (earlier === undefined) this.#outcomes.set(tag, { appliedAt, source });
+    if (earlier === undefined || earlier.appliedAt === appliedAt) return null;
+    // The exactly-once checker reports a chain that contradicts itself.
+    if (source === "the chain" && earlier.source === source) return null;
+    const says = (at: number | null) => at === null ? "not chosen" : `chosen in instance ${at}`;
+    return {
+      kind: "linearizability",
+      rule: "a final outcome is true",
+      message: `update ${tag} is ${says(earlier.appliedAt)} according to ${earlier.source}, ` +
+        `and ${says(appliedAt)} according to ${source}`,
+    };
+  }
+}
