@@ -6,7 +6,6 @@ import { SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS, wholeUpdateBytes } from "./re
 import { admit, route } from "./inbound.ts";
 import { instanceAfter } from "../protocol/instance_numbers.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
-import { isSync } from "../protocol/sync.ts";
 import type { NodeState } from "./node_state.ts";
 import type { TimerName } from "./outbox.ts";
 import type { Effect, Input } from "./ports.ts";
@@ -146,7 +145,7 @@ export class Chain extends Parts {
       if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
       return super.receive(from, message);
     }
-    if (isSync(message, "heartbeat")) this.entrySize.heard(from, message.instanceNumber);
+    if (message.type === "hello") this.entrySize.heard(from, message.instanceNumber);
     if ("decidedId" in message) this.learnFromPeer(from, message);
     route(this, from, message);
   }

@@ -15,8 +15,9 @@ export interface Steppable {
 /** The effect loop for a `Chain`, whose state file has more fields. */
 export class EffectLoop extends BaseEffectLoop<NodeState> {
   /** Restore the node first. Its state must be the one in the store. */
-  constructor(override readonly node: Steppable, override readonly store: Store, override readonly outside: Outside) {
-    super(node, store, outside);
+  constructor(node: Steppable, override readonly store: Store, override readonly outside: Outside) {
+    const takeEffects = () => sendForwards(node.takeEffects(), outside);
+    super({ step: node.step.bind(node), save: node.save.bind(node), takeEffects }, store, outside);
   }
 
   /** Queues inputs, and processes them unless a save is under way. */
@@ -28,4 +29,18 @@ export class EffectLoop extends BaseEffectLoop<NodeState> {
   protected override isSame(a: NodeState, b: NodeState): boolean {
     return sameState(a, b);
   }
+}
+
+/**
+ * Sends the forwards that need no save, and returns the other effects. The base loop would save for them, because it
+ * exempts only a `sync`.
+ */
+function sendForwards(effects: Effect[], outside: Outside): Effect[] {
+  let rest = effects;
+  for (const effect of effects) {
+    if (effect.kind !== "send" || !effect.beforeSave || effect.message.type !== "forward") continue;
+    outside.send(effect.to, effect.message);
+    rest = rest.filter((other) => other !== effect);
+  }
+  return rest;
 }

@@ -1,13 +1,12 @@
 // Filters incoming peer messages, and routes those that are not part of Paxos.
 import type { Parts } from "./parts.ts";
-import type { ChainMessage, PeerMessage, SyncMessage } from "../protocol/messages.ts";
-import type { PositionMessage, PositionRequestMessage } from "../protocol/positions.ts";
-import { classifySync, isSync } from "../protocol/sync.ts";
+import type { ChainMessage, PeerMessage } from "../protocol/messages.ts";
+import type { ExtensionRequestMessage, PositionMessage } from "../protocol/positions.ts";
 
 /** Hooks for the polls that extend a lease. An override of `receive` would lengthen the path of every vote. */
 interface PollHooks {
   /** Returns whether it has answered the request. */
-  confirmExtension?(from: string, message: PositionRequestMessage): boolean;
+  confirmExtension?(from: string, message: ExtensionRequestMessage): boolean;
   positionHeard?(from: string, message: PositionMessage): void;
 }
 
@@ -25,11 +24,11 @@ export function admit(node: Parts, from: string, received: PeerMessage): PeerMes
 /** Handles the messages of a transfer. Returns the message for the other parts, if there is one. */
 function screen(node: Parts, from: string, message: PeerMessage): PeerMessage | null {
   if (!node.stateChecksums.allows(message)) return null;
-  if (isSync(message, "fetch")) {
-    node.donor.receiveFetch(from, message.fetch);
+  if (message.type === "fetch") {
+    node.donor.receiveFetch(from, message);
     return null;
   }
-  if (isSync(message, "piece")) {
+  if (message.type === "slice") {
     node.transfer.receiveSlice(from, message);
     return null;
   }
@@ -41,36 +40,30 @@ function screen(node: Parts, from: string, message: PeerMessage): PeerMessage | 
 export function route(node: Parts & PollHooks, from: string, message: Exclude<PeerMessage, ChainMessage>): void {
   switch (message.type) {
     case "sync":
-      return routeSync(node, from, message);
+    case "forward": // `StableLeader` takes it earlier. Without that strategy, it only shows a position.
+      return node.comparePositions(from, message.instanceNumber);
+    case "hello":
+      node.heartbeats.receive(from, message.hello);
+      return node.bootstrap.review();
+    case "slow_run":
+    case "overlong":
+      return node.runtime.receive(message);
     case "snapshot":
       return node.catchUp(from, message);
     case "join":
       return node.voter.receiveJoin(from, message);
     case "position_request":
-      if (node.confirmExtension?.(from, message)) return;
       return node.polls.receiveRequest(from, message);
+    case "extension_request":
+      if (node.confirmExtension?.(from, message)) return;
+      return node.polls.receiveProbe(from);
+    case "probe":
+    case "ticket_request": // `LeadershipTransfer` takes it earlier.
+      return node.polls.receiveProbe(from);
     case "position":
       node.polls.receiveAnswer(from, message);
       node.quorumCheck.receivePosition(from, message);
       node.positionHeard?.(from, message);
       return node.clients.redirectAll();
-  }
-}
-
-function routeSync(node: Parts, from: string, message: SyncMessage): void {
-  const { kind, sync } = classifySync(message);
-  switch (kind) {
-    case "heartbeat":
-      node.heartbeats.receive(from, sync.hello);
-      return node.bootstrap.review();
-    case "run":
-      return node.runtime.receive({ run: sync.run });
-    case "overlong":
-      return node.runtime.receive({ overlong: sync.overlong });
-    default:
-      // `Chain.receive` has already learned a decision. `StableLeader`, `screen`, `Identity` and `FlowControl` take the
-      // other kinds earlier. One that gets here, as a forward does in a node without that strategy, is only a position.
-      kind satisfies "position" | "decision" | "forward" | "fetch" | "piece" | "successor" | "flow";
-      return node.comparePositions(from, sync.instanceNumber);
   }
 }

@@ -1,4 +1,5 @@
-// The fields of flow control. They travel in `sync` messages, which never reach the node.
+// The messages of flow control. They never reach the node.
+import type { Typed } from "../paxos/chain/messages.ts";
 
 /**
  * What a stream carries: a large update, an accept or a promise, a slice of the store, or any other message.
@@ -12,7 +13,7 @@ export type StreamKind = "update" | "proposal" | "slice" | "message";
  *
  * @internal
  */
-export interface Chunk {
+export interface Chunk extends Typed<"chunk"> {
   readonly id: string;
   readonly kind: StreamKind;
   readonly length: number;
@@ -30,20 +31,33 @@ export interface Chunk {
  *
  * @internal
  */
-export interface Ack extends Pick<Chunk, "id" | "offset" | "sentAtMs" | "tcp"> {
+export interface Ack extends Typed<"ack">, Pick<Chunk, "id" | "offset" | "sentAtMs" | "tcp"> {
   readonly upTo: number;
 }
 
 /**
- * One of these is set.
+ * A message that has IDs in place of its large updates.
  *
  * @internal
  */
-export interface Flow {
-  readonly chunk?: Chunk;
-  readonly ack?: Ack;
-  /** A message that has IDs in place of its large updates. It is validated once they are filled in. */
-  readonly abridged?: unknown;
-  /** The ID of an update that the sender lacks. */
-  readonly wants?: string;
+export interface Abridged extends Typed<"abridged"> {
+  /** It is validated once the updates are filled in. */
+  readonly content: unknown;
+}
+
+/**
+ * Asks for a large update that the sender lacks.
+ *
+ * @internal
+ */
+export interface Wants extends Typed<"wants"> {
+  readonly id: string;
+}
+
+/** @internal */
+export type FlowMessage = Chunk | Ack | Abridged | Wants;
+
+export function isFlowMessage(message: Typed): message is FlowMessage {
+  const { type } = message;
+  return type === "chunk" || type === "ack" || type === "abridged" || type === "wants";
 }

@@ -1,12 +1,11 @@
 // Describes messages, and the entries and values in them, in words.
 import type { Entry } from "../store/entry.ts";
 import { describeKey, describeParts, describeUpdate, formatCommand } from "../store/entry_text.ts";
-import type { Fetch, LeaseView, PeerMessage, Place, Slice, SnapshotMessage, SyncMessage } from "./messages.ts";
+import type { FetchMessage, LeaseView, PeerMessage, Place, Slice, SnapshotMessage } from "./messages.ts";
 import type { ClientRequest, ClientResult } from "./requests.ts";
 import type { Command } from "../store/state_machine.ts";
 import type { Row } from "../store/steps.ts";
 import { formatProposalId, type ProposalId } from "../paxos/instance/proposal_id.ts";
-import { classifySync } from "./sync.ts";
 
 /** The longest value that is shown whole, in characters. */
 const MAX_VALUE_LENGTH = 24;
@@ -43,40 +42,30 @@ export function describeMessage(message: PeerMessage, write = describeWrite): st
     case "snapshot":
       return `snapshot of @${message.instanceNumber}, ${describeSnapshot(message)}${describeLease(message.lease)}`;
     case "sync":
-      return describeSync(message, write);
+      return `sync, is at @${message.instanceNumber}${describeDecided(message)}`;
+    case "fetch":
+      return describeFetch(message);
+    case "slice":
+      return `slice, ${describeSlice(message.slice)}`;
+    case "forward":
+      return `forwards ${message.removal ? `the removal of ${message.removal.name}` : describeEntry(message, write)}`;
     case "join":
       if (message.for !== undefined) return `forwards the request to admit ${message.for.name}`;
       return message.instead === null ? "asks for a snapshot" : "asks for a snapshot and admission";
     case "position_request":
-      if (message.extension !== undefined) return "poll to extend the lease";
-      return message.wantsTicket ? "poll for a successor" : "poll";
+    case "probe":
+      return "poll";
+    case "ticket_request":
+      return "poll for a successor";
+    case "extension_request":
+      return "poll to extend the lease";
     case "position": {
       const { instanceNumber, voter, hasAccepted } = message;
       const accepted = hasAccepted ? "something" : "none";
       return `poll answer: is at @${instanceNumber}${voter === null ? ", no vote" : ""}, accepted ${accepted}`;
     }
-  }
-}
-
-function describeSync(message: SyncMessage, write: typeof describeWrite): string {
-  const { kind, sync } = classifySync(message);
-  switch (kind) {
-    case "fetch":
-      return describeFetch(sync.fetch);
-    case "piece":
-      return `slice, ${describeSlice(sync.piece.slice)}`;
-    case "heartbeat":
-      return "hello";
-    case "flow":
-      return `flow control: ${Object.keys(sync.flow)}`;
-    case "forward":
-      return `forwards ${sync.removal ? `the removal of ${sync.removal.name}` : describeEntry(sync, write)}`;
-    case "position":
-    case "decision":
-    case "run":
-    case "overlong":
-    case "successor":
-      return `sync, is at @${sync.instanceNumber}${describeDecided(sync)}`;
+    default:
+      return message.type.replace("_", " ");
   }
 }
 
@@ -174,7 +163,7 @@ function describeSnapshot({ snapshot: { digest, machine }, slice }: SnapshotMess
   return `${counted(digest.keys, "key")} in all${slice === undefined ? "" : `, ${describeSlice(slice)}`}`;
 }
 
-function describeFetch({ since, cursor }: Fetch): string {
+function describeFetch({ since, cursor }: FetchMessage): string {
   return `fetch ${since === null ? "the store" : `changes from @${since}`}` +
     (cursor ? ` and the page at ${describeValue(cursor.slice(1))}` : "");
 }

@@ -4,9 +4,9 @@ import type { Snapshot } from "../store/snapshot.ts";
 import type { Cursor, Digest, InstanceChanges, Page } from "../store/rows/changes.ts";
 import type { Entry, Holder, Output, Update } from "../store/entry.ts";
 import type { BasePosition, Typed } from "../paxos/chain/messages.ts";
-import type { Flow } from "./chunks.ts";
+import type { FlowMessage } from "./chunks.ts";
 import type { Hello } from "./heartbeat.ts";
-import type { PositionMessage, PositionRequestMessage } from "./positions.ts";
+import type { PollMessage } from "./positions.ts";
 import type { Successor } from "./successor.ts";
 
 export type * from "./heartbeat.ts";
@@ -21,6 +21,8 @@ export interface Place extends BasePosition {
   readonly ticket?: number;
   /** In a vote under load: the sender has no clients, so it may get its accepts late and in bursts. */
   readonly mayLag?: boolean;
+  /** In an accept: its proposer has skipped phase 1, and is the only one that needs the votes. */
+  readonly skipsPrepare?: boolean;
   /** In an accept: the followers whose clients wait for it, and which therefore count the votes too. */
   readonly learners?: readonly string[];
 }
@@ -29,63 +31,78 @@ export interface Place extends BasePosition {
 export type ChainMessage = PaxosMessage<Entry> & Place;
 
 /**
- * Without optional fields, tells a peer which instance the sender has reached, so that the one that is behind can catch
- * up. Most of those fields make it another kind of message, such as a heartbeat. `sync.ts` lists the kinds.
+ * Tells a peer which instance the sender has reached, so that the one that is behind can catch up. With `decidedId`, a
+ * peer that has accepted that proposal learns the decision.
  */
-export interface SyncMessage extends Typed<"sync">, Place {
-  /** Makes the message a heartbeat. */
-  readonly hello?: Hello;
-  /** Updates that the sender asks the receiver to propose. */
-  readonly updates?: readonly Update[];
-  /** With `updates`: a removal of a member that the sender asks the receiver to check and propose. */
+export interface SyncMessage extends Typed<"sync">, BasePosition {}
+
+/**
+ * A message with the sender's current instance.
+ *
+ * @internal
+ */
+export interface Positioned<Type extends string> extends Typed<Type> {
+  readonly instanceNumber: number;
+}
+
+/**
+ * A heartbeat. It shows that the sender is alive, and reports its configuration.
+ *
+ * @internal
+ */
+export interface HelloMessage extends Positioned<"hello"> {
+  readonly hello: Hello;
+  /** Whether the sender's host has flow control. A program's own host may have none. */
+  readonly takesChunks?: boolean;
+}
+
+/**
+ * An operator's request that a follower forwards to its leader.
+ *
+ * @internal
+ */
+export interface ForwardedChange {
   readonly removal?: { readonly name: string; readonly instead: string; readonly force: boolean };
-  /** With `updates`: a skip that the sender asks the receiver to propose. */
   readonly skipTo?: number;
-  /** With `updates`: asks a follower to pass the message on to its leader. */
+}
+
+/**
+ * Asks the leader to propose updates, a change, or both.
+ *
+ * @internal
+ */
+export interface ForwardMessage extends Positioned<"forward">, ForwardedChange {
+  readonly updates: readonly Update[];
+  /** Asks a follower to pass the message on to its leader. */
   readonly relay?: boolean;
-  /**
-   * Commands that took the sender long to run.
-   *
-   * @internal
-   */
-  readonly run?: CommandRun;
-  /**
-   * A call that the sender has stopped at the time limit.
-   *
-   * @internal
-   */
-  readonly overlong?: Overlong;
-  /**
-   * In a reply to another cluster: the clusters that the sender's has replaced in a recovery.
-   *
-   * @internal
-   */
+}
+
+/**
+ * Shares the outputs of commands that took the sender long to run. A run without outputs gives up its reservation.
+ *
+ * @internal
+ */
+export interface SlowRunMessage extends Positioned<"slow_run"> {
+  readonly run: CommandRun;
+}
+
+/**
+ * Warns the peers of a call that the sender has stopped at the time limit.
+ *
+ * @internal
+ */
+export interface OverlongMessage extends Positioned<"overlong"> {
+  readonly overlong: Overlong;
+}
+
+/**
+ * Answers a node of another cluster or mode, so that it notices the conflict. It gets no reply.
+ *
+ * @internal
+ */
+export interface ConflictMessage extends Typed<"conflict"> {
+  /** Set if the sender's cluster has replaced others in a recovery. */
   readonly successor?: Successor;
-  /**
-   * Asks for a piece of the store.
-   *
-   * @internal
-   */
-  readonly fetch?: Fetch;
-  /**
-   * Answers `fetch` with a slice that is not the last, and the size of the whole store.
-   *
-   * @internal
-   */
-  readonly piece?: { readonly slice: Slice; readonly size: Digest };
-  /**
-   * With `fetch` and most heartbeats: set if the sender has flow control. With `fetch`, it lists the large updates that
-   * have arrived.
-   *
-   * @internal
-   */
-  readonly has?: readonly string[];
-  /**
-   * Makes it a message of flow control, which only such peers get.
-   *
-   * @internal
-   */
-  readonly flow?: Flow;
 }
 
 /**
@@ -156,7 +173,7 @@ export interface Slice {
  *
  * @internal
  */
-export interface Fetch {
+export interface FetchMessage extends Positioned<"fetch"> {
   /** The ID of the cluster, to which the sender may not belong yet. */
   readonly of: string;
   /** The first instance whose changes the sender lacks; `null` if it has nothing yet. */
@@ -165,6 +182,19 @@ export interface Fetch {
   readonly cursor: Cursor | null;
   /** The value that the final snapshot must have as its `answers`. */
   readonly answers: string | null;
+  /** Added by flow control: the IDs of the large updates that the sender has. */
+  readonly has?: readonly string[];
+}
+
+/**
+ * Answers a `fetch` with a slice that is not the last.
+ *
+ * @internal
+ */
+export interface SliceMessage extends Positioned<"slice"> {
+  readonly slice: Slice;
+  /** The size of the whole store. */
+  readonly size: Digest;
 }
 
 /** A node that requests admission. */
@@ -193,9 +223,16 @@ export type PeerMessage =
     | ChainMessage
     | SyncMessage
     | SnapshotMessage
+    | FetchMessage
+    | SliceMessage
+    | HelloMessage
     | JoinMessage
-    | PositionRequestMessage
-    | PositionMessage
+    | ConflictMessage
+    | ForwardMessage
+    | SlowRunMessage
+    | OverlongMessage
+    | PollMessage
+    | FlowMessage
   )
   & {
     /** The ID of the sender's cluster, once it has one. `Outbox` adds it. */

@@ -1,16 +1,22 @@
-// The messages of a poll.
+// The requests that a node answers with its position.
 import type { Typed } from "../paxos/chain/messages.ts";
 
 /** Asks a node for its position. */
 export interface PositionRequestMessage extends Typed<"position_request"> {
   /** A number that identifies the poll. */
   readonly poll: number;
-  /** Whether the sender is a master that is shutting down and needs a successor. */
-  readonly wantsTicket?: boolean;
-  /**
-   * From an idle master: asks a receiver at this instance to count the lease from now.
-   */
-  readonly extension?: { readonly instanceNumber: number; readonly number: number };
+  /** Set if the poll only checks the cluster's health, so that the text logs can leave it out. */
+  readonly isRoutine?: boolean;
+}
+
+/**
+ * From an idle master: asks a receiver that is at the instance `idleAt` to count the lease from now.
+ *
+ * @internal
+ */
+export interface ExtensionRequestMessage extends Typed<"extension_request"> {
+  readonly idleAt: number;
+  readonly number: number;
 }
 
 /** The position of a node. */
@@ -27,33 +33,24 @@ export interface Position {
 
 /** Answers a request for the position. */
 export interface PositionMessage extends Position, Typed<"position"> {
-  /** The number of the poll. */
-  readonly poll: number;
-  /** For a leadership transfer: a nonce whose issue time the sender records. */
+  /** In the answer to a `position_request`: the number of the poll. */
+  readonly poll?: number;
+  /** Repeated from that request. */
+  readonly isRoutine?: boolean;
+  /** In the answer to a `ticket_request`: a nonce whose issue time the sender records. */
   readonly ticket?: number;
-  /** The number of the extension that the sender confirms. */
+  /** In the answer to an `extension_request`: its number, if the sender confirms it. */
   readonly extended?: number;
 }
 
-// Poll numbers. A node echoes the number in its answer, so the number also says what a poll is for.
-
 /**
- * The number of a request whose answers `Polls` does not collect. By itself, it tests whether a peer is reachable. With
- * `wantsTicket` it prepares a leadership transfer, and with `extension` it extends a lease.
+ * A `probe` tests whether a peer is reachable. With a `ticket_request`, a master looks for a successor.
+ *
+ * @internal
  */
-export const UNTRACKED_POLL = 0;
-
-/** Ordinary polls count up from a random number below this one, which is far below the special numbers. */
-export const POLL_START_RANGE: number = 2 ** 40;
-
-/** Added to the number of a poll for a status request or a `LIVE_CHECK`, so that the text logs can leave it out. */
-export const STATUS_POLLS: number = 2 ** 44;
-
-/** What the number of a poll says about its purpose. */
-export type PollKind = "untracked" | "ordinary" | "status";
-
-/** Returns the kind of poll that a request or an answer belongs to. */
-export function classifyPoll({ poll }: PositionRequestMessage | PositionMessage): PollKind {
-  if (poll === UNTRACKED_POLL) return "untracked";
-  return poll < STATUS_POLLS ? "ordinary" : "status";
-}
+export type PollMessage =
+  | PositionRequestMessage
+  | Typed<"probe">
+  | Typed<"ticket_request">
+  | ExtensionRequestMessage
+  | PositionMessage;

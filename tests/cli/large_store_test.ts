@@ -41,8 +41,8 @@ Deno.test("a member that receives the store shows its progress, is not ready, an
   const messages = new Map<string, PeerMessage>();
   let isHeld = true;
   cluster.isLost = (_from, _to, message) => {
-    messages.set(`${message.type} ${"slice" in message || "piece" in message}`, message);
-    return isHeld && "fetch" in message;
+    messages.set(`${message.type} ${"slice" in message || message.type === "slice"}`, message);
+    return isHeld && message.type === "fetch";
   };
   const node = cluster.node("C");
   assert(cluster.runUntil(() => node.transfer.report !== null && node.health.isInTouch));
@@ -76,7 +76,7 @@ Deno.test("a member that receives the store shows its progress, is not ready, an
 
 Deno.test("a wiped member does not call its peers unreachable while it receives the store", () => {
   const cluster = withWipedNode();
-  cluster.isLost = (_from, _to, message) => "fetch" in message;
+  cluster.isLost = (_from, _to, message) => message.type === "fetch";
   cluster.start("C");
   const changes: string[] = [];
   const log = new ClusterLog(cluster.node("C"), (change) => changes.push(change));
@@ -133,7 +133,7 @@ Deno.test("an empty node sends clients elsewhere, blames no peer as its transfer
   cluster.run(100);
   assertMatch(JSON.stringify(write), /has not joined its cluster yet/);
 
-  cluster.isLost = (_from, _to, message) => "fetch" in message;
+  cluster.isLost = (_from, _to, message) => message.type === "fetch";
   cluster.run(5000);
   const node = cluster.node("C");
   cluster.isLost = (from, _to, { type }) => from === "C" && type === "position_request";

@@ -20,7 +20,6 @@ import type { Replicable } from "../../src/machine/program.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { addBallast } from "./ballast.ts";
-import { isFetch } from "../../src/protocol/sync.ts";
 
 type MachineClass = new () => Replicable;
 type Counts = typeof Correct.definition.collections;
@@ -166,7 +165,7 @@ longTest("a storm refills a node in few slices, however many items the machine h
   for (let seed = 0; cursors.size === 0 && seed < 50; seed++) {
     const storm: Storm = new Storm({ seed, forks: [] }, { ...subjectOf(Large), restless: true }, () => {
       for (const { content } of storm.world.inFlight.values()) {
-        if (content.kind !== "peer" || !isFetch(content.message)) continue;
+        if (content.kind !== "peer" || content.message.type !== "fetch") continue;
         for (const cursor of JSON.stringify(content).match(/k_machine\/items[^"]*/) ?? []) cursors.add(cursor);
       }
     });

@@ -1,5 +1,4 @@
 import type { StatusResult } from "../../src/client/client.ts";
-import { heartbeatSync, helloOf } from "../../src/protocol/sync.ts";
 import { decodeState, ownerOf } from "../../src/node/node_state.ts";
 import { decodeDatagram, encodePeerMessage } from "../../src/protocol/wire/datagram.ts";
 import { compareProposalIds } from "../../src/paxos/instance/proposal_id.ts";
@@ -92,14 +91,15 @@ async function confirmState(cluster: Cluster, to: Deno.NetAddr): Promise<void> {
     sockets.defer(() => socket.close());
     receiveAll(socket, (bytes) => {
       const datagram = decodeDatagram(new TextDecoder().decode(bytes));
-      const asked = datagram.kind === "peer" ? helloOf(datagram.message) : undefined;
+      const asked = datagram.kind === "peer" && datagram.message.type === "hello" ? datagram.message.hello : undefined;
       if (asked?.check === undefined) return;
-      const heartbeat = heartbeatSync(7, {
+      const hello = {
         memory: `${from.toLowerCase()}1`,
         asks: false,
         recalls: { memory: asked.memory, progress: null },
         answersCheck: asked.check,
-      });
+      };
+      const heartbeat = { type: "hello", instanceNumber: 7, hello } as const;
       const sender = { cluster: cluster.cluster, from, leaseWindowMs: 0 };
       socket.send(new TextEncoder().encode(encodePeerMessage({ ...heartbeat, clusterId: "x7" }, sender)), to);
     });

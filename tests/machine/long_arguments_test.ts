@@ -1,5 +1,4 @@
 import { collection, machine } from "../../src/machine/machine.ts";
-import { flowOf } from "../../src/protocol/sync.ts";
 import { excerptOf } from "../../src/store/limits.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { afterRun, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
@@ -46,7 +45,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       const leader = cluster.running;
       let streamsAhead = false;
       cluster.isLost = (from, _to, message) => {
-        streamsAhead ||= from === leader && flowOf(message)?.chunk?.kind === "update";
+        streamsAhead ||= from === leader && message.type === "chunk" && message.kind === "update";
         return false;
       };
       const value = add("x".repeat(100_000));

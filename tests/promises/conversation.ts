@@ -34,6 +34,7 @@ export const TRACE = "trace.jsonl";
 const ANSWERS: Readonly<Record<string, readonly string[]>> = {
   join: ["snapshot"],
   sync: ["snapshot"],
+  fetch: ["snapshot"],
   position_request: ["position"],
   prepare: ["promise", "nack", "snapshot"],
   accept: ["accepted", "nack", "snapshot"],

@@ -21,7 +21,6 @@ export function formatMessage(message: PeerMessage): string {
     case "prepare":
       return `prepare${id}${at}${decided(message)}`;
     case "sync":
-      if (message.hello !== undefined) return `hello${at}`;
       return `sync${at}${decided(message)}`;
     case "position":
       return `position${at}, accepted ${message.hasAccepted ? "something" : "nothing"}`;

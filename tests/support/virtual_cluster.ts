@@ -17,7 +17,6 @@ import {
 import { randomId } from "../../src/node/membership/storage_id.ts";
 import type { ReplicatedValue } from "../../src/node/replicated_value.ts";
 import type { ClientRequest, ClientResponse } from "../../src/protocol/requests.ts";
-import { isFetch } from "../../src/protocol/sync.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { EventQueue } from "../../src/sim/world/event_queue.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";
@@ -172,7 +171,7 @@ export class VirtualCluster {
     const outside: Outside = {
       send: (to, message) => {
         this.#whenIdle(name, () => this.#transmit(name, to, message));
-        if (isFetch(message)) changeLog?.advance();
+        if (message.type === "fetch") changeLog?.advance();
       },
       respond: (_to, response) => this.#whenIdle(name, () => this.#respond(response)),
       setTimer: (timer, delayMs, fire) => {

@@ -52,16 +52,19 @@ export class ScriptedProposer {
     this.#clusterId = message.clusterId;
     switch (message.type) {
       case "sync":
+      case "hello":
         this.#checkMonotonic("is at", message.instanceNumber, null);
         this.instanceNumber = message.instanceNumber;
-        if (message.hello?.asks) this.#answerHeartbeat(message.hello);
+        if (message.type === "hello" && message.hello.asks) this.#answerHeartbeat(message.hello);
         return;
       case "snapshot":
         this.instanceNumber = message.instanceNumber;
         return;
-      case "position_request": {
+      case "position_request":
+      case "probe": {
         const { instanceNumber, member: { storageId: voter } } = this;
-        return this.#send({ type: "position", poll: message.poll, instanceNumber, voter, hasAccepted: false });
+        const poll = message.type === "position_request" && { poll: message.poll };
+        return this.#send({ type: "position", ...poll, instanceNumber, voter, hasAccepted: false });
       }
       case "nack":
         this.#number = Math.max(this.#number, message.promisedId?.number ?? 0);
@@ -92,7 +95,7 @@ export class ScriptedProposer {
       recalls: { memory, progress: null },
       ...check !== undefined && { answersCheck: check },
     };
-    this.#send({ type: "sync", instanceNumber: this.instanceNumber, hello });
+    this.#send({ type: "hello", instanceNumber: this.instanceNumber, hello });
   }
 
   /** No other node runs, so a value that the node has accepted earlier need not be adopted. */

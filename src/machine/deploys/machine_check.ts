@@ -27,7 +27,7 @@ export class MachineCheck {
 
   /** Returns whether the message is for this node's state machine. */
   understands(from: string, message: PeerMessage): boolean {
-    if (from === this.node.name || message.type === "sync") return true;
+    if (from === this.node.name || message.type === "sync" || message.type === "hello") return true;
     const mismatch = this.#peerMismatch(from) ??
       (message.type === "snapshot" ? this.#stateMismatch(message.snapshot) : null);
     this.#mismatch = mismatch ?? this.#mismatch;

@@ -1,5 +1,4 @@
-import type { Overlong } from "../../protocol/messages.ts";
-import { overlongSync, type Sync } from "../../protocol/sync.ts";
+import type { Overlong, OverlongMessage, SlowRunMessage } from "../../protocol/messages.ts";
 import { type Call, MAINTENANCE_KEY } from "./call.ts";
 import { TIMER_PREFIX } from "../../store/machine_keys.ts";
 import { type Refusal, RefusalError, REFUSALS } from "../../store/refusals.ts";
@@ -156,7 +155,7 @@ export class TimeLimit {
     const overlong = { id, name, text: REFUSALS.overlong(name, this.#limitMs).text };
     // Add the limit, because the node's clock was frozen during the call.
     this.remember(overlong, this.node.env.now() + this.#limitMs);
-    tellPeers(this.node, overlongSync(this.node.instanceNumber, overlong));
+    tellPeers(this.node, { type: "overlong", instanceNumber: this.node.instanceNumber, overlong });
     // A short pause of the process, or a pause of the whole VM, looks like a slow call, and a timer has no client that
     // would retry it. The timer is therefore deferred for one more try. Running it again at once would outlast its
     // reservation, and the peers would start it too.
@@ -213,6 +212,6 @@ export function throwing(error: unknown): () => never {
 }
 
 /** Broadcasts news about a call. */
-export function tellPeers(node: NodeView, message: Sync<"run"> | Sync<"overlong">): void {
+export function tellPeers(node: NodeView, message: SlowRunMessage | OverlongMessage): void {
   for (const peer of node.peers) node.out.send(peer, message);
 }

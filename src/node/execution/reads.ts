@@ -7,7 +7,6 @@ import { respondToBatch } from "./batch_replies.ts";
 import { redirection, refuse, respond, respondValue } from "./replies.ts";
 import { noteLack } from "../status/recent_refusals.ts";
 import { type ListingNode, respondList } from "./store_replies.ts";
-import { STATUS_POLLS } from "../../protocol/positions.ts";
 
 interface Read {
   readonly asker: Asker;
@@ -82,7 +81,7 @@ export class Reads {
     if (reads.size === 0 || (unsent === null && this.#polls.size >= MAX_POLLS)) return;
     const isRoutine = unsent === null &&
       [...reads].every(({ query }) => typeof query !== "string" && "operation" in query && isLiveCheck(query));
-    const poll = unsent ?? this.node.polls.begin(() => this.review(), isRoutine ? STATUS_POLLS : 0);
+    const poll = unsent ?? this.node.polls.begin(() => this.review(), isRoutine);
     const served = this.#polls.get(poll) ?? new Set();
     for (const read of reads) {
       read.poll = poll;

@@ -22,7 +22,7 @@ export function abridge(message: PeerMessage, large: LargeUpdates, has: readonly
   if (path.at(-1) === "changes") return has.length === 0 ? message : abridgeChanges(message, large, has);
   return mapList<Update>(message, path, (updates) => {
     // An update that was accepted before a restart has no ID yet.
-    if (updates.length === 1 && message.type !== "sync" && large.of(updates[0]!) === undefined) {
+    if (updates.length === 1 && message.type !== "forward" && large.of(updates[0]!) === undefined) {
       const bytes = updateBytes(updates[0]!);
       if (bytes > MAX_DATAGRAM_BYTES) large.intern(updates[0]!, bytes);
     }
@@ -67,19 +67,12 @@ function valueOf(update: Update | undefined, step: number): unknown {
   return Object(update?.steps === undefined ? update : update.steps[step]).value;
 }
 
-const PATHS = {
-  accept: ["value", "updates"],
-  promise: ["acceptedValue", "updates"],
-  snapshot: ["slice", "changes"],
-  piece: ["piece", "slice", "changes"],
-  forward: ["updates"],
-} as const;
-
-/** Returns where a message may have updates or changes. It may be unvalidated, so `classifySync` does not apply. */
+/** Returns where a message, which may be unvalidated, can have updates or changes. */
 function pathIn(message: unknown): readonly string[] {
-  const { type, piece } = Object(message) as { type?: unknown; piece?: unknown };
-  if (type === "accept" || type === "promise" || type === "snapshot") return PATHS[type];
-  return piece === undefined ? PATHS.forward : PATHS.piece;
+  const { type } = Object(message) as { type?: unknown };
+  if (type === "accept") return ["value", "updates"];
+  if (type === "promise") return ["acceptedValue", "updates"];
+  return type === "snapshot" || type === "slice" ? ["slice", "changes"] : ["updates"];
 }
 
 /** Replaces the list at a path, if there is one, and copies only what changes. */

@@ -9,8 +9,8 @@
 // - With a link: a message is first abridged, which replaces its large updates with IDs. If it still exceeds a packet,
 //   `#needsStream` decides whether it becomes a stream. Repetitions of a stream are dropped while it is on its way.
 //
-// A peer gets a link when it sends `has` or a flow message. It loses the link when `has` is missing where it is due
-// (see `reportsFlowControl`).
+// A peer gets a link when it sends `takesChunks`, `has` or a message of flow control. It loses the link with a heartbeat
+// or a fetch that lacks that field.
 //
 // An incoming message is reassembled, expanded and then passed to the node. If an accept or promise for this instance
 // or the next names an unknown update, it is held while the sender is asked for that update.
@@ -25,9 +25,8 @@ import { setBounded } from "../../common/bounded_map.ts";
 import type { Chain } from "../chain.ts";
 import { type Links, SMALL_BYTES } from "../replication/links.ts";
 import { randomId } from "../membership/storage_id.ts";
-import type { Ack, Chunk, Flow, StreamKind } from "../../protocol/chunks.ts";
+import { type Ack, type Chunk, type FlowMessage, isFlowMessage, type StreamKind } from "../../protocol/chunks.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
-import { flowSync, helloOf, isFetch, isSync } from "../../protocol/sync.ts";
 import type { Update } from "../../store/entry.ts";
 import { MAX_DATAGRAM_BYTES, MAX_NAMED, MAX_STREAM_UNITS } from "../../store/limits.ts";
 import { update as updateShape } from "../../protocol/wire/entry_shapes.ts";
@@ -154,9 +153,9 @@ export class FlowControl implements Links {
   // Sending.
 
   send(to: string, given: PeerMessage): void {
-    const message = reportsFlowControl(given)
-      ? { ...given, has: isFetch(given) ? this.#large.undecidedIds : [] }
-      : given;
+    let message = given;
+    if (given.type === "fetch") message = { ...given, has: this.#large.undecidedIds };
+    else if (given.type === "hello" && reportsFlowControl(given)) message = { ...given, takesChunks: true };
     const link = this.#links.get(to);
     if (link === undefined) return this.host.send(to, message);
     // A slice is abridged for its peer.
@@ -164,7 +163,7 @@ export class FlowControl implements Links {
     const content = known?.content ?? abridge(message, this.#large, link.peerHas);
     // The peer's list of updates is used for only one slice, because the peer may restart and lose them.
     if (link.peerHas.length > 0 && classify(message)[0] === "slice") link.peerHas = [];
-    const whole = content === message ? message : this.#wrap({ abridged: content });
+    const whole = content === message ? message : this.#stamp({ type: "abridged", content });
     const bytes = known?.bytes ?? this.host.sizeOf(whole);
     const isStreamed = bytes > PACKET_BYTES && this.#needsStream(to, link, message, bytes);
     if (isStreamed || whole !== message) this.host.report("sent", to, message);
@@ -196,41 +195,49 @@ export class FlowControl implements Links {
     return false;
   }
 
-  #wrap(flow: Flow): PeerMessage {
-    return flowSync(flow, this.node.state.clusterId);
+  /** These messages bypass the `Outbox`, which would add the cluster ID. */
+  #stamp(message: FlowMessage): PeerMessage {
+    const { clusterId } = this.node.state;
+    return clusterId === undefined ? message : { ...message, clusterId };
   }
 
   // Receiving.
 
-  /** Returns the messages for the node. */
-  receive(from: string, message: PeerMessage): readonly PeerMessage[] {
-    if (!isSync(message, "flow")) return [this.#noteSender(from, message)];
-    const { chunk, ack, abridged, wants } = message.flow;
-    if (!this.#links.has(from)) this.#connect(from);
-    if (ack !== undefined) this.#receiveAck(from, ack);
-    const wanted = wants === undefined ? undefined : this.#large.withId(wants);
-    if (wanted !== undefined) {
-      wanted.holders.delete(from);
-      this.#large.sendTo([from], wanted);
+  /** Returns the message for the node, if there is one. */
+  receive(from: string, message: PeerMessage): PeerMessage | null {
+    const link = this.#links.get(from);
+    switch (message.type) {
+      case "chunk": {
+        if (link === undefined) this.#connect(from);
+        const content = this.#receiveChunk(from, message);
+        return content === undefined ? null : this.#expand(from, content);
+      }
+      case "abridged":
+        if (link === undefined) this.#connect(from);
+        return this.#expand(from, message.content);
+      case "ack":
+        this.#receiveAck(from, link ?? this.#connect(from), message);
+        return null;
+      case "wants":
+        if (link === undefined) this.#connect(from);
+        this.#large.resend(from, message.id);
+        return null;
+      case "hello": {
+        if (!reportsFlowControl(message)) break;
+        const nowMs = this.node.env.now();
+        const { echoMs } = message.hello;
+        this.#reassembly.expire(nowMs);
+        if (!message.takesChunks) this.#links.delete(from);
+        else if (link === undefined) this.#connect(from);
+        // Add a millisecond, because the timestamps are rounded.
+        if (echoMs !== undefined) this.#links.get(from)?.heardHeartbeat(nowMs - echoMs + 1);
+        break;
+      }
+      case "fetch":
+        if (message.has === undefined) this.#links.delete(from);
+        else (link ?? this.#connect(from)).peerHas = message.has;
     }
-    const content = chunk === undefined ? abridged : this.#receiveChunk(from, chunk);
-    return content === undefined ? [] : this.#expand(from, content);
-  }
-
-  /** Learns whether the peer has flow control. */
-  #noteSender(from: string, message: PeerMessage): PeerMessage {
     this.#links.get(from)?.heard();
-    if (!reportsFlowControl(message)) return message;
-    const hello = helloOf(message);
-    const nowMs = this.node.env.now();
-    this.#reassembly.expire(nowMs);
-    if (message.has === undefined) this.#links.delete(from);
-    else {
-      const link = this.#links.get(from) ?? this.#connect(from);
-      if (isFetch(message)) link.peerHas = message.has;
-      // Add a millisecond, because the timestamps are rounded.
-      else if (hello?.echoMs !== undefined) link.heardHeartbeat(nowMs - hello.echoMs + 1);
-    }
     return message;
   }
 
@@ -239,10 +246,10 @@ export class FlowControl implements Links {
     const link = this.createLink({
       links: this.#links,
       now: () => env.now(),
-      sizeOf: (chunk) => this.host.sizeOf(this.#wrap({ chunk })),
+      sizeOf: (chunk) => this.host.sizeOf(this.#stamp(chunk)),
       send: (chunk) => {
         this.#activeAtMs = env.now();
-        this.host.send(peer, this.#wrap({ chunk }));
+        this.host.send(peer, this.#stamp(chunk));
       },
     });
     setBounded(this.#links, peer, link);
@@ -255,8 +262,8 @@ export class FlowControl implements Links {
     return new Link(host);
   }
 
-  #receiveAck(from: string, ack: Ack): void {
-    const complete = this.#links.get(from)?.receive(ack);
+  #receiveAck(from: string, link: Link, ack: Ack): void {
+    const complete = link.receive(ack);
     if (complete?.kind !== "update") return;
     this.#large.withId(complete.id)?.holders.add(from);
     this.needsReview = true;
@@ -266,7 +273,7 @@ export class FlowControl implements Links {
   #receiveChunk(from: string, chunk: Chunk): unknown {
     const { id, kind, length, offset, sentAtMs, tcp } = chunk;
     const { upTo, text } = this.#large.withId(id) ? { upTo: length } : this.#reassembly.add(chunk, this.node.env.now());
-    this.host.send(from, this.#wrap({ ack: { id, offset, upTo, sentAtMs, tcp } }));
+    this.host.send(from, this.#stamp({ type: "ack", id, offset, upTo, sentAtMs, tcp }));
     if (kind === "proposal" && length > MAX_DATAGRAM_BYTES && this.node.state.hasMachine) {
       this.#outputsAtMs = upTo < length ? this.node.env.now() : null;
     }
@@ -281,24 +288,24 @@ export class FlowControl implements Links {
   }
 
   /** Fills in the large updates. If one is missing, it holds the message and asks the sender. */
-  #expand(from: string, content: unknown): readonly PeerMessage[] {
+  #expand(from: string, content: unknown): PeerMessage | null {
     const { message, missing } = expand(content, this.#large) as { message: PeerMessage; missing: string[] };
-    if (peerMessage(message) !== null) {
+    if (peerMessage(message) !== null || isFlowMessage(message)) {
       this.host.drop("a message that is malformed, or names a forgotten update");
-      return [];
+      return null;
     }
     const { instanceNumber, peers } = this.node;
-    const isForwarded = isSync(message, "forward");
+    const isForwarded = message.type === "forward";
     const isCurrent = "proposalId" in message && [0, 1].includes(message.instanceNumber - instanceNumber);
     if (missing.length > 0 && (isForwarded || isCurrent) && peers.includes(from)) {
       if (isCurrent) this.#held.set(from, content);
-      for (const wants of missing.slice(0, MAX_NAMED)) this.host.send(from, this.#wrap({ wants }));
+      for (const id of missing.slice(0, MAX_NAMED)) this.host.send(from, this.#stamp({ type: "wants", id }));
     }
     // A forwarded update is sent again later, so it may be missing. An entry or a slice is useless unless it is
     // complete.
-    if (missing.length > 0 && !isForwarded) return [];
+    if (missing.length > 0 && !isForwarded) return null;
     this.host.report("received", from, message);
-    return [this.#noteSender(from, message)];
+    return this.receive(from, message);
   }
 
   // Timeouts.

@@ -62,8 +62,8 @@ export class FlowLoop extends EffectLoop {
     for (const input of inputs) {
       if (input.kind !== "message") passed.push(input);
       else {
-        const { kind, from } = input;
-        for (const message of this.#flow.receive(from, input.message)) passed.push({ kind, from, message });
+        const message = this.#flow.receive(input.from, input.message);
+        if (message !== null) passed.push(message === input.message ? input : { ...input, message });
       }
     }
     super.push(...passed);

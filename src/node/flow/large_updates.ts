@@ -133,6 +133,13 @@ export class LargeUpdates {
     return large;
   }
 
+  /** Answers a peer that lacks an update. */
+  resend(peer: string, id: string): void {
+    const large = this.withId(id);
+    large?.holders.delete(peer);
+    if (large !== undefined) this.sendTo([peer], large);
+  }
+
   /** Starts a stream to each of these peers that needs one. */
   sendTo(peers: readonly string[], { id, update, holders }: LargeUpdate): void {
     let text: string | undefined;

@@ -262,7 +262,7 @@ export class Link {
     const { id = "", kind = "message", text = "" } = this.streams[0] ?? {};
     const sentAtMs = Math.floor(this.host.now());
     if (tcp) this.#probedAtMs = sentAtMs;
-    this.host.send({ id, kind, length: text.length, offset: text.length, text: "", sentAtMs, tcp });
+    this.host.send({ type: "chunk", id, kind, length: text.length, offset: text.length, text: "", sentAtMs, tcp });
   }
 
   #fillWindow(): void {
@@ -297,7 +297,8 @@ export class Link {
     const sentAtMs = Math.floor(this.host.now());
     const tcp = this.#usesTcp;
     for (let units = Math.min(this.chunkUnits, end - offset);;) {
-      const chunk = { id, kind, length: text.length, offset, text: text.slice(offset, offset + units), sentAtMs, tcp };
+      const part = text.slice(offset, offset + units);
+      const chunk: Chunk = { type: "chunk", id, kind, length: text.length, offset, text: part, sentAtMs, tcp };
       const excess = tcp ? 0 : this.host.sizeOf(chunk) - PACKET_BYTES;
       if (excess <= 0 || units === 1) return chunk;
       units = Math.max(units - Math.ceil(excess / MAX_BYTES_PER_UNIT) - TRIM_UNITS, 1);

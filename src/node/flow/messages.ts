@@ -1,7 +1,6 @@
 // What flow control needs to know about the messages of a node.
 import type { StreamKind } from "../../protocol/chunks.ts";
-import type { PeerMessage, Slice } from "../../protocol/messages.ts";
-import { helloOf, isFetch, isSync, type Sync } from "../../protocol/sync.ts";
+import type { HelloMessage, PeerMessage, Slice } from "../../protocol/messages.ts";
 
 /** Returns a message's kind of stream, and a key that it shares with the messages that repeat it. */
 export function classify(message: PeerMessage): readonly [kind: StreamKind, key: string] {
@@ -13,9 +12,11 @@ export function classify(message: PeerMessage): readonly [kind: StreamKind, key:
     const { slice, answers } = message;
     return slice === undefined ? ["message", `snapshot ${answers}`] : ["slice", keyOfSlice(slice, answers)];
   }
-  if (isSync(message, "piece")) return ["slice", keyOfSlice(message.piece.slice, null)];
-  if (isSync(message, "run")) return ["message", `run ${message.run.instanceNumber}`];
-  if (isSync(message, "forward")) return ["message", `sync ${message.updates[0]?.session} ${message.updates.length}`];
+  if (message.type === "slice") return ["slice", keyOfSlice(message.slice, null)];
+  if (message.type === "slow_run") return ["message", `run ${message.run.instanceNumber}`];
+  if (message.type === "forward") {
+    return ["message", `forward ${message.updates[0]?.session} ${message.updates.length}`];
+  }
   return ["message", message.type];
 }
 
@@ -24,9 +25,10 @@ function keyOfSlice({ page, since }: Slice, answers: string | null): string {
   return JSON.stringify([page?.cursor ?? since, answers]);
 }
 
-/** These messages say whether their sender has flow control. */
-export function reportsFlowControl(message: PeerMessage): message is Sync<"heartbeat"> | Sync<"fetch"> {
-  const hello = helloOf(message);
-  // A joining node has no initial members, and gets no echo until it is admitted.
-  return hello === undefined ? isFetch(message) : hello.echoMs !== undefined || hello.founders === undefined;
+/**
+ * Returns whether a heartbeat says if its sender takes chunks. It does once the echo shows that the peers know each
+ * other. A joining node has no initial members, and gets no echo until it is admitted.
+ */
+export function reportsFlowControl({ hello }: HelloMessage): boolean {
+  return hello.echoMs !== undefined || hello.founders === undefined;
 }

@@ -1,6 +1,5 @@
 import { setBounded } from "../../common/bounded_map.ts";
 import type { Hello } from "../../protocol/messages.ts";
-import { heartbeatSync } from "../../protocol/sync.ts";
 import { RoundTrips } from "./round_trips.ts";
 import { SaveTimes } from "./save_times.ts";
 import type { Context } from "../context.ts";
@@ -161,6 +160,6 @@ export class Heartbeats {
   #send(name: string, pauseMs: number, asks = false): void {
     const { instanceNumber, env, out } = this.node;
     this.#sent.set(name, { atMs: env.now(), pauseMs });
-    out.send(name, heartbeatSync(instanceNumber, { ...this.helloTo(name), ...(asks && { asks }) }));
+    out.send(name, { type: "hello", instanceNumber, hello: { ...this.helloTo(name), ...(asks && { asks }) } });
   }
 }

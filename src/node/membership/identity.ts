@@ -15,10 +15,9 @@
 // - A node that turns proposes nothing that it was asked for before.
 // - `#foreign` serves only reports and readiness, and never decides whether a message counts.
 import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
-import type { Hello, PeerMessage, SnapshotMessage, SyncMessage } from "../../protocol/messages.ts";
+import type { ConflictMessage, Hello, PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
 import type { ClientAddress } from "../ports.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
-import { FOREIGN_REPLY_INSTANCE, helloOf } from "../../protocol/sync.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "./storage_id.ts";
 import type { Heartbeats } from "./heartbeats.ts";
@@ -69,25 +68,24 @@ export class Identity {
       if (peer?.conflict === "open") peer.conflict = "ended";
       return true;
     }
+    const isPeriodic = type === "sync" || type === "hello";
     if (own === undefined) {
       // A later member may be the only one in reach, and the node's `join` goes only to those in its configuration.
-      if (type === "sync" && !node.options.founders.has(from)) node.peerIsAhead(from);
+      if (isPeriodic && !node.options.founders.has(from)) node.peerIsAhead(from);
       return type === "snapshot";
     }
     if (theirs === undefined) {
       if (type === "join" && message.for === undefined) node.sendSnapshot(from, message.memory);
-      if (type === "sync") node.peerIsBehind(from);
+      if (isPeriodic) node.peerIsBehind(from);
     } else {
       // An applicant that switches clusters may give up a seat, so invite it only if it is likely to be admitted here.
       const invites = type === "join" && (this.#hearsMajority || node.state.members.isVoter(from, message.memory));
       if (invites) node.sendSnapshot(from, message.memory);
       // A peer that is not a member would never learn of the conflict.
-      const isUninformed = type === "sync" && message.instanceNumber !== FOREIGN_REPLY_INSTANCE &&
-        !node.peers.includes(from);
-      if (isUninformed) node.out.send(from, this.reply());
-      if (type === "sync") {
+      if (isPeriodic && !node.peers.includes(from)) node.out.send(from, this.reply());
+      if (isPeriodic || type === "conflict") {
         this.succession.hearForeign(from, theirs, message);
-        this.#record(from, theirs, helloOf(message));
+        this.#record(from, theirs, type === "hello" ? message.hello : undefined);
       }
       node.out.drop(`${type}: of a cluster with another ID`);
     }
@@ -99,7 +97,7 @@ export class Identity {
    *
    * @internal
    */
-  reply(): SyncMessage {
+  reply(): ConflictMessage {
     return this.succession.reply(this.#hearsMajority);
   }
 

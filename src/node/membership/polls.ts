@@ -1,5 +1,4 @@
 import type { Position, PositionMessage, PositionRequestMessage } from "../../protocol/messages.ts";
-import { POLL_START_RANGE } from "../../protocol/positions.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { QuorumCheck } from "./quorum_check.ts";
 import type { Context } from "../context.ts";
@@ -9,11 +8,15 @@ import type { StorageIdentity } from "./storage_id.ts";
  * After this many timeouts, a poll is resent only once per this many, because its peers are down or wait for admission.
  */
 const FAST_ROUNDS = 8;
+/** Polls count up from a random number below this one. */
+const POLL_START_RANGE = 2 ** 40;
 
 /** A request for every member's position in the chain. */
 export interface Poll {
   /** A number that identifies the poll. */
   readonly number: number;
+  /** Whether it only checks the cluster's health, so that the text logs can leave it out. */
+  readonly isRoutine: boolean;
   /** The answers so far, by member. */
   readonly answers: Map<string, Position>;
   /** Called after each answer. */
@@ -45,15 +48,12 @@ export class Polls {
     return { instanceNumber, voter, hasAccepted: paxos.acceptor.acceptedId !== null };
   }
 
-  /**
-   * Begins a poll. Call `end` when you no longer need it. `answered` is called after each answer. `offset` is added to
-   * its number.
-   */
-  begin(answered: () => void, offset = 0): Poll {
+  /** Begins a poll. Call `end` when you no longer need it. `answered` is called after each answer. */
+  begin(answered: () => void, isRoutine = false): Poll {
     // Start at a random number, so that replies to polls from before a restart do not match.
     if (this.#lastNumber === 0) this.#lastNumber = Math.floor(this.node.env.random() * POLL_START_RANGE);
     const answers = new Map<string, Position>();
-    const poll: Poll = { number: offset + ++this.#lastNumber, answers, answered };
+    const poll: Poll = { number: ++this.#lastNumber, isRoutine, answers, answered };
     this.#open.set(poll.number, poll);
     this.#ask(poll);
     if (this.#open.size === 1) this.#setTimer();
@@ -71,13 +71,19 @@ export class Polls {
   }
 
   /** Answers a peer with the position of this node. */
-  receiveRequest(from: string, { poll }: PositionRequestMessage): void {
-    this.node.out.send(from, { type: "position", poll, ...this.position, hasQuorum: this.quorumCheck.hasQuorum });
+  receiveRequest(from: string, { poll, isRoutine }: PositionRequestMessage): void {
+    const { hasQuorum } = this.quorumCheck;
+    this.node.out.send(from, { type: "position", poll, ...this.position, hasQuorum, ...(isRoutine && { isRoutine }) });
+  }
+
+  /** Answers a peer that only needs to know that this node is there. */
+  receiveProbe(from: string): void {
+    this.node.out.send(from, { type: "position", ...this.position, hasQuorum: this.quorumCheck.hasQuorum });
   }
 
   /** Records a reply to an open poll. */
   receiveAnswer(from: string, { poll, instanceNumber, voter, hasAccepted, hasQuorum }: PositionMessage): void {
-    const open = this.#open.get(poll);
+    const open = poll === undefined ? undefined : this.#open.get(poll);
     if (open === undefined) return;
     // A replaced host may still answer. It is behind its successor, whose answer must stand.
     const known = open.answers.get(from);
@@ -104,14 +110,15 @@ export class Polls {
    * Also asks peers that replied as non-voters, which may have been admitted since, and those for which a replaced host
    * replied.
    */
-  #ask({ number, answers }: Poll): void {
+  #ask({ number, answers, isRoutine }: Poll): void {
     const { name: self, peers, out, instanceNumber, state: { members } } = this.node;
     answers.set(self, this.position);
     const open = peers.filter((name) => {
       const { voter = null, instanceNumber: theirs = 0 } = answers.get(name) ?? {};
       return voter === null || (theirs <= instanceNumber && !members.isVoter(name, voter));
     });
-    for (const name of open) out.send(name, { type: "position_request", poll: number });
+    const request = { type: "position_request", poll: number, ...(isRoutine && { isRoutine }) } as const;
+    for (const name of open) out.send(name, request);
     this.quorumCheck.asked(open);
     // The last snapshot request or its reply may have been lost.
     const ahead = peers.filter((name) => !open.includes(name) && answers.get(name)!.instanceNumber > instanceNumber);

@@ -1,6 +1,5 @@
 import type { Heartbeats } from "./heartbeats.ts";
 import type { PeerMessage, Position } from "../../protocol/messages.ts";
-import { UNTRACKED_POLL } from "../../protocol/positions.ts";
 import type { Context } from "../context.ts";
 
 /** Number of unanswered requests after which a peer counts as unreachable. */
@@ -91,7 +90,7 @@ export class QuorumCheck {
   askAgain(): void {
     const { env, out, peers } = this.node;
     if (this.#pauseMs === 0) return;
-    for (const name of peers) out.send(name, { type: "position_request", poll: UNTRACKED_POLL });
+    for (const name of peers) out.send(name, { type: "probe" });
     // Count the probes too, so that clients are not redirected to a peer that has since become unreachable.
     this.asked(peers);
     out.setTimer("reach", this.#pauseMs * (1 + env.random() / 2));

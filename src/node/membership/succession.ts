@@ -1,7 +1,6 @@
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
-import type { Hello, SyncMessage } from "../../protocol/messages.ts";
+import type { ConflictMessage, Hello, HelloMessage, SyncMessage } from "../../protocol/messages.ts";
 import type { Predecessor, Successor } from "../../protocol/successor.ts";
-import { foreignReplySync, helloOf, isSync } from "../../protocol/sync.ts";
 import { setBounded } from "../../common/bounded_map.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "./heartbeats.ts";
@@ -50,24 +49,22 @@ export class Succession {
    * Returns the reply to another cluster. A node that hears no majority claims no members, and so outranks
    * nobody.
    */
-  reply(hearsMajority: boolean): SyncMessage {
+  reply(hearsMajority: boolean): ConflictMessage {
     const { predecessors, own: { address }, node: { peers } } = this;
     const members = hearsMajority ? peers.length + 1 : 0;
-    return foreignReplySync(predecessors.length === 0 ? undefined : { predecessors, address, members });
+    return { type: "conflict", ...(predecessors.length > 0 && { successor: { predecessors, address, members } }) };
   }
 
   /** Handles a message from a node of another cluster. */
-  hearForeign(from: string, clusterId: string, message: SyncMessage): void {
+  hearForeign(from: string, clusterId: string, message: SyncMessage | HelloMessage | ConflictMessage): void {
     const recoveredAt = instanceOf(this.predecessors, clusterId);
-    if (recoveredAt !== undefined) {
-      return this.#compare(
-        from,
-        message.instanceNumber + Number(!!helloOf(message)?.progress?.acceptedId),
-        recoveredAt,
-      );
+    if (message.type !== "conflict") {
+      const hasAccepted = message.type === "hello" && !!message.hello.progress?.acceptedId;
+      if (recoveredAt !== undefined) this.#compare(from, message.instanceNumber + Number(hasAccepted), recoveredAt);
+      return;
     }
-    if (!isSync(message, "successor")) return;
     const { successor } = message;
+    if (successor === undefined || recoveredAt !== undefined) return;
     // A node that was never admitted has nothing to serve, and turns to the new cluster by itself.
     if (!this.own.wasMember || this.#hasEnded || !this.isPeer(from, successor)) return;
     const text = this.reasonToEnd(from, successor);

@@ -21,7 +21,6 @@
 // - A peer's checksums count only if it holds its seat and has not withdrawn.
 import type { Hello, PeerMessage, StateChecksum } from "../../protocol/messages.ts";
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
-import { isSync } from "../../protocol/sync.ts";
 import type { Context } from "../context.ts";
 import type { NodeState } from "../node_state.ts";
 import { checksumText } from "./checksum.ts";
@@ -110,7 +109,7 @@ export class StateChecksums {
   /** Returns whether the message may be sent or received. An outvoted node exchanges only heartbeats and polls. */
   allows(message: PeerMessage): boolean {
     if (this.#outvotedAt === undefined) return true;
-    return message.type === "position" || message.type === "position_request" || isSync(message, "heartbeat");
+    return ["hello", "probe", "position_request", "position"].includes(message.type);
   }
 
   /** Returns the heartbeat fields with the latest checksums, or with the verdict. */

@@ -1,6 +1,5 @@
 import type { TimerName } from "../outbox.ts";
 import { excerptOf, MAX_DATAGRAM_BYTES, MAX_LEASE_BYTES } from "../../store/limits.ts";
-import { STATUS_POLLS } from "../../protocol/positions.ts";
 import type { Poll } from "../membership/polls.ts";
 import type { Asker } from "../replication/pending_updates.ts";
 import { BRIEF_ID, type PeerReport, type StatusResult, type StoreUsage } from "../../protocol/requests.ts";
@@ -89,7 +88,7 @@ export class Health {
 
   #beginPoll(asker: Asker): void {
     const { polls, env, state: { clusterId } } = this.node;
-    const poll = polls.begin(() => this.review(), STATUS_POLLS);
+    const poll = polls.begin(() => this.review(), true);
     this.#pending.set(asker.requestId, { asker, poll, deadlineMs: env.now() + REACH_MS, clusterId });
   }
 

@@ -4,7 +4,6 @@ import type { Entry } from "../../store/entry.ts";
 import type { Chain } from "../chain.ts";
 import type { TimerName } from "../outbox.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
-import { decisionSync } from "../../protocol/sync.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 
 export const ANNOUNCE = "tell";
@@ -36,8 +35,7 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
     #early: (readonly [from: string, accept: ChainMessage])[] = [];
 
     override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
-      // Only an accept that had no prepare carries the previous decision.
-      this.#repliesToProposer = !onlyWithoutPrepare || message.decidedId !== undefined;
+      this.#repliesToProposer = !onlyWithoutPrepare || message.skipsPrepare === true;
       this.#learners = message.learners ?? [];
       super.vote(from, message);
     }
@@ -47,6 +45,13 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       const isEarly = message.type === "accepted" && message.instanceNumber === this.instanceNumber + 1 &&
         sameProposalId(message.proposalId, this.paxos.acceptor.acceptedId);
       return !isEarly && super.isCurrent(from, message);
+    }
+
+    override addressed(message: PaxosMessage<Entry>): ChainMessage {
+      const addressed = super.addressed(message);
+      return message.type === "accept" && this.promisedEarlier
+        ? Object.assign(addressed, { skipsPrepare: true })
+        : addressed;
     }
 
     override broadcast(message: PaxosMessage<Entry>, beforeSave?: boolean): void {
@@ -113,7 +118,7 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       this.#isUnannounced = false;
       this.out.cancelTimer(ANNOUNCE);
       // Like an answer to a client, this needs no save unless the quorum may include an unsaved vote.
-      const message = decisionSync(instanceNumber, decidedId);
+      const message = { type: "sync", instanceNumber, decidedId } as const;
       for (const peer of this.peers) this.out.send(peer, message, this.#isUrgent && !this.out.hasVoted);
     }
   };

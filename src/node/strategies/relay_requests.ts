@@ -1,7 +1,7 @@
 // A node that is cut off from a busy leader in either direction cannot take over, because its prepares reach the others
 // after they have left the instance. So a node that keeps losing instances also asks its peers, in turn, to relay its
 // updates to their leader.
-import { type ForwardedChange, forwardSync } from "../../protocol/sync.ts";
+import type { ForwardedChange } from "../../protocol/messages.ts";
 import type { Chain } from "../chain.ts";
 import type { Entry } from "../../store/entry.ts";
 
@@ -30,8 +30,8 @@ export class RelayRequests {
     const entry = node.nextEntry();
     const change = changeIn(node, entry);
     if (entry?.updates === undefined && change === null) return;
-    const message = forwardSync(instanceNumber, entry?.updates ?? [], change);
-    node.out.send(peers[this.#attempts % peers.length]!, { ...message, relay: true });
+    const message = { type: "forward", instanceNumber, updates: entry?.updates ?? [], ...change, relay: true } as const;
+    node.out.send(peers[this.#attempts % peers.length]!, message);
   }
 
   /** Call this after a decision or a snapshot, with the number of updates that were pending before it. */

@@ -33,8 +33,13 @@ import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
 import type { Chain } from "../chain.ts";
 import type { Outbox, TimerName } from "../outbox.ts";
 import type { Entry, Update } from "../../store/entry.ts";
-import type { ChainMessage, PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
-import { type ForwardedChange, forwardSync, isSync, type Sync } from "../../protocol/sync.ts";
+import type {
+  ChainMessage,
+  ForwardedChange,
+  ForwardMessage,
+  PeerMessage,
+  SnapshotMessage,
+} from "../../protocol/messages.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import { DistinguishedLearner } from "./distinguished_learner.ts";
 import { changeIn, RelayRequests } from "./relay_requests.ts";
@@ -238,7 +243,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (change !== null) this.#changeForwardedAt = instanceNumber;
       // The message reveals no vote, and no peer records its instance as this node's progress.
       const needsNoSave = !this.out.hasVoted && this.decidedId !== null;
-      this.out.send(leader, forwardSync(instanceNumber, updates, change), needsNoSave);
+      this.out.send(leader, { type: "forward", instanceNumber, updates, ...change }, needsNoSave);
       this.#wait();
     }
 
@@ -268,7 +273,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     override receive(from: string, message: PeerMessage): void {
       if (from === this.name) return super.receive(from, message);
-      if (isSync(message, "forward")) return this.#receiveForwarded(from, message);
+      if (message.type === "forward") return this.#receiveForwarded(from, message);
       super.receive(from, message);
       const { proposer, acceptor } = this.paxos;
       // A slow peer's nack is always late. Only a new prepare wins its vote back.
@@ -289,7 +294,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
      */
     override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
       super.vote(from, message);
-      if (from === this.name || message.type !== "accept" || message.decidedId === undefined) return;
+      if (from === this.name || !message.skipsPrepare) return;
       // The leader is alive, so the short wait begins again, until the entry that should have the update.
       const isDue = this.#waitsSinceMs !== null && this.instanceNumber <= this.#waitsSinceInstance + 1;
       if (isDue && from === this.#leader && !this.isUnderLoad()) this.#setForwardTimer();
@@ -299,10 +304,10 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       }
     }
 
-    #receiveForwarded(from: string, { updates, removal, skipTo, relay }: Sync<"forward">): void {
+    #receiveForwarded(from: string, { relay, ...message }: ForwardMessage): void {
+      const { updates, removal, skipTo } = message;
       if (relay && this.#leader !== null) {
-        const change = removal ? { removal } : skipTo === undefined ? null : { skipTo };
-        if (this.#leader !== from) this.out.send(this.#leader, forwardSync(this.instanceNumber, updates, change));
+        if (this.#leader !== from) this.out.send(this.#leader, { ...message, instanceNumber: this.instanceNumber });
         return;
       }
       const untilMs = this.env.now() + this.settings.takeoverMs;

@@ -114,12 +114,6 @@ const hello = recordOf<Hello>("remove", { memory: name, asks: flag }, {
 const streamId = text(64);
 const offset = whole(0, MAX_STREAM_UNITS);
 const echoed = { id: streamId, offset, sentAtMs: clockReading, tcp: flag };
-const flow = openRecord({}, {
-  chunk: openRecord({ ...echoed, kind: oneOf("update", "proposal", "slice", "message"), length: offset, text: text() }),
-  ack: openRecord({ ...echoed, upTo: offset }),
-  abridged: anything,
-  wants: streamId,
-});
 const instance = { instanceNumber: whole() };
 const proposal = { ...instance, proposalId };
 const decided = { decidedId: orNull(proposalId) };
@@ -127,29 +121,34 @@ const decided = { decidedId: orNull(proposalId) };
 const message = (required: Keys, optional?: Keys): Shape => openRecord(required, { ...optional, clusterId: name });
 
 /** Fields that need no shape in every message type: `Place` declares them for more messages than carry them. */
-type Unchecked = "clusterId" | "decidedId" | "ticket" | "mayLag" | "learners";
+type Unchecked = "clusterId" | "decidedId" | "ticket" | "mayLag" | "skipsPrepare" | "learners";
 
 export const peerMessage: Shape = unionOf<PeerMessage, "type", Unchecked>("type", message, {
   prepare: [proposal, decided],
   promise: [{ ...proposal, acceptedId: orNull(proposalId), acceptedValue: orNull(entry) }],
   nack: [{ ...proposal, promisedId: orNull(proposalId) }],
-  accept: [{ ...proposal, value: entry }, { ...decided, ticket: whole(), learners: listOf(name, 64) }],
-  accepted: [proposal, { mayLag: flag }],
-  sync: [instance, {
+  accept: [{ ...proposal, value: entry }, {
     ...decided,
-    updates,
-    run: recordOf<CommandRun>("remove", { ...instance, now: whole(), updates, outputs }),
-    overlong: recordOf<Overlong>("remove", { id: text(), name: text(), text: text() }),
+    ticket: whole(),
+    skipsPrepare: flag,
+    learners: listOf(name, 64),
+  }],
+  accepted: [proposal, { mayLag: flag }],
+  sync: [instance, decided],
+  hello: [{ ...instance, hello }, { takesChunks: flag }],
+  conflict: [{}, { successor: openRecord({ predecessors, address: text(300), members: whole() }) }],
+  forward: [{ ...instance, updates }, {
     relay: flag,
     removal: openRecord({ name, instead: text(100), force: flag }),
     skipTo: whole(0, MAX_SKIP_TO),
-    hello,
-    successor: openRecord({ predecessors, address: text(300), members: whole() }),
-    fetch: openRecord({ of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) }),
-    piece: openRecord({ slice, size: digest }),
-    has: listOf(streamId, MAX_NAMED),
-    flow,
   }],
+  slow_run: [{ ...instance, run: recordOf<CommandRun>("remove", { ...instance, now: whole(), updates, outputs }) }],
+  overlong: [{ ...instance, overlong: recordOf<Overlong>("remove", { id: text(), name: text(), text: text() }) }],
+  fetch: [
+    { ...instance, of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) },
+    { has: listOf(streamId, MAX_NAMED) },
+  ],
+  slice: [{ ...instance, slice, size: digest }],
   snapshot: [{ ...instance, snapshot: wholeOrHead, lease: leaseView, answers: orNull(name) }, {
     hasVote: flag,
     slice,
@@ -158,9 +157,16 @@ export const peerMessage: Shape = unionOf<PeerMessage, "type", Unchecked>("type"
     { memory: name, address: text(300), instead: orNull(text(100)) },
     { ...instance, for: openRecord({ name }) },
   ],
-  position_request: [{ poll: whole() }, { wantsTicket: flag, extension: openRecord({ ...instance, number: whole() }) }],
+  position_request: [{ poll: whole() }, { isRoutine: flag }],
+  probe: [{}],
+  ticket_request: [{}],
+  extension_request: [{ idleAt: whole(), number: whole() }],
   position: [
-    { ...instance, poll: whole(), voter: orNull(name), hasAccepted: flag },
-    { hasQuorum: flag, ticket: whole(), extended: whole() },
+    { ...instance, voter: orNull(name), hasAccepted: flag },
+    { hasQuorum: flag, poll: whole(), isRoutine: flag, ticket: whole(), extended: whole() },
   ],
+  chunk: [{ ...echoed, kind: oneOf("update", "proposal", "slice", "message"), length: offset, text: text() }],
+  ack: [{ ...echoed, upTo: offset }],
+  abridged: [{ content: anything }],
+  wants: [{ id: streamId }],
 });

@@ -28,7 +28,7 @@ import { createSiblingFiles } from "../../system/storage/sibling_files.ts";
 import { statePath, type StateStore } from "../../system/storage/state_store.ts";
 import type { FatalCalls } from "./fatal_calls.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
-import { helloOf, isFetch, isSync } from "../../protocol/sync.ts";
+import { isFlowMessage } from "../../protocol/chunks.ts";
 import { VERSION } from "../../version.ts";
 import { Timers } from "../../system/platform/timers.ts";
 import { StateSaver } from "./state_saver.ts";
@@ -227,11 +227,11 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     node.heartbeats.mixesWith(peer) ||
     // A node's heartbeats count only once it has the cluster ID, so let through the messages by which it gets that ID.
     (message.clusterId !== node.state.clusterId &&
-      (message.type === "join" || message.type === "snapshot" || isFetch(message) || isSync(message, "piece") ||
-        isSync(message, "flow"))) ||
+      (["join", "snapshot", "fetch", "slice"].includes(message.type) || isFlowMessage(message))) ||
     // Heartbeats always pass: they are how two nodes learn whether their modes are compatible. So does the news of a
     // recovery.
-    helloOf(message)?.follows === true || isSync(message, "successor");
+    (message.type === "hello" && message.hello.follows === true) ||
+    (message.type === "conflict" && !!message.successor);
   const disconnected = (client: string) => node.watchers.release(client);
   const messenger = new Messenger({
     socket,

@@ -1,7 +1,7 @@
 import type { RefusedResult } from "../../protocol/responses.ts";
-import type { PeerMessage, SyncMessage } from "../../protocol/messages.ts";
+import type { ConflictMessage, PeerMessage } from "../../protocol/messages.ts";
 import { TCP_ID_SUFFIX } from "../../protocol/requests.ts";
-import { flowOf, FOREIGN_REPLY_INSTANCE, foreignReplySync } from "../../protocol/sync.ts";
+import { isFlowMessage } from "../../protocol/chunks.ts";
 import type { Input } from "../../node/ports.ts";
 import {
   ANY_CLUSTER,
@@ -35,7 +35,7 @@ export interface InboundOptions extends TransportOptions {
   readonly allowsMixedMode?: (peer: string, message: PeerMessage) => boolean;
   readonly clusterId?: () => string | undefined;
   /** Returns the reply to a node of another cluster. */
-  readonly foreignReply?: () => SyncMessage;
+  readonly foreignReply?: () => ConflictMessage;
   readonly log: NodeLog;
 }
 
@@ -46,6 +46,8 @@ const HEARTBEAT_GRACE_MS = 1000;
 
 /** Maximum number of requests in one message. It is more than a datagram can hold. */
 export const MAX_REQUESTS = 2048;
+
+const ANY_MODE: ReadonlySet<string> = new Set(["hello", "conflict", "fetch", "slice"]);
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -139,9 +141,10 @@ export class InboundFilter {
         this.#recordRoute(decoded, origin);
         this.#unknownSinceMs.delete(decoded.from);
         this.options.monitor.onSameProtocol(decoded.from);
-        // Heartbeats are accepted in any mode, so they do not show that a mismatch is resolved.
-        if (decoded.message.type !== "sync") this.options.monitor.onMatch(decoded.from);
-        if (log.showsMessages && !flowOf(decoded.message)) log.received(decoded.from, decoded.message);
+        if (isFlowMessage(decoded.message)) return [{ kind: "message", from: decoded.from, message: decoded.message }];
+        // These are accepted in any mode, so they do not show that a mismatch is resolved.
+        if (!ANY_MODE.has(decoded.message.type)) this.options.monitor.onMatch(decoded.from);
+        if (log.showsMessages) log.received(decoded.from, decoded.message);
         return [{ kind: "message", from: decoded.from, message: decoded.message }];
       case "requests": {
         if (verifiedName !== null && !isClientName(verifiedName)) break;
@@ -188,10 +191,8 @@ export class InboundFilter {
     if (clusterId === undefined || (message.clusterId ?? clusterId) === clusterId || message.type === "join") {
       return this.transport.onPeerMessage(peer, origin);
     }
-    if (message.type !== "sync" || message.instanceNumber === FOREIGN_REPLY_INSTANCE || origin.connection !== null) {
-      return;
-    }
-    const reply = this.options.foreignReply?.() ?? foreignReplySync();
+    if ((message.type !== "sync" && message.type !== "hello") || origin.connection !== null) return;
+    const reply = this.options.foreignReply?.() ?? { type: "conflict" };
     this.#reply(origin.from, peer, { ...reply, clusterId });
   }
 
@@ -209,7 +210,7 @@ export class InboundFilter {
    */
   #reportMismatch({ from: peer, message }: FromPeer, mismatch: string, { from }: Origin): void {
     this.options.monitor.onMismatch(peer, mismatch);
-    if (message.type === "join") this.#reply(from, peer, foreignReplySync());
+    if (message.type === "join") this.#reply(from, peer, { type: "conflict" });
   }
 
   #reply(address: Deno.NetAddr, peer: string, message: PeerMessage): void {

@@ -1,7 +1,7 @@
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { ClientAddress, Input } from "../../node/ports.ts";
 import type { ClientRequest, ClientResponse, ProposedResult } from "../../protocol/requests.ts";
-import { flowOf } from "../../protocol/sync.ts";
+import { isFlowMessage } from "../../protocol/chunks.ts";
 import { encodePeerMessage } from "../../protocol/wire/datagram.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
@@ -92,9 +92,8 @@ export class Messenger {
   /** Sends a message to a peer, best effort. */
   send(to: string, message: PeerMessage): void {
     const { log } = this.options;
-    const flow = flowOf(message);
-    if (log.showsMessages && flow === undefined) log.sent(to, message);
-    this.transport.toPeer(to, this.encode(message), flow?.chunk?.tcp);
+    if (log.showsMessages && !isFlowMessage(message)) log.sent(to, message);
+    this.transport.toPeer(to, this.encode(message), message.type === "chunk" && message.tcp);
   }
 
   /** A broadcast passes the same object for every peer, so it is encoded only once. */

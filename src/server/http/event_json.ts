@@ -1,6 +1,5 @@
 // Events of a node as JSON, for `serve --log json` and `/events`.
 import type { Slice } from "../../protocol/messages.ts";
-import { isSync } from "../../protocol/sync.ts";
 import { describeEntry, type Entry } from "../../store/entry.ts";
 import { describeApplied, whyNoEffect } from "../../store/entry_text.ts";
 import type { NodeState } from "./node_view.ts";
@@ -59,9 +58,6 @@ function stableText(entry: Entry): string {
 
 /** Returns a message for a log, without what only a large store sends: the content of a slice, and very long values. */
 export function loggedMessage(message: Message): Record<string, unknown> {
-  if ("type" in message && isSync(message, "piece")) {
-    return shortened({ ...message, piece: { ...message.piece, slice: summaryOf(message.piece.slice) } });
-  }
   const slice = "slice" in message ? message.slice : undefined;
   return shortened({ ...message, ...(slice && { slice: summaryOf(slice) }) });
 }

@@ -1,9 +1,7 @@
 import type { Entry } from "../../store/entry.ts";
 import { instanceAfter } from "../../protocol/instance_numbers.ts";
 import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../protocol/messages.ts";
-import { classifyPoll, UNTRACKED_POLL } from "../../protocol/positions.ts";
 import { type ClientRequest, type ClientResponse, isLiveCheck, PING } from "../../protocol/requests.ts";
-import { classifySync, isSync } from "../../protocol/sync.ts";
 import { setBounded } from "../../common/bounded_map.ts";
 import { isMigration } from "../../machine/run/maintenance_updates.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
@@ -61,8 +59,8 @@ export class IdleFilter {
     if (!("type" in message)) return this.#hidesCall(message) || this.#isRetry(to, message);
     // The report of a decision may wait for a save, and come later than a message from the next instance.
     if ("instanceNumber" in message) this.#instanceNumber = Math.max(message.instanceNumber ?? 0, this.#instanceNumber);
-    if (isHeartbeat(message)) return true;
-    if (message.type === "sync" && isBareSync(message)) {
+    if (isRoutineMessage(message)) return true;
+    if (message.type === "sync" && !message.decidedId) {
       this.#syncs.sent.set(to, message);
       return true;
     }
@@ -71,8 +69,7 @@ export class IdleFilter {
       this.#silent.add(to);
       return false;
     }
-    if (isStatusPoll(message)) return true;
-    if (message.type === "position_request" && classifyPoll(message) === "ordinary") {
+    if (message.type === "position_request") {
       if (message.poll <= (this.#polls.get(to) ?? 0)) return true;
       this.#polls.set(to, message.poll);
     }
@@ -88,10 +85,9 @@ export class IdleFilter {
     if (!("type" in message)) return this.#hidesCall(message) || this.#isRetry(from, message);
     this.#silent.delete(from);
     if ("instanceNumber" in message) this.#positions.set(from, message.instanceNumber ?? 0);
-    if (isHeartbeat(message)) return true;
-    if (isStatusPoll(message)) return true;
+    if (isRoutineMessage(message)) return true;
     this.#syncs.received.delete(from);
-    if (message.type === "sync" && isBareSync(message)) {
+    if (message.type === "sync" && !message.decidedId) {
       const isHidden = this.#areHidden(message.instanceNumber, this.#instanceNumber);
       if (isHidden) this.#syncs.received.set(from, message);
       return isHidden;
@@ -200,7 +196,7 @@ export class IdleFilter {
       case "accepted":
         return this.#isHidden(message.instanceNumber);
       case "sync":
-        return isSync(message, "decision") && this.#isHidden(message.instanceNumber - 1);
+        return this.#isHidden(message.instanceNumber - 1);
       default:
         return false;
     }
@@ -243,22 +239,14 @@ export class IdleFilter {
   }
 }
 
-/** An untracked poll is the heartbeat of a node that reaches no quorum. */
-function isHeartbeat(message: PeerMessage): boolean {
-  if (message.type === "sync") return isSync(message, "heartbeat");
-  if (message.type === "position_request") return message.poll === UNTRACKED_POLL && !message.wantsTicket;
-  return message.type === "position" && message.poll === UNTRACKED_POLL && message.ticket === undefined;
-}
-
-/**
- * Whether the log shows nothing of the message but its sender's instance. Between nodes at the same instance, it is a
- * heartbeat.
- */
-function isBareSync(message: SyncMessage): boolean {
-  const { kind } = classifySync(message);
-  return kind !== "decision" && kind !== "forward" && kind !== "fetch" && kind !== "piece";
-}
-
-function isStatusPoll(message: PeerMessage): boolean {
-  return "poll" in message && classifyPoll(message) === "status";
+/** A probe is the heartbeat of a node that reaches no quorum. */
+function isRoutineMessage(message: PeerMessage): boolean {
+  switch (message.type) {
+    case "position_request":
+      return message.isRoutine === true;
+    case "position":
+      return message.isRoutine === true || (message.poll ?? message.ticket) === undefined;
+    default:
+      return ["hello", "conflict", "probe", "extension_request", "slow_run", "overlong"].includes(message.type);
+  }
 }

@@ -1,5 +1,4 @@
 import type { Message } from "../host/log.ts";
-import { isSync } from "../../protocol/sync.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { Member } from "../../store/members.ts";
 
@@ -86,5 +85,5 @@ export class StartFilter {
 function servesClient(message: Message): boolean {
   if (!("type" in message)) return "operation" in message;
   if (message.type === "accept") return Boolean(message.value.updates?.length);
-  return isSync(message, "forward") && message.updates.length > 0;
+  return message.type === "forward" && message.updates.length > 0;
 }

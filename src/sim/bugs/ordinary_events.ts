@@ -3,7 +3,6 @@ import { REFUSALS, refused } from "../../store/refusals.ts";
 import { FollowingNode } from "../../mod.ts";
 import { InstanceSkip } from "../../node/replication/instance_skip.ts";
 import type { ChainMessage, PeerMessage } from "../../protocol/messages.ts";
-import { isSync } from "../../protocol/sync.ts";
 import { LeaseExpiry } from "../../node/execution/lease_expiry.ts";
 import { ChainState } from "../../store/chain_state.ts";
 import type { Entry, Update } from "../../store/entry.ts";
@@ -53,7 +52,7 @@ class RefusesLaterUpdatesState extends ChainState {
 /** As leader, takes only updates from its peers. */
 class IgnoresForwardedChangesNode extends FollowingNode {
   override receive(from: string, message: PeerMessage): void {
-    if (!isSync(message, "forward")) return super.receive(from, message);
+    if (message.type !== "forward") return super.receive(from, message);
     const { removal: _removal, skipTo: _skipTo, ...rest } = message;
     super.receive(from, rest);
   }

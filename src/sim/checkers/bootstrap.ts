@@ -1,6 +1,5 @@
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
-import { isSync } from "../../protocol/sync.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
 import type { Member } from "../../store/members.ts";
@@ -36,7 +35,7 @@ export class BootstrapChecker implements Checker {
   }
 
   sent(_name: string, message: PeerMessage): null {
-    if (isSync(message, "heartbeat") && !this.#heardAt.has(message.hello.memory)) {
+    if (message.type === "hello" && !this.#heardAt.has(message.hello.memory)) {
       this.#heardAt.set(message.hello.memory, ++this.#steps);
     }
     return null;

@@ -4,7 +4,7 @@ import { corrupted, isCorrupt } from "../checkers/chain.ts";
 import type { Datagram } from "../world/datagram.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { Drill } from "./drill.ts";
-import { positionSync } from "../../protocol/sync.ts";
+import { isFlowMessage } from "../../protocol/chunks.ts";
 
 const INSPECTOR = "inspector";
 const RULE = "a replica that differs from a majority withdraws until its state file is replaced, and no other does";
@@ -43,7 +43,7 @@ export function corruptOneReplica(drill: Drill): void {
     const request = { operation: "get", local: true, requestId: INSPECTOR, timeoutMs: intervalMs } as const;
     host.push({ kind: "request", from: INSPECTOR, request });
     const { clusterId } = victim!.state;
-    const message = { ...positionSync(0), ...(clusterId && { clusterId }) };
+    const message = { type: "sync", instanceNumber: 0, ...(clusterId && { clusterId }) } as const;
     host.push({ kind: "message", from: victim!.peers[0]!, message });
     driver.runUntil(() => false, intervalMs);
     if (hasRetired()) return;
@@ -63,7 +63,8 @@ function checkSilence(drill: Drill, outvoted: string, { from, type, content }: D
   if (content.kind === "peer" && content.message.clusterId === EARLIER_CLUSTER) return;
   const isHarmless = content.kind === "responses"
     ? content.responses.every(({ result }) => result === "refused" || result === "redirected")
-    : content.kind === "peer" && ["sync", "position", "position_request"].includes(content.message.type);
+    : content.kind === "peer" &&
+      (["hello", "conflict", "probe", "position", "position_request"].includes(type) || isFlowMessage(content.message));
   if (!isHarmless) drill.fail(RULE, `node ${from} is outvoted, and still sends from its state: ${type}`);
 }
 

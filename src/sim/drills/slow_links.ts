@@ -2,7 +2,6 @@
 import { STALL_MS } from "../../node/status/progress.ts";
 import { isStall } from "../../protocol/diagnostic.ts";
 import type { ClientResponse } from "../../protocol/requests.ts";
-import { flowOf } from "../../protocol/sync.ts";
 import { Bandwidth } from "../world/bandwidth.ts";
 import type { Datagram } from "../world/datagram.ts";
 import { type Drill, Interruption } from "./drill.ts";
@@ -105,8 +104,8 @@ const LIMIT_MS = 3 * STALL_MS;
 /** Drops only accepts. Heartbeats and polls pass, so every node keeps its quorum. */
 class LosesAccepts extends Bandwidth {
   override delayOf({ type, content }: Datagram): number | null {
-    const flow = content.kind === "peer" ? flowOf(content.message) : undefined;
-    const mayBeAccept = type === "accept" || flow?.abridged !== undefined || flow?.chunk?.kind === "proposal";
+    const isChunk = content.kind === "peer" && content.message.type === "chunk" && content.message.kind === "proposal";
+    const mayBeAccept = type === "accept" || type === "abridged" || isChunk;
     return mayBeAccept ? null : 0;
   }
 }

@@ -1,5 +1,4 @@
 // Drills that fill the disks, the transfers and the session table.
-import { isSync } from "../../protocol/sync.ts";
 import type { Update } from "../../store/entry.ts";
 import type { Step } from "../../store/steps.ts";
 import type { Drill } from "./drill.ts";
@@ -67,8 +66,8 @@ export function catchUpUnderLoad(drill: Drill): void {
   const hasCaughtUp = () => drill.node(late)!.instanceNumber >= missed;
   let isPageSent = false;
   drill.inspect = ({ to, content }) => {
-    if (to !== late || content.kind !== "peer" || !isSync(content.message, "piece")) return;
-    isPageSent ||= content.message.piece.slice.page !== undefined;
+    if (to !== late || content.kind !== "peer" || content.message.type !== "slice") return;
+    isPageSent ||= content.message.slice.page !== undefined;
   };
   drill.step({ kind: "restart", node: late });
   for (let pages = 0; pages < MAX_PAGES; pages++) {

@@ -1,6 +1,5 @@
 import type { EffectLoop } from "../../node/effect_loop.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
-import { isSync } from "../../protocol/sync.ts";
 import { encodeState } from "../../node/node_state.ts";
 import type { Effect, Input, Outside, Store } from "../../node/ports.ts";
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
@@ -154,7 +153,7 @@ export class HostRunner {
     return {
       send: (to, message) => {
         // The models leave out heartbeats, which carry no votes or decisions.
-        if (!this.#isResuming && !isSync(message, "heartbeat")) this.#sent.push({ to, message });
+        if (!this.#isResuming && message.type !== "hello") this.#sent.push({ to, message });
       },
       respond: () => {},
       setTimer: () => {},

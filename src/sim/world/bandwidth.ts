@@ -1,5 +1,4 @@
 import type { PeerMessage } from "../../protocol/messages.ts";
-import { flowOf } from "../../protocol/sync.ts";
 import { type Datagram, sizeOf } from "./datagram.ts";
 
 /** A larger message needs TCP between hosts. */
@@ -28,7 +27,7 @@ export class Bandwidth {
   /** Returns when a message has left its host, from now; `null` if it is lost. */
   delayMs(from: string, to: string, message: PeerMessage, nowMs: number): number | null {
     const bytes = sizeOf(message);
-    const isTcp = bytes > MAX_UDP_BYTES || flowOf(message)?.chunk?.tcp;
+    const isTcp = bytes > MAX_UDP_BYTES || (message.type === "chunk" && message.tcp);
     const backlogMs = Math.max((this.#freeAtMs.get(from) ?? 0) - nowMs, 0);
     if (isTcp ? this.blocksTcp : backlogMs > this.queueMs && ++this.#overflows % DROP_EVERY === 0) return null;
     const takesMs = bytes / this.bytesPerMs;

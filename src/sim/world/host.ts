@@ -2,7 +2,6 @@ import { FollowingNode } from "../../mod.ts";
 import { type Clocks, envOf } from "../../node/clock.ts";
 import { EffectLoop } from "../../node/effect_loop.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
-import { isFetch } from "../../protocol/sync.ts";
 import { ChangeLog } from "../../node/log/change_log.ts";
 import {
   checkInvariants,
@@ -146,7 +145,7 @@ export class Host {
     const send: Outside["send"] = (to, message) => {
       if (this.#held !== null) return void this.#held.push([to, message]);
       outside.send(to, message);
-      if (isFetch(message)) this.#changeLog?.advance();
+      if (message.type === "fetch") this.#changeLog?.advance();
     };
     const setTimer: Outside["setTimer"] = (name, delayMs, fire) =>
       outside.setTimer(name, delayMs, name === "index slice" ? () => this.#runInNoTime(fire) : fire);

@@ -1,5 +1,5 @@
 import type { PeerMessage } from "../../protocol/messages.ts";
-import { isSync } from "../../protocol/sync.ts";
+import { isFlowMessage } from "../../protocol/chunks.ts";
 import { decodeState } from "../../node/node_state.ts";
 import type { Announcement } from "../../node/ports.ts";
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
@@ -35,8 +35,11 @@ export class Observer {
   }
 
   sent(name: string, message: PeerMessage): void {
-    if (isSync(message, "flow")) return;
-    if (message.type === "sync" && isCorrupt(this.hosts.get(name)!.node?.state.members.save())) return;
+    if (isFlowMessage(message)) return;
+    if (
+      !("proposalId" in message) && message.type !== "snapshot" &&
+      isCorrupt(this.hosts.get(name)!.node?.state.members.save())
+    ) return;
     if (message.clusterId === EARLIER_CLUSTER) return;
     this.#forgetIfCloned(name);
     for (const checker of this.#ofMessages) this.blame(checker.sent!(name, message));

@@ -1,5 +1,4 @@
 import type { PeerMessage } from "../../protocol/messages.ts";
-import { isSync } from "../../protocol/sync.ts";
 import type { Checker } from "../checkers/checker.ts";
 import type { ClustersChecker } from "../checkers/clusters.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
@@ -39,15 +38,8 @@ export interface WorldOptions {
   readonly shortcuts?: ReadonlySet<Shortcut>;
 }
 
-/**
- * Returns a message's type in schedules: `welcome` for the reply to a `join`, `hello` for a heartbeat, `fetch` and
- * `slice` in a transfer.
- */
+/** Returns a message's type in schedules, which is `welcome` for the reply to a `join`. */
 export function typeOf(message: PeerMessage): string {
-  if (isSync(message, "heartbeat")) return "hello";
-  if (isSync(message, "flow")) return Object.keys(message.flow)[0]!;
-  if (isSync(message, "fetch")) return "fetch";
-  if (isSync(message, "piece")) return "slice";
   return message.type === "snapshot" && message.answers !== null ? "welcome" : message.type;
 }
 

@@ -387,7 +387,7 @@ Deno.test("a peer that has yet to list its collections is no reason to report a 
   const cluster = Shop.with(release("next", { more: { notes: collection() } }));
   cluster.do('["note"]');
   await cluster.roll(release("reverted"));
-  cluster.isLost = (from, _, message) => from === "A" && "hello" in message;
+  cluster.isLost = (from, _, message) => from === "A" && message.type === "hello";
   cluster.Machine = release("later", { more: { tags: collection() } });
   cluster.reboot(["A"]);
   cluster.run(4500);

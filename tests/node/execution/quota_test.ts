@@ -31,7 +31,7 @@ Deno.test("a node that receives the store sends clients elsewhere", () => {
   for (const key of ["a", "b", "c", "d"]) cluster.propose("A", "x".repeat(700_000), { key });
   cluster.run(500);
   cluster.wipe("C");
-  cluster.isLost = (_from, _to, message) => "fetch" in message;
+  cluster.isLost = (_from, _to, message) => message.type === "fetch";
   cluster.start("C");
   assert(cluster.runUntil(() => cluster.node("C").transfer.report !== null));
   for (const update of [{ key: "k".repeat(1024) }, { steps: [] }, { steps: [], quota: 5000 }]) {

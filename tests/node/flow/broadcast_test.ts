@@ -1,6 +1,5 @@
 import { FlowControl } from "../../../src/node/flow/flow_control.ts";
 import type { PeerMessage } from "../../../src/protocol/messages.ts";
-import { fetchSync, flowOf, pieceSync } from "../../../src/protocol/sync.ts";
 import { jsonBytes } from "../../../src/store/limits.ts";
 import { swapAscii } from "../../../src/system/platform/bytes.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -23,13 +22,13 @@ function start() {
   const streamedTo = new Set<string>();
   const flow = new FlowControl(new VirtualCluster().node("A"), {
     sizeOf: jsonBytes,
-    send: (to, message) => void (flowOf(message)?.chunk && streamedTo.add(to)),
+    send: (to, message) => void (message.type === "chunk" && streamedTo.add(to)),
     report() {},
     drop: (reason) => assert(false, reason),
     swap: (text, pairs) => (encoded.push(text), swapAscii(text, pairs)),
   });
   const fetch = (peer: string, has: string[]) =>
-    flow.receive(peer, { ...fetchSync(1, { of: "test", since: 1, cursor: null, answers: null }), has });
+    flow.receive(peer, { type: "fetch", instanceNumber: 1, of: "test", since: 1, cursor: null, answers: null, has });
   const broadcast = (message: PeerMessage): string[] => {
     for (const peer of PEERS) flow.send(peer, message);
     return encoded.splice(0);
@@ -52,7 +51,7 @@ Deno.test("a slice is abridged only for the peer that has its update", () => {
   const { fetch, broadcast } = start();
   fetch("B", JSON.parse(broadcast(ACCEPT)[0]!).value.updates);
   const slice = { since: 1, upTo: 2, changes: [[1, [["a", VALUE, 1], ["b", OTHER, 1]]]] } as const;
-  const [forB, forC] = broadcast(pieceSync(2, slice, { sum: 0, keys: 2, bytes: 0 }));
+  const [forB, forC] = broadcast({ type: "slice", instanceNumber: 2, slice, size: { sum: 0, keys: 2, bytes: 0 } });
   assertEquals(forB?.includes(VALUE), false);
   assertEquals(forC?.includes(VALUE), true);
 });

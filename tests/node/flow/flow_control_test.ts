@@ -1,7 +1,7 @@
 // Large values on uplinks of 5 Mbit/s, in virtual time.
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
+import { isFlowMessage } from "../../../src/protocol/chunks.ts";
 import type { PeerMessage } from "../../../src/protocol/messages.ts";
-import { flowOf } from "../../../src/protocol/sync.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { ClosedLoop } from "../../support/closed_loop.ts";
@@ -16,8 +16,8 @@ const MODES = [FollowingNode, MasterNode];
 const write = (cluster: SlowCluster, at = "A", value = LARGE, key = "large") =>
   cluster.propose(cluster.at(at), value, { key }, 60_000);
 const valuesOf = ({ nodes }: SlowCluster) => nodes.map(({ state }) => state.store.rows.get("large")?.[1]);
-const isAbridged = (message: PeerMessage) => flowOf(message)?.abridged !== undefined;
-const isUpdate = (message: PeerMessage) => flowOf(message)?.chunk?.kind === "update";
+const isAbridged = (message: PeerMessage) => message.type === "abridged";
+const isUpdate = (message: PeerMessage) => message.type === "chunk" && message.kind === "update";
 
 /** Loses further messages, and returns a function that ends that. */
 function lose(cluster: SlowCluster, isLost: SlowCluster["isLost"]) {
@@ -145,7 +145,7 @@ Deno.test("a member without flow control gets whole messages, also if it had it 
   for (const name of "BC") cluster.crash(name);
   cluster.start("C");
   cluster.run(4000);
-  lose(cluster, (_from, to, message) => (assert(to !== "C" || !flowOf(message)), false));
+  lose(cluster, (_from, to, message) => (assert(to !== "C" || !isFlowMessage(message)), false));
   for (const at of "AC") {
     const answers = write(cluster, at);
     assert(cluster.runUntil(() => isChosen(answers), 1000));
@@ -159,7 +159,7 @@ Deno.test("heartbeats without an echo from another program do not interrupt a la
   cluster.start(peer, { program: "second" });
   cluster.run(4000);
   cluster.crash(other);
-  lose(cluster, (_from, to, message) => to === peer && message.type === "sync" && message.hello !== undefined);
+  lose(cluster, (_from, to, message) => to === peer && message.type === "hello");
   cluster.run(10_000);
   const answers = write(cluster);
   assert(cluster.runUntil(() => isChosen(answers), 2 * WIRE_MS));

@@ -1,14 +1,13 @@
 import { Reassembly } from "../../../src/node/flow/reassembly.ts";
 import { Random } from "../../../src/machine/define/random.ts";
 import type { PeerMessage } from "../../../src/protocol/messages.ts";
-import { flowOf } from "../../../src/protocol/sync.ts";
 import { toStreamText } from "../../../src/node/flow/stream_text.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
 import { isChosen, SlowCluster } from "../../support/slow_cluster.ts";
 
 const chunk = (id: string, length: number, offset: number, text: string) =>
-  ({ id, kind: "message", length, offset, text, sentAtMs: 0, tcp: false }) as const;
+  ({ type: "chunk", id, kind: "message", length, offset, text, sentAtMs: 0, tcp: false }) as const;
 
 Deno.test("overlapping chunks in any order yield their text once", () => {
   for (let seed = 0; seed < 200; seed++) {
@@ -34,14 +33,14 @@ sampledTest("a node survives damaged content in abridged messages and chunks", (
   const samples: unknown[] = [];
   const { isLost } = cluster;
   cluster.isLost = (from, to, message) => {
-    const abridged = flowOf(message)?.abridged as PeerMessage | undefined;
+    const abridged = message.type === "abridged" ? message.content as PeerMessage : undefined;
     if (abridged !== undefined) samples.push(abridged);
     return (to === "C" && abridged?.type === "accept") || isLost(from, to, message);
   };
   cluster.propose("A", "x".repeat(900_000), { key: "k" });
   cluster.run(6000);
   cluster.isLost = isLost;
-  assertEquals(new Set(samples.map((sample) => Object(sample).type)), new Set(["accept", "sync", "snapshot"]));
+  assertEquals(new Set(samples.map((sample) => Object(sample).type)), new Set(["accept", "forward", "snapshot"]));
   const random = new Random(1);
   const odd: unknown[] = [null, -1, "", "x".repeat(99), [], [[]], ["x", 1e9], {}, { toString: 1 }];
   for (let round = 0; round < scale(200, 1500); round++) {
@@ -51,8 +50,7 @@ sampledTest("a node survives damaged content in abridged messages and chunks", (
     );
     const text = toStreamText(JSON.parse(damaged)).slice(random.pick([0, 0, 1]));
     const whole = { ...chunk(`${round}`, text.length, 0, text), kind: random.pick(["message", "update"] as const) };
-    const flow = random.pick([{ abridged: JSON.parse(damaged) }, { chunk: whole }]);
-    cluster.send("A", "C", { type: "sync", instanceNumber: 0, flow });
+    cluster.send("A", "C", random.pick<PeerMessage>([{ type: "abridged", content: JSON.parse(damaged) }, whole]));
     cluster.run(2);
   }
   const answers = cluster.propose("C", "y".repeat(100_000));

@@ -7,7 +7,7 @@ Deno.test("a replacement is admitted although a heartbeat of the old host follow
   const hello = cluster.node("C").heartbeats.helloTo("A");
   cluster.wipe("C");
   cluster.isLost = (from, to, message) => {
-    if (from === "C" && message.type === "join") cluster.send(from, to, { type: "sync", instanceNumber: 0, hello });
+    if (from === "C" && message.type === "join") cluster.send(from, to, { type: "hello", instanceNumber: 0, hello });
     return false;
   };
   cluster.start("C");

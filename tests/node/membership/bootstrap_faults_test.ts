@@ -96,9 +96,9 @@ Deno.test("a node that a delayed heartbeat has left alone in a cluster chooses n
   cluster.wipe("C");
   start(cluster, "C", ON_REQUEST);
   cluster.isLost = (from, to, message) =>
-    [from, to].includes("A") && !delayed.some(([, hello]) => "hello" in message && message.hello === hello);
+    [from, to].includes("A") && !delayed.some(([, hello]) => message.type === "hello" && message.hello === hello);
   assertEquals(create(cluster, "B"), "created");
-  for (const [name, hello] of delayed) cluster.send(name, "A", { type: "sync", instanceNumber: 0, hello });
+  for (const [name, hello] of delayed) cluster.send(name, "A", { type: "hello", instanceNumber: 0, hello });
   cluster.run(10);
   assertEquals(create(cluster, "A"), "created");
   cluster.heal();
@@ -122,7 +122,7 @@ Deno.test("a delayed heartbeat from before the bootstrap does not let two empty 
   cluster.wipe("A");
   cluster.heal();
   start(cluster, "A", ON_REQUEST);
-  for (const name of "AC") cluster.send("B", name, { type: "sync", instanceNumber: 0, hello });
+  for (const name of "AC") cluster.send("B", name, { type: "hello", instanceNumber: 0, hello });
   cluster.run(100);
   for (const name of "AC") {
     assertEquals(cluster.node(name).heartbeats.of("B")?.memory, hello.memory);

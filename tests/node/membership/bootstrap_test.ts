@@ -26,7 +26,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     Deno.test(`${nodeClass.name}: a bootstrap by ${way} fills every seat, despite lost heartbeats (M4)`, () => {
       for (let seed = 1; seed <= 5; seed++) {
         const cluster = newCluster({ nodeClass, seed });
-        cluster.isLost = (_from, _to, message) => "hello" in message && cluster.random() < 0.5;
+        cluster.isLost = (_from, _to, message) => message.type === "hello" && cluster.random() < 0.5;
         bootstrap(cluster);
         assert(cluster.runUntil(() => voters(cluster) === "ABC"), `seed ${seed}`);
         const seats = cluster.nodes.map(({ name, voter }) => {

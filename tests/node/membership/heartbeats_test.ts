@@ -1,7 +1,7 @@
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { assert, assertEquals } from "../../assert.ts";
 
-const isHello = (message: { readonly type: string }) => "hello" in message;
+const isHello = (message: { readonly type: string }) => message.type === "hello";
 
 Deno.test("nodes learn their peers' configuration at startup", () => {
   const cluster = new VirtualCluster();

@@ -93,7 +93,7 @@ Deno.test("a node stops redirecting clients to a peer that becomes unreachable",
 Deno.test("a peer that has lost its disk answers, but does not count towards a majority", () => {
   for (const isIntroduced of [true, false]) {
     const cluster = new VirtualCluster();
-    cluster.isLost = (_from, _to, message) => !isIntroduced && "hello" in message;
+    cluster.isLost = (_from, _to, message) => !isIntroduced && message.type === "hello";
     cluster.crash("B");
     cluster.wipe("C");
     cluster.start("C");

@@ -92,7 +92,7 @@ Deno.test("a peer that has lost its disk cannot vouch for a state file (M10)", (
 Deno.test("neither silence nor lost heartbeats end the rollback check (M10)", () => {
   for (const running of ["B", "ABC"]) {
     const cluster = new VirtualCluster({ recalls: true });
-    cluster.isLost = (_from, _to, message) => "hello" in message;
+    cluster.isLost = (_from, _to, message) => message.type === "hello";
     for (const name of "ABC") cluster.crash(name);
     cluster.run(10);
     for (const name of running) cluster.start(name);
@@ -130,7 +130,7 @@ Deno.test("a heartbeat that was sent before the restart does not confirm a state
   cluster.disks.set("B", copy);
   cluster.isLost = (from) => from === "B";
   cluster.start("B");
-  for (const { name, hello } of delayed) cluster.send(name, "B", { type: "sync", instanceNumber: 1, hello });
+  for (const { name, hello } of delayed) cluster.send(name, "B", { type: "hello", instanceNumber: 1, hello });
   const { voter } = cluster.node("B");
   assert(!cluster.runUntil(() => voter.hasVote, 5000));
   cluster.heal();

@@ -6,7 +6,6 @@ import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { ClosedLoop } from "../../support/closed_loop.ts";
 import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
-import { flowOf } from "../../../src/protocol/sync.ts";
 
 const VALUE = "x".repeat(4000);
 /** Entries of the usual size carry this many such values a second. */
@@ -139,7 +138,7 @@ longTest("writes go on when TCP is blocked under a grown entry, and speed up whe
     const clients = new ClosedLoop(cluster, [cluster.masters[0] ?? "A"], 60, VALUE);
     cluster.run(2500);
     assert(largestEntry(cluster) > MAX_DATAGRAM_BYTES);
-    cluster.isLost = (_from, _to, message) => jsonBytes(message) > 1200 || flowOf(message)?.chunk?.tcp === true;
+    cluster.isLost = (_from, _to, message) => jsonBytes(message) > 1200 || message.type === "chunk" && message.tcp;
     cluster.run(3000);
     assert(clients.rate(2000) > 0.9 * USUAL_RATE);
     cluster.heal();

@@ -116,7 +116,7 @@ Deno.test("an outvoted replica serves no client and no peer, also after a restar
     cluster.crash("C");
     cluster.start("C");
   }
-  assertEquals([...sent].filter((type) => !type.startsWith("position")), ["sync"]);
+  assertEquals([...sent].filter((type) => !type.startsWith("position") && type !== "probe"), ["hello"]);
   assertEquals([cluster.node("C").instanceNumber, cluster.node("C").state.read("")], [instanceNumber, "wrong"]);
 });
 

@@ -43,11 +43,7 @@ function countKeys(cluster: VirtualCluster, name: string, isLost = (_from: strin
   const count = { paged: 0, changed: 0 };
   cluster.isLost = (from, to, message) => {
     if (to !== name) return false;
-    const slice = message.type === "snapshot"
-      ? message.slice
-      : message.type === "sync"
-      ? message.piece?.slice
-      : undefined;
+    const slice = message.type === "snapshot" || message.type === "slice" ? message.slice : undefined;
     count.paged += (slice?.page?.rows.length ?? 0) +
       (message.type === "snapshot" ? Object(message.snapshot.machine).length : 0);
     for (const [, changes] of slice?.changes ?? []) count.changed += changes.length;
@@ -138,7 +134,7 @@ Deno.test("a transfer starts over if only its lost donor knew the last decision"
 Deno.test("two wiped members do not bootstrap a new cluster while they wait for the third one's store (S12)", () => {
   const cluster = filled();
   for (const name of ["B", "C"]) cluster.wipe(name);
-  cluster.isLost = (_from, _to, message) => "piece" in message;
+  cluster.isLost = (_from, _to, message) => message.type === "slice";
   for (const name of ["B", "C"]) cluster.start(name);
   cluster.run(20_000);
   assertEquals(["B", "C"].map((name) => [cluster.node(name).instanceNumber, cluster.node(name).hasVote]), [[0, false], [
@@ -154,7 +150,7 @@ Deno.test("a receiver that is slower than the writes says so, and finishes once 
   const cluster = filled();
   cluster.wipe("C");
   let isOpen = false;
-  countKeys(cluster, "C", (_from, message) => "piece" in message && !isOpen);
+  countKeys(cluster, "C", (_from, message) => message.type === "slice" && !isOpen);
   cluster.start("C");
   for (let round = 0; round < 2; round++) {
     isOpen = true;
@@ -196,7 +192,7 @@ Deno.test("a donor does not answer a receiver that is ahead of it, or that is fe
   const { instanceNumber, state: { clusterId } } = cluster.node("A");
   const isAnswered = (of: string, since: number) => {
     const count = countKeys(cluster, "C");
-    cluster.send("C", "A", { type: "sync", instanceNumber: 0, fetch: { of, since, cursor: "", answers: null } });
+    cluster.send("C", "A", { type: "fetch", instanceNumber: 0, of, since, cursor: "", answers: null });
     cluster.run(100);
     return count.paged > 0;
   };
@@ -266,7 +262,11 @@ Deno.test("late answers to repeated requests do not multiply a transfer", () => 
   cluster.wipe("C");
   const held: PeerMessage[] = [];
   let holds = false;
-  const count = countKeys(cluster, "C", (_from, message) => holds && "piece" in message && held.push(message) > 0);
+  const count = countKeys(
+    cluster,
+    "C",
+    (_from, message) => holds && message.type === "slice" && held.push(message) > 0,
+  );
   cluster.start("C");
   cluster.runUntil(() => keysOf(cluster, "C") > 0);
   holds = true;

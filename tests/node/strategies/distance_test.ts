@@ -38,7 +38,7 @@ function apart(options: ClusterOptions = {}, prepare = (_cluster: VirtualCluster
   write(cluster, "A", 10_000);
   const sent: string[] = [];
   cluster.isLost = (from, to, message) => {
-    if (message.type !== "sync") sent.push(`${message.type} ${from}${to}`);
+    if (!["sync", "hello", "forward"].includes(message.type)) sent.push(`${message.type} ${from}${to}`);
     return false;
   };
   return { cluster, sent };
@@ -105,7 +105,7 @@ Deno.test("a master names no learners, even if updates are forwarded to it (L6)"
   const master = cluster.node(cluster.masters[0]!);
   const { name, instanceNumber, peers: [peer] } = master;
   const updates = [{ value: "forwarded", session: [instanceNumber, "s", 1] }] as const;
-  cluster.send(peer!, name, { type: "sync", instanceNumber, decidedId: null, updates });
+  cluster.send(peer!, name, { type: "forward", instanceNumber, updates });
   cluster.run(100);
   assertEquals(master.state.read(""), "forwarded");
   assertEquals(sent.filter((text) => text.startsWith("accepted") && !text.endsWith(name)), []);

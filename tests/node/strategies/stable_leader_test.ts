@@ -21,7 +21,7 @@ function loaded(options: ClusterOptions = {}): { cluster: VirtualCluster; sent: 
   for (let count = 0; count < 8; count++) write(cluster, "A");
   const sent: string[] = [];
   cluster.isLost = (from, _to, message) => {
-    if (!("hello" in message)) sent.push(`${from} ${"updates" in message ? "forward" : message.type}`);
+    if (!(message.type === "hello")) sent.push(`${from} ${message.type === "forward" ? "forward" : message.type}`);
     return false;
   };
   return { cluster, sent };
@@ -82,7 +82,7 @@ Deno.test("a node takes over from a dead leader within a few round trips", () =>
 
 longTest("a busy leader does not starve a node whose forwarded updates are lost", () => {
   const { cluster } = loaded();
-  cluster.isLost = (_from, _to, message) => "updates" in message;
+  cluster.isLost = (_from, _to, message) => message.type === "forward";
   const counts = race(cluster, ["A", "B"], 1000);
   assert(Math.min(...counts) >= 3, `${counts}`);
 });

@@ -81,7 +81,7 @@ Deno.test("periodic synchronization asks every peer once before repeating any", 
   cluster.run(100);
   const asked: string[] = [];
   cluster.isLost = (from, to, message) => {
-    if (from === "A" && message.type === "sync" && message.hello === undefined) asked.push(to);
+    if (from === "A" && message.type === "sync") asked.push(to);
     return false;
   };
   cluster.runUntil(() => asked.length === 6);

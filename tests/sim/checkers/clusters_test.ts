@@ -1,6 +1,5 @@
 // The rules for several clusters on one network, and for their creation.
 import { ChainState } from "../../../src/store/chain_state.ts";
-import { heartbeatSync } from "../../../src/protocol/sync.ts";
 import { firstEntry } from "../../../src/node/membership/bootstrap.ts";
 import type { NodeState } from "../../../src/node/node_state.ts";
 import { Members } from "../../../src/store/members.ts";
@@ -63,7 +62,11 @@ Deno.test("a new cluster may choose a value only if the older disks of its membe
       if (step === "C joins") checker.saved("C", stateOf("c1", OLD));
       if (step === "C is lost") checker.lost("C");
       for (const memory of step === "all are heard" ? NEW : []) {
-        checker.sent(nameOf(memory), heartbeatSync(0, { memory, asks: false, mode: "none" }));
+        checker.sent(nameOf(memory), {
+          type: "hello",
+          instanceNumber: 0,
+          hello: { memory, asks: false, mode: "none" },
+        });
       }
     }
     const state = stateOf("a2", NEW);

@@ -109,5 +109,5 @@ Deno.test("nodes in a model send no heartbeats", () => {
   search.expand(1000);
   const messages = search.locals.moves.all.flatMap((move) => move.kind === "deliver" ? [move.envelope.message] : []);
   assert(messages.some(({ type }) => type === "sync"));
-  assertEquals(messages.filter((message) => "hello" in message), []);
+  assertEquals(messages.filter((message) => message.type === "hello"), []);
 });

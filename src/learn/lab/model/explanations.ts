@@ -2,7 +2,6 @@
 import { compareProposalIds, formatProposalId, sameProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 import { listOf } from "./verdict.ts";
-import { isSync } from "../../../protocol/sync.ts";
 
 /** Returns what the message would do to its receiver now. */
 export function explainFlight({ from, to, message, drink }: Flight, { nodes, cuts }: Moment): string {
@@ -11,9 +10,13 @@ export function explainFlight({ from, to, message, drink }: Flight, { nodes, cut
   if (cuts.has(`${from}>${to}`)) return `The wire from ${from} to ${to} is cut, so it will be lost.`;
   if (receiver.state === null) return `${to} is down, so it will be lost.`;
   if (receiver.trouble === "paused") return `${to} is paused: the message waits there.`;
+  if (message.type === "hello") return `With a hello, ${from} tells that it is running, and how far it has come.`;
+  if (message.type === "forward") return `${from} asks ${to}, its leader, to propose for it.`;
+  if (message.type === "fetch" || message.type === "slice") {
+    return "A node that is far behind copies the store in slices.";
+  }
   if (message.type === "sync") {
-    if (isSync(message, "heartbeat")) return `With a hello, ${from} tells that it is running, and how far it has come.`;
-    if (isSync(message, "decision")) {
+    if (message.decidedId) {
       return `With this sync, ${from} tells ${to} what @${message.instanceNumber - 1} has chosen.`;
     }
     return `With a sync, ${from} says that it is at @${message.instanceNumber}, and asks whether it has missed anything.`;

@@ -1,7 +1,6 @@
 // The messages in flight, with their contents.
 import type { Entry } from "../../../store/entry.ts";
 import type { PeerMessage } from "../../../protocol/messages.ts";
-import { isSync } from "../../../protocol/sync.ts";
 import { formatProposalId, type ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { TrueChain } from "../../../sim/checkers/true_chain.ts";
 import type { Datagram } from "../../../sim/world/datagram.ts";
@@ -56,7 +55,7 @@ export class Flights {
   /** Returns what the message is about. A promise is about the same as its prepare. */
   #topicOf(from: string, message: PeerMessage): Topic {
     if (message.type === "snapshot") return topicOfValue(valueOf(message));
-    if (isSync(message, "decision")) {
+    if (message.type === "sync" && message.decidedId) {
       return this.#topics.get(keyOf(message.instanceNumber - 1, message.decidedId)) ?? NO_TOPIC;
     }
     if (!("proposalId" in message)) return NO_TOPIC;
@@ -82,7 +81,7 @@ export class Flights {
   #isRelevant({ from, to, message, drink, topic, isLease }: Omit<Flight, "isRelevant">): boolean {
     if (message?.type === "join") return true;
     if (message?.type === "accept") return topic !== null && !isLease;
-    if (message?.type !== "sync" || isSync(message, "decision")) return drink !== null;
+    if (message?.type !== "sync" || message.decidedId) return drink !== null;
     const [sender, receiver] = [from, to].map((name) => this.world.hosts.get(name)?.node);
     return (sender?.voter.hasVote ?? false) && sender!.instanceNumber < (receiver?.instanceNumber ?? 0);
   }

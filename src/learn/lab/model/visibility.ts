@@ -1,6 +1,5 @@
 // Decides which messages are visible, and what is written on them.
 import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
-import { classifySync, isSync, type SyncKind } from "../../../protocol/sync.ts";
 import { drinkOf } from "./node_views.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 
@@ -38,7 +37,7 @@ export function isCharted({ message, isRelevant, isLease, isRenewal }: Flight, v
   if (message === null) return false;
   if (housekeeping) return true;
   if (isLease) return (isRenewal ? renewals : leases) === true;
-  return isRelevant && !isSync(message, "heartbeat");
+  return isRelevant && message.type !== "hello";
 }
 
 /** Returns whether a message belongs on the stage, which omits those that change nothing. */
@@ -51,7 +50,7 @@ export function isSeen(flight: Flight, moment: Moment, visibility: Visibility): 
   if (moment.cuts.has(`${from}>${to}`)) return false;
   if (!isCharted(flight, visibility)) return false;
   if (message.type === "join") return !receiver.isDown && !sender.hasVote;
-  if (message.type === "sync" && !isSync(message, "decision")) {
+  if (message.type === "sync" && !message.decidedId) {
     return !visibility.late && sender.instanceNumber < receiver.instanceNumber && !receiver.isDown;
   }
   const isBehind = receiver.instanceNumber < ("instanceNumber" in message ? message.instanceNumber : 0);
@@ -94,15 +93,6 @@ export function inInstance(text: string, instanceNumber: number, { chain }: Visi
   return chain ? `${text} @${instanceNumber}` : text;
 }
 
-/** The kinds of `sync` that have names of their own. */
-const SYNC_LABELS: Partial<Record<SyncKind, string>> = {
-  fetch: "fetch",
-  piece: "slice",
-  heartbeat: "hello",
-  flow: "flow",
-  forward: "forwards",
-};
-
 /** Names a message in the words of `paxos serve`. */
 export function labelOf(
   { message, drink, topic }: Flight,
@@ -132,13 +122,15 @@ export function labelOf(
     case "join":
       return ["asks for", message.instead === null ? "a snapshot" : "admission"];
     case "position_request":
+    case "probe":
+    case "ticket_request":
+    case "extension_request":
       return ["poll", ""];
     case "position":
       return ["poll answer", ""];
   }
-  const label = SYNC_LABELS[classifySync(message).kind];
-  if (label !== undefined) return [label, ""];
-  if (!isSync(message, "decision")) return chain ? ["sync,", `is at @${message.instanceNumber}`] : ["sync", ""];
+  if (message.type !== "sync") return [message.type === "forward" ? "forwards" : message.type, ""];
+  if (!message.decidedId) return chain ? ["sync,", `is at @${message.instanceNumber}`] : ["sync", ""];
   return ["sync,", `${chain ? `@${message.instanceNumber - 1} chose` : "chosen:"} ${topic ?? "other things"}`];
 }
 

@@ -16,7 +16,6 @@
 //
 // `invariants.ts` states what must hold for every run.
 import type { CommandRun } from "../../../protocol/messages.ts";
-import { runSync } from "../../../protocol/sync.ts";
 import type { Entry } from "../../../store/entry.ts";
 import { isCommand } from "../call.ts";
 import { footprintOf } from "../../../node/replication/footprint.ts";
@@ -118,7 +117,9 @@ export class Execution implements RunParts {
     const isSlow = tookMs >= SLOW_MS + Math.floor(outputBytes(run.outputs.at(-1)!) / USUAL_BYTES_PER_MS);
     const shared = isSlow ? this.#forLaterInstances(run) : null;
     this.#rememberRun(shared ?? run, shared !== null);
-    if (shared !== null) tellPeers(this.node, runSync(this.node.instanceNumber, shared));
+    if (shared !== null) {
+      tellPeers(this.node, { type: "slow_run", instanceNumber: this.node.instanceNumber, run: shared });
+    }
     return { ...run, reserves };
   }
 

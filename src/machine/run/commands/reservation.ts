@@ -4,7 +4,6 @@ import { setBounded } from "../../../common/bounded_map.ts";
 import type { Context } from "../../../node/context.ts";
 import { nameHashOf } from "../call_names.ts";
 import { SLOW_MS, tellPeers } from "../time_limit.ts";
-import { positionSync, runSync } from "../../../protocol/sync.ts";
 import { callOf, isCommand } from "../call.ts";
 
 /**
@@ -129,7 +128,7 @@ export class Reservation {
   check(): void {
     const { instanceNumber, out, peers, proposals } = this.node;
     if (proposals.holds !== isCommand) return;
-    if (proposals.size > 0) { for (const peer of peers) out.send(peer, positionSync(instanceNumber)); }
+    if (proposals.size > 0) { for (const peer of peers) out.send(peer, { type: "sync", instanceNumber }); }
     out.setTimer("reservation check", CHECK_INTERVAL_MS);
   }
 
@@ -147,7 +146,8 @@ export class Reservation {
    */
   expire(): void {
     const { instanceNumber, state: { now } } = this.node;
-    if (this.#isOwn) tellPeers(this.node, runSync(instanceNumber, { instanceNumber, now, updates: [], outputs: [] }));
+    const run = { instanceNumber, now, updates: [], outputs: [] };
+    if (this.#isOwn) tellPeers(this.node, { type: "slow_run", instanceNumber, run });
     this.#isOwn = false;
     this.#sinceMs = Infinity;
     this.end();

@@ -3,8 +3,7 @@ import type { Cursor, InstanceChanges } from "../../../store/rows/changes.ts";
 import type { Contents } from "../../../store/rows/contents.ts";
 import { setBounded } from "../../../common/bounded_map.ts";
 import type { Context } from "../../context.ts";
-import type { Fetch, PeerMessage, Slice } from "../../../protocol/messages.ts";
-import { pieceSync } from "../../../protocol/sync.ts";
+import type { FetchMessage, PeerMessage, Slice } from "../../../protocol/messages.ts";
 
 /**
  * Cuts the store into slices for peers. It keeps nothing about a transfer, so any node can continue one.
@@ -38,14 +37,14 @@ export class Donor {
   }
 
   /** Answers a request for the next slice. The last one comes with a snapshot. */
-  receiveFetch(from: string, { of, since, cursor, answers }: Fetch): void {
+  receiveFetch(from: string, { of, since, cursor, answers }: FetchMessage): void {
     const { node, node: { instanceNumber, state: { clusterId, contents } } } = this;
     // The receiver would ignore a slice of an earlier instance than it has.
     if (of !== clusterId || (since ?? 0) > instanceNumber) return;
     const [slice, weight] = this.cut(contents, since ?? -1, cursor);
     // A full session table and a full slice do not fit in one message.
     if (weight <= node.sizes.slice && this.#isLastSlice(slice, cursor)) node.sendHead(from, answers, slice);
-    else node.out.send(from, pieceSync(instanceNumber, slice, contents.digest));
+    else node.out.send(from, { type: "slice", instanceNumber, slice, size: contents.digest });
   }
 
   /**

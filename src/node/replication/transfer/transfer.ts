@@ -26,9 +26,8 @@ import { type Head, MISSING } from "../../../store/snapshot.ts";
 import type { Context } from "../../context.ts";
 import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../../protocol/diagnostic.ts";
 import type { Identity } from "../../membership/identity.ts";
-import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../../protocol/messages.ts";
+import type { PeerMessage, SliceMessage, SnapshotMessage } from "../../../protocol/messages.ts";
 import type { TransferReport } from "../../../protocol/status_reports.ts";
-import { classifySync, fetchSync } from "../../../protocol/sync.ts";
 import type { MachineCheck } from "../../../machine/deploys/machine_check.ts";
 import { Stage } from "./stage.ts";
 
@@ -103,9 +102,7 @@ export class Transfer {
    * head.
    */
   allows(message: PeerMessage): boolean {
-    if (this.#receiving?.timeouts !== 0 || message.type !== "sync") return true;
-    const { kind } = classifySync(message);
-    return kind !== "position" && kind !== "successor";
+    return this.#receiving?.timeouts !== 0 || message.type !== "sync" || !!message.decidedId;
   }
 
   /** Returns the snapshot to pass on, with all that is needed to install it; `null` if something is missing. */
@@ -150,16 +147,16 @@ export class Transfer {
   }
 
   /** Handles a slice that is not the last. */
-  receiveSlice(from: string, { instanceNumber, clusterId, piece }: SyncMessage & PeerMessage): void {
+  receiveSlice(from: string, { instanceNumber, clusterId, slice, size }: SliceMessage & PeerMessage): void {
     const receiving = this.#receiving;
     if (receiving === null || clusterId !== receiving.stage.clusterId) return;
     const { stage } = receiving;
-    if (!stage.expects(piece!.slice) || !stage.add(piece!.slice, this.node.state.contents)) return;
-    const backlog = instanceNumber - piece!.slice.upTo;
+    if (!stage.expects(slice) || !stage.add(slice, this.node.state.contents)) return;
+    const backlog = instanceNumber - slice.upTo;
     const { least, slices } = receiving.trailing;
     if (backlog === 0) receiving.trailing = NOT_TRAILING;
     else receiving.trailing = backlog < least ? { least: backlog, slices: 0 } : { least, slices: slices + 1 };
-    receiving.target = { instanceNumber, size: piece!.size };
+    receiving.target = { instanceNumber, size };
     this.#progressed(receiving, from);
   }
 
@@ -250,7 +247,7 @@ export class Transfer {
     const { instanceNumber, out } = this.node;
     const { stage: { clusterId: of, upTo: since, cursor }, answers, waitMs } = receiving;
     receiving.donor = donor;
-    out.send(donor, fetchSync(instanceNumber, { of, since, cursor, answers }));
+    out.send(donor, { type: "fetch", instanceNumber, of, since, cursor, answers });
     out.setTimer("fetch", waitMs);
   }
 

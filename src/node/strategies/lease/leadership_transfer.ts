@@ -3,12 +3,13 @@ import type { Chain } from "../../chain.ts";
 import type { TimerName } from "../../outbox.ts";
 import type { Entry, Holder } from "../../../store/entry.ts";
 import type { PeerMessage } from "../../../protocol/messages.ts";
-import { UNTRACKED_POLL } from "../../../protocol/positions.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import type { Leasing } from "./master_lease.ts";
 
 /** The timer with which a server tells its node that it will stop soon. */
 export const LEAVE = "leave";
+
+const TICKET_REQUEST = { type: "ticket_request" } as const;
 
 /** A nonce issued to a departing master, with its issue time. */
 interface Ticket {
@@ -47,7 +48,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
       if (!leaves || !this.isMaster) return;
       const peers = this.peers.filter((peer) => heartbeats.of(peer) !== null && !saveTimes.isSlow(peer));
       const able = peers.filter((peer) => routing.compareAsMaster(peer) >= 0);
-      this.#askForTickets(name === LEAVE && able.length === 0 ? peers : able);
+      for (const peer of name === LEAVE && able.length === 0 ? peers : able) this.out.send(peer, TICKET_REQUEST);
     }
 
     #yieldToBetter(): void {
@@ -55,20 +56,13 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
       if (!routing.isMixed || !this.isMaster || env.now() - this.#yielded.atMs < this.resendMs) return;
       const better = this.peers.filter((peer) => routing.compareAsMaster(peer) > 0);
       if (better.length > 0) this.#yielded = { atMs: env.now(), instanceNumber };
-      this.#askForTickets(better);
-    }
-
-    #askForTickets(peers: readonly string[]): void {
-      for (const peer of peers) {
-        this.out.send(peer, { type: "position_request", poll: UNTRACKED_POLL, wantsTicket: true });
-      }
+      for (const peer of better) this.out.send(peer, TICKET_REQUEST);
     }
 
     override receive(from: string, message: PeerMessage): void {
-      if (message.type === "position_request" && message.wantsTicket) {
+      if (message.type === "ticket_request") {
         if (this.env.now() < this.#leavesUntilMs && this.runtime.routing.isMixed) return;
-        const { poll } = message;
-        return this.out.send(from, { type: "position", poll, ...this.polls.position, ticket: this.drawTicket() });
+        return this.out.send(from, { type: "position", ...this.polls.position, ticket: this.drawTicket() });
       }
       super.receive(from, message);
       if (message.type === "position" && message.ticket !== undefined) {

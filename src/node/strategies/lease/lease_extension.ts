@@ -13,7 +13,6 @@
 import type { Chain } from "../../chain.ts";
 import type { Outbox, TimerName } from "../../outbox.ts";
 import type { ChainMessage, PositionMessage } from "../../../protocol/messages.ts";
-import { UNTRACKED_POLL } from "../../../protocol/positions.ts";
 import type { Entry } from "../../../store/entry.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import type { Lease } from "./lease.ts";
@@ -106,11 +105,9 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
     }
 
     #ask(names: readonly string[]): void {
-      const extension = { instanceNumber: this.instanceNumber, number: this.#polls };
+      const request = { type: "extension_request", idleAt: this.instanceNumber, number: this.#polls } as const;
       // It leaves before the save, as an accept does. Nobody would confirm it after that accept.
-      for (const name of names) {
-        this.out.send(name, { type: "position_request", poll: UNTRACKED_POLL, extension }, true);
-      }
+      for (const name of names) this.out.send(name, request, true);
       this.expectReplies(names.filter((name) => name !== this.name));
       this.out.setTimer("extension", TIMEOUT_SHARE * this.lease.windowMs);
     }
@@ -119,7 +116,7 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       if (message.extended === this.#polls) this.#unconfirmed.delete(from);
       const poll = this.#poll;
       // Late confirmations count too: in a latency spike, they arrive before the votes for the renewal that followed.
-      if (poll === null || message.poll !== UNTRACKED_POLL || !this.isMaster) return;
+      if (poll === null || message.poll !== undefined || !this.isMaster) return;
       if (message.extended === undefined) return this.#renewThroughChain();
       if (message.extended !== this.#polls || message.instanceNumber !== this.instanceNumber) return;
       if (this.state.members.isVoter(from, message.voter)) poll.missing.delete(from);

@@ -1,6 +1,5 @@
 import type { Chain } from "../../chain.ts";
-import type { PositionRequestMessage, SnapshotMessage } from "../../../protocol/messages.ts";
-import { UNTRACKED_POLL } from "../../../protocol/positions.ts";
+import type { ExtensionRequestMessage, SnapshotMessage } from "../../../protocol/messages.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import { Lease } from "./lease.ts";
 
@@ -20,15 +19,15 @@ export function LeaseTracking<B extends Constructor<Chain>>(Base: B): B & Constr
       return holder === null || holder.node === this.name ? null : holder.node;
     }
 
-    /** Confirms a `LeaseExtension`. An ordinary answer to the poll refuses it. */
-    confirmExtension(from: string, { extension }: PositionRequestMessage): boolean {
-      if (extension?.instanceNumber !== this.instanceNumber) return false;
+    /** Confirms a `LeaseExtension`. The answer to a probe refuses it. */
+    confirmExtension(from: string, { idleAt, number }: ExtensionRequestMessage): boolean {
+      if (idleAt !== this.instanceNumber) return false;
       const { lease, out, polls: { position } } = this;
       const holder = lease.holder(this.env.now());
       if (position.hasAccepted || holder?.node !== from || holder.windowMs === undefined) return false;
-      out.send(from, { type: "position", poll: UNTRACKED_POLL, ...position, extended: extension.number });
+      out.send(from, { type: "position", ...position, extended: number });
       // The master counts from its first request, so a repetition need not delay its successor.
-      const id = `${extension.instanceNumber} ${extension.number}`;
+      const id = `${idleAt} ${number}`;
       if (id === this.#confirmed) return true;
       this.#confirmed = id;
       lease.restore({ ...lease.save(), known: { holder, untilMs: this.env.now() + holder.windowMs } });

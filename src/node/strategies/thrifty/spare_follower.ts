@@ -38,7 +38,7 @@ export function SpareFollower<B extends Constructor<Chain>>(Base: B): B {
     }
 
     override isCurrent(from: string, message: ChainMessage): boolean {
-      if (message.type === "accept" && message.decidedId !== undefined && from !== this.name) {
+      if (message.skipsPrepare && from !== this.name) {
         this.#load.countRound();
         if (this.clients.isWatched) this.#keepUpFor(AFTER_CLIENT_MS);
       }

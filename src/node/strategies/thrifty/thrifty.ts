@@ -105,7 +105,7 @@ export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
       // Any other message than a vote may be on behalf of a client.
       if (held !== undefined && message.type !== "position") held.mayLag = "mayLag" in message && !!message.mayLag;
       const isNeeded = message.type === "position"
-        ? message.voter !== null && this.polls.isOpen(message.poll)
+        ? message.voter !== null && message.poll !== undefined && this.polls.isOpen(message.poll)
         : message.type === "accepted" && message.instanceNumber === this.instanceNumber && this.promisedEarlier;
       if (!isNeeded || !this.voters.includes(from)) return;
       this.#load.countRound();
@@ -179,7 +179,7 @@ export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
     #isAwaited(message: PeerMessage): boolean {
       return message.type === "position_request"
         ? this.polls.isOpen(message.poll)
-        : message.instanceNumber === this.instanceNumber;
+        : message.type === "accept" && message.instanceNumber === this.instanceNumber;
     }
 
     #updateTimer(effects: Effect[]): void {
