@@ -1,6 +1,6 @@
 // A chunk is JSON inside JSON. Quotes and backslashes are swapped with rare characters, so that they are not escaped a
 // second time.
-import { tryParse } from "../../common/json.ts";
+import { messageJson, parseMessage } from "../../protocol/wire/datagram.ts";
 
 /** Exchanges the two ASCII characters of each pair throughout a JSON text. */
 export type Swap = (text: string, pairs: readonly (readonly [string, string])[]) => string;
@@ -12,10 +12,10 @@ const swapByReplacing: Swap = (json, pairs) =>
   pairs.reduce((text, [a, b]) => text.replaceAll(b, "\0").replaceAll(a, b).replaceAll("\0", a), json);
 
 export function toStreamText(content: unknown, swap: Swap = swapByReplacing): string {
-  return swap(JSON.stringify(content), PAIRS);
+  return swap(messageJson(content), PAIRS);
 }
 
 /** Returns `null` if the text is malformed. */
 export function fromStreamText(text: string, swap: Swap = swapByReplacing): unknown {
-  return tryParse(swap(text, PAIRS.map(([common, rare]) => [rare, common])));
+  return parseMessage(swap(text, PAIRS.map(([common, rare]) => [rare, common])));
 }

@@ -1,5 +1,6 @@
 // A datagram is one JSON object. It contains the name of the cluster, so that messages from other clusters are ignored.
 import { tryParse } from "../../common/json.ts";
+import type { Entry } from "../../store/entry.ts";
 import type { PeerMessage } from "../messages.ts";
 import type { ClientRequest, ClientResponse } from "../requests.ts";
 import { clientRequest, clientResponse } from "./client_shapes.ts";
@@ -40,17 +41,13 @@ export const MAX_PACKED_UNITS = 16_000;
 /** Maximum size of a batch sent to another host, chosen to avoid IP fragmentation. */
 export const MAX_REMOTE_UNITS = 900;
 
-/** Approximate length of the response to an update. */
-const TYPICAL_RESPONSE_UNITS = 125;
-/** Minimum responses per datagram at which chunking by count, without measuring, wastes little space. */
-const MIN_CHUNK_COUNT = 100;
-
 /**
  * A node that knows nothing of `protocol` would ignore that field, and vote. It drops these datagrams because they lack
  * a field named `leaseWindowMs`, so that name must not return.
  */
 export function encodePeerMessage(message: PeerMessage, { cluster, from, leaseWindowMs }: Sender): string {
-  return JSON.stringify({ cluster, from, protocol: PROTOCOL_VERSION, leaseMs: leaseWindowMs, message });
+  const names = `"cluster":${JSON.stringify(cluster)},"from":${JSON.stringify(from)}`;
+  return `{${names},"protocol":${PROTOCOL_VERSION},"leaseMs":${leaseWindowMs},"message":${messageJson(message)}}`;
 }
 
 /** Packs requests to one node into as few datagrams as possible, in their order. */
@@ -85,8 +82,8 @@ const responsesDatagram = openRecord({ cluster: clusterName, responses: listOf(c
 
 /** Parses a datagram. It never throws. */
 export function decodeDatagram(text: string): Decoded {
-  const json = parse(text);
-  if (json === undefined) return { kind: "bad", reason: "it is not JSON" };
+  const json = parseMessage(text, true);
+  if (typeof json !== "object" || json === null) return { kind: "bad", reason: "it is not JSON" };
   const { cluster, requests, protocol } = json as { cluster?: unknown; requests?: unknown; protocol?: number };
   if ("message" in json && protocol !== PROTOCOL_VERSION && peerHeader(json) === null) {
     const { cluster, from } = json as object as Sender;
@@ -122,38 +119,65 @@ function pack(
   cluster: string,
   maxUnits: number,
 ): string[] {
-  // Fast path: responses to updates are short, and one JSON.stringify call is faster than one per response.
-  const count = Math.floor(maxUnits / TYPICAL_RESPONSE_UNITS);
-  if (Object(contents[0]).result === "proposed" && count >= MIN_CHUNK_COUNT && contents.length > count) {
-    const parts = Array.from({ length: Math.ceil(contents.length / count) }, (_, at) => at * count);
-    return parts.flatMap((from) => pack(name, contents.slice(from, from + count), cluster, maxUnits));
-  }
-  if (Object(contents[0]).result === "proposed" && contents.length <= count) {
-    const all = JSON.stringify(contents);
-    if (all.length <= maxUnits || contents.length === 1) {
-      return [`{"cluster":${JSON.stringify(cluster)},"${name}":${all}}`];
-    }
-  }
+  const start = `{"cluster":${JSON.stringify(cluster)},"${name}":[`;
   const datagrams: string[] = [];
-  let texts: string[] = [];
-  let units = 0;
-  const flush = () => {
-    if (texts.length > 0) datagrams.push(`{"cluster":${JSON.stringify(cluster)},"${name}":[${texts.join(",")}]}`);
-    texts = [];
-    units = 0;
-  };
+  let items = "";
   for (const content of contents) {
-    const text = JSON.stringify(content);
+    const item = JSON.stringify(content);
     // A unit takes at most three bytes, so this is far below the limit of a datagram.
-    if (units + text.length > maxUnits) flush();
-    texts.push(text);
-    units += text.length;
+    if (items !== "" && items.length + item.length > maxUnits) {
+      datagrams.push(`${start}${items}]}`);
+      items = "";
+    }
+    items += items === "" ? item : `,${item}`;
   }
-  flush();
+  if (items !== "") datagrams.push(`${start}${items}]}`);
   return datagrams;
 }
 
-function parse(text: string): object | undefined {
-  const json = tryParse(text);
-  return typeof json === "object" && json !== null ? json : undefined;
+/** Introduces the entry, the last field of an accept. JSON allows a tab there, and `JSON.stringify` never emits one. */
+const ENTRY_FIELD = ',"value":\t';
+
+/** A node works on one entry at a time, so remembering the last one is enough. Entries are immutable. */
+let last: { readonly entry: Entry; readonly json: string } | null = null;
+
+/**
+ * Returns an entry as JSON on one line. Only its proposer encodes it: that text goes into the accept for every peer, and
+ * into the state file of every node.
+ */
+export function entryJson(entry: Entry): string {
+  if (last?.entry !== entry) last = { entry, json: JSON.stringify(entry) };
+  return last.json;
+}
+
+/** Returns a message as JSON. */
+export function messageJson(message: unknown): string {
+  const { type, value } = Object(message) as { type?: unknown; value: Entry };
+  if (type !== "accept") return JSON.stringify(message);
+  const otherFields = JSON.stringify({ ...message as object, value: undefined });
+  return `${otherFields.slice(0, -1)}${ENTRY_FIELD}${entryJson(value)}}`;
+}
+
+/**
+ * Parses a message, or with `isWrapped` an object whose last field is a `message`. Returns `null` if the text is not
+ * JSON. The entry of an accept keeps its text, so validation must not change it.
+ */
+export function parseMessage(text: string, isWrapped = false): unknown {
+  const start = text.indexOf("\t") + 1;
+  const end = isWrapped ? "}}" : "}";
+  if (start === 0 || !text.endsWith(ENTRY_FIELD, start) || !text.endsWith(end)) return tryParse(text);
+  try {
+    // The entry is parsed by itself, so the text that is kept cannot mean anything else. Users choose none of the names.
+    const json = text.slice(start, -end.length);
+    const entry = JSON.parse(json);
+    const parsed = JSON.parse(`${text.slice(0, start)}0${end}`);
+    const message = isWrapped ? parsed.message : parsed;
+    if (message.type !== "accept" || message.value !== 0) return tryParse(text);
+    message.value = entry;
+    // A state file has one save on each line, in UTF-8.
+    if (!json.includes("\n") && json.isWellFormed()) last = { entry, json };
+    return parsed;
+  } catch {
+    return tryParse(text);
+  }
 }

@@ -193,7 +193,8 @@ export function readAt(file: OpenedFile, offset: number, buffer: Uint8Array): Ui
 
 export function writeAt(file: OpenedFile, offset: number, bytes: Uint8Array): void {
   file.seekSync(offset, FROM_START);
-  writeAll(file, bytes);
+  const written = file.writeSync(bytes);
+  if (written < bytes.length) writeAll(file, bytes.subarray(written));
 }
 
 export function writeAll(file: OpenedFile, bytes: Uint8Array, chunkBytes = Infinity): void {

@@ -3,12 +3,11 @@
 //
 // The log records how the state changed, not the entries that changed it: replaying entries would need the state
 // machine, and would give another result once its code has been edited.
-import { Buffer } from "node:buffer";
 import * as zlib from "node:zlib";
-import type { LogState } from "../../node/log/segment.ts";
 import { checkInvariants, encodeState, type NodeState, type Owner } from "../../node/node_state.ts";
+import { entryJson } from "../../protocol/wire/datagram.ts";
 import { encodeText } from "../platform/bytes.ts";
-import { diff, diffQueues, field, patchOf } from "./json_patch.ts";
+import { diff, withField } from "./json_patch.ts";
 import { Scratch } from "./scratch.ts";
 import { logPreamble, logTrailer, MAX_HEADER_BYTES } from "./state_slots.ts";
 
@@ -51,9 +50,8 @@ export class StateLog {
    * another.
    */
   wantedSlotBytes = 0;
-  #snapshot: unknown;
-  #log: LogState | undefined;
-  #fields = new Map<string, string>();
+  /** The fields of the last save. Those that are compared as text are kept as text. */
+  #saved: Record<string, unknown> = {};
   #lastPatch: Uint8Array = new Uint8Array();
   readonly #scratch = new Scratch();
 
@@ -75,34 +73,21 @@ export class StateLog {
     const log = new StateLog(owner, slotBytes);
     const start = log.#restart(0, checkpoint)[0]!.bytes;
     log.pairs[1] = log.pairs[0]!;
-    log.#snapshot = state.snapshot;
-    log.#log = state.log;
+    log.#saved = { snapshot: state.snapshot, log: state.log };
     log.#patchTo(state);
     return { log, start };
   }
 
-  /** Returns the writes for the next save; `null` if the state needs a file of another size. */
+  /**
+   * Returns the writes for the next save, which are valid until the next call; `null` if the state needs a file of
+   * another size.
+   */
   next(save: number, state: NodeState): SlotWrite[] | null {
     checkInvariants(state);
-    const patch = this.#patchTo(state);
-    // The pairs alternate, so this one also lacks the previous patch.
-    const writes = this.#writesOf(save, state, this.#lastPatch, patch);
-    this.#lastPatch = this.#scratch.take(patch.length);
-    this.#lastPatch.set(patch);
-    return writes;
-  }
-
-  /**
-   * Returns the writes that begin this log in a pair with unknown content. `state` must be the one that it was created
-   * with.
-   */
-  takeOver(save: number, state: NodeState): SlotWrite[] {
-    this.pairs[save % 2] = { ...this.pairs[save % 2]!, staleEnd: this.slotBytes - RESERVED_BYTES };
-    return this.#restart(save, encodeText(`${encodeState(state, this.owner)}\n`));
-  }
-
-  #writesOf(save: number, state: NodeState, missed: Uint8Array, patch: Uint8Array): SlotWrite[] | null {
     const pair = this.pairs[save % 2]!;
+    // The pairs alternate, so this one also lacks the previous patch.
+    const missed = this.#lastPatch;
+    const patch = this.#lastPatch = this.#patchTo(state);
     const freeBytes = this.slotBytes - RESERVED_BYTES - MAX_HEADER_BYTES - pair.offset;
     if (missed.length + patch.length <= freeBytes) return this.#append(save, pair, missed, patch);
 
@@ -112,6 +97,15 @@ export class StateLog {
     if (bytes + 2 * RESERVED_BYTES > this.slotBytes) return null;
     this.wantedSlotBytes = slotBytesFor(bytes + Math.min(bytes, MAX_HEADROOM_BYTES));
     return this.#restart(save, checkpoint);
+  }
+
+  /**
+   * Returns the writes that begin this log in a pair with unknown content. `state` must be the one that it was created
+   * with.
+   */
+  takeOver(save: number, state: NodeState): SlotWrite[] {
+    this.pairs[save % 2] = { ...this.pairs[save % 2]!, staleEnd: this.slotBytes - RESERVED_BYTES };
+    return this.#restart(save, encodeText(`${encodeState(state, this.owner)}\n`));
   }
 
   #restart(save: number, checkpoint: Uint8Array): SlotWrite[] {
@@ -128,54 +122,44 @@ export class StateLog {
     const end = offset + MAX_HEADER_BYTES;
     const staleEnd = Math.max(pair.staleEnd - BLANKS.length, end);
     const isLastPart = staleEnd === end;
-    const bytes = Buffer.allocUnsafe(Math.max(end, isLastPart ? pair.staleEnd : 0) - pair.offset);
+    const bytes = this.#scratch.take(Math.max(end, isLastPart ? pair.staleEnd : 0) - pair.offset);
     bytes.set(first);
     bytes.set(second, first.length);
     const sum = zlib.crc32(bytes.subarray(0, length), pair.sum);
     const trailer = logTrailer(save, offset, sum);
     this.pairs[save % 2] = { offset, sum, trailer, since: pair.since, staleEnd };
-    // `Buffer.fill` is far slower.
-    Uint8Array.prototype.fill.call(bytes, SPACE, length);
-    bytes.write(trailer, length);
+    bytes.fill(SPACE, length);
+    for (let at = 0; at < trailer.length; at++) bytes[length + at] = trailer.charCodeAt(at);
     const write = { offset: pair.offset, bytes };
     return isLastPart ? [write] : [write, { offset: staleEnd, bytes: BLANKS }];
   }
 
-  /**
-   * Fields outside the snapshot and the change log are compared as text, because a strategy may add its own and mutate
-   * them.
-   */
   #patchTo(state: NodeState): Uint8Array {
-    const { snapshot, log } = state;
-    const fields = new Map<string, string>();
-    const changes: string[] = [];
-    for (const key of Object.keys(state) as (keyof NodeState)[]) {
-      const text: string | undefined = key === "snapshot" || key === "log" ? undefined : JSON.stringify(state[key]);
-      if (text === undefined) continue;
-      fields.set(key, text);
-      if (text !== this.#fields.get(key)) changes.push(field(key, `[${text}]`));
+    const saved = this.#saved;
+    const fields: Record<string, unknown> = this.#saved = { ...state };
+    let changes = "";
+    for (const key in fields) {
+      const value = fields[key];
+      if (value === undefined) continue;
+      let patch: string | null;
+      if (key === "snapshot" || key === "log") patch = diff(saved[key], value);
+      else {
+        // The other fields are compared as text, because a strategy may add its own and mutate them.
+        const text = fields[key] = key === "acceptor" ? acceptorJson(state.acceptor) : JSON.stringify(value);
+        patch = text === saved[key] || text === undefined ? null : `[${text}]`;
+      }
+      if (patch !== null) changes = withField(changes, key, patch);
     }
-    for (const key of this.#fields.keys()) if (!fields.has(key)) changes.push(field(key, "null"));
-    const patch = diff(this.#snapshot, snapshot);
-    const logPatch = diffLogs(this.#log, log);
-    if (patch !== null) changes.push(`"snapshot":${patch}`);
-    if (logPatch !== null) changes.push(`"log":${logPatch}`);
-    this.#log = log;
-    this.#fields = fields;
-    this.#snapshot = snapshot;
-    return encodeText(`{"patch":${patchOf(changes) ?? "{}"}}\n`);
+    for (const key in saved) {
+      if (saved[key] !== undefined && fields[key] === undefined) changes = withField(changes, key, "null");
+    }
+    return encodeText(`{"patch":{${changes}}}\n`);
   }
 }
 
-function diffLogs(before: LogState | undefined, after: LogState | undefined): string | null {
-  if (after === undefined) return before === undefined ? null : "null";
-  if (!Array.isArray(before?.tail) || !Array.isArray(after?.tail)) return diff(before, after);
-  const changes: string[] = [];
-  for (const key of Object.keys(after) as (keyof LogState)[]) {
-    const patch = key === "tail" ? diffQueues(before.tail, after.tail) : diff(before[key], after[key]);
-    if (patch !== null) changes.push(field(key, patch));
-  }
-  return patchOf(changes);
+function acceptorJson({ promisedId, acceptedId, acceptedValue }: NodeState["acceptor"]): string {
+  const ids = JSON.stringify({ promisedId, acceptedId }).slice(0, -1);
+  return `${ids},"acceptedValue":${acceptedValue === null ? "null" : entryJson(acceptedValue)}}`;
 }
 
 /** The log gets at least half the checkpoint's size, so checkpoints add only a constant factor to the bytes written. */

@@ -25,7 +25,8 @@ export function logPreamble(slotBytes: number): string {
 
 /** Returns the line that ends a log. `sum` is the CRC-32 of the `bytes` bytes before it. */
 export function logTrailer(save: number, bytes: number, sum: number): string {
-  return checksumLine(save, bytes, (numbers) => zlib.crc32(numbers, sum));
+  const numbers = `{"save":${save},"bytes":${bytes},`;
+  return `${numbers}"checksum":"${zlib.crc32(numbers, sum).toString(16).padStart(8, "0")}"}`;
 }
 
 /**
@@ -125,10 +126,6 @@ function checksumLineAt(bytes: Uint8Array, at: number): { line: string; save: nu
 }
 
 function headerOf(save: number, body: Uint8Array): string {
-  return checksumLine(save, body.length, (numbers) => zlib.crc32(body, zlib.crc32(numbers)));
-}
-
-function checksumLine(save: number, bytes: number, checksum: (numbers: string) => number): string {
-  const numbers = `{"save":${save},"bytes":${bytes},`;
-  return `${numbers}"checksum":"${checksum(numbers).toString(16).padStart(8, "0")}"}`;
+  const numbers = `{"save":${save},"bytes":${body.length},`;
+  return `${numbers}"checksum":"${zlib.crc32(body, zlib.crc32(numbers)).toString(16).padStart(8, "0")}"}`;
 }

@@ -2,6 +2,7 @@ import { readdirSync } from "node:fs";
 import {
   cleanUp,
   exists,
+  explained,
   inheritOwner,
   type Machine,
   makeDirectory,
@@ -170,12 +171,17 @@ export class StateStore {
 
   #append(log: StateLog, writes: readonly SlotWrite[]): void {
     this.#content = null;
-    for (const index of pairOf(++this.#lastSave)) {
-      for (const { offset, bytes } of writes) {
-        step("write", this.path, () => writeAt(this.#file!, index * log.slotBytes + offset, bytes));
+    const file = this.#file!;
+    let verb = "write";
+    try {
+      for (const index of pairOf(++this.#lastSave)) {
+        for (const { offset, bytes } of writes) writeAt(file, index * log.slotBytes + offset, bytes);
       }
+      verb = "sync";
+      file.syncDataSync();
+    } catch (error) {
+      throw explained(verb, this.path, error);
     }
-    step("sync", this.path, () => this.#file!.syncDataSync());
     this.#content = log;
   }
 

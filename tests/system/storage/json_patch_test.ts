@@ -1,4 +1,4 @@
-import { applyPatch, diff, diffQueues } from "../../../src/system/storage/json_patch.ts";
+import { applyPatch, diff } from "../../../src/system/storage/json_patch.ts";
 import { assertEquals } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
 import { randomFrom } from "../../sim/checkers/histories.ts";
@@ -30,11 +30,11 @@ sampledTest("a patch reproduces any edit of JSON data, including key order", (sc
   }
 });
 
-Deno.test("a patch holds only the changed rows, whether or not the others are shared", () => {
+Deno.test("a patch holds only the rows that were replaced, removed or appended", () => {
   const rows = Array.from({ length: 1000 }, (_, index) => [`key${index}`, "old"]);
-  const after = rows.with(900, ["key900", "new"]).toSpliced(500, 2, ["other", "new"]).slice(1);
-  const expected = JSON.stringify({ 0: [1], 500: [2, ["other", "new"]], 900: [1, ["key900", "new"]] });
-  assertEquals([diff(rows, after), diff(structuredClone(rows), after)], [expected, expected]);
+  const after = [...rows.with(900, ["key900", "new"]).toSpliced(500, 2).slice(1), ["other", "new"]];
+  const expected = { 0: [1], 500: [2], 900: [1, ["key900", "new"]], 1000: [0, ["other", "new"]] };
+  assertEquals(diff(rows, after), JSON.stringify(expected));
 });
 
 Deno.test("the patch of a queue reproduces it, and holds no item that stays", () => {
@@ -42,10 +42,10 @@ Deno.test("the patch of a queue reproduces it, and holds no item that stays", ()
   const queues = [0, 1, 2, 3, 4].flatMap((from) => [0, 1, 2, 3, 4].map((to) => items.slice(from, to)));
   for (const before of queues) {
     for (const after of queues) {
-      const patch = diffQueues(before, after);
+      const patch = diff(before, after);
       assertEquals(patch === null ? before : applyPatch([...before], JSON.parse(patch)), after);
       assertEquals(patch === null, before.join() === after.join());
     }
   }
-  assertEquals(diffQueues(items.slice(0, 3), items.slice(1)), '{"0":[1],"3":[0,["item3"]]}');
+  assertEquals(diff(items.slice(0, 3), items.slice(1)), '{"0":[1],"3":[0,["item3"]]}');
 });
