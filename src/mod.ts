@@ -108,19 +108,18 @@ import { LeadershipTransfer } from "./node/strategies/lease/leadership_transfer.
 import { type Leading, StableLeader } from "./node/strategies/stable_leader.ts";
 import { Synchronization as synchronization } from "./paxos/strategies/synchronization.ts";
 import { SingleRoundTrip as singleRoundTrip } from "./paxos/strategies/single_round_trip.ts";
-import type { Chain } from "./node/chain.ts";
 
-// These three strategies work on any `BaseChain`. Their public types name `Chain`, which programs derive their own
+// These three strategies work on any `BaseChain`. Their public types name `ReplicatedValue`, which programs derive their own
 // types from.
 
 /** Drives instances to a decision: it retransmits, backs off after a nack, and takes over from a silent proposer. */
-export const Resolution: <B extends Constructor<Chain>>(Base: B) => B & Constructor<Resolving> = resolution;
+export const Resolution: <B extends Constructor<ReplicatedValue>>(Base: B) => B & Constructor<Resolving> = resolution;
 
 /** Catches up on missed instances, from the snapshot of a peer that is ahead. */
-export const Synchronization: <B extends Constructor<Chain>>(Base: B) => B = synchronization;
+export const Synchronization: <B extends Constructor<ReplicatedValue>>(Base: B) => B = synchronization;
 
 /** Lets a proposer skip the prepare in later instances, so that a decision takes one round trip. */
-export const SingleRoundTrip: <B extends Constructor<Chain>>(Base: B) => B = singleRoundTrip;
+export const SingleRoundTrip: <B extends Constructor<ReplicatedValue>>(Base: B) => B = singleRoundTrip;
 
 /** The base class of `PlainNode`. It is exported so that the type has a name. */
 export const PlainNodeBase: typeof ReplicatedValue & Constructor<Resolving> = Resolution(
@@ -155,7 +154,8 @@ export { DEFAULT_SETTINGS } from "./node/ports.ts";
 export type * from "./paxos/core.ts";
 export type { BaseChain } from "./paxos/chain/chain.ts";
 export type { BaseSnapshotMessage } from "./paxos/chain/messages.ts";
-export type { Chain };
+/** Another name for the type of `ReplicatedValue`. */
+export type Chain = ReplicatedValue;
 export type { ChainState, Snapshot } from "./store/chain_state.ts";
 export type { Replicable } from "./machine/program.ts";
 export type { PeerMessage } from "./protocol/messages.ts";
@@ -214,7 +214,6 @@ export type {
 export type { Steppable } from "./node/effect_loop.ts";
 export type { LeaseGuard } from "./node/membership/lease_guard.ts";
 export type { Outbox } from "./node/outbox.ts";
-export type { Parts } from "./node/parts.ts";
 export type { ClientAddress, LeaseEvent } from "./node/ports.ts";
 export type { Holder, SessionTag } from "./store/entry.ts";
 export type { Member, MemberChange, MemberList, Members } from "./store/members.ts";

@@ -254,7 +254,7 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
   };
   return {
     client,
-    address: parseAddress(server.node.voter.address)!,
+    address: parseAddress(server.node.membership.voter.address)!,
     ...(pageUrl !== undefined && { pageUrl }),
     get finished() {
       isObserved = true;

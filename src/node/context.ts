@@ -1,38 +1,35 @@
-import type { LeaseGuard } from "./membership/lease_guard.ts";
-import type { Slice } from "../protocol/messages.ts";
+import type { Runtime } from "../machine/run/runtime.ts";
+import type { PaxosInstance } from "../paxos/instance/instance.ts";
+import type { Diagnostic } from "../protocol/diagnostic.ts";
+import type { Hello, LeaseView } from "../protocol/messages.ts";
+import type { ChainState } from "../store/chain_state.ts";
 import type { Entry } from "../store/entry.ts";
-import type { NodeView } from "./node_view.ts";
+import type { LeaseGuard } from "./membership/lease_guard.ts";
 import type { Outbox, TimerName } from "./outbox.ts";
+import type { Env, NodeOptions, Settings } from "./ports.ts";
+import type { Links } from "./replication/links.ts";
 import type { PendingUpdates } from "./replication/pending_updates.ts";
 import type { Sizes } from "./sizes.ts";
-import type { Links } from "./replication/links.ts";
-import type { Runtime } from "../machine/run/runtime.ts";
 
 /**
- * What a check has found out about this node's state file.
+ * What a piece of a part may ask of its node. `ReplicatedValue` implements it and documents the members. It is an
+ * interface so that the pieces need not import the class that imports them.
  *
  * @internal
  */
-export type Verdict =
-  /** It has lost promises or votes, or a copy of it has started. */
-  | "outdated"
-  /** It may vote at its new address. */
-  | "moved";
-
-/**
- * Everything that a part may ask of its node. It is the only way for a part to affect those built after it.
- *
- * @internal
- */
-export interface Context extends NodeView {
-  /** The flow control that the host has attached, if any. */
-  readonly links: Links | null;
-  /** A part must not use it in its constructor. */
-  readonly runtime: Runtime;
-  readonly out: Outbox<TimerName>;
-  readonly proposals: PendingUpdates;
-  readonly leaseGuard: LeaseGuard;
+export interface Context {
+  readonly name: string;
+  readonly options: NodeOptions;
+  readonly env: Env;
+  readonly settings: Settings;
   readonly sizes: Sizes;
+  readonly out: Outbox<TimerName>;
+  readonly links: Links | null;
+  readonly instanceNumber: number;
+  readonly paxos: PaxosInstance<Entry>;
+  readonly state: ChainState;
+  readonly peers: readonly string[];
+  readonly leaseGuard: LeaseGuard;
   readonly resendMs: number;
   readonly promisedEarlier: boolean;
   readonly isDecisionNeeded: boolean;
@@ -40,14 +37,31 @@ export interface Context extends NodeView {
   readonly isOutvoted: boolean;
   readonly delegate: string | null;
   readonly otherMaster: string | null;
+  // The parts are built in this order, so a constructor must not use its own part or a later one.
+  readonly membership: { renewStorageId(): void; review(): void };
+  readonly replication: {
+    readonly proposals: PendingUpdates;
+    readonly transfer: { readonly stage: object | null; readonly troubles: Diagnostic[] };
+  };
+  readonly execution: { readonly runtime: Runtime };
+  createPiece<Args extends unknown[], Piece>(Class: new (...args: Args) => Piece, ...args: Args): Piece;
+  heartbeatFields(to: string, known: Hello | null): Partial<Hello>;
+  heartbeatReceived(from: string, hello: Hello): void;
+  leaseView(): LeaseView;
   leaseStatus(): { readonly mode: string };
   offerSoon(): void;
   learn(entry: Entry): void;
   sendSnapshot(to: string, answers: string | null): void;
-  sendHead(to: string, answers: string | null, slice: Slice | undefined): void;
   peerIsAhead(name: string): void;
   peerIsBehind(name: string): void;
+  expectReplies(names: readonly string[]): void;
   quorumAnswers(): void;
-  actOn(verdict: Verdict): void;
-  forgetPosition(): void;
+  leaveCluster(): void;
 }
+
+/**
+ * The timers that a part handles, by name.
+ *
+ * @internal
+ */
+export type Timers = { readonly [Name in TimerName]?: () => void };

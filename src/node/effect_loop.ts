@@ -12,7 +12,7 @@ export interface Steppable {
   save(): NodeState;
 }
 
-/** The effect loop for a `Chain`, whose state file has more fields. */
+/** The effect loop for a `ReplicatedValue`, whose state file has more fields. */
 export class EffectLoop extends BaseEffectLoop<NodeState> {
   /** Restore the node first. Its state must be the one in the store. */
   constructor(node: Steppable, override readonly store: Store, override readonly outside: Outside) {

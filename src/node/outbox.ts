@@ -1,11 +1,11 @@
+import type { MachineTimer } from "../machine/run/runtime.ts";
 import type { PeerMessage } from "../protocol/messages.ts";
 import type { ClientAddress, Effect } from "./ports.ts";
 import type { ClientResponse } from "../protocol/requests.ts";
 import { BaseOutbox, type BaseTimer } from "../paxos/chain/outbox.ts";
 
 type PartTimer = "join" | "recall" | "move" | "fetch" | "poll" | "reach" | "outvoted";
-type MachineTimer = "machine timer" | "reservation" | "reservation check" | "next slice" | "index slice";
-type ServiceTimer = "deadline" | "expiry" | "status" | "live queries" | "live review";
+type ServiceTimer = "deadline" | "expiry" | "status" | "live review";
 type StrategyTimer = "lease" | "election" | "extension" | "forward" | "tell" | "group commit" | "thrifty";
 type HostTimer = "room" | "flow control" | "leave";
 
@@ -16,7 +16,7 @@ type HostTimer = "room" | "flow control" | "leave";
 export type TimerName = BaseTimer | PartTimer | MachineTimer | ServiceTimer | StrategyTimer | HostTimer;
 
 /**
- * The outbox of a `Chain`. It adds the cluster ID, and holds back the messages that the node must not send now.
+ * The outbox of a node. It adds the cluster ID, and holds back the messages that the node must not send now.
  */
 export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
   /**

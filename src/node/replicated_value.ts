@@ -1,80 +1,456 @@
-import { PROTOCOL_VERSION } from "../store/protocol_version.ts";
-import { Chain } from "./chain.ts";
+import type { Draft } from "../common/draft.ts";
+import { BaseChain } from "../paxos/chain/chain.ts";
+import type { Typed } from "../paxos/chain/messages.ts";
+import { type Chosen, PaxosInstance } from "../paxos/instance/instance.ts";
+import type { AcceptMessage, PaxosMessage } from "../paxos/instance/messages.ts";
+import type { ChainMessage, Hello, LeaseView, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
+import type { ExtensionRequestMessage, PositionMessage } from "../protocol/positions.ts";
+import type { StatusResult } from "../protocol/requests.ts";
+import { ChainState, type Snapshot } from "../store/chain_state.ts";
 import type { Entry } from "../store/entry.ts";
-import { Clients } from "./execution/clients.ts";
-import { Health } from "./status/health.ts";
-import { LeaseExpiry } from "./execution/lease_expiry.ts";
-import { Reads } from "./execution/reads.ts";
-import { Watchers } from "./execution/watchers.ts";
-import { AnswerBudget } from "./execution/answer_budget.ts";
-import { Progress } from "./status/progress.ts";
-import { RecentRefusals } from "./status/recent_refusals.ts";
+import { Members } from "../store/members.ts";
+import { PROTOCOL_VERSION } from "../store/protocol_version.ts";
+import type { UpdateResult } from "../store/sessions.ts";
+import { Execution } from "./execution/execution.ts";
+import { LeaseGuard } from "./membership/lease_guard.ts";
+import { Membership } from "./membership/membership.ts";
+import type { NodeState } from "./node_state.ts";
+import { Outbox, type TimerName } from "./outbox.ts";
+import type { Effect, Env, Input, NodeOptions, Settings } from "./ports.ts";
+import type { Links } from "./replication/links.ts";
+import { Replication } from "./replication/replication.ts";
+import { SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS, wholeUpdateBytes } from "./replication/whole_updates.ts";
+import { DEFAULT_SIZES, type Sizes } from "./sizes.ts";
 
-/** A chain that answers clients: the base class of every node. */
-export class ReplicatedValue extends Chain {
+/** Gives inherited methods the types of a server's messages and effects. */
+export interface ReplicatedValue {
+  /** Runs the acceptor on a prepare or an accept, and sends its reply. */
+  vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void;
+  /** Adds the instance number to a message, and the previous decision to an instance's first one. */
+  addressed(message: PaxosMessage<Entry>): ChainMessage;
+  /**
+   * Lets a strategy answer the poll that extends a lease. Returns whether it has. It is a hook because an override of
+   * `receive` would lengthen the path of every vote.
+   *
+   * @internal
+   */
+  confirmExtension?(from: string, message: ExtensionRequestMessage): boolean;
+  /** @internal */
+  positionHeard?(from: string, message: PositionMessage): void;
+}
+
+/**
+ * The base class of every node: a chain of Paxos instances with three parts. Membership knows who votes, replication
+ * builds and applies entries, and execution serves clients. This class answers the questions of `BaseChain` from those
+ * parts, and passes each event to the part that it concerns. Like its base it is passive, and strategies make it act.
+ */
+export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   /**
    * Lets a host refuse a class that was bundled with another release of the library.
    *
    * @internal
    */
   static readonly protocolVersion: number = PROTOCOL_VERSION;
+  /** The node's options. */
+  declare readonly options: NodeOptions;
+  /** The injected clock and random source. */
+  declare readonly env: Env;
+  /** Timing settings. */
+  declare readonly settings: Settings;
+  /** The replicated state after all earlier instances. */
+  declare readonly state: ChainState;
+  /** Effects waiting for the effect loop. */
+  override readonly out: Outbox = new Outbox(this.name, (message) => this.replication.maySend(message), this);
+  /** @internal */
+  readonly sizes: Sizes;
   /**
-   * Limits the rate of large answers.
+   * The flow control that the host has attached, if any.
    *
    * @internal
    */
-  readonly budget: AnswerBudget = new AnswerBudget(() => this.env.now());
-  /**
-   * Detects stalls.
-   *
-   * @internal
-   */
-  readonly progress: Progress = new Progress(this, () => this.health.mayDecide);
-  /**
-   * Remembers the requests that were refused for lack of a resource.
-   *
-   * @internal
-   */
-  readonly refusals: RecentRefusals = new RecentRefusals(() => this.env.now());
-  /**
-   * Answers linearizable reads.
-   *
-   * @internal
-   */
-  readonly reads: Reads = new Reads(this);
-  /**
-   * Notifies watching clients of updates.
-   *
-   * @internal
-   */
-  readonly watchers: Watchers = new Watchers(this);
-  /**
-   * Reports the status of this node.
-   *
-   * @internal
-   */
-  readonly health: Health = new Health(this);
-  /**
-   * Ends overdue key leases.
-   *
-   * @internal
-   */
-  readonly leaseExpiry: LeaseExpiry = new LeaseExpiry(this);
-  /**
-   * Routes client requests to their handlers.
-   *
-   * @internal
-   */
-  override readonly clients: Clients = new Clients(this);
+  links: Links | null = null;
+  /** @internal */
+  readonly membership: Membership;
+  /** @internal */
+  readonly replication: Replication;
+  /** @internal */
+  readonly execution: Execution;
+  readonly #leaseGuard = new LeaseGuard();
+  /** The results of the latest entry, on their way from `applyChosenEntry` to the clients. */
+  #results: readonly UpdateResult[] = [];
 
-  /** Adds overdue key leases to the next entry. */
+  /** Creates a node with these options. It does nothing until `restore` and the input `start`. */
+  constructor(options: NodeOptions) {
+    const state = new ChainState(new Members(options.founders), options.createMachine?.(), options.maxSessions);
+    super(options, state, new PaxosInstance(options.name, state.members.quorumSize));
+    this.sizes = options.sizes ?? DEFAULT_SIZES;
+    this.membership = new Membership(this);
+    this.replication = new Replication(this, this.membership);
+    this.execution = this.createPiece(Execution, this);
+    // Only now, because an override of `createInstance` may use the parts.
+    this.paxos = this.createInstance();
+  }
+
+  /**
+   * Creates a piece of a part. Planted bugs and the model checker override it to substitute a subclass. It is called
+   * before the fields of subclasses exist.
+   *
+   * @internal
+   */
+  createPiece<Args extends unknown[], Piece>(Class: new (...args: Args) => Piece, ...args: Args): Piece {
+    return new Class(...args);
+  }
+
+  // The questions of `BaseChain`.
+
+  /** The names of the members. */
+  override get voters(): readonly string[] {
+    return this.state.members.names;
+  }
+
+  /** A majority of the members. */
+  override get quorumSize(): number {
+    return this.state.members.quorumSize;
+  }
+
+  /** The member list, which has the storage IDs. */
+  override get voterIdentities(): unknown {
+    return this.state.members.save();
+  }
+
+  /** Returns whether this node has a vote, and no lease reserves it for another than the named node. */
+  override mayVoteFor(name: string): boolean {
+    return this.membership.voter.hasVote && this.leaseGuard.allowsVoteFor(name, this.env.now());
+  }
+
+  /** Returns the next entry to propose; `null` if nothing is pending. */
   override nextEntry(): Entry | null {
-    return this.leaseExpiry.addTo(super.nextEntry());
+    return this.replication.entries.next();
+  }
+
+  /** A read may wait for the decision too. */
+  override get isDecisionNeeded(): boolean {
+    return super.isDecisionNeeded || this.execution.reads.wantDecision;
+  }
+
+  /** Whether a majority replies to requests. */
+  override get reachesQuorum(): boolean {
+    return this.membership.quorumCheck.hasQuorum;
+  }
+
+  /** The measured round trip to the nearest majority, plus the time that a large entry usually takes. */
+  override get roundTripMs(): number {
+    const quorumMs = Math.max(this.membership.heartbeats.roundTrips.quorumMs, this.links?.roundTripMs ?? 0);
+    return quorumMs + wholeUpdateBytes(this) / USUAL_BYTES_PER_MS;
+  }
+
+  /** The retransmission timeout, which grows with the round trip and with a large entry. */
+  override get resendMs(): number {
+    return this.membership.heartbeats.roundTrips.resendMs + wholeUpdateBytes(this) / SLOWEST_BYTES_PER_MS;
+  }
+
+  /** Backs off, but never to less than `resendMs`. */
+  override nextResendMs(previousMs: number): number {
+    return Math.max(this.membership.heartbeats.roundTrips.nextPauseMs(previousMs), this.resendMs);
+  }
+
+  /** Counts a request to each of these peers. */
+  override expectReplies(names: readonly string[]): void {
+    this.membership.quorumCheck.asked(names);
+  }
+
+  /** Corrects the estimate of the round trip, unless the sample includes a slice of the state machine's calls. */
+  override measureRoundTrip(askedAtMs: number): void {
+    if (askedAtMs >= this.execution.runtime.pacing.busyUntilMs) {
+      this.membership.heartbeats.roundTrips.quorumAnswered(askedAtMs);
+    }
+  }
+
+  /** Picks the peers in turn, and none while the traffic shows that this node is up to date. */
+  override pickSyncPeer(): string | undefined {
+    return this.replication.syncSchedule.pick(!this.isFullyInformed);
+  }
+
+  /**
+   * A snapshot also reports the lease. If that were unknown, the receiver would stop voting for a full lease window.
+   */
+  override get isFullyInformed(): boolean {
+    return this.leaseView() !== "unknown";
+  }
+
+  // What the parts ask of each other.
+
+  /**
+   * Whether this node votes, unless a lease forbids it.
+   *
+   * @internal
+   */
+  get hasVote(): boolean {
+    return this.membership.voter.hasVote;
+  }
+
+  /**
+   * Whether a majority has had another state than this node.
+   *
+   * @internal
+   */
+  get isOutvoted(): boolean {
+    return this.replication.stateChecksums.outvotedAt !== undefined;
+  }
+
+  /** The node to redirect clients to; `null` if this node can serve them or knows no better one. */
+  get delegate(): string | null {
+    return this.otherMaster ?? this.membership.quorumCheck.delegate;
+  }
+
+  /**
+   * Returns to instance 0, so that the snapshot of another cluster is installed. Waiting requests end here, because
+   * they were sent to the abandoned cluster, and checked against its members.
+   *
+   * @internal
+   */
+  leaveCluster(): void {
+    this.execution.writes.leaveCluster();
+    this.membership.memberChanges.leaveCluster();
+    this.replication.instanceSkip.leaveCluster();
+    this.instanceNumber = 0;
+  }
+
+  /**
+   * Returns what the parts add to a heartbeat. `known` is the latest one from that peer; `null` if none is current.
+   *
+   * @internal
+   */
+  heartbeatFields(to: string, known: Hello | null): Partial<Hello> {
+    const { membership, replication, execution: { runtime } } = this;
+    return { ...membership.heartbeatFields(to, known), ...replication.heartbeatFields(), ...runtime.tell(known) };
+  }
+
+  /** @internal */
+  heartbeatReceived(from: string, hello: Hello): void {
+    this.membership.heartbeatReceived(from, hello);
+    this.replication.stateChecksums.compare(from);
+    this.execution.runtime.hear(from);
+  }
+
+  // Inputs.
+
+  /** Processes one input without waiting. Call `takeEffects` afterwards. */
+  override step(input: Input): void {
+    const { membership, execution } = this;
+    if (input.kind === "message") {
+      const message = this.replication.screen(input.from, input.message);
+      if (message !== null && membership.identity.admits(input.from, message)) {
+        execution.health.heard(input.from);
+        this.receive(input.from, message);
+        membership.quorumCheck.heard(input.from, message);
+      }
+    } else if (input.kind !== "request") return super.step(input);
+    else if (membership.identity.serves(input.from, input.request)) execution.receive(input.from, input.request);
+    this.deliverToSelf();
+  }
+
+  /** Runs the waiting queries and proposes the pending updates, then returns all effects since the last call. */
+  override takeEffects(): Effect[] {
+    this.execution.runtime.queries.afterInputs();
+    return super.takeEffects() as Effect[];
+  }
+
+  /** Called once at startup, after `restore`. */
+  override start(): void {
+    this.replication.start();
+    this.execution.skipped();
+    this.membership.start();
+    this.offerSoon();
+    super.start();
+  }
+
+  /** Called when the named timer expires. */
+  override timerFired(name: string): void {
+    for (const { timers } of [this.replication, this.membership, this.execution]) {
+      if (Object.hasOwn(timers, name)) timers[name as TimerName]!();
+    }
+    super.timerFired(name);
+  }
+
+  /** Handles a message from a peer or from this node, unless it is for another state machine. */
+  override receive(from: string, message: PeerMessage): void {
+    const { membership, execution } = this;
+    if (!membership.machines.understands(from, message)) {
+      return this.out.drop(`${message.type}: of another state machine`);
+    }
+    if ("proposalId" in message) {
+      execution.runtime.pacing.expectMessages();
+      const isVote = message.type === "promise" || message.type === "accepted";
+      if (isVote) membership.rollbackDetector.heardVote(from, message);
+      return super.receive(from, message);
+    }
+    if ("decidedId" in message) this.learnFromPeer(from, message);
+    switch (message.type) {
+      case "sync":
+      case "forward": // `StableLeader` takes it earlier. Without that strategy, it only shows a position.
+        return this.comparePositions(from, message.instanceNumber);
+      case "snapshot":
+        return this.catchUp(from, message);
+      case "slow_run":
+      case "overlong":
+        return execution.runtime.receive(message);
+      case "hello":
+        this.replication.entrySize.heard(from, message.instanceNumber);
+        break;
+      case "extension_request":
+        if (this.confirmExtension?.(from, message)) return;
+        break;
+      case "position":
+        membership.receive(from, message);
+        this.positionHeard?.(from, message);
+        return execution.redirectAll();
+    }
+    membership.receive(from, message);
+  }
+
+  /** Returns whether the message is about the current instance. */
+  override isCurrent(from: string, message: ChainMessage): boolean {
+    const isCurrent = super.isCurrent(from, message);
+    if (isCurrent) this.replication.syncSchedule.heardInStep(from);
+    return isCurrent;
+  }
+
+  // Proposing and learning.
+
+  /** Proposes the pending entry, unless the host needs a turn first. */
+  override offer(): void {
+    if (!this.execution.runtime.pacing.holdsEntries) super.offer();
+  }
+
+  /** Checks this node's own entry, runs its commands, and records the promises behind the accept. */
+  protected override broadcastAcceptIfAny(message: AcceptMessage<Entry> | null): void {
+    const { proposer } = this.paxos;
+    if (message !== null && proposer.free) {
+      // The value may still change, because nobody has seen the accept yet, not even this node's acceptor.
+      const value = this.replication.entries.complete(message.value);
+      if (value !== message.value) message = proposer.accept = { ...message, value };
+    }
+    if (message !== null) this.replication.decisions.proposed(message.proposalId);
+    super.broadcastAcceptIfAny(message);
+  }
+
+  /** Tells the peers the latest decision now, if a strategy has held it back. */
+  announceDecision(): void {}
+
+  /** A reported decision also shows how far the peer has come. */
+  protected override learnFromPeer(from: string, message: Place & Typed): void {
+    super.learnFromPeer(from, message);
+    if (message.decidedId) this.membership.rollbackDetector.heardDecision(from, message, message.decidedId);
+  }
+
+  /** Records the votes behind the decision. */
+  protected override learnFromRoles(chosen: Chosen<Entry>): void {
+    this.replication.decisions.record(chosen);
+    super.learnFromRoles(chosen);
+  }
+
+  /** Applies the decision of the current instance, moves on, and answers the clients. */
+  override learn(entry: Entry): void {
+    const { instanceNumber, state: { members } } = this;
+    const membersBefore = members.save();
+    super.learn(entry);
+    this.replication.advanced();
+    if (this.instanceNumber === instanceNumber + 1) this.execution.applied(this.#results);
+    else this.execution.skipped();
+    // The entry that sets the cluster ID also fills the member list.
+    if (members.save() !== membersBefore) this.membership.review();
+    this.offerSoon();
+  }
+
+  /** An entry may skip instances. */
+  protected override applyChosenEntry(entry: Entry): { results: unknown; next: number } {
+    const applied = this.replication.apply(entry);
+    this.#results = applied.results;
+    this.execution.runtime.applied(entry, applied.results);
+    return applied;
+  }
+
+  /** Installs a peer's snapshot if it is ahead of this node. */
+  override catchUp(from: string, message: SnapshotMessage): void {
+    if (message.instanceNumber <= this.instanceNumber) return;
+    const { clusterId } = this.state;
+    super.catchUp(from, message);
+    this.replication.stateChecksums.clear();
+    this.replication.advanced();
+    this.execution.runtime.skipped();
+    if (message.snapshot.clusterId !== clusterId) this.membership.enterCluster();
+    this.execution.skipped();
+    this.membership.review();
   }
 
   /** Extends key leases after an outage. */
   override quorumAnswers(): void {
     super.quorumAnswers();
-    this.leaseExpiry.quorumAnswers();
+    this.execution.leaseExpiry.quorumAnswers();
+  }
+
+  /** Sends the replicated state to a peer. `answers` is the storage ID that requested it, if any. */
+  override sendSnapshot(to: string, answers: string | null = null): void {
+    this.replication.donor.sendSnapshot(to, answers);
+  }
+
+  // Saving and restoring.
+
+  /** Returns everything that must survive a crash. */
+  override save(): NodeState {
+    const { instanceNumber, membership, options, paxos, state } = this;
+    const snapshot = options.logsChanges ? state.head() : state.save();
+    const { memory, wasMember, leaseWindowMs } = membership.voter.save();
+    const acceptor = paxos.acceptor.save();
+    const saved: Draft<NodeState> = { memory, wasMember, leaseWindowMs, instanceNumber, snapshot, acceptor };
+    const peers = membership.rollbackDetector.save();
+    if (peers.length > 0) saved.peers = peers;
+    const { outvotedAt } = this.replication.stateChecksums;
+    if (outvotedAt !== undefined) saved.outvotedAt = outvotedAt;
+    membership.saveTo(saved);
+    return saved;
+  }
+
+  /** Restores what `save` returned. Call it before the node starts. */
+  override restore(saved: NodeState): void {
+    // The server converts its own files before this. A state from any other store arrives unchecked.
+    if (typeof saved.snapshot.quota !== "number") {
+      throw new Error('the saved state has no quota: see "On a host of your own" in src/docs/reference/upgrading.md');
+    }
+    // An empty node belongs to no cluster, so it takes its members from its present options.
+    const members = saved.instanceNumber > 0 ? null : this.state.members.save();
+    if (members !== null) saved = { ...saved, snapshot: { ...saved.snapshot, members } };
+    this.membership.voter.restore(saved);
+    super.restore(saved);
+    this.membership.restore(saved);
+    this.replication.stateChecksums.restore(saved);
+  }
+
+  // Leases, which strategies add.
+
+  /** Restricts voting while a lease may be valid. */
+  get leaseGuard(): LeaseGuard {
+    return this.#leaseGuard;
+  }
+
+  /** Whether this node is master now. */
+  get isMaster(): boolean {
+    return false;
+  }
+
+  /** The name of the master, if it is another node. */
+  get otherMaster(): string | null {
+    return null;
+  }
+
+  /** Returns the lease as this node reports it to peers. */
+  leaseView(): LeaseView {
+    return this.leaseGuard.view(this.env.now());
+  }
+
+  /** Returns the lease as this node reports it to clients. */
+  leaseStatus(): Pick<StatusResult, "master" | "leaseRemainingMs" | "leaseWaitMs" | "mode"> {
+    return { master: null, leaseRemainingMs: null, leaseWaitMs: this.leaseGuard.waitMs(this.env.now()), mode: "plain" };
   }
 }

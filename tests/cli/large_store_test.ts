@@ -45,16 +45,16 @@ Deno.test("a member that receives the store shows its progress, is not ready, an
     return isHeld && message.type === "fetch";
   };
   const node = cluster.node("C");
-  assert(cluster.runUntil(() => node.transfer.report !== null && node.health.isInTouch));
+  assert(cluster.runUntil(() => node.replication.transfer.report !== null && node.execution.health.isInTouch));
   const changes: string[] = [];
   const log = new ClusterLog(node, (change) => changes.push(change));
   log.check();
   assertEquals(changes, []);
-  const status = { ...node.health.status(null), voters: ["A", "B", "C"] };
+  const status = { ...node.execution.health.status(null), voters: ["A", "B", "C"] };
   assertMatch(findingsOf([{ name: "C", status }], {})[0]!.text, /^node C is receiving changes from [AB]: \d+ instance/);
   assertEquals((statusToJson("C", status, null).transfer as { total_keys: number }).total_keys, 4);
   const peers = status.peers.map((peer) => ({ ...peer, answers: false, heardMs: null }));
-  const reports = [{ name: "A", status: cluster.node("A").health.status(null) }, {
+  const reports = [{ name: "A", status: cluster.node("A").execution.health.status(null) }, {
     name: "C",
     status: { ...status, peers },
   }];
@@ -63,7 +63,7 @@ Deno.test("a member that receives the store shows its progress, is not ready, an
   assertEquals([(await health.readyz(false)).status, (await health.healthz()).status], [503, 503]);
 
   isHeld = false;
-  assert(cluster.runUntil(() => node.transfer.report === null));
+  assert(cluster.runUntil(() => node.replication.transfer.report === null));
   log.check();
   assertEquals(changes, ["ready"]);
   assertMatch(describeMessage(messages.get("snapshot true")!), /^snapshot of @\d+, 4 keys in all, carries /);
@@ -80,12 +80,12 @@ Deno.test("a wiped member does not call its peers unreachable while it receives 
   cluster.start("C");
   const changes: string[] = [];
   const log = new ClusterLog(cluster.node("C"), (change) => changes.push(change));
-  assert(cluster.runUntil(() => cluster.node("C").transfer.report !== null));
+  assert(cluster.runUntil(() => cluster.node("C").replication.transfer.report !== null));
   log.check();
   cluster.isLost = (_from, to) => to === "C";
   cluster.run(10_000);
   log.check();
-  assertEquals([changes, cluster.node("C").transfer.report?.totalKeys], [[], 2]);
+  assertEquals([changes, cluster.node("C").replication.transfer.report?.totalKeys], [[], 2]);
 });
 
 Deno.test("a quiet log is silent on short transfers, and prints ever fewer lines and the end of a long one", () => {
@@ -140,7 +140,7 @@ Deno.test("an empty node sends clients elsewhere, blames no peer as its transfer
   const answers = cluster.request("C", { operation: "status", reach: true, requestId: "status" });
   cluster.fire("C", "fetch");
   assert(cluster.runUntil(() => node.state.clusterId !== undefined, 300));
-  assert(cluster.runUntil(() => node.voter.hasVote, 500));
+  assert(cluster.runUntil(() => node.membership.voter.hasVote, 500));
   cluster.run(400);
   cluster.heal();
   assert(cluster.runUntil(() => answers.length > 0));

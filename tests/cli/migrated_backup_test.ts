@@ -103,7 +103,9 @@ systemTest("a machine with versions is restored and repaired in place", async (t
       }
     };
     const hasStopped = () =>
-      servers.running.get("C")!.node.health.status(null).troubles.some(({ code }) => code === "older_majority");
+      servers.running.get("C")!.node.execution.health.status(null).troubles.some(({ code }) =>
+        code === "older_majority"
+      );
     await deploy(Euros);
     await servers.until("the rollback has stopped", hasStopped);
     await restore(

@@ -53,7 +53,10 @@ longTest("recover continues from a state file, keeps the old files, and refuses 
   assertEquals(Deno.readFileSync(`${servers.stateFile("A")}.before-recovery-1`), old);
   assertEquals(Deno.readTextFileSync(`${servers.stateFile("C")}.before-recovery-1`), "damaged");
   for (const name of "ACB") await servers.start(name, { join: true });
-  await servers.until("all nodes vote", () => [...servers.running.values()].every(({ node }) => node.voter.hasVote));
+  await servers.until(
+    "all nodes vote",
+    () => [...servers.running.values()].every(({ node }) => node.membership.voter.hasVote),
+  );
   const client = await servers.client();
   const found = await read(client, "C");
   assertEquals([found.value, found.instanceNumber], ["precious", token]);

@@ -108,7 +108,7 @@ longTest("a replaced node tells a restarted successor of its newer file, and joi
   assertStringIncludes((await paxos(["status", ...config])).printed.join("\n"), "the state file of node B goes on to");
   Deno.renameSync(path!, aside!);
   const { node } = await servers.start("B", { join: true });
-  await servers.until("B has joined", () => node.voter.hasVote);
+  await servers.until("B has joined", () => node.membership.voter.hasVote);
   assertEquals(node.state.read("k"), "saved");
   await servers.stop("B");
   Deno.renameSync(aside!, path!);

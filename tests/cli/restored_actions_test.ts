@@ -129,7 +129,7 @@ systemTest("recover holds the actions of a backup, and refuses to hold those of 
   await cluster.send(".timers.retry", { state: "held" });
   assertEquals(await cluster.claim(), 3);
   const { servers } = cluster;
-  await servers.until("B has a vote", () => servers.running.get("B")!.node.voter.hasVote);
+  await servers.until("B has a vote", () => servers.running.get("B")!.node.membership.voter.hasVote);
   await Promise.all([...servers.running.keys()].map((name) => servers.stop(name)));
   assertStringIncludes(await cluster.run(2, ["recover", "A", HOLD]), "needs --from with a backup");
   const warns = async (...args: string[]) =>

@@ -80,7 +80,7 @@ Deno.test("no node is blamed when nothing shows which of two clusters is the rig
 Deno.test("a removed member is not said to wait for admission", () => {
   const cluster = new VirtualCluster();
   cluster.crash("C");
-  const memory = cluster.node("B").voter.storageId;
+  const memory = cluster.node("B").membership.voter.storageId;
   cluster.request("A", { operation: "remove", requestId: "+r", member: "B", memory, force: true, timeoutMs: 2000 });
   cluster.run(5000);
   const finding = findingsOf(ask(cluster), {}).find(({ node }) => node === "B");
@@ -92,7 +92,7 @@ Deno.test("a clone logs once why it has no vote, and doctor says which process t
   const cluster = new VirtualCluster();
   const node = cluster.node("A");
   const found = diagnostic("duplicate_node", "A", "a copy of the state file of node A runs at X", "stop the copy at X");
-  Object.defineProperty(node.copies, "troubles", { value: [found] });
+  Object.defineProperty(node.membership.copies, "troubles", { value: [found] });
   const lines: string[] = [];
   const log = new ClusterLog(node, (change, text) => change === "trouble" && lines.push(text));
   log.check();

@@ -56,7 +56,7 @@ Deno.test("a fatal command, timer or query is refused without running, and the s
   cluster.run(100);
   assertEquals(answers.flat().map(({ result }) => result), ["refused", "value"]);
   assertEquals([...new Set(started)].slice(1), ['command ["add","good"]', 'query ["keys"]']);
-  assertEquals(cluster.node("A").health.status(null).refusals?.map(({ code }) => code), ["fatal_call"]);
+  assertEquals(cluster.node("A").execution.health.status(null).refusals?.map(({ code }) => code), ["fatal_call"]);
 });
 
 Deno.test("no call starts during a trial, and the timers of a suspended name wait", () => {

@@ -120,7 +120,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     cluster.crash("C");
     cluster.expect("unavailable");
     assertEquals(cluster.write({ key: "plain", value: "x" }).outcome, "chosen");
-    assertEquals(cluster.nodes.flatMap((node) => node.refusals.list()), []);
+    assertEquals(cluster.nodes.flatMap((node) => node.execution.refusals.list()), []);
   });
 
   Deno.test(`the old file serves after a failed switch, and the lease comes to rest, ${mode}`, () => {
@@ -172,7 +172,7 @@ Deno.test("the pause before the lease moves for a failed switch doubles", () => 
 Deno.test("other source text is a notice, but only on the same runtime", () => {
   const cluster = new Deployment(First);
   const notices = () =>
-    cluster.nodes.flatMap(({ health }) => health.status(null).refusals ?? []).map(({ code }) => code);
+    cluster.nodes.flatMap(({ execution: { health } }) => health.status(null).refusals ?? []).map(({ code }) => code);
   assertEquals(notices(), []);
   cluster.deploy(extended("extra"), "A");
   assertEquals(notices(), NAMES.map(() => "other_source"));

@@ -26,7 +26,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       cluster.run(50);
     };
     const kilobytes = () =>
-      cluster.nodes.map(({ health }) =>
+      cluster.nodes.map(({ execution: { health } }) =>
         health.status(null).usage!.commandBytes!.map(([token, bytes]) => `${token} ${Math.round(bytes / 1000)}`).join()
       );
     call("leak", "log", 0);
@@ -40,7 +40,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     call("b", "log", 1);
     cluster.restart(NAMES);
     assertEquals(kilobytes(), NAMES.map(() => "leak 3,a 2,b 1"));
-    const [finding] = shortageFindings("A", cluster.node("A").health.status(null));
+    const [finding] = shortageFindings("A", cluster.node("A").execution.health.status(null));
     assertStringIncludes(finding!.text, "the commands of token leak have added about 3");
   });
 }

@@ -30,7 +30,7 @@ const MAIL = machineOptions({
 const Mail = machine(MAIL);
 
 const plan = (cluster: MachineCluster, ...what: unknown[]): string => JSON.parse(cluster.command("plan", what).text!);
-const statusOf = (cluster: MachineCluster) => cluster.node("B").health.status(null);
+const statusOf = (cluster: MachineCluster) => cluster.node("B").execution.health.status(null);
 const findingsOf = (cluster: MachineCluster) =>
   nodeFindings("B", statusOf(cluster)).filter(({ text }) => text.includes("timer"));
 

@@ -62,7 +62,7 @@ Deno.test("a full share refuses new keys and is reported, but serves repeats and
   const outcomes = Array.from({ length: 20 }, (_, n) => cluster.write(add("a", `k${n}`)));
   assertEquals(outcomes.at(-1)!.code, "answers_full");
   assert(cluster.node("A").state.store.bytes < 2500);
-  assert(JSON.stringify(cluster.node("A").health.status(null)).includes("lower idempotencyTtlMs"));
+  assert(JSON.stringify(cluster.node("A").execution.health.status(null)).includes("lower idempotencyTtlMs"));
   assertEquals(answerOf(cluster.write(add("a", "k0"))), answerOf(outcomes[0]!));
   const update = { ...add("b", "k0"), session: [cluster.node("A").instanceNumber, "s", 1] as const };
   cluster.request("A", { operation: "propose", requestId: "1", update, token: "other", timeoutMs: 5000 });

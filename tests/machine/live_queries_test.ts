@@ -155,6 +155,6 @@ Deno.test("a node refuses live queries beyond its memory, and forgets those whos
   assertEquals(poll(MAX_LIVE_WEIGHT), []);
   assertEquals(poll(1), ["refused"]);
   cluster.run(15_000);
-  assertEquals(cluster.node("A").watchers.size, 0);
+  assertEquals(cluster.node("A").execution.watchers.size, 0);
   assertEquals(poll(1), []);
 });

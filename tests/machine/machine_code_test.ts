@@ -11,7 +11,9 @@ function noticesWith(body: string, otherBody: string): unknown[] {
   const cluster = new MachineCluster(machineWith(body));
   cluster.Machine = machineWith(otherBody);
   cluster.restart(["B"]);
-  return cluster.nodes.flatMap(({ health }) => health.status(null).refusals ?? []).map(({ code }) => code);
+  return cluster.nodes.flatMap(({ execution: { health } }) => health.status(null).refusals ?? []).map(({ code }) =>
+    code
+  );
 }
 
 Deno.test("a node with an edited command is reported before any command runs", () => {

@@ -65,7 +65,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, "ABC ready, nothing fails: older_file", "shop, version 2\n");
     cluster.crash("A");
     cluster.run(20_000);
-    assertEquals(nodeOf(cluster, "C").health.status(null).troubles, []);
+    assertEquals(nodeOf(cluster, "C").execution.health.status(null).troubles, []);
     deploy(cluster, Euros, "A");
     await assertSeen(cluster, "B ready, status fails: older_majority,older_file");
     deploy(cluster, Euros, "B");
@@ -79,7 +79,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.crash("B");
     cluster.start("B", { createMachine: () => new UnindexedCents() });
     for (let count = 0; count < 1000; count++, cluster.run(5)) {
-      assert(nodeOf(cluster, "B").health.status(null).troubles.some(stopsRollout));
+      assert(nodeOf(cluster, "B").execution.health.status(null).troubles.some(stopsRollout));
     }
     await assertSeen(cluster, "C ready, status fails: switch_failed", "_machine/orders/", "negative", "--repair");
     assert((await observe(cluster)).text.includes("version 1; a majority has a new file, but the switch"));
@@ -105,7 +105,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     // Shorter pages get closer to the item, which is no recovery.
     itemMs = 2;
     cluster.runUntil(() => {
-      const { troubles } = nodeOf(cluster, "A").health.status(null);
+      const { troubles } = nodeOf(cluster, "A").execution.health.status(null);
       assertEquals(troubles.map(({ code }) => code), ["migration_halted", "index_halted"]);
       return false;
     }, 6000);
@@ -163,7 +163,7 @@ Deno.test("pages count neither towards a busy machine nor towards a suspension",
   for (const laterMs of [0, 60_000, 180_000]) {
     timeLimit.remember({ id: timer, name: "the command .migrate", text: "stopped" }, node.env.now() + laterMs);
   }
-  assertEquals(node.health.size.refusals, undefined);
+  assertEquals(node.execution.health.size.refusals, undefined);
 });
 
 Deno.test("a switch that lacks room says so", async () => {

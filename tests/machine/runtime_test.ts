@@ -23,7 +23,7 @@ const Counter = machine({
 const ADD: Update = { value: '["add"]', session: [0, "direct", 1] };
 
 Deno.test("the built-in store has the plain runtime", () => {
-  assert(new VirtualCluster().node("A").runtime === PLAIN_RUNTIME);
+  assert(new VirtualCluster().node("A").execution.runtime === PLAIN_RUNTIME);
 });
 
 Deno.test("the stored form of a maintenance update never changes", () => {

@@ -132,7 +132,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertWithin(cluster, 1600, () => ask(cluster, "B", ["report", [300]], "b"));
     assert(runs < 450);
     assertEquals(cluster.logged("is no longer master"), []);
-    const findings = () => cluster.node("B").health.status(null).refusals;
+    const findings = () => cluster.node("B").execution.health.status(null).refusals;
     assertEquals(findings()!.map(({ code, token }) => [code, token]), [["busy_machine", "a"]]);
     assertStringIncludes(findings()![0]!.text, "the query report of token a");
     cluster.run(130_000);
@@ -293,7 +293,7 @@ Deno.test("slow queries and timers wait for the retry of a refused write, and th
     else for (let count = 0; count < 9; count++) ask(cluster, master, ["report", [1200, count]]);
     cluster.runUntil(() => runs === 2);
     cluster.run(1210);
-    cluster.node(master).runtime.pacing.awaitRetry();
+    cluster.node(master).execution.runtime.pacing.awaitRetry();
     cluster.run(1400);
     assertEquals(runs, 2, kind);
     assert(cluster.runUntil(() => runs === 9, 15_000), kind);

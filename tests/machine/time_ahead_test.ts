@@ -13,7 +13,9 @@ const Stamps = machine({
 });
 
 function notices({ nodes }: MachineCluster): string[] {
-  return noticesOf(nodes.map(({ name, health }) => ({ name, status: health.status(null) }))).map(({ text }) => text);
+  return noticesOf(nodes.map(({ name, execution: { health } }) => ({ name, status: health.status(null) }))).map((
+    { text },
+  ) => text);
 }
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
@@ -32,7 +34,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const [text, ...others] = notices(cluster);
     assertMatch(text!, /is 8 hours ahead .* about 7 days.* timer .* 8 hours early.* 5 % longer/);
     assertEquals(others, []);
-    const findings = nodeFindings("A", cluster.node("A").health.status(null));
+    const findings = nodeFindings("A", cluster.node("A").execution.health.status(null));
     assertEquals(findings.find(({ code }) => code === "time_ahead")?.level, "notice");
     assertEquals(cluster.logged("8 hours ahead").length, 3);
   });

@@ -177,7 +177,7 @@ Deno.test("a node that catches up by a snapshot waits for no reservation that ha
   for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
   cluster.run(2000);
   cluster.propose("A", '["add",0]');
-  assert(cluster.runUntil(() => cluster.node("C").proposals.holds !== null, 1000));
+  assert(cluster.runUntil(() => cluster.node("C").replication.proposals.holds !== null, 1000));
   cluster.isolate("C");
   for (let count = 0; count < 3; count++) cluster.write({ key: "other", value: "2" });
   cluster.heal();
@@ -190,11 +190,11 @@ Deno.test("a node that has missed the end of a reservation finds that out before
   for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
   cluster.run(2000);
   const first = cluster.propose("A", '["add",0]');
-  assert(cluster.runUntil(() => cluster.node("C").proposals.holds !== null, 1000));
+  assert(cluster.runUntil(() => cluster.node("C").replication.proposals.holds !== null, 1000));
   cluster.isolate("C");
   cluster.run(1000);
   assertEquals(first.length, 1);
-  assert(cluster.node("C").proposals.holds !== null);
+  assert(cluster.node("C").replication.proposals.holds !== null);
   cluster.heal();
   const answers = cluster.propose("C", '["add",0]');
   assert(cluster.runUntil(() => answers.length > 0, 500));
@@ -206,8 +206,8 @@ Deno.test("a node gives its reservation up if it no longer has the command", () 
   cluster.run(2000);
   cluster.propose("A", '["add",0]');
   assert(cluster.runUntil(() => cluster.node("A").paxos.proposer.accept !== null));
-  cluster.node("A").proposals.handOver();
-  assert(cluster.runUntil(() => cluster.node("C").proposals.holds !== null, 1000));
+  cluster.node("A").replication.proposals.handOver();
+  assert(cluster.runUntil(() => cluster.node("C").replication.proposals.holds !== null, 1000));
   const answers = cluster.propose("C", '["add",0]');
   assert(cluster.runUntil(() => answers.length > 0, 1000));
 });
@@ -220,9 +220,9 @@ Deno.test("a node that catches up by a snapshot tells its peers that it has give
   const a = cluster.node("A");
   const b = cluster.node("B");
   assert(cluster.runUntil(() => a.paxos.proposer.accept !== null));
-  a.proposals.handOver();
+  a.replication.proposals.handOver();
   const { instanceNumber } = a;
-  assert(cluster.runUntil(() => a.instanceNumber > instanceNumber && b.proposals.holds !== null, 1000));
+  assert(cluster.runUntil(() => a.instanceNumber > instanceNumber && b.replication.proposals.holds !== null, 1000));
   cluster.isolate("A");
   for (let count = 0; count < 3; count++) {
     const answers = cluster.propose("B", "2", { key: "other" });
@@ -248,9 +248,9 @@ Deno.test("a node that is about to stop uses its reservation, and makes no other
   const before = reservationsIn(cluster);
   const answers = ["add", "rebuild"].map((name) => cluster.propose(master.name, JSON.stringify([name, 60])));
   assert(cluster.runUntil(() => master.paxos.proposer.accept !== null));
-  assert(master.runtime.leave());
+  assert(master.execution.runtime.leave());
   assert(cluster.runUntil(() => answers.every(({ length }) => length > 0), 1000));
-  assertEquals(master.runtime.leave(), false);
+  assertEquals(master.execution.runtime.leave(), false);
   assertEquals(reservationsIn(cluster) - before, 1);
 });
 
@@ -272,7 +272,7 @@ Deno.test("a command that is overlong with argument after argument is suspended 
   const cluster = new InterruptingCluster(machine({ ...COUNTER, timeLimitMs: 300 }));
   const texts = [1001, 1002, 0, 1003, 1004, 0].map((ms) => cluster.command("add", ms).text?.split(" ")[3]);
   assertEquals(texts, ["was", "was", undefined, "was", "keeps", "keeps"]);
-  const codes = () => cluster.node("B").health.status(null).refusals?.map(({ code }) => code);
+  const codes = () => cluster.node("B").execution.health.status(null).refusals?.map(({ code }) => code);
   assertEquals(codes(), ["call_suspended"]);
   cluster.run(3500);
   assertEquals(codes(), undefined);
@@ -293,7 +293,7 @@ Deno.test("the copies of a request that arrive during its slow query do not run 
   cluster.request("A", request);
   cluster.run(1000);
   assertEquals(ran, ["A", "A", "A"]);
-  const { reports } = cluster.node("A").runtime;
+  const { reports } = cluster.node("A").execution.runtime;
   assertEquals([reports.takeCauseOf(1000), reports.takeCauseOf(1000)], ["the query count", null]);
 });
 

@@ -24,7 +24,7 @@ longTest("status reports diverged states until the diverged node is wiped", () =
   const diagnosticsAfterWrites = () => {
     for (let count = 0; count < CHECKSUM_INSTANCES; count++) cluster.command("add", 1);
     cluster.run(10_000);
-    return cluster.nodes.map(({ health }) =>
+    return cluster.nodes.map(({ execution: { health } }) =>
       health.status(null).troubles.map(({ text }) => text.split(" have different")[0])
     );
   };
@@ -46,7 +46,7 @@ Deno.test("a node with a different machine, or none, stays up without a vote and
     cluster.wipe("C");
     cluster.start("C", options);
     cluster.run(10_000);
-    const { voter, instanceNumber, machines: { troubles } } = cluster.node("C");
+    const { instanceNumber, membership: { voter, machines: { troubles } } } = cluster.node("C");
     assertEquals([voter.hasVote, instanceNumber], [false, 0]);
     assert(
       troubles.some(({ text }) => text.includes('runs the state machine "score", and this')),
@@ -59,10 +59,10 @@ Deno.test("a node with a different machine, or none, stays up without a vote and
 Deno.test("a state file from a different machine is refused with advice on --node", () => {
   const cluster = new MachineCluster(Score);
   cluster.command("add", 5);
-  const { state, machines } = cluster.node("A");
+  const { state, membership: { machines } } = cluster.node("A");
   assertEquals(machines.refusalOf(state.save()), null);
   const plain = new VirtualCluster().node("A");
-  assertStringIncludes(plain.machines.refusalOf(state.save())!, "start all with --node");
+  assertStringIncludes(plain.membership.machines.refusalOf(state.save())!, "start all with --node");
   assertStringIncludes(machines.refusalOf(plain.state.save())!, "start all without --node");
   assertStringIncludes(machines.refusalOf(plain.state.save())!, "--state-dir and a new directory");
 });

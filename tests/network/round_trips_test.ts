@@ -96,7 +96,7 @@ Deno.test("the retransmission timeout returns to its minimum after one fast comm
   const options = { latencyMs: 100 };
   const cluster = new VirtualCluster(options);
   cluster.run(500);
-  const { roundTrips } = cluster.node("A").heartbeats;
+  const { roundTrips } = cluster.node("A").membership.heartbeats;
   assertEquals(roundTrips.resendMs, 250);
   options.latencyMs = 1;
   cluster.propose("A", "x");
@@ -109,7 +109,7 @@ Deno.test("the round-trip estimate tracks latency changes and drops unreachable 
   const cluster = new VirtualCluster(options);
   const after = (ms: number) => {
     cluster.run(ms);
-    return Math.round(cluster.node("A").heartbeats.roundTrips.quorumMs / 10) * 10;
+    return Math.round(cluster.node("A").membership.heartbeats.roundTrips.quorumMs / 10) * 10;
   };
   assertEquals(after(300), 200);
   options.latencyMs = 10;

@@ -1,7 +1,6 @@
 // The chain without strategies, which only reacts to messages.
 import { Proposer } from "../../src/paxos/instance/proposer.ts";
 import type { PromiseMessage } from "../../src/paxos/instance/messages.ts";
-import { Chain } from "../../src/node/chain.ts";
 import type { Entry } from "../../src/store/entry.ts";
 import { DEFAULT_SETTINGS } from "../../src/node/ports.ts";
 import { ReplicatedValue } from "../../src/node/replicated_value.ts";
@@ -119,7 +118,7 @@ Deno.test("a node without strategies never prepares, and reports a timed-out upd
 
 Deno.test("a chain decides instances without a client service", () => {
   const env = { now: () => 0, random: () => 0 };
-  const node = new (Resolution(Chain))({
+  const node = new (Resolution(ReplicatedValue))({
     name: "A",
     founders: new Map([["A", "here"]]),
     env,
@@ -131,7 +130,7 @@ Deno.test("a chain decides instances without a client service", () => {
   assertEquals([node.instanceNumber, kinds.includes("chosen"), kinds.includes("respond")], [1, true, false]);
 });
 
-Deno.test("at most five calls lie between Chain.step and the proposer", () => {
+Deno.test("at most five calls lie between ReplicatedValue.step and the proposer", () => {
   let methods: string[] = [];
   class Traced extends Proposer<Entry> {
     override receivePromise(from: string, message: PromiseMessage<Entry>) {

@@ -10,7 +10,7 @@ import type { MemberChange } from "../../src/store/members.ts";
 import { RollbackDetector } from "../../src/node/membership/rollback_detector.ts";
 import { Lease } from "../../src/node/strategies/lease/lease.ts";
 import type { Action } from "./mistakes.ts";
-import type { Chain } from "../../src/node/chain.ts";
+import type { ReplicatedValue } from "../../src/node/replicated_value.ts";
 
 export interface PlantedFault {
   /** The action that reveals it. */
@@ -55,7 +55,7 @@ export const FAULTS: Readonly<Record<string, PlantedFault>> = {
         start.call(this);
         // The check ends as if every peer had answered that it remembers nothing.
         setTimeout(() => {
-          const { voter, heartbeats, state: { members } } = this.node as Chain;
+          const { state: { members }, membership: { voter, heartbeats } } = this.node as ReplicatedValue;
           for (const { name, memory } of this.isAsking ? members.save().members : []) {
             const hello = heartbeats.helloTo(name);
             const recalls = { memory: voter.storageId, progress: null };

@@ -135,7 +135,7 @@ export class Servers implements AsyncDisposable {
       this.running.get(name)!.node.save().snapshot.members.members.every(({ memory }) => memory !== null);
     await this.until(
       `${names.join(", ")} know all members`,
-      () => names.every((name) => knows(name) && this.running.get(name)!.node.voter.hasVote),
+      () => names.every((name) => knows(name) && this.running.get(name)!.node.membership.voter.hasVote),
     );
   }
 

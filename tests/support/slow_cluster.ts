@@ -36,7 +36,7 @@ export class SlowCluster extends VirtualCluster {
     const isDone = () => (tookMs === Infinity && condition() && (tookMs = this.nowMs - startMs), tookMs < Infinity);
     for (let turn = 0; !isDone() && this.nowMs - startMs < limitMs; turn++) {
       const newest = Math.max(...this.nodes.map(({ instanceNumber }) => instanceNumber));
-      const voters = this.nodes.filter((node) => node.voter.hasVote && node.instanceNumber >= newest - 1);
+      const voters = this.nodes.filter((node) => node.membership.voter.hasVote && node.instanceNumber >= newest - 1);
       const sinceMs = this.nowMs;
       const answers = this.propose(this.at(voters[turn % voters.length]!.name), "1");
       this.runUntil(() => (isDone(), answers.length > 0));

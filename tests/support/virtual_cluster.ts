@@ -152,7 +152,7 @@ export class VirtualCluster {
         const file = fileOf(name, state);
         const saveMs = this.saveMsOf.get(name) ?? this.saveMs;
         const finish = () => {
-          node.heartbeats.saveTimes.add(saveMs);
+          node.membership.heartbeats.saveTimes.add(saveMs);
           this.disks.set(name, file);
           this.#record(`${name} saves ${formatState(state)}`);
           done(null);

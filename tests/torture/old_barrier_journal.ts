@@ -1,10 +1,10 @@
 // A planted bug that the torture test must detect: only a node's first batch of queries waits for a read barrier.
-import { Clients } from "../../src/node/execution/clients.ts";
+import { Execution } from "../../src/node/execution/execution.ts";
 
-const { receive } = Clients.prototype;
+const { receive } = Execution.prototype;
 let hasBarrier = false;
 
-Clients.prototype.receive = function (address, request) {
+Execution.prototype.receive = function (address, request) {
   const needsBarrier = request.operation === "get" && request.batch !== undefined && request.atLeast === undefined;
   receive.call(this, address, needsBarrier && hasBarrier ? { ...request, local: true } : request);
   hasBarrier ||= needsBarrier;

@@ -104,19 +104,19 @@ export class BuildTrial {
   /** Sends heartbeats if the counts have changed. Call this periodically, because they can change with every write. */
   announce(): void {
     const told = JSON.stringify(this.tell());
-    if (told !== this.#announced) this.node.heartbeats.renew();
+    if (told !== this.#announced) this.node.membership.heartbeats.renew();
     this.#announced = told;
   }
 
   /** A node that was down, or has a new disk, must also check the items that it has missed. */
   get #hasCheckedAll(): boolean {
-    const { hasVote, heartbeats, instanceNumber, peers } = this.node;
+    const { hasVote, instanceNumber, peers, membership: { heartbeats } } = this.node;
     return hasVote && this.#tasks.every(({ isBuilding, backlog }) => !isBuilding && backlog === 0) &&
       peers.every((peer) => (heartbeats.of(peer)?.progress?.instanceNumber ?? 0) <= instanceNumber);
   }
 
   get #mayPass(): boolean {
-    const { heartbeats, peers, state } = this.node;
+    const { peers, state, membership: { heartbeats } } = this.node;
     const isClean = this.misfits.length === 0;
     const serving = this.#servingPeers;
     const mayObject = (peer: PeerBuild): boolean =>
@@ -138,13 +138,13 @@ export class BuildTrial {
   }
 
   get #hearsQuorum(): boolean {
-    const { name: self, heartbeats, state: { members } } = this.node;
+    const { name: self, state: { members }, membership: { heartbeats } } = this.node;
     return members.hasQuorum((name) => name === self || heartbeats.of(name) !== null);
   }
 
   /** A peer on trial does not count, or two new nodes would each leave the calls to the other. */
   get #servingPeers(): PeerBuild[] {
-    const hellos = this.node.peers.flatMap((peer) => this.node.heartbeats.of(peer) ?? []);
+    const hellos = this.node.peers.flatMap((peer) => this.node.membership.heartbeats.of(peer) ?? []);
     return hellos.filter((hello) => this.builds.fitsData(hello) && !hello.build?.isOnTrial).map(({ build }) => build);
   }
 

@@ -67,7 +67,7 @@ export class CallRouting implements Routing {
   }
 
   differsFrom(peer: string): boolean {
-    const hello = this.node.heartbeats.of(peer);
+    const hello = this.node.membership.heartbeats.of(peer);
     if (hello === null) return false;
     // A mistake can be in an index function, which `shape` does not cover.
     const hasMistake = hello.build?.hasMistake || this.rollout.blocker?.kind === "mistake";
@@ -83,14 +83,14 @@ export class CallRouting implements Routing {
   /** Ignores a peer on another runtime: Deno and Node.js strip types differently, so their source texts differ. */
   hasOtherSource(peer: string): boolean {
     const { options, state: { runner } } = this.node;
-    const { build, file, runtime = DENO } = this.node.heartbeats.of(peer) ?? {};
+    const { build, file, runtime = DENO } = this.node.membership.heartbeats.of(peer) ?? {};
     return build?.version === runner.program.model.version && runtime === (options.runtime ?? DENO) &&
       (file?.source !== this.#file.source || file.indexSource !== this.#file.indexSource);
   }
 
   /** Returns a positive number if the peer can read more of its indexes than this node, and a negative one if fewer. */
   #compareIndexes(peer: string): number {
-    return indexRank(this.node.heartbeats.of(peer)?.build) - indexRank(this.rollout.indexes);
+    return indexRank(this.node.membership.heartbeats.of(peer)?.build) - indexRank(this.rollout.indexes);
   }
 
   /** Returns `undefined` if the names are unknown. */
@@ -111,7 +111,7 @@ export class CallRouting implements Routing {
   }
 
   #canRun(peer: string, call: Call): boolean {
-    const hello = this.node.heartbeats.of(peer)!;
+    const hello = this.node.membership.heartbeats.of(peer)!;
     return this.rollout.builds.fitsData(hello) && this.#has(this.#callsOf(hello), call);
   }
 
@@ -123,7 +123,7 @@ export class CallRouting implements Routing {
 
   hasWorkBeyond(peer: string): boolean {
     if (!this.differsFrom(peer)) return false;
-    const waiting = [this.background.first, ...this.node.proposals.all.map(({ update }) => update)];
+    const waiting = [this.background.first, ...this.node.replication.proposals.all.map(({ update }) => update)];
     return waiting.some((update) => update !== undefined && this.#mustKeepFrom(peer, update));
   }
 
@@ -161,7 +161,7 @@ export class CallRouting implements Routing {
       this.#probedAtMs = env.now();
       for (const peer of able) {
         this.#unanswered.set(peer, silenceOf(peer) + 1);
-        this.node.heartbeats.ask(peer);
+        this.node.membership.heartbeats.ask(peer);
       }
     }
     able.sort((a, b) => this.#compareIndexes(b) - this.#compareIndexes(a) || silenceOf(a) - silenceOf(b));
@@ -169,7 +169,7 @@ export class CallRouting implements Routing {
   }
 
   #isOtherVoter(peer: string): boolean {
-    const hello = this.differsFrom(peer) ? this.node.heartbeats.of(peer) : null;
+    const hello = this.differsFrom(peer) ? this.node.membership.heartbeats.of(peer) : null;
     return hello !== null && hello.outvotedAt === undefined && this.node.state.members.isVoter(peer, hello.memory);
   }
 
@@ -179,7 +179,7 @@ export class CallRouting implements Routing {
    * load, so the lease does not move back and forth.
    */
   compareAsMaster(peer: string): number {
-    const hello = this.node.heartbeats.of(peer);
+    const hello = this.node.membership.heartbeats.of(peer);
     if (hello?.mode !== "master" || !this.#isOtherVoter(peer)) return 0;
     const { version, isEmpty } = this.node.state.dataVersion;
     const switches = ({ build }: Member): boolean => build?.wantsLease === true && (isEmpty || build.version > version);
@@ -219,7 +219,8 @@ export class CallRouting implements Routing {
     const missing = this.#missing(this.#file.calls, call);
     const isDeployed = (name: string): boolean =>
       peers.some((peer) =>
-        this.differsFrom(peer) && !this.#missing(this.#callsOf(this.node.heartbeats.of(peer)!), call).includes(name)
+        this.differsFrom(peer) &&
+        !this.#missing(this.#callsOf(this.node.membership.heartbeats.of(peer)!), call).includes(name)
       );
     if (missing.length === 0 || !(isUninformed || missing.every(isDeployed))) return null;
     const text = `the file of node ${self} lacks ${shortName(missing[0]!)}, which another member may have`;

@@ -65,7 +65,12 @@ export function lostCollectionAdvice(name: string): string {
 }
 
 export function lostCollectionFindings(node: MachineNode, awaited: readonly string[]): ShortageReport<ShortageCode>[] {
-  const { name, heartbeats, peers, state: { runner: { program: { collections } }, dataVersion: data } } = node;
+  const {
+    name,
+    peers,
+    state: { runner: { program: { collections } }, dataVersion: data },
+    membership: { heartbeats },
+  } = node;
   if (data.isRestoring || data.blocker?.kind === "older" || awaited.length > 0) return [];
   const builds = peers.map((peer) => heartbeats.last(peer)?.build);
   if (peers.some((peer) => awaitsCollections(node, heartbeats.of(peer)?.build))) return [];

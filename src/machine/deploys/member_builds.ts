@@ -39,14 +39,14 @@ export class MemberBuilds {
   /** Whether a peer can run calls, with all its indexes. */
   get hasServingPeer(): boolean {
     return this.node.peers.some((peer) => {
-      const hello = this.node.heartbeats.of(peer);
+      const hello = this.node.membership.heartbeats.of(peer);
       return hello !== null && this.fitsData(hello) && indexRank(hello.build) === 0;
     });
   }
 
   /** Whether this node has just started, and still expects the first heartbeat of a peer. */
   get isUninformed(): boolean {
-    const { env, heartbeats, peers, settings } = this.node;
+    const { env, peers, settings, membership: { heartbeats } } = this.node;
     return env.now() - (this.#startedAtMs ?? -Infinity) < FIRST_HEARTBEAT_INTERVALS * settings.syncIntervalMs &&
       peers.some((peer) => heartbeats.last(peer) === null);
   }
@@ -84,7 +84,7 @@ export class BuildsOfVersion {
   readonly ids = new Map<string, string | undefined>();
 
   constructor(private readonly node: MachineNode, version: number) {
-    const { name: self, heartbeats, state: { members, runner: { program } } } = node;
+    const { name: self, state: { members, runner: { program } }, membership: { heartbeats } } = node;
     for (const name of members.names) {
       const build = name === self ? { ...program.model, id: program.buildId } : heartbeats.of(name)?.build;
       if (build?.version === version) this.ids.set(name, build.id);

@@ -110,7 +110,7 @@ export class Rollout {
     const { hasMistake, wantsLease, indexState } = this.#announced = this.#status;
     const isNews = hasMistake !== known.hasMistake || wantsLease !== known.wantsLease ||
       indexState !== known.indexState;
-    if (isNews) this.node.heartbeats.renew();
+    if (isNews) this.node.membership.heartbeats.renew();
     return hasMistake !== known.hasMistake;
   }
 
@@ -119,7 +119,7 @@ export class Rollout {
     const { name: self, state: { members } } = this.node;
     return members.names.filter((name) => {
       if (name === self) return false;
-      const theirs = this.node.heartbeats.of(name)?.build;
+      const theirs = this.node.membership.heartbeats.of(name)?.build;
       if (
         theirs?.version !== this.#model.version || theirs.hasMistake ||
         this.isOtherBuild(theirs.id, theirs.lastConversion)

@@ -74,7 +74,7 @@ function mayHaveMajority(node: MachineNode, rollout: Rollout, awaited: readonly 
  * Returns whether a majority has files that are older than the data, given that this node's is. Silent peers do not
  * count, so that a single outdated node stays ready while a peer is down.
  */
-function hasOlderMajority({ name: self, heartbeats, state }: MachineNode): boolean {
+function hasOlderMajority({ name: self, state, membership: { heartbeats } }: MachineNode): boolean {
   return state.members.hasQuorum((name) => {
     if (name === self) return true;
     const hello = heartbeats.of(name);
@@ -150,7 +150,7 @@ export function fileFindings(
   rollout: Rollout,
   awaited: readonly string[],
 ): ShortageReport<ShortageCode>[] {
-  const { name, peers, heartbeats, state } = node;
+  const { name, peers, state, membership: { heartbeats } } = node;
   const { blocker } = rollout;
   if (blocker === null || blocker.kind === "mistake" || blocker.kind === "closed" || awaited.length > 0) {
     return [];

@@ -31,7 +31,7 @@ export class IndexHealth {
 
   /** Call this whenever the state has changed. */
   review(): void {
-    const { indexState, node: { heartbeats, peers, state } } = this;
+    const { indexState, node: { peers, state, membership: { heartbeats } } } = this;
     this.followsRestore = state.dataVersion.isRestoring || (this.followsRestore && indexState === "building");
     this.sharesFailure = indexState === "failed" &&
       (this.sharesFailure || peers.every((peer) => heartbeats.last(peer)?.build?.indexState === "failed"));

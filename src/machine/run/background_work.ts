@@ -114,7 +114,7 @@ export class BackgroundWork {
   }
 
   get #isHeld(): boolean {
-    return this.node.proposals.holds !== null || this.scheduler.holdsTimers;
+    return this.node.replication.proposals.holds !== null || this.scheduler.holdsTimers;
   }
 
   get #mayRun(): boolean {
@@ -177,7 +177,7 @@ export class BackgroundWork {
   }
 
   get #turnMs(): number {
-    return TURN_MS + 2 * this.node.heartbeats.roundTrips.quorumMs;
+    return TURN_MS + 2 * this.node.membership.heartbeats.roundTrips.quorumMs;
   }
 
   /**

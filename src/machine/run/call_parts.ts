@@ -2,11 +2,11 @@ import type { Room } from "../../node/replication/room.ts";
 import type { QueryService } from "./runtime.ts";
 import type { MachineNode } from "./runtime_node.ts";
 import { isQuery } from "./call.ts";
-import type { Execution } from "./commands/execution.ts";
+import { Execution } from "./commands/execution.ts";
 import { LiveQueries } from "./queries/live_queries.ts";
 import { Queries } from "./queries/queries.ts";
 import { QueryRunner } from "./queries/query_runner.ts";
-import type { Scheduler } from "./scheduler.ts";
+import { Scheduler } from "./scheduler.ts";
 import { TimeLimit } from "./time_limit.ts";
 
 /** The parts that run commands and queries. */
@@ -19,14 +19,10 @@ export interface CallParts {
   readonly live: LiveQueries;
 }
 
-export function buildCallParts(
-  node: MachineNode,
-  classes: { readonly Scheduler: typeof Scheduler; readonly Execution: typeof Execution },
-  room: Room,
-): CallParts {
-  const scheduler = new classes.Scheduler(node);
+export function buildCallParts(node: MachineNode, room: Room): CallParts {
+  const scheduler = node.createPiece(Scheduler, node);
   const timeLimit = new TimeLimit(node);
-  const execution = new classes.Execution(node, room, timeLimit, scheduler);
+  const execution = node.createPiece(Execution, node, room, timeLimit, scheduler);
   const queryRunner = new QueryRunner(node, scheduler, timeLimit);
   const queries = new Queries(node, queryRunner);
   return { scheduler, timeLimit, execution, queryRunner, queries, live: new LiveQueries(node, queryRunner) };

@@ -7,7 +7,7 @@ import type { Entry, Update } from "../../store/entry.ts";
 import { DENO, type Hello } from "../../protocol/heartbeat.ts";
 import type { MachineNode } from "./runtime_node.ts";
 import { KeyedSpeculation } from "./commands/speculation.ts";
-import type { Pacing, QueryService, Reports, Runtime, SlowCall } from "./runtime.ts";
+import type { MachineTimer, Pacing, QueryService, Reports, Runtime, SlowCall } from "./runtime.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 import type { UpdateResult } from "../../store/session_records.ts";
 import { Maintenance } from "./maintenance.ts";
@@ -15,7 +15,6 @@ import { rowNamedBy } from "./built_ins.ts";
 import { callOf, isCommand } from "./call.ts";
 import { machineReports } from "./reports.ts";
 import { Indexer } from "../indexes/indexer.ts";
-import type { TimerName } from "../../node/outbox.ts";
 import { TimerAudit } from "../timers/timer_audit.ts";
 import { handOverUpdate } from "../deploys/member_builds.ts";
 import { TrialLog } from "../deploys/build_trial.ts";
@@ -54,7 +53,14 @@ export class MachineRuntime implements Runtime {
     this.#maintenance = new Maintenance(node);
     this.#indexer = new Indexer(node, calls);
     this.#timerAudit = new TimerAudit(node);
-    this.background = new BackgroundWork(node, node.time, calls.timeLimit, this.#maintenance, calls.scheduler, rollout);
+    this.background = new BackgroundWork(
+      node,
+      node.replication.time,
+      calls.timeLimit,
+      this.#maintenance,
+      calls.scheduler,
+      rollout,
+    );
     this.routing = new CallRouting(node, rollout, this.background);
     calls.queryRunner.screen = (call) => this.routing.screenQuery(call);
     this.#trialLog = new TrialLog(node, rollout.trial);
@@ -94,14 +100,14 @@ export class MachineRuntime implements Runtime {
   }
 
   review(): void {
-    this.node.time.review();
+    this.node.replication.time.review();
     this.#indexer.review();
     // A live query that was refused has read nothing, so no write would run it again.
     if (this.rollout.announce()) this.calls.live.invalidateAll();
     this.background.review();
   }
 
-  timerFired(name: TimerName): void {
+  timerFired(name: MachineTimer | "sync"): void {
     const { execution: { reservation }, live, scheduler } = this.calls;
     if (name === "sync") {
       this.#timerAudit.advance(this.routing.isMixed);
@@ -152,6 +158,6 @@ export class MachineRuntime implements Runtime {
 
 /** For hosts and the simulator, which follow migrations and timers. */
 export function machineRuntimeOf(node: Context | null): MachineRuntime | null {
-  const runtime = node?.runtime;
+  const runtime = node?.execution.runtime;
   return runtime instanceof MachineRuntime ? runtime : null;
 }

@@ -49,7 +49,7 @@ export class Maintenance {
    * answer expires early during a deploy that changes the time.
    */
   get idempotencyTtlMs(): number {
-    const { heartbeats, peers, state: { runner } } = this.node;
+    const { peers, state: { runner }, membership: { heartbeats } } = this.node;
     return Math.max(
       runner.program.idempotencyTtlMs,
       ...peers.map((peer) => heartbeats.last(peer)?.idempotencyTtlMs ?? 0),
@@ -88,7 +88,7 @@ export class Maintenance {
   get #isDeclaredByQuorum(): boolean {
     const { recurring } = this.tell();
     return this.node.state.members.hasQuorum((name) => {
-      const hello = this.node.heartbeats.of(name);
+      const hello = this.node.membership.heartbeats.of(name);
       return name === this.node.name || (hello !== null && hello.recurring === recurring);
     });
   }

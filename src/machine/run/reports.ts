@@ -77,7 +77,7 @@ export function machineReports(
       };
     },
     activity(isVisible, hasQuorum) {
-      const { env, state: { store, runner }, time } = node;
+      const { env, state: { store, runner }, replication: { time } } = node;
       // Without a quorum the cluster time stands still, but the timers are late all the same.
       const now = hasQuorum ? time.forQuery : env.wallNow?.() ?? time.forQuery;
       return {

@@ -11,8 +11,20 @@ import type { QueryPosition, StatusResult } from "../../protocol/responses.ts";
 import type { Refusal } from "../../store/refusals.ts";
 import type { SeenAnswer } from "../../protocol/requests.ts";
 import type { StoreUsage } from "../../protocol/status_reports.ts";
-import type { TimerName } from "../../node/outbox.ts";
 import type { UpdateResult } from "../../store/session_records.ts";
+
+/** The timers that a runtime sets. Its node passes them back to it, and also the periodic `sync`. */
+export const MACHINE_TIMERS = [
+  "machine timer",
+  "reservation",
+  "reservation check",
+  "next slice",
+  "index slice",
+  "live queries",
+] as const;
+
+/** @internal */
+export type MachineTimer = typeof MACHINE_TIMERS[number];
 
 /** @internal */
 export interface Runtime {
@@ -40,7 +52,7 @@ export interface Runtime {
   skipped(): void;
   /** Call this at the start, and whenever the state has changed. */
   review(): void;
-  timerFired(name: TimerName): void;
+  timerFired(name: MachineTimer | "sync"): void;
   /** Returns the runtime's fields of a heartbeat to a peer. `known` is the last heartbeat from that peer. */
   tell(known: Hello | null): Partial<Hello>;
   /** Call this after each heartbeat of a peer. */

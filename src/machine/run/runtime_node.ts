@@ -11,8 +11,8 @@ import type { DerivedIndexes } from "../indexes/derived_indexes.ts";
  * @internal
  */
 export interface RuntimeNode extends Context {
-  readonly heartbeats: Heartbeats;
-  readonly time: ClusterTime;
+  readonly membership: Context["membership"] & { readonly heartbeats: Heartbeats };
+  readonly replication: Context["replication"] & { readonly time: ClusterTime };
 }
 
 /**

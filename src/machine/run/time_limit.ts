@@ -3,7 +3,7 @@ import { type Call, MAINTENANCE_KEY } from "./call.ts";
 import { TIMER_PREFIX } from "../../store/machine_keys.ts";
 import { type Refusal, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import { setBounded } from "../../common/bounded_map.ts";
-import type { NodeView } from "../../node/node_view.ts";
+import type { Context } from "../../node/context.ts";
 import { fnv1a } from "../../common/hash.ts";
 import { nameOf } from "./call_names.ts";
 
@@ -38,7 +38,7 @@ export class TimeLimit {
   /** The latest slow call, and the total time of slow calls since `takeCauseOf`, for the host's report of a pause. */
   #slow: { readonly name: string; readonly tookMs: number } | null = null;
 
-  constructor(private readonly node: NodeView) {}
+  constructor(private readonly node: Context) {}
 
   get #limitMs(): number {
     return this.node.state.runner.timeLimitMs;
@@ -212,6 +212,6 @@ export function throwing(error: unknown): () => never {
 }
 
 /** Broadcasts news about a call. */
-export function tellPeers(node: NodeView, message: SlowRunMessage | OverlongMessage): void {
+export function tellPeers(node: Context, message: SlowRunMessage | OverlongMessage): void {
   for (const peer of node.peers) node.out.send(peer, message);
 }

@@ -1,6 +1,6 @@
 import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
 import { setBounded } from "../../common/bounded_map.ts";
-import type { NodeView } from "../../node/node_view.ts";
+import type { Context } from "../../node/context.ts";
 import type { Call } from "./call.ts";
 import { nameOf } from "./call_names.ts";
 import { rowNamedBy } from "./built_ins.ts";
@@ -32,7 +32,7 @@ export class TimeUsage {
   /** The latest window in which the node was busy. */
   #busy = this.#window;
 
-  constructor(private readonly node: NodeView) {}
+  constructor(private readonly node: Context) {}
 
   add(account: string, call: Call, tookMs: number): void {
     // A migration is meant to use the spare time, and the status shows it separately.

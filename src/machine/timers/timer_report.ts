@@ -24,7 +24,10 @@ const shortened = (name: unknown): string =>
   typeof name === "string" ? name.slice(0, MAX_NAME_LENGTH).toWellFormed() : "(invalid)";
 
 /** `waiting` has the reason for each command whose due timers cannot run. */
-export function timerReport({ state, time }: MachineNode, waiting: ReadonlyMap<string, string>): TimerReport {
+export function timerReport(
+  { state, replication: { time } }: MachineNode,
+  waiting: ReadonlyMap<string, string>,
+): TimerReport {
   const { store, now } = state;
   const { timers, actions, held } = storedBacklogs(store, time.forQuery);
   const failing = actions.filter(({ failed }) => failed > 0);

@@ -3,7 +3,7 @@ import { type MemberChange, UNFILLED_SEAT } from "../../store/members.ts";
 import type { Poll } from "../membership/polls.ts";
 import type { Asker } from "../replication/pending_updates.ts";
 import type { AdvanceRequest, ClientResult, CreateRequest, RemoveRequest } from "../../protocol/requests.ts";
-import type { ChainView } from "./chain_view.ts";
+import type { ServingNode } from "./serving_node.ts";
 import { redirection, respond } from "./replies.ts";
 
 const MAX_REQUESTS = 64;
@@ -29,10 +29,10 @@ export class Administration {
   readonly #tasks = new Map<string, Task>();
   #isIdle = true;
 
-  constructor(readonly node: ChainView) {}
+  constructor(readonly node: ServingNode) {}
 
   receive(asker: Asker, request: RemoveRequest | AdvanceRequest): void {
-    const { node, node: { env, heartbeats: { roundTrips } } } = this;
+    const { node, node: { env, membership: { heartbeats: { roundTrips } } } } = this;
     const known = this.#tasks.get(asker.requestId);
     if (known !== undefined && env.now() < known.deadlineMs) {
       return known.answer === null ? undefined : respond(node, asker, known.answer);
@@ -75,7 +75,7 @@ export class Administration {
   }
 
   #advance({ deadlineMs }: Task, { instanceNumber: target }: AdvanceRequest): ClientResult | null {
-    const { node, node: { instanceNumber, instanceSkip } } = this;
+    const { node, node: { instanceNumber, replication: { instanceSkip } } } = this;
     if (instanceNumber >= target) return chosen(instanceNumber);
     const redirect = redirection(node, node.delegate);
     if (redirect !== null) return redirect;
@@ -85,7 +85,7 @@ export class Administration {
   }
 
   #remove(task: Task, { member, memory, force = false }: RemoveRequest): ClientResult | null {
-    const { node, node: { state: { members }, memberChanges } } = this;
+    const { node, node: { state: { members }, membership: { memberChanges } } } = this;
     const change: MemberChange = { kind: "remove", name: member, instead: memory ?? UNFILLED_SEAT };
     const isListed = members.find(member) !== undefined;
     if (!isListed && (task.isProposed || members.seatOf(member) === `removed ${memory}`)) {
@@ -99,7 +99,7 @@ export class Administration {
     const redirect = isListed ? redirection(node, node.delegate) : null;
     if (redirect !== null) return redirect;
     if (!isListed || !force) {
-      const { answers } = task.poll ??= node.polls.begin(() => this.review());
+      const { answers } = task.poll ??= node.membership.polls.begin(() => this.review());
       const votes = (name: string) => members.isVoter(name, answers.get(name)?.voter ?? null);
       // This node may have missed the admission. An absence counts once a quorum knows of no later instance.
       const agrees = (name: string) => votes(name) && answers.get(name)!.instanceNumber <= node.instanceNumber;
@@ -125,7 +125,7 @@ export class Administration {
     if (delegate === null || delegate !== node.leaseStatus().master) return null;
     const hasPrepared = proposer.proposalId !== null && !node.promisedEarlier;
     if (hasPrepared || proposer.accept !== null) return null;
-    node.memberChanges.withdraw(change);
+    node.membership.memberChanges.withdraw(change);
     return redirection(node, delegate);
   }
 
@@ -142,7 +142,7 @@ export class Administration {
   }
 
   #endPoll(task: Task): void {
-    if (task.poll !== null) this.node.polls.end(task.poll);
+    if (task.poll !== null) this.node.membership.polls.end(task.poll);
     task.poll = null;
   }
 
@@ -153,11 +153,14 @@ export class Administration {
 }
 
 /** Creates the cluster if that is possible now. The client repeats the request until it is. */
-export function answerCreate(node: ChainView, { memory }: CreateRequest): ClientResult {
+export function answerCreate(node: ServingNode, { memory }: CreateRequest): ClientResult {
   // A delayed request must not replace a cluster whose disks were lost since.
-  if (memory === node.voter.storageId) node.bootstrap.create();
+  if (memory === node.membership.voter.storageId) node.membership.bootstrap.create();
   if (node.state.clusterId !== undefined) return chosen(0);
-  const [reason = node.bootstrap.whyWaiting] = [...node.bootstrap.troubles, ...node.machines.troubles];
+  const [reason = node.membership.bootstrap.whyWaiting] = [
+    ...node.membership.bootstrap.troubles,
+    ...node.membership.machines.troubles,
+  ];
   return refused(reason.text);
 }
 

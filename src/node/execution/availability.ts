@@ -2,11 +2,11 @@
 // yet.
 import type { Asker } from "../replication/pending_updates.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
-import type { ChainView } from "./chain_view.ts";
+import type { ServingNode } from "./serving_node.ts";
 import { redirection, refuse, respond } from "./replies.ts";
 
 /** Tells the client to ask another node, if this one must not handle the request. Returns whether it did. */
-export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }: ClientRequest): boolean {
+export function rejectIfUnavailable(node: ServingNode, asker: Asker, { operation }: ClientRequest): boolean {
   const reason = whyUnavailable(node);
   if (reason === null || operation === "status" || operation === "explain") return false;
   if (!["propose", "remove", "advance", "watch", "changes"].includes(operation)) {
@@ -18,29 +18,29 @@ export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }
   return true;
 }
 
-export function whyUnavailable(node: ChainView): string | null {
-  return node.stateChecksums.verdict ?? whyEmpty(node);
+export function whyUnavailable(node: ServingNode): string | null {
+  return node.replication.stateChecksums.verdict ?? whyEmpty(node);
 }
 
 /**
  * Redirects to a peer that serves, or stays silent. It never refuses: a client that watches an idle key would hear
  * nothing else, and give up.
  */
-export function redirectToServingPeer(node: ChainView, asker: Asker): void {
-  const donor = node.transfer.report?.from;
+export function redirectToServingPeer(node: ServingNode, asker: Asker): void {
+  const donor = node.replication.transfer.report?.from;
   const peer = node.peers.find((name) => donor === undefined ? isServing(node, name) : name === donor);
   const redirect = redirection(node, peer ?? null);
   if (redirect !== null) respond(node, asker, redirect);
 }
 
 /** A local read would report that no key exists, for as long as the transfer takes. */
-function whyEmpty({ name, state, transfer }: ChainView): string | null {
+function whyEmpty({ name, state, replication: { transfer } }: ServingNode): string | null {
   return transfer.stage !== null && state.clusterId === undefined
     ? `node ${name} is still receiving the store: try again later, or ask another node`
     : null;
 }
 
-function isServing({ heartbeats }: ChainView, name: string): boolean {
+function isServing({ membership: { heartbeats } }: ServingNode, name: string): boolean {
   const hello = heartbeats.of(name);
   return hello !== null && hello.outvotedAt === undefined;
 }

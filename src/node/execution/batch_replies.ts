@@ -7,7 +7,7 @@ import type { Asker } from "../replication/pending_updates.ts";
 import { isQuery } from "../../machine/run/call.ts";
 import { MAX_UNIT_BYTES, MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import { valueBytes } from "../../store/sizes.ts";
-import type { ChainView } from "./chain_view.ts";
+import type { ServingNode } from "./serving_node.ts";
 import { failedQueryResult, refuse, refuseOverBudget, respond } from "./replies.ts";
 
 /** Answers of this total length need no measuring. */
@@ -15,36 +15,36 @@ const SMALL_UNITS = MAX_UPDATE_BYTES / MAX_UNIT_BYTES;
 export const NO_BATCHES = "batches need a state machine: start the nodes with --node, or send each write alone";
 
 /** Returns whether a client may send several calls of the state machine as one request. */
-export function takesBatches(node: ChainView): boolean {
-  return node.runtime.queries.batches !== undefined;
+export function takesBatches(node: ServingNode): boolean {
+  return node.execution.runtime.queries.batches !== undefined;
 }
 
 /**
  * Runs a query for a client in the node's process, if the node has applied instance `atLeast` of this cluster. Returns
  * `false` if the client must send a request instead. Call this only between steps, and not during a save.
  */
-export function readDirectly(node: ChainView, query: string, clusterId: string, atLeast: number): BatchAnswer {
+export function readDirectly(node: ServingNode, query: string, clusterId: string, atLeast: number): BatchAnswer {
   return node.state.clusterId === clusterId && node.instanceNumber > atLeast && runNow(node, query);
 }
 
 /** Like `readDirectly`, but linearizable. As in `Reads`, a master's state is current without a poll. */
-export function readAtMaster(node: ChainView, query: string): BatchAnswer {
+export function readAtMaster(node: ServingNode, query: string): BatchAnswer {
   return node.isMaster && runNow(node, query);
 }
 
-function runNow(node: ChainView, query: string): BatchAnswer {
-  const batches = whyUnavailable(node) === null ? node.runtime.queries.batches : undefined;
+function runNow(node: ServingNode, query: string): BatchAnswer {
+  const batches = whyUnavailable(node) === null ? node.execution.runtime.queries.batches : undefined;
   return batches === undefined ? false : answerOf(node, query, batches.runNow(query));
 }
 
 export function respondToBatch(
-  node: ChainView,
+  node: ServingNode,
   asker: Asker,
   batch: readonly string[],
   read: ValueResult["read"],
   deadlineMs: number,
 ): void {
-  const { budget, runtime: { queries: { batches } } } = node;
+  const { execution: { budget, runtime: { queries: { batches } } } } = node;
   if (batches === undefined) return refuse(node, asker, "unsupported", NO_BATCHES);
   if (!batch.every(isQuery)) return refuse(node, asker, "refused", "a batch can hold only queries", "invalid");
   if (!asker.isInProcess && budget.current().allowance < Infinity) return refuseOverBudget(node, asker);
@@ -60,13 +60,13 @@ export function respondToBatch(
   });
 }
 
-function answerOf(node: ChainView, query: string, run: BatchRun | null): BatchAnswer {
+function answerOf(node: ServingNode, query: string, run: BatchRun | null): BatchAnswer {
   if (run === null) return false;
   try {
     return run.answer() ?? (run.parsed.json && [run.parsed.json]);
   } catch (error) {
     // Another node may be able to answer, if it has another file, or has not crashed in this query.
-    if (node.runtime.routing.isMixed) return false;
+    if (node.execution.runtime.routing.isMixed) return false;
     const result = failedQueryResult(node, query, error);
     return result.cause === "refused" && result.code !== "fatal" && result;
   }

@@ -27,7 +27,7 @@ import type { Entry } from "../../store/entry.ts";
 import type { History } from "../../store/rows/history.ts";
 import type { StoredLease } from "../../store/store.ts";
 import { isInstanceFull } from "../../store/transactions.ts";
-import type { ChainView } from "./chain_view.ts";
+import type { ServingNode } from "./serving_node.ts";
 import { Countdowns } from "./countdowns.ts";
 
 /** Lifetimes are stretched by this factor, which covers a holder's and a node's clock that each drift by 2.5 %. */
@@ -70,7 +70,7 @@ export class LeaseExpiry {
   #clock = { readingMs: 0, sinceMs: 0 };
   #intervalMs = MAX_INTERVAL_MS;
 
-  constructor(readonly node: ChainView) {}
+  constructor(readonly node: ServingNode) {}
 
   /** The longest time between decisions that is no outage. */
   protected get maxGapMs(): number {
@@ -158,7 +158,10 @@ export class LeaseExpiry {
   }
 
   get #suitableIntervalMs(): number {
-    const minMs = Math.max(MIN_INTERVAL_MS, MIN_INTERVAL_ROUND_TRIPS * this.node.heartbeats.roundTrips.quorumMs);
+    const minMs = Math.max(
+      MIN_INTERVAL_MS,
+      MIN_INTERVAL_ROUND_TRIPS * this.node.membership.heartbeats.roundTrips.quorumMs,
+    );
     return Math.min(Math.max(this.#countdowns.shortestLifetimeMs / ADVANCES_PER_LIFETIME, minMs), MAX_INTERVAL_MS);
   }
 
@@ -228,7 +231,7 @@ export class LeaseExpiry {
     const nowMs = this.#serviceMs;
     const isOutage = this.#gapMs > this.maxGapMs;
     // After an outage, the first decision grants the grace.
-    if (nowMs >= this.#countdowns.nextDueMs && !isOutage && this.node.quorumCheck.hasQuorum) {
+    if (nowMs >= this.#countdowns.nextDueMs && !isOutage && this.node.membership.quorumCheck.hasQuorum) {
       const expired = this.#countdowns.overdue(nowMs, MAX_PER_ENTRY);
       // Updates are applied first. Large ones take turns with expiries, and stay pending meanwhile.
       if (expired.length > 0) entry = { ...entry, expired, ...(this.#isExpiryStarved && { updates: [] }) };

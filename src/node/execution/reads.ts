@@ -1,3 +1,4 @@
+import type { ServingNode } from "./serving_node.ts";
 import { invariant } from "../../paxos/chain/invariant.ts";
 import type { Poll } from "../membership/polls.ts";
 import type { Asker } from "../replication/pending_updates.ts";
@@ -6,7 +7,7 @@ import { InFlightMap } from "../../common/in_flight_map.ts";
 import { respondToBatch } from "./batch_replies.ts";
 import { redirection, refuse, respond, respondValue } from "./replies.ts";
 import { noteLack } from "../status/recent_refusals.ts";
-import { type ListingNode, respondList } from "./store_replies.ts";
+import { respondList } from "./store_replies.ts";
 
 interface Read {
   readonly asker: Asker;
@@ -41,7 +42,7 @@ export class Reads {
   #latest: { readonly poll: Poll; readonly batch: number } | null = null;
 
   /** `node` is the node to read from. */
-  constructor(readonly node: ListingNode) {}
+  constructor(readonly node: ServingNode) {}
 
   /** How many reads are waiting. */
   get size(): number {
@@ -81,7 +82,7 @@ export class Reads {
     if (reads.size === 0 || (unsent === null && this.#polls.size >= MAX_POLLS)) return;
     const isRoutine = unsent === null &&
       [...reads].every(({ query }) => typeof query !== "string" && "operation" in query && isLiveCheck(query));
-    const poll = unsent ?? this.node.polls.begin(() => this.review(), isRoutine);
+    const poll = unsent ?? this.node.membership.polls.begin(() => this.review(), isRoutine);
     const served = this.#polls.get(poll) ?? new Set();
     for (const read of reads) {
       read.poll = poll;
@@ -109,7 +110,9 @@ export class Reads {
 
   /** If this node cannot reach a quorum, redirects its readers to a peer that can, master or not. */
   redirectAll(): void {
-    const redirect = this.#waiting.size === 0 ? null : redirection(this.node, this.node.quorumCheck.delegate);
+    const redirect = this.#waiting.size === 0
+      ? null
+      : redirection(this.node, this.node.membership.quorumCheck.delegate);
     if (redirect === null) return;
     for (const read of this.#waiting.values()) {
       this.#end(read);
@@ -143,7 +146,7 @@ export class Reads {
   protected isCurrent(poll: Poll | null): boolean {
     const { isMaster, state: { members }, instanceNumber } = this.node;
     if (isMaster) return true;
-    if (this.node.stateChecksums.outvotedAt !== undefined) return false;
+    if (this.node.replication.stateChecksums.outvotedAt !== undefined) return false;
     return poll !== null && members.hasQuorum((name) => {
       const position = poll.answers.get(name);
       // Ignore a replaced storage ID, whose node may not know yet that it lost its vote.
@@ -168,6 +171,6 @@ export class Reads {
     reads.delete(read);
     if (reads.size > 0) return;
     this.#polls.delete(poll);
-    this.node.polls.end(poll);
+    this.node.membership.polls.end(poll);
   }
 }

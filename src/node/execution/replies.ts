@@ -7,21 +7,21 @@ import { markOf } from "../../store/refusals.ts";
 import type { Asker } from "../replication/pending_updates.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../../protocol/requests.ts";
 import { valueBytes } from "../../store/sizes.ts";
-import type { ChainView } from "./chain_view.ts";
+import type { ServingNode } from "./serving_node.ts";
 import type { QueryRun } from "../../machine/run/runtime.ts";
 
-export function respond(node: ChainView, { address, requestId }: Asker, result: ClientResult): void {
+export function respond(node: ServingNode, { address, requestId }: Asker, result: ClientResult): void {
   node.out.respond(address, { ...withinBudget(node, result), requestId, node: node.name });
 }
 
 /** Replaces a large answer with a short one while the budget is exhausted. */
-function withinBudget(node: ChainView, result: ClientResult): ClientResult {
+function withinBudget(node: ServingNode, result: ClientResult): ClientResult {
   if (result.result === "updates") {
     const units = result.updates.reduce((sum, [, value]) => sum + (value?.length ?? 0) + "[1000,null],".length, 0);
     // The watcher asks again from its first update, so it misses nothing.
-    if (!node.budget.current().spend(units)) return { ...result, next: result.updates[0]![0], updates: [] };
+    if (!node.execution.budget.current().spend(units)) return { ...result, next: result.updates[0]![0], updates: [] };
   } else if (
-    result.result === "status" && result.value !== null && !node.budget.current().spend(result.value.length)
+    result.result === "status" && result.value !== null && !node.execution.budget.current().spend(result.value.length)
   ) {
     return { ...result, value: excerptOf(result.value) };
   }
@@ -29,7 +29,7 @@ function withinBudget(node: ChainView, result: ClientResult): ClientResult {
 }
 
 export function refuse(
-  node: ChainView,
+  node: ServingNode,
   asker: Asker,
   cause: "busy" | "too_large" | "refused" | "unsupported",
   reason: string,
@@ -40,11 +40,11 @@ export function refuse(
 
 export const OVER_BUDGET = "the node is sending too many large answers: try again later, or ask another node";
 
-export function refuseOverBudget(node: ChainView, asker: Asker): void {
+export function refuseOverBudget(node: ServingNode, asker: Asker): void {
   refuse(node, asker, "busy", OVER_BUDGET, "over_budget");
 }
 
-function unreadableResult(node: ChainView, key: string, error: unknown, isCall: boolean): RefusedResult {
+function unreadableResult(node: ServingNode, key: string, error: unknown, isCall: boolean): RefusedResult {
   const { code, data, text: fullText } = refusalOf(error);
   const { hasSecret, showsErrors } = node.options;
   const text = (hasSecret && !showsErrors && markOf(error).redactedText) || fullText;
@@ -58,38 +58,38 @@ function unreadableResult(node: ChainView, key: string, error: unknown, isCall: 
     cause: "refused",
     code: attributesOf(node.state.store.rows.get(key)).binary
       ? "binary_value"
-      : node.runtime.routing.codeForClient(code, "queries", key),
+      : node.execution.runtime.routing.codeForClient(code, "queries", key),
     ...(data && { data }),
   };
 }
 
-export function failedQueryResult(node: ChainView, key: string, error: unknown): RefusedResult {
-  const { code, text } = node.runtime.routing.refusalOfQuery(key) ?? refusalOf(error);
+export function failedQueryResult(node: ServingNode, key: string, error: unknown): RefusedResult {
+  const { code, text } = node.execution.runtime.routing.refusalOfQuery(key) ?? refusalOf(error);
   if (code === "unavailable") return { result: "refused", reason: text, cause: "busy", code };
   return unreadableResult(node, key, error, true);
 }
 
 /** A query may have failed only because of this node's file, or only for now. */
 function answerFailedQuery(
-  node: ChainView,
+  node: ServingNode,
   asker: Asker,
   key: string,
   read: ValueResult["read"],
   error: unknown,
 ): void {
-  const redirect = read === "local" ? null : redirection(node, node.runtime.routing.peerForQuery(key));
+  const redirect = read === "local" ? null : redirection(node, node.execution.runtime.routing.peerForQuery(key));
   respond(node, asker, redirect ?? failedQueryResult(node, key, error));
 }
 
 /** Responds with the local value of a key. A query may have to wait for its turn, until the deadline. */
 export function respondValue(
-  node: ChainView,
+  node: ServingNode,
   asker: Asker,
   key: string,
   read: ValueResult["read"],
   deadlineMs = Infinity,
 ): void {
-  const { budget, runtime } = node;
+  const { execution: { budget, runtime } } = node;
   if (budget.current().refusedKeys.has(key)) return refuseOverBudget(node, asker);
   if (runtime.queries.ask(asker, key, deadlineMs, (run) => respondWithRun(node, asker, key, read, run))) return;
   respondWith(node, asker, key, read, null);
@@ -97,7 +97,7 @@ export function respondValue(
 
 /** `run` is `null` if the node has no time for the query. */
 export function respondWithRun(
-  node: ChainView,
+  node: ServingNode,
   asker: Asker,
   key: string,
   read: ValueResult["read"],
@@ -111,14 +111,14 @@ export function respondWithRun(
 
 /** Reads the key unless a `run` has. Refuses if that throws, or its result is too large. */
 function respondWith(
-  node: ChainView,
+  node: ServingNode,
   asker: Asker,
   key: string,
   read: ValueResult["read"],
   run: QueryRun | null,
 ): void {
   const { instanceNumber, state } = node;
-  const budget = node.budget.current();
+  const budget = node.execution.budget.current();
   if (key === ALL_VALUES && state.store.bytes > MAX_UPDATE_BYTES) {
     const reason = `all values together take ${state.store.bytes} bytes, and one answer holds ${MAX_UPDATE_BYTES}: ` +
       "list them in pages, with paxos kv list";
@@ -126,7 +126,7 @@ function respondWith(
   }
   let value: string | null;
   try {
-    value = run === null ? state.read(key, instanceNumber, node.time.forQuery) : run.answer();
+    value = run === null ? state.read(key, instanceNumber, node.replication.time.forQuery) : run.answer();
   } catch (error) {
     return run !== null
       ? answerFailedQuery(node, asker, key, read, error)
@@ -155,7 +155,7 @@ function respondWith(
 }
 
 /** Returns the local value of the empty key and the instance that set it. Both are `null` if the read throws. */
-export function defaultKeyValue({ state }: Pick<ChainView, "state">): Pick<ValueResult, "value" | "instanceNumber"> {
+export function defaultKeyValue({ state }: Pick<ServingNode, "state">): Pick<ValueResult, "value" | "instanceNumber"> {
   try {
     return { value: state.read(""), instanceNumber: state.store.decidedBy("") };
   } catch {
@@ -164,6 +164,6 @@ export function defaultKeyValue({ state }: Pick<ChainView, "state">): Pick<Value
 }
 
 /** Builds a redirect to a node; `null` if there is no target. */
-export function redirection({ state: { members } }: ChainView, to: string | null): RedirectedResult | null {
+export function redirection({ state: { members } }: ServingNode, to: string | null): RedirectedResult | null {
   return to === null ? null : { result: "redirected", master: to, address: members.find(to)?.address ?? "" };
 }

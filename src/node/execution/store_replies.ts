@@ -4,15 +4,12 @@ import type { LeasesRequest, LeasesResult, ListedResult, ListRequest } from "../
 import { MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../../store/rows/listing.ts";
 import type { KeyLease, KeyLeaseDetails } from "../../store/steps.ts";
 import type { Store, StoredLease } from "../../store/store.ts";
-import type { ChainView } from "./chain_view.ts";
-import type { LeaseExpiry } from "./lease_expiry.ts";
+import type { ServingNode } from "./serving_node.ts";
 import { refuse, refuseOverBudget, respond } from "./replies.ts";
 
-export type ListingNode = ChainView & { readonly leaseExpiry: LeaseExpiry };
-
 /** Sends the client to another node if this one has only an empty store. Returns whether it did. */
-export function refuseUntilReceived(node: ChainView, asker: Asker): boolean {
-  const { name, transfer, state } = node;
+export function refuseUntilReceived(node: ServingNode, asker: Asker): boolean {
+  const { name, state, replication: { transfer } } = node;
   if (state.clusterId !== undefined) return false;
   const what = transfer.stage === null ? "has not joined its cluster yet" : "is receiving the store";
   refuse(node, asker, "busy", `node ${name} ${what}: try again later, or ask another node`);
@@ -21,14 +18,14 @@ export function refuseUntilReceived(node: ChainView, asker: Asker): boolean {
 
 /** Answers a read of keys or leases from the local state. */
 export function respondList(
-  node: ListingNode,
+  node: ServingNode,
   asker: Asker,
   request: ListRequest | LeasesRequest,
   read: ListedResult["read"],
 ): void {
   const { store } = node.state;
   if (refuseUntilReceived(node, asker)) return;
-  const budget = node.budget.current();
+  const budget = node.execution.budget.current();
   const isPaged = request.limit !== undefined;
   // Reading stops at this size, so a refusal costs no more than an answer.
   const maxBytes = isPaged ? PAGE_BYTES : MAX_LIST_BYTES;
@@ -53,7 +50,7 @@ export function respondList(
 const TOO_LARGE = `the list takes more than ${MAX_LIST_BYTES} bytes, which is the limit of one answer: ` +
   "use a longer prefix, or give a limit to read in pages";
 
-function* selectLeases(node: ListingNode, store: Store, request: LeasesRequest): Generator<KeyLease, void> {
+function* selectLeases(node: ServingNode, store: Store, request: LeasesRequest): Generator<KeyLease, void> {
   const { leases } = store;
   const { lease, limit, after = "", maxKeys } = request;
   const candidates = lease !== undefined
@@ -71,9 +68,9 @@ function* selectLeases(node: ListingNode, store: Store, request: LeasesRequest):
  * All keys of a lease fit in one answer, because their names count twice towards `MAX_CHANGE_BYTES`. The client sorts
  * them.
  */
-function detailsOf(node: ListingNode, { contents }: Store, lease: StoredLease, maxKeys: number): KeyLeaseDetails {
+function detailsOf(node: ServingNode, { contents }: Store, lease: StoredLease, maxKeys: number): KeyLeaseDetails {
   const keys = contents.keysByLease.get(lease.id) ?? new Set<string>();
-  const remainingMs = node.leaseExpiry.remainingMsOf(lease);
+  const remainingMs = node.execution.leaseExpiry.remainingMsOf(lease);
   return {
     ...(remainingMs !== undefined && { remainingMs }),
     keyCount: keys.size,

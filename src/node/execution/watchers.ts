@@ -11,7 +11,7 @@ import type {
 } from "../../protocol/requests.ts";
 import { type InstanceChanges, isSkip } from "../../store/rows/changes.ts";
 import { revisionAt } from "../../store/steps.ts";
-import type { ChainView } from "./chain_view.ts";
+import type { ServingNode } from "./serving_node.ts";
 import { refuse, respond, respondWithRun } from "./replies.ts";
 import { redirectToServingPeer } from "./availability.ts";
 import { noteLack } from "../status/recent_refusals.ts";
@@ -59,7 +59,7 @@ export class Watchers {
   #sweptAtMs = -Infinity;
 
   /** `node` is the node to watch. */
-  constructor(readonly node: ChainView) {
+  constructor(readonly node: ServingNode) {
     this.reader = new ChangeReader(node);
     this.#writes = new RecentWrites(node);
     this.#forUpdates = new Subscriptions(node);
@@ -117,7 +117,7 @@ export class Watchers {
     const decline = (): void =>
       refuse(node, asker, "busy", `node ${node.name} cannot watch this query now: read it instead`);
     this.#end(asker.requestId);
-    const { queries } = node.runtime;
+    const { queries } = node.execution.runtime;
     if (!queries.canWatch(key)) return decline();
     this.#park(
       asker,
@@ -140,7 +140,7 @@ export class Watchers {
    */
   reviewQueries(): void {
     this.#sweep();
-    this.node.runtime.queries.live?.review();
+    this.node.execution.runtime.queries.live?.review();
   }
 
   /**

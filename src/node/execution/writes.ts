@@ -16,7 +16,7 @@ import { updateBytes } from "../../store/sizes.ts";
 import { revisionOf, type Step } from "../../store/steps.ts";
 import { isCommand } from "../../machine/run/call.ts";
 import { Administration } from "./administration.ts";
-import type { ChainView } from "./chain_view.ts";
+import type { ServingNode } from "./serving_node.ts";
 import { deletedCountOf } from "./deletion_counts.ts";
 import { adviceForFullStore } from "./quota.ts";
 import { redirection, refuse, respond } from "./replies.ts";
@@ -47,14 +47,20 @@ export class Writes {
   #deadlineTimerMs = Infinity;
 
   /** `node` is the node that proposes the writes. */
-  constructor(readonly node: ChainView) {
+  constructor(readonly node: ServingNode) {
     this.#administration = new Administration(node);
   }
 
   /** Opens a session unless the node is overloaded. Shedding load here is cheap, and leaves no outcome unknown. */
   open(asker: Asker, isStale = false, renews = false): void {
     const { node } = this;
-    const lack = renews ? null : !node.idleSessions.hasRoom ? "sessions" : node.proposals.isCrowded ? "queue" : null;
+    const lack = renews
+      ? null
+      : !node.replication.idleSessions.hasRoom
+      ? "sessions"
+      : node.replication.proposals.isCrowded
+      ? "queue"
+      : null;
     if (lack !== null) {
       noteLack(node, lack);
       return refuse(node, asker, "busy", lack === "sessions" ? SESSIONS_FULL : this.#queueFullReason);
@@ -64,7 +70,7 @@ export class Writes {
   }
 
   get #queueFullReason(): string {
-    const { name, proposals } = this.node;
+    const { name, replication: { proposals } } = this.node;
     return `node ${name} has too many updates waiting (${proposals.size}): try again later, or ask another node`;
   }
 
@@ -76,7 +82,7 @@ export class Writes {
     if (reason !== null) return refuse(node, asker, "too_large", reason);
     const known = node.state.sessions.resultOf(update, node.instanceNumber);
     if (known !== null) return respond(this.node, asker, this.outcomeOf(known));
-    const redirect = redirection(node, node.delegate ?? node.runtime.routing.peerForCommand(update, node));
+    const redirect = redirection(node, node.delegate ?? node.execution.runtime.routing.peerForCommand(update, node));
     if (redirect !== null) return respond(this.node, asker, redirect);
     if (!mayAwaitBootstrap(update, bytes) && refuseUntilReceived(node, asker)) return;
     if (update.idempotencyKey !== undefined && !isCommand(update)) {
@@ -94,7 +100,12 @@ export class Writes {
     // The token travels in the update, because another node may run it. It does not count towards the limit on size.
     const queued = token === undefined || !isCommand(update) ? update : { ...update, token };
     if (
-      !node.proposals.add({ update: queued, bytes: queued === update ? bytes : updateBytes(queued), asker, deadlineMs })
+      !node.replication.proposals.add({
+        update: queued,
+        bytes: queued === update ? bytes : updateBytes(queued),
+        asker,
+        deadlineMs,
+      })
     ) {
       // The outcome is unknown, because another node may already have proposed the update.
       const text = this.#queueFullReason;
@@ -108,7 +119,7 @@ export class Writes {
   /** Responds to the clients whose updates were just applied. */
   applied(results: readonly UpdateResult[]): void {
     for (const result of results) {
-      const proposal = this.node.proposals.settle(result);
+      const proposal = this.node.replication.proposals.settle(result);
       if (proposal === undefined) continue;
       const { address, requestId } = proposal.asker;
       // Hot path: extending the new object is faster than the polymorphic spread in `respond`.
@@ -123,8 +134,8 @@ export class Writes {
 
   /** Hands over the waiting commands that only a peer can run, as after a switch of the version. */
   #redirectCommands(): void {
-    const { node, node: { proposals, instanceNumber } } = this;
-    const { routing } = node.runtime;
+    const { node, node: { instanceNumber, replication: { proposals } } } = this;
+    const { routing } = node.execution.runtime;
     if (proposals.size === 0 || !routing.isMixed) return;
     for (const { update, asker } of proposals.all) {
       const redirect = redirection(node, routing.peerForCommand(update, node));
@@ -135,7 +146,7 @@ export class Writes {
 
   /** Responds to the clients whose updates are included in a newly installed snapshot. */
   skipped(): void {
-    const { proposals, state, instanceNumber } = this.node;
+    const { state, instanceNumber, replication: { proposals } } = this.node;
     const known = proposals.all.map(({ update }) => state.sessions.resultOf(update, instanceNumber));
     this.applied(known.filter((result) => result !== null));
   }
@@ -143,10 +154,10 @@ export class Writes {
   /** Redirects waiting clients to a node that can serve them. Sessions deduplicate the resent updates. */
   redirectAll(): void {
     this.#administration.review();
-    if (this.node.proposals.size === 0) return;
+    if (this.node.replication.proposals.size === 0) return;
     const redirect = redirection(this.node, this.node.delegate);
     if (redirect === null) return;
-    for (const { asker } of this.node.proposals.handOver()) respond(this.node, asker, redirect);
+    for (const { asker } of this.node.replication.proposals.handOver()) respond(this.node, asker, redirect);
   }
 
   /**
@@ -159,7 +170,7 @@ export class Writes {
     const text = `node ${node.name} has turned to another cluster, because it reached no majority of the first: ` +
       "see paxos status";
     const answer = { result: "proposed", outcome: "unknown", instanceNumber: null, text } as const;
-    for (const { asker } of node.proposals.handOver()) respond(node, asker, answer);
+    for (const { asker } of node.replication.proposals.handOver()) respond(node, asker, answer);
     this.#administration.answerAll(answer);
   }
 
@@ -167,8 +178,10 @@ export class Writes {
   expire(): void {
     const nowMs = this.node.env.now();
     this.#deadlineTimerMs = Infinity;
-    for (const { asker } of this.node.proposals.expire(nowMs)) respond(this.node, asker, this.outcomeOfLate());
-    const { nextDeadlineMs, size } = this.node.proposals;
+    for (const { asker } of this.node.replication.proposals.expire(nowMs)) {
+      respond(this.node, asker, this.outcomeOfLate());
+    }
+    const { nextDeadlineMs, size } = this.node.replication.proposals;
     if (nextDeadlineMs === null) return;
     this.#scheduleDeadline(size > SHORT_QUEUE ? Math.max(nextDeadlineMs, nowMs + SWEEP_MS) : nextDeadlineMs);
   }
@@ -178,7 +191,9 @@ export class Writes {
     { update, applied, expired, result, instanceNumber, revision, code, data }: UpdateResult,
   ): ProposedResult {
     if (expired) return { result: "proposed", outcome: "unknown", instanceNumber: null, text: EXPIRED };
-    if (applied && result !== undefined) result = this.node.runtime.resultForClient?.(update, result) ?? result;
+    if (applied && result !== undefined) {
+      result = this.node.execution.runtime.resultForClient?.(update, result) ?? result;
+    }
     // A machine limits its results itself, and keeps them whole for a retry over TCP.
     const text = applied && this.node.state.hasMachine ? result ?? null : fitToDatagram(result ?? null);
     if (revision !== undefined) {
@@ -205,7 +220,7 @@ export class Writes {
       instanceNumber,
       text: cause === "no_room" ? this.#reportNoRoom(code, text!) : code === "sessions_full" ? SESSIONS_FULL : text,
       cause,
-      code: this.node.runtime.routing.codeForClient(code ?? "machine", "commands", update.value ?? ""),
+      code: this.node.execution.runtime.routing.codeForClient(code ?? "machine", "commands", update.value ?? ""),
       ...(data && { data }),
       ...(code === "step" && update.steps && failedStepOf(text!)),
     };
@@ -213,11 +228,16 @@ export class Writes {
 
   /** Records a refusal for lack of room as a finding, and returns the reason for the client. */
   #reportNoRoom(code: string | undefined, result: string): string {
-    const { name, peers, heartbeats, state: { store: { bytes, leases: { bytes: leaseBytes } }, quota } } = this.node;
+    const {
+      name,
+      peers,
+      state: { store: { bytes, leases: { bytes: leaseBytes } }, quota },
+      membership: { heartbeats },
+    } = this.node;
     const { text, next } = code === "shortage"
       ? refusalForRoom(bytes, lacksIn(result), peers.filter((peer) => heartbeats.of(peer) === null))
       : { text: result, next: adviceForFullStore(this.node, code) };
-    this.node.refusals.add({
+    this.node.execution.refusals.add({
       code: WRITE_REFUSED,
       text: `node ${name} has refused a write, because ${text}`,
       next,

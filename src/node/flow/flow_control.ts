@@ -22,7 +22,7 @@
 // - Otherwise, messages are only delayed, reordered or dropped, which Paxos tolerates. So none of this state is saved.
 // - At most one message is held for each peer.
 import { setBounded } from "../../common/bounded_map.ts";
-import type { Chain } from "../chain.ts";
+import type { ReplicatedValue } from "../replicated_value.ts";
 import { type Links, SMALL_BYTES } from "../replication/links.ts";
 import { randomId } from "../membership/storage_id.ts";
 import { type Ack, type Chunk, type FlowMessage, isFlowMessage, type StreamKind } from "../../protocol/chunks.ts";
@@ -96,14 +96,14 @@ export class FlowControl implements Links {
   /** Whether `review` has work that should not wait for the timer. */
   needsReview = false;
 
-  constructor(private readonly node: Chain, private readonly host: FlowHost) {
+  constructor(private readonly node: ReplicatedValue, private readonly host: FlowHost) {
     this.#large = new LargeUpdates(node, this.#links, host.swap);
   }
 
   // The `Links` interface, which the node queries.
 
   get entryBytes(): number | null {
-    const { heartbeats, peers } = this.node;
+    const { peers, membership: { heartbeats } } = this.node;
     if (peers.some((name) => !this.#links.has(name) && heartbeats.of(name) !== null)) return null;
     const window = this.#quorumWindow;
     return window === null ? null : Math.max(ENTRY_SHARE * window, SMALL_BYTES);
@@ -125,7 +125,7 @@ export class FlowControl implements Links {
     if (this.#outputsAtMs !== null) return false;
     if (bytes <= SMALL_BYTES) return true;
     // The leader runs the command itself, so no peer needs its argument.
-    if (this.node.promisedEarlier && this.node.runtime.cuts?.(update)) return true;
+    if (this.node.promisedEarlier && this.node.execution.runtime.cuts?.(update)) return true;
     // The window may have grown while the update was queued.
     if ((this.#large.of(update)?.phase ?? "queued") === "queued" && !this.#isLarge(bytes)) {
       this.#large.release(update);

@@ -1,4 +1,4 @@
-import type { Chain } from "../chain.ts";
+import type { ReplicatedValue } from "../replicated_value.ts";
 import { EffectLoop } from "../effect_loop.ts";
 import { LINKS_CHANGED } from "../replication/links.ts";
 import type { TimerName } from "../outbox.ts";
@@ -28,14 +28,19 @@ export class FlowLoop extends EffectLoop {
   readonly #flow: FlowControl;
   #isTimerSet = false;
 
-  constructor(node: Chain, store: Store, outside: Outside, { flowClass = FlowControl, ...options }: FlowOptions) {
+  constructor(
+    node: ReplicatedValue,
+    store: Store,
+    outside: Outside,
+    { flowClass = FlowControl, ...options }: FlowOptions,
+  ) {
     const flow = new flowClass(node, {
       ...options,
       send: (to, message) => outside.send(to, message),
       drop: (reason) => outside.announce({ kind: "dropped", reason }),
     });
     if (node !== undefined) node.links = flow;
-    node.proposals.mayPropose = (update, bytes) => flow.mayPropose(update, bytes);
+    node.replication.proposals.mayPropose = (update, bytes) => flow.mayPropose(update, bytes);
     const setTimer: Outside["setTimer"] = (name, delayMs, fire) => {
       const kind = WAITS_FOR.get(name);
       if (kind === undefined) return outside.setTimer(name, delayMs, fire);

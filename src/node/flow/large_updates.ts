@@ -21,7 +21,7 @@
 // - `holders` is a hint. A peer that has lost an update asks for it with `wants`.
 //
 // Source: Biely, Milosevic, Santos and Schiper, *S-Paxos*, SRDS 2012.
-import type { Chain } from "../chain.ts";
+import type { ReplicatedValue } from "../replicated_value.ts";
 import { randomId } from "../membership/storage_id.ts";
 import { MAX_NAMED } from "../../store/limits.ts";
 import type { Update } from "../../store/entry.ts";
@@ -74,7 +74,7 @@ export class LargeUpdates {
   readonly #byObject = new WeakMap<Update, LargeUpdate>();
 
   constructor(
-    private readonly node: Chain,
+    private readonly node: ReplicatedValue,
     private readonly links: ReadonlyMap<string, Link>,
     private readonly swap?: Swap,
   ) {}
@@ -175,7 +175,7 @@ export class LargeUpdates {
 
   #isReadyToPropose(large: LargeUpdate): boolean {
     const { id, holders, sinceMs } = large;
-    const { env, heartbeats, name: self, peers, state: { members } } = this.node;
+    const { env, name: self, peers, state: { members }, membership: { heartbeats } } = this.node;
     // A peer without flow control gets the update in the accept.
     const has = (name: string) => this.links.has(name) ? holders.has(name) : heartbeats.of(name) !== null;
     if (!members.hasQuorum((name) => name === self || has(name))) return false;
@@ -195,7 +195,7 @@ export class LargeUpdates {
 
   /** Returns the IDs of the updates that this node may still propose or report. */
   #dropUnneeded(): ReadonlySet<string | undefined> {
-    const { env, paxos: { acceptor, proposer }, proposals } = this.node;
+    const { env, paxos: { acceptor, proposer }, replication: { proposals } } = this.node;
     const needed = new Set([
       ...proposals.all.map(({ update }) => update),
       ...acceptor.acceptedValue?.updates ?? [],

@@ -19,14 +19,14 @@
 import { Contents } from "../../store/rows/contents.ts";
 import { type Head, MISSING } from "../../store/snapshot.ts";
 import { type NodeState, StateDamage } from "../node_state.ts";
-import type { Parts } from "../parts.ts";
+import type { ReplicatedValue } from "../replicated_value.ts";
 import type { Store } from "../ports.ts";
 import { DEFAULT_SIZES } from "../sizes.ts";
 import { type LogState, type SegmentFiles, segmentName, segmentNames } from "./segment.ts";
 import { Sweep } from "./sweep.ts";
 
 /** What the log needs from a node that has the option `logsChanges`. */
-export type LoggedNode = Pick<Parts, "state" | "transfer" | "sizes" | "voter">;
+export type LoggedNode = Pick<ReplicatedValue, "state" | "sizes" | "membership" | "replication">;
 
 /**
  * Saves a state whose snapshot has only a digest of the keys. The state file gets the latest changes, so a commit is
@@ -104,7 +104,7 @@ export class ChangeLog implements Store {
 
   /** The ID of the directory that new segments would go to. */
   get directory(): string {
-    return this.#directory ?? this.node.voter.storageId;
+    return this.#directory ?? this.node.membership.voter.storageId;
   }
 
   /** Saves the state that the node has just returned. */
@@ -137,7 +137,7 @@ export class ChangeLog implements Store {
       this.#current.saved(savedAt);
       return this.advance();
     }
-    const { stage } = this.node.transfer;
+    const { stage } = this.node.replication.transfer;
     const canCutCurrent = this.#current !== null && (this.#current.isReferenced || isSaveWaiting);
     if (canCutCurrent && this.#write(this.#current!, isSaveWaiting, null)) return;
     if (this.#staged !== null && this.#staged.contents === stage?.contents) {
@@ -177,7 +177,7 @@ export class ChangeLog implements Store {
   #trackStores(): void {
     if (this.#staged?.hasExcessTail) this.#dropStaged();
     const own = this.node.state.contents;
-    const fetched = this.node.transfer.stage?.contents ?? null;
+    const fetched = this.node.replication.transfer.stage?.contents ?? null;
     // A nearly full disk gets a fetched store when that is complete, without the changes that were made during its
     // transfer.
     const staged = this.node.sizes.savesSpace && fetched !== this.#staged?.contents ? null : fetched;
@@ -226,7 +226,7 @@ export class ChangeLog implements Store {
    * Until a log is saved, the storage ID names the directory, so that the next start finds the remains of a transfer.
    */
   get #directoryId(): string {
-    return this.#directory ??= this.node.voter.storageId;
+    return this.#directory ??= this.node.membership.voter.storageId;
   }
 
   #write(log: Sweep, isSaveWaiting: boolean, filled: Parameters<Sweep["cut"]>[1]): boolean {

@@ -21,7 +21,6 @@ import type { Context } from "../context.ts";
 import type { InitialMember, NodeState } from "../node_state.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { StorageIdentity } from "./storage_id.ts";
-import type { Transfer } from "../replication/transfer/transfer.ts";
 
 /** Returns the entry of instance 0. */
 export function firstEntry(initial: readonly InitialMember[]): Entry {
@@ -53,7 +52,6 @@ export class Bootstrap {
     private readonly own: Readonly<StorageIdentity>,
     private readonly heartbeats: Heartbeats,
     private readonly machines: MachineCheck,
-    private readonly transfer: Transfer,
   ) {
     const wallMs = node.options.startsAtClock ? node.env.wallNow?.() ?? 0 : 0;
     this.#firstInstance = Math.min(Math.max(clockInstance(wallMs), 1), MAX_SKIP_TO);
@@ -162,7 +160,7 @@ export class Bootstrap {
 
   get #takesPart(): boolean {
     const { name, options: { founders, join } } = this.node;
-    return this.#isEmpty && this.transfer.stage === null && !join && founders.has(name);
+    return this.#isEmpty && this.node.replication.transfer.stage === null && !join && founders.has(name);
   }
 
   get #isEmpty(): boolean {

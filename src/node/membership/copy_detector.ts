@@ -110,7 +110,7 @@ export class CopyDetector {
     }
     if (this.isWaiting && !this.isHeld && !isCheckingRollback && this.#isQuorumAway) {
       this.#ownMove = { from: this.#otherAddress, to: address };
-      this.node.actOn("moved");
+      this.node.membership.review();
     }
     // The requests slow down, because the missing members may stay away for long.
     const pauseMs = Math.abs(this.#heldUntilMs - env.now()) + 1;
@@ -145,7 +145,7 @@ export class CopyDetector {
       const text = `node ${from} has heard another process start from the state file of node ${name}, or from a ` +
         "later copy of it. The others have to admit this one anew";
       out.put({ kind: "trouble", text });
-      this.node.actOn("outdated");
+      this.node.membership.renewStorageId();
     }
   }
 

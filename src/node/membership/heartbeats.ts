@@ -15,20 +15,6 @@ const MAX_PAUSE_INTERVALS = 64;
 const VALID_INTERVALS = 8;
 
 /**
- * The fields of a heartbeat that belong to other parts.
- *
- * @internal
- */
-export interface HeartbeatTopics {
-  /**
-   * Returns the fields to add to a heartbeat for peer `to`. `known` is the latest heartbeat from that peer; `null` if
-   * none is current.
-   */
-  tell(to: string, known: Hello | null): Partial<Hello>;
-  hear(from: string, hello: Hello): void;
-}
-
-/**
  * Exchanges periodic `hello` messages with each node's configuration.
  *
  * @internal
@@ -49,7 +35,6 @@ export class Heartbeats {
   constructor(
     readonly node: Context,
     private readonly own: Readonly<StorageIdentity>,
-    private readonly topics: HeartbeatTopics,
   ) {
     this.roundTrips = new RoundTrips(node, () => node.links?.roundTripMs ?? 0);
     this.saveTimes = new SaveTimes(node, (name) => this.of(name));
@@ -103,7 +88,7 @@ export class Heartbeats {
       ...(timeMs !== undefined && { timeMs: Math.round(timeMs) }),
       ...(saveMs !== undefined && { saveMs }),
       ...this.roundTrips.stampsFor(name),
-      ...this.topics.tell(name, known),
+      ...this.node.heartbeatFields(name, known),
     };
   }
 
@@ -149,7 +134,7 @@ export class Heartbeats {
     if (last !== undefined && last.hello.memory !== hello.memory) setBounded(this.#displaced, from, last);
     setBounded(this.#received, from, { hello, atMs: this.node.env.now() });
     const isFar = this.roundTrips.hear(from, hello);
-    this.topics.hear(from, hello);
+    this.node.heartbeatReceived(from, hello);
     const pauseMs = REPEAT_INTERVALS * this.node.settings.syncIntervalMs;
     // The peer is back. Without a fresh heartbeat, it would not count this node's room, or would let the last one
     // expire.

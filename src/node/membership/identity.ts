@@ -112,7 +112,7 @@ export class Identity {
     this.#intervalsAlone = 0;
     this.#foreign.clear();
     this.succession.predecessors = [];
-    this.node.forgetPosition();
+    this.node.leaveCluster();
     return true;
   }
 

@@ -186,7 +186,7 @@ export class RollbackDetector {
       "The others have to admit it anew";
     node.out.put({ kind: "trouble", text });
     this.#progressAtStart = null;
-    node.actOn("outdated");
+    node.membership.renewStorageId();
   }
 }
 

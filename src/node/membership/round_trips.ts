@@ -1,5 +1,5 @@
 import type { Hello } from "../../protocol/messages.ts";
-import type { NodeView } from "../node_view.ts";
+import type { Context } from "../context.ts";
 
 /** The estimate is the minimum of this many samples, which filters out scheduling delays. */
 const SAMPLES = 3;
@@ -37,7 +37,7 @@ export class RoundTrips {
    * `node` is the node that measures. `congestedMs` returns the round trip behind large messages, which heartbeats show
    * too late.
    */
-  constructor(readonly node: NodeView, congestedMs: () => number = () => 0) {
+  constructor(readonly node: Context, congestedMs: () => number = () => 0) {
     this.#congestedMs = congestedMs;
   }
 

@@ -25,7 +25,6 @@ import { randomId, type StorageIdentity } from "./storage_id.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import type { Identity } from "./identity.ts";
-import type { Transfer } from "../replication/transfer/transfer.ts";
 import type { CopyDetector } from "./copy_detector.ts";
 import type { RollbackDetector } from "./rollback_detector.ts";
 import type { Admission } from "./admission.ts";
@@ -62,7 +61,6 @@ export class Voter {
     private readonly heartbeats: Heartbeats,
     private readonly bootstrap: Bootstrap,
     private readonly identity: Identity,
-    private readonly transfer: Transfer,
     private readonly copies: CopyDetector,
     private readonly rollbackDetector: RollbackDetector,
     private readonly admission: Admission,
@@ -168,8 +166,12 @@ export class Voter {
 
   /** Returns the reasons why this node cannot vote. */
   get troubles(): Diagnostic[] {
-    const foreign = [this.copies, this.bootstrap, this.identity, this.transfer].flatMap(({ troubles }) => troubles);
-    if (this.hasVote || this.transfer.stage !== null || this.copies.isWaiting || this.node.isOutvoted) return foreign;
+    const foreign = [this.copies, this.bootstrap, this.identity, this.node.replication.transfer].flatMap((
+      { troubles },
+    ) => troubles);
+    if (
+      this.hasVote || this.node.replication.transfer.stage !== null || this.copies.isWaiting || this.node.isOutvoted
+    ) return foreign;
     return [this.#whyNoVote(), ...foreign];
   }
 
@@ -233,7 +235,7 @@ export class Voter {
     this.wasMember = true;
     const change = { kind: "admit", name, address, memory: storageId, instead: storageId } as const;
     if (this.copies.isWaiting || !node.state.members.allows(change)) return;
-    node.proposals.addChange(change);
+    node.replication.proposals.addChange(change);
     node.offerSoon();
   }
 }

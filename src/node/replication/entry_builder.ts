@@ -10,14 +10,16 @@ import type { InstanceSkip } from "./instance_skip.ts";
 import type { Room } from "./room.ts";
 
 /** What contributes to an entry. */
-interface Sources extends Context {
-  readonly runtime: Runtime;
-  readonly entrySize: EntrySize;
-  readonly memberChanges: MemberChanges;
-  readonly room: Room;
-  readonly instanceSkip: InstanceSkip;
-  readonly idleSessions: IdleSessions;
-  readonly time: ClusterTime;
+export interface Sources extends Context {
+  readonly membership: Context["membership"] & { readonly memberChanges: MemberChanges };
+  readonly replication: Context["replication"] & {
+    readonly entrySize: EntrySize;
+    readonly room: Room;
+    readonly instanceSkip: InstanceSkip;
+    readonly idleSessions: IdleSessions;
+    readonly time: ClusterTime;
+  };
+  readonly execution: { readonly runtime: Runtime; readonly leaseExpiry: { addTo(entry: Entry | null): Entry | null } };
 }
 
 /** Builds the entries that this node proposes. */
@@ -27,21 +29,21 @@ export class EntryBuilder {
   /** Returns the next entry to propose; `null` if nothing is pending. */
   next(): Entry | null {
     const { node } = this;
-    let entry = node.proposals.nextEntry(node.state.members, node.entrySize.maxBytes);
-    entry = node.memberChanges.addTo(entry);
-    entry = node.runtime.addTo(entry);
+    let entry = node.replication.proposals.nextEntry(node.state.members, node.replication.entrySize.maxBytes);
+    entry = node.membership.memberChanges.addTo(entry);
+    entry = node.execution.runtime.addTo(entry);
     // After the runtime: a shortage limits its commands too, and is stated only in an entry with `updates`.
-    entry = node.room.screen(entry);
+    entry = node.replication.room.screen(entry);
     // A skip displaces all of the above. What follows may travel with it.
-    entry = node.instanceSkip.replace(entry);
-    entry = node.idleSessions.addTo(entry);
+    entry = node.replication.instanceSkip.replace(entry);
+    entry = node.replication.idleSessions.addTo(entry);
     if (entry !== null && node.state.usesOldRules) entry = { ...entry, version: PROTOCOL_VERSION };
-    return node.time.addTo(entry);
+    return node.execution.leaseExpiry.addTo(node.replication.time.addTo(entry));
   }
 
   /** Checks this node's own entry, and runs its commands. */
   complete(entry: Entry): Entry {
-    const { proposals, runtime, entrySize } = this.node;
+    const { replication: { proposals, entrySize }, execution: { runtime } } = this.node;
     return runtime.complete(proposals.recheck(entry), entrySize.maxBytes);
   }
 }

@@ -23,7 +23,7 @@ export class EntrySize {
 
   /** The maximum JSON size of the next batch. */
   get maxBytes(): number {
-    const { peers, proposals, sizes } = this.node;
+    const { peers, sizes, replication: { proposals } } = this.node;
     if (proposals.bytes <= Math.min(SMALL_BYTES, sizes.entry)) return sizes.entry;
     const { heartbeats } = this;
     const mayGrow = heartbeats.roundTrips.quorumMs >= SLOW_LINK_MS &&

@@ -33,7 +33,7 @@ export class IdleSessions {
     if (last !== undefined && nowMs <= last.endMs) last.decided = instanceNumber - 1;
     else this.#periods.push({ endMs: nowMs + PERIOD_MS, decided: instanceNumber - 1 });
     while ((this.#periods[1]?.endMs ?? nowMs) < nowMs - IDLE_TIMEOUT_MS) this.#periods.shift();
-    if (sessions.fullness >= NEARLY_FULL || this.node.proposals.isCrowded) this.#overloadedAtMs = nowMs;
+    if (sessions.fullness >= NEARLY_FULL || this.node.replication.proposals.isCrowded) this.#overloadedAtMs = nowMs;
   }
 
   /** Whether the table can take another session, if necessary by evicting an idle one. */
@@ -44,7 +44,7 @@ export class IdleSessions {
 
   /** Adds the eviction cutoff to an entry with updates, if the table exceeds its base size. */
   addTo(entry: Entry | null): Entry | null {
-    const { proposals, state: { sessions } } = this.node;
+    const { state: { sessions }, replication: { proposals } } = this.node;
     if (entry?.updates === undefined || !sessions.canForget(Infinity)) return entry;
     let idleUpTo = this.#idleUpTo();
     if (!sessions.canForget(idleUpTo)) return entry;

@@ -1,7 +1,7 @@
 // Moves the instance number forward, so that a rebuilt cluster repeats no fencing token, ETag or revision.
 import type { Entry } from "../../store/entry.ts";
 import { setBounded } from "../../common/bounded_map.ts";
-import type { NodeView } from "../node_view.ts";
+import type { Context } from "../context.ts";
 
 /** Maximum number of targets that wait. The one that was requested longest ago is dropped first. */
 const MAX_TARGETS = 64;
@@ -14,7 +14,7 @@ export class InstanceSkip {
    */
   readonly #deadlines = new Map<number, number>();
 
-  constructor(readonly node: NodeView) {}
+  constructor(readonly node: Context) {}
 
   /**
    * The instance to reach; 0 once no client waits for it. A skip that lingered would keep replacing this node's

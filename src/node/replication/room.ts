@@ -124,7 +124,7 @@ export class Room {
    * limit for it.
    */
   screen(entry: Entry | null): Entry | null {
-    const { state: { contents }, proposals, runtime } = this.node;
+    const { state: { contents }, replication: { proposals }, execution: { runtime } } = this.node;
     if (entry?.updates === undefined) return entry;
     const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * Math.max(proposals.bytes, 1), proposals.bytes);
     if (near.length === 0) return entry;

@@ -1,4 +1,4 @@
-import type { NodeView } from "../node_view.ts";
+import type { Context } from "../context.ts";
 import type { Heartbeats } from "../membership/heartbeats.ts";
 
 /** A node that has advanced by this many instances in one sync interval skips its periodic request. */
@@ -19,7 +19,7 @@ export class SyncSchedule {
   readonly #inStepUntilMs = new Map<string, number>();
   #instanceAtLastInterval = 0;
 
-  constructor(readonly node: NodeView, private readonly heartbeats: Heartbeats) {}
+  constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
   start(): void {
     this.#instanceAtLastInterval = this.node.instanceNumber;

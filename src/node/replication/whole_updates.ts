@@ -18,7 +18,7 @@ const sizes = new WeakMap<Entry, number>();
 
 /** Returns the size of the update that the current instance is about, if it is large and travels whole; otherwise 0. */
 export function wholeUpdateBytes(node: Context): number {
-  const { paxos, proposals } = node;
+  const { paxos, replication: { proposals } } = node;
   const entry = paxos.proposer.accept?.value ?? paxos.acceptor.acceptedValue;
   const bytes = entry === null ? proposals.nextBytes : bytesOf(entry);
   return bytes > MAX_ENTRY_BYTES && !node.links?.entryBytes ? bytes : 0;

@@ -6,7 +6,7 @@ import { BRIEF_ID, type PeerReport, type StatusResult, type StoreUsage } from ".
 import { PROTOCOL_VERSION } from "../../store/protocol_version.ts";
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
-import type { ChainView } from "../execution/chain_view.ts";
+import type { ServingNode } from "../execution/serving_node.ts";
 import { defaultKeyValue, respond } from "../execution/replies.ts";
 import { takesBatches } from "../execution/batch_replies.ts";
 import { briefStatus } from "./brief_status.ts";
@@ -36,7 +36,7 @@ export class Health {
   #pending = new Map<string, PendingStatus>();
 
   /** `node` is the node to report on. */
-  constructor(readonly node: ChainView) {
+  constructor(readonly node: ServingNode) {
     this.#startedAtMs = node.env.now();
   }
 
@@ -51,7 +51,7 @@ export class Health {
    * @internal
    */
   get isInTouch(): boolean {
-    return this.node.quorumCheck.hasQuorum && this.#votesAndHearsQuorum;
+    return this.node.membership.quorumCheck.hasQuorum && this.#votesAndHearsQuorum;
   }
 
   /**
@@ -64,7 +64,7 @@ export class Health {
   }
 
   get #votesAndHearsQuorum(): boolean {
-    const { name: self, env, voter, heartbeats, settings, state: { members } } = this.node;
+    const { name: self, env, settings, state: { members }, membership: { voter, heartbeats } } = this.node;
     const sinceMs = env.now() - SILENT_INTERVALS * settings.syncIntervalMs;
     const isHeard = (name: string) =>
       (this.#heardAtMs.get(name) ?? -Infinity) > sinceMs && heartbeats.last(name)?.outvotedAt === undefined;
@@ -75,7 +75,7 @@ export class Health {
   ask(asker: Asker, reach: boolean): void {
     if (this.#pending.has(asker.requestId)) return;
     if (!reach || this.#pending.size >= MAX_PENDING) return this.#answer(asker, null, reach);
-    this.node.runtime.pacing.expectMessages(REACH_MS);
+    this.node.execution.runtime.pacing.expectMessages(REACH_MS);
     this.#beginPoll(asker);
     this.review();
   }
@@ -83,11 +83,11 @@ export class Health {
   #answer(asker: Asker, poll: Poll | null, reach: boolean): void {
     const status = this.status(poll);
     const isBrief = asker.requestId.startsWith(BRIEF_ID);
-    respond(this.node, asker, isBrief ? briefStatus(status, reach, this.node.time.clockMs) : status);
+    respond(this.node, asker, isBrief ? briefStatus(status, reach, this.node.replication.time.clockMs) : status);
   }
 
   #beginPoll(asker: Asker): void {
-    const { polls, env, state: { clusterId } } = this.node;
+    const { env, state: { clusterId }, membership: { polls } } = this.node;
     const poll = polls.begin(() => this.review(), true);
     this.#pending.set(asker.requestId, { asker, poll, deadlineMs: env.now() + REACH_MS, clusterId });
   }
@@ -99,7 +99,7 @@ export class Health {
       const isIncomplete = peers.some((name) => !poll.answers.has(name));
       if (isIncomplete && env.now() < deadlineMs) continue;
       this.#pending.delete(requestId);
-      node.polls.end(poll);
+      node.membership.polls.end(poll);
       // The peers ignored this node until it had their cluster ID, so their silence says nothing about the network.
       if (isIncomplete && clusterId !== node.state.clusterId) this.#beginPoll(asker);
       else this.#answer(asker, poll, true);
@@ -115,9 +115,9 @@ export class Health {
     const { value } = defaultKeyValue(node);
     // Clients ask for a plain status often, so that one stays small.
     const programs = poll === null ? [] : this.#programs();
-    const { machine, timers, troubles } = node.runtime.reports.status(this.#awaitedPeers);
-    const timeAheadMs = node.time.aheadMs;
-    this.node.progress.review(poll);
+    const { machine, timers, troubles } = node.execution.runtime.reports.status(this.#awaitedPeers);
+    const timeAheadMs = node.replication.time.aheadMs;
+    this.node.execution.progress.review(poll);
     return {
       result: "status",
       nodeInstanceNumber: node.instanceNumber,
@@ -128,9 +128,9 @@ export class Health {
       ...node.leaseStatus(),
       pid: node.options.pid ?? 0,
       uptimeMs: env.now() - this.#startedAtMs,
-      votes: node.voter.hasVote,
-      ...(node.stateChecksums.outvotedAt !== undefined && { outvoted: true }),
-      memory: node.voter.storageId,
+      votes: node.membership.voter.hasVote,
+      ...(node.replication.stateChecksums.outvotedAt !== undefined && { outvoted: true }),
+      memory: node.membership.voter.storageId,
       members: members.save().members,
       peers: node.peers.map((name) => this.#peerReport(name, poll)),
       voters: this.#voters(poll),
@@ -151,11 +151,11 @@ export class Health {
    * @internal
    */
   get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals" | "notices"> {
-    const transfer = this.node.transfer.report;
+    const transfer = this.node.replication.transfer.report;
     const usage = this.#usage();
-    const { room, runtime } = this.node;
+    const { replication: { room }, execution: { runtime } } = this.node;
     const noRoom = room.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES);
-    const refusals = [...this.node.refusals.list(), ...runtime.reports.findings(this.#awaitedPeers)];
+    const refusals = [...this.node.execution.refusals.list(), ...runtime.reports.findings(this.#awaitedPeers)];
     const lacks = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
     const notices = runtime.reports.notices?.(this.#awaitedPeers) ?? [];
     return { usage, ...(transfer !== null && { transfer }), ...lacks, ...(notices.length > 0 && { notices }) };
@@ -163,13 +163,13 @@ export class Health {
 
   /** The peers whose first heartbeat may still be on its way. */
   get #awaitedPeers(): readonly string[] {
-    const { env, heartbeats, peers, settings } = this.node;
+    const { env, peers, settings, membership: { heartbeats } } = this.node;
     const hasJustStarted = env.now() - this.#startedAtMs < SILENT_INTERVALS * settings.syncIntervalMs;
     return hasJustStarted ? peers.filter((name) => heartbeats.last(name) === null) : [];
   }
 
   #programs(): NonNullable<StatusResult["programs"]> {
-    const { name: self, options, peers, heartbeats } = this.node;
+    const { name: self, options, peers, membership: { heartbeats } } = this.node;
     return [self, ...peers].flatMap((name) => {
       const version = name === self ? options.program : heartbeats.of(name)?.program;
       return version === undefined ? [] : [{ name, version }];
@@ -186,13 +186,13 @@ export class Health {
       leases: store.contents.liveLeases,
       leaseBytes: store.leases.bytes,
       maxLeaseBytes: MAX_LEASE_BYTES,
-      ...this.node.runtime.reports.usage(),
+      ...this.node.execution.runtime.reports.usage(),
     };
   }
 
   /** Returns the members known to vote. Without a poll, uses the partial results of the oldest pending one. */
   #voters(poll: Poll | null): string[] {
-    const { name: self, voter, state: { members } } = this.node;
+    const { name: self, state: { members }, membership: { voter } } = this.node;
     const [oldest] = this.#pending.values();
     const answers = (poll ?? oldest?.poll)?.answers;
     return members.names.filter((name) =>
@@ -207,19 +207,19 @@ export class Health {
   }
 
   #diagnostics(runtimeTroubles: readonly Diagnostic[]): Diagnostic[] {
-    const { name, voter, machines, paxos: { proposer: { exhausted, highestNumber } } } = this.node;
+    const { name, paxos: { proposer: { exhausted, highestNumber } }, membership: { voter, machines } } = this.node;
     const text =
       `node ${name} can propose nothing: it has seen proposal number ${highestNumber}, the highest there is, ` +
       "which no correct node reaches";
-    const transfer = this.node.transfer.report;
+    const transfer = this.node.replication.transfer.report;
     const receiving = transfer && `node ${name} is receiving ${describeTransfer(transfer)}`;
     return [
       // A transfer explains the wait.
-      ...(receiving === null ? this.node.progress.troubles : [diagnostic("waiting", name, receiving)]),
+      ...(receiving === null ? this.node.execution.progress.troubles : [diagnostic("waiting", name, receiving)]),
       ...voter.troubles,
       ...machines.troubles,
       ...runtimeTroubles,
-      ...this.node.stateChecksums.troubles,
+      ...this.node.replication.stateChecksums.troubles,
       ...(exhausted ? [diagnostic("proposals_exhausted", null, text, "find out which peer sent it")] : []),
     ];
   }

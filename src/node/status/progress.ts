@@ -36,7 +36,7 @@ export class Progress {
 
   /** Call this periodically, and before `troubles`. `poll` has the positions of the peers, if they were asked. */
   review(poll: Poll | null): void {
-    const { env, instanceNumber, paxos, proposals, state } = this.node;
+    const { env, instanceNumber, paxos, state, replication: { proposals } } = this.node;
     const { links } = this.node;
     const nowMs = env.now();
     // A large update that is still on its way to the peers holds up no other.

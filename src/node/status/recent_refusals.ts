@@ -41,11 +41,11 @@ const LACKS = {
 
 interface RefusingNode {
   readonly name: string;
-  readonly refusals: RecentRefusals;
+  readonly execution: { readonly refusals: RecentRefusals };
 }
 
 /** Records that a node has refused a request because one of its own tables is full. */
 export function noteLack(node: RefusingNode, lack: keyof typeof LACKS): void {
   const [what, next] = LACKS[lack];
-  node.refusals.add({ code: `out_of_${lack}`, text: `node ${node.name} has run out of ${what}`, next });
+  node.execution.refusals.add({ code: `out_of_${lack}`, text: `node ${node.name} has run out of ${what}`, next });
 }

@@ -1,7 +1,7 @@
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";
 import { sameProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Entry } from "../../store/entry.ts";
-import type { Chain } from "../chain.ts";
+import type { ReplicatedValue } from "../replicated_value.ts";
 import type { TimerName } from "../outbox.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
@@ -22,7 +22,7 @@ const MAX_EARLY_ACCEPTS = 64;
  *
  * Source: Lamport, *Paxos Made Simple*, section 2.3.
  */
-export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, onlyWithoutPrepare = false): B {
+export function DistinguishedLearner<B extends Constructor<ReplicatedValue>>(Base: B, onlyWithoutPrepare = false): B {
   return class DistinguishedLearner extends Base {
     #repliesToProposer = !onlyWithoutPrepare;
     #learners: readonly string[] = [];

@@ -2,7 +2,7 @@
 // after they have left the instance. So a node that keeps losing instances also asks its peers, in turn, to relay its
 // updates to their leader.
 import type { ForwardedChange } from "../../protocol/messages.ts";
-import type { Chain } from "../chain.ts";
+import type { ReplicatedValue } from "../replicated_value.ts";
 import type { Entry } from "../../store/entry.ts";
 
 /**
@@ -17,7 +17,7 @@ export class RelayRequests {
   #attempts = 0;
   #lastInstance = -1;
 
-  constructor(private readonly node: Chain) {}
+  constructor(private readonly node: ReplicatedValue) {}
 
   /** Call this when the node starts phase 1 for an entry. */
   prepares(mayHaveLeader: boolean): void {
@@ -26,7 +26,7 @@ export class RelayRequests {
     if (peers.length === 0 || !node.mayVoteFor(node.name)) return;
     this.#lastInstance = instanceNumber;
     if (++this.#attempts <= LOST_INSTANCES[mayHaveLeader ? "withLeader" : "withoutLeader"]) return;
-    node.proposals.dropForwarded();
+    node.replication.proposals.dropForwarded();
     const entry = node.nextEntry();
     const change = changeIn(node, entry);
     if (entry?.updates === undefined && change === null) return;
@@ -37,12 +37,15 @@ export class RelayRequests {
   /** Call this after a decision or a snapshot, with the number of updates that were pending before it. */
   advanced(pendingBefore: number): void {
     if (this.#attempts === 0) return;
-    if (this.node.proposals.size < pendingBefore || this.node.nextEntry() === null) this.#attempts = 0;
+    if (this.node.replication.proposals.size < pendingBefore || this.node.nextEntry() === null) this.#attempts = 0;
   }
 }
 
 /** Returns the removal or skip in an entry. */
-export function changeIn({ memberChanges }: Chain, entry: Entry | null): ForwardedChange | null {
+export function changeIn(
+  { membership: { memberChanges } }: ReplicatedValue,
+  entry: Entry | null,
+): ForwardedChange | null {
   if (entry?.skipTo !== undefined) return { skipTo: entry.skipTo };
   const change = entry?.members?.find(({ kind }) => kind === "remove");
   if (change === undefined) return null;

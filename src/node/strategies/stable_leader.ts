@@ -30,7 +30,7 @@
 import { invariant } from "../../paxos/chain/invariant.ts";
 import type { AcceptMessage, PaxosMessage } from "../../paxos/instance/messages.ts";
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
-import type { Chain } from "../chain.ts";
+import type { ReplicatedValue } from "../replicated_value.ts";
 import type { Outbox, TimerName } from "../outbox.ts";
 import type { Entry, Update } from "../../store/entry.ts";
 import type {
@@ -96,7 +96,7 @@ const USUAL_WAIT_DECAY = 0.98;
  *
  * Source: Lamport, *Paxos Made Simple*, sections 2.4 and 3.
  */
-export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B): B & Constructor<Leading> {
+export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>(Base: B): B & Constructor<Leading> {
   return class StableLeader extends GroupCommit(DistinguishedLearner(SingleRoundTrip(Base), true)) implements Leading {
     declare readonly out: Outbox<TimerName>;
     /** When the latest entries with updates were chosen, oldest first. */
@@ -127,7 +127,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     isUnderLoad(): boolean {
       const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
-        LOAD_ENTRIES * (ROUND_TRIPS_PER_ENTRY * this.heartbeats.roundTrips.quorumMs + this.#largeEntryMs);
+        LOAD_ENTRIES * (ROUND_TRIPS_PER_ENTRY * this.membership.heartbeats.roundTrips.quorumMs + this.#largeEntryMs);
       return this.env.now() - this.#chosenAtMs[0]! < windowMs;
     }
 
@@ -136,7 +136,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
      * duel each would be saved several times.
      */
     get #largeEntryMs(): number {
-      const { proposals: { bytes, size }, sizes } = this;
+      const { sizes, replication: { proposals: { bytes, size } } } = this;
       return bytes > size * sizes.entry ? Math.min(bytes / SLOWEST_BYTES_PER_MS, LARGE_ENTRY_MS) : 0;
     }
 
@@ -147,17 +147,19 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     forwardsTo(): string | null {
       const leader = this.#leader;
       if (leader === null || !this.#mayHaveLeader) return null;
-      if (!this.voters.includes(leader) || this.heartbeats.saveTimes.isSlow(leader)) return null;
-      if (this.runtime.routing.hasWorkBeyond(leader)) return null;
+      if (!this.voters.includes(leader) || this.membership.heartbeats.saveTimes.isSlow(leader)) return null;
+      if (this.execution.runtime.routing.hasWorkBeyond(leader)) return null;
       if (this.isUnderLoad()) return leader;
       // Without load there is no duel to avoid, so forwarding must be faster than both phases.
-      return this.heartbeats.roundTrips.isNear(leader) && !this.#hasTimedOut && !this.#hasCommands ? leader : null;
+      return this.membership.heartbeats.roundTrips.isNear(leader) && !this.#hasTimedOut && !this.#hasCommands
+        ? leader
+        : null;
     }
 
     /** A command that loops would stop the leader, and then this node as it takes over. */
     get #hasCommands(): boolean {
-      const { runtime } = this;
-      return this.proposals.all.some(({ update }) => runtime.isCommand(update));
+      const { execution: { runtime } } = this;
+      return this.replication.proposals.all.some(({ update }) => runtime.isCommand(update));
     }
 
     /**
@@ -170,7 +172,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (this.isUnderLoad() || this.paxos.proposer.accept !== null) return true;
       const entry = this.nextEntry();
       if (entry === null) return true;
-      const { heartbeats, state: { members } } = this;
+      const { state: { members }, membership: { heartbeats } } = this;
       return (entry.members ?? entry.skipTo ?? entry.expired) === undefined &&
         members.hasQuorum((name) => name === this.name || members.isVoter(name, heartbeats.of(name)?.memory ?? null));
     }
@@ -227,7 +229,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     }
 
     #forward(leader: string): void {
-      const { instanceNumber, proposals } = this;
+      const { instanceNumber, replication: { proposals } } = this;
       proposals.dropForwarded();
       const isDue = (sentAt: number | null = null) => sentAt === null || instanceNumber - sentAt >= RESEND_INSTANCES;
       const entry = this.nextEntry();
@@ -255,7 +257,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     }
 
     #setForwardTimer(): void {
-      const { heartbeats, out, roundTripMs, resendMs, settings: { backoffMinMs } } = this;
+      const { out, roundTripMs, resendMs, settings: { backoffMinMs }, membership: { heartbeats } } = this;
       const leaderMs = this.isUnderLoad()
         ? BUSY_WAIT.roundTrips * roundTripMs + BUSY_WAIT.usualWaits * this.#usualWaitMs
         : IDLE_WAIT.roundTrips * roundTripMs + IDLE_WAIT.saves * (heartbeats.of(this.#leader!)?.saveMs ?? 0);
@@ -284,7 +286,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const isAhead = message.instanceNumber > this.instanceNumber;
       // A peer with another file may have work that only it can do. Under load, its prepares can all come too late.
       const mayNeedLead = message.type === "prepare" && this.#leader === null &&
-        this.runtime.routing.differsFrom(from);
+        this.execution.runtime.routing.differsFrom(from);
       if (isAhead || mayNeedLead || (isHighest && message.instanceNumber === this.instanceNumber)) this.#follow(from);
     }
 
@@ -316,13 +318,13 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       // The sender's instance number is usually stale, which is no reason to send it a snapshot.
       for (const update of updates) {
         const isNew = this.state.sessions.resultOf(update, this.instanceNumber) === null;
-        if (isNew && this.runtime.routing.peerForCommand(update, this) === null) {
-          this.proposals.addForwarded(update, untilMs);
+        if (isNew && this.execution.runtime.routing.peerForCommand(update, this) === null) {
+          this.replication.proposals.addForwarded(update, untilMs);
         }
       }
-      if (skipTo !== undefined) this.instanceSkip.request(skipTo, untilMs);
+      if (skipTo !== undefined) this.replication.instanceSkip.request(skipTo, untilMs);
       const change = removal && { kind: "remove", name: removal.name, instead: removal.instead } as const;
-      const { memberChanges } = this;
+      const { membership: { memberChanges } } = this;
       if (change && !(removal.force ? memberChanges.isForced(change) : memberChanges.isWaiting(change))) {
         memberChanges.add(change, untilMs, removal.force);
       }
@@ -330,7 +332,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     }
 
     override learn(entry: Entry): void {
-      const { promisedEarlier, proposals, proposals: { size, forwarded } } = this;
+      const { promisedEarlier, replication: { proposals, proposals: { size, forwarded } } } = this;
       if (entry.updates !== undefined) this.#countEntry();
       super.learn(entry);
       // Without load, no next accept will carry the decision to the watchers.
@@ -342,11 +344,11 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     }
 
     override catchUp(from: string, message: SnapshotMessage): void {
-      const { size } = this.proposals;
+      const { size } = this.replication.proposals;
       // A node that cannot keep up sees the load only in snapshots.
       if (message.instanceNumber > this.instanceNumber) this.#countEntry();
       super.catchUp(from, message);
-      if (this.proposals.size < size) this.#stopWaiting();
+      if (this.replication.proposals.size < size) this.#stopWaiting();
       this.#relay.advanced(size);
     }
 
@@ -358,13 +360,13 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     override timerFired(name: TimerName): void {
       super.timerFired(name);
       if (name === "sync" && !this.isUnderLoad()) {
-        if (this.env.now() > this.#forwardedUntilMs) this.proposals.dropForwarded();
+        if (this.env.now() > this.#forwardedUntilMs) this.replication.proposals.dropForwarded();
         this.#usualWaitMs = 0;
       }
       if (name !== "forward") return;
       this.#stopWaiting();
       const { acceptor } = this.paxos;
-      if (this.nextEntry() === null && acceptor.acceptedId === null && !this.clients.wantDecision) return;
+      if (this.nextEntry() === null && acceptor.acceptedId === null && !this.execution.reads.wantDecision) return;
       this.#hasTimedOut = true;
       this.#follow(null);
       this.decisionWanted();

@@ -34,11 +34,13 @@ async function leader(options: StoreOptions): Promise<HttpResponse> {
  * Returns the master's address, or this node's own if there is no master. Returns "" if this node reaches no quorum.
  */
 function leaderAddress({ node, name }: StoreOptions): string {
-  return node.health.isInTouch ? node.state.members.find(node.leaseStatus().master ?? name)?.address ?? "" : "";
+  return node.execution.health.isInTouch
+    ? node.state.members.find(node.leaseStatus().master ?? name)?.address ?? ""
+    : "";
 }
 
 function memberOf({ node, name: self }: StoreOptions): (name: string) => object {
-  const { peers, rules } = node.health.status(null);
+  const { peers, rules } = node.execution.health.status(null);
   return (name) => {
     const { host = "", port = 0 } = parseAddress(node.state.members.find(name)?.address ?? "") ?? {};
     const heardMs = name === self ? 0 : peers.find((peer) => peer.name === name)?.heardMs ?? Infinity;
@@ -58,7 +60,7 @@ function memberOf({ node, name: self }: StoreOptions): (name: string) => object 
 /** `consul lock` takes the node's name from here, and `consul info` prints `Stats`, whose values must be text. */
 function self(options: StoreOptions): HttpResponse {
   const { node, name } = options;
-  const { mode, master, votes, members, usage, rules } = node.health.status(null);
+  const { mode, master, votes, members, usage, rules } = node.execution.health.status(null);
   const texts = (fields: object) => Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, `${value}`]));
   const address = leaderAddress(options);
   return json(200, {

@@ -21,7 +21,7 @@ export function orphanReaper(node: NodeView, client: PaxosClient, log: (text: st
     ttlMs === undefined && createRevision < (removedAt.get(parseSessionNote(note)?.node) ?? 0);
   return async () => {
     const list = node.state.members.save();
-    if (list === searched || !hasCopy(node) || !node.health.isInTouch) return;
+    if (list === searched || !hasCopy(node) || !node.execution.health.isInTouch) return;
     searched = list;
     for (const { name, since } of list.removed) removedAt.set(name, revisionAt(since + 1));
     const orphans = removedAt.size === 0 ? [] : [...node.state.store.leases.withPrefix("")].filter(isOrphan);

@@ -32,7 +32,7 @@ export class PriorState {
 
   /** Starts from the local copy; `null` if that may be far behind. Throws if the operations read too much. */
   static fromCopy(options: StoreOptions, operations: readonly Operation[]): PriorState | null {
-    const { state, health, instanceNumber } = options.node;
+    const { state, instanceNumber, execution: { health } } = options.node;
     if (!isIntact(state) || !health.isInTouch) return null;
     return new PriorState(options, operations, state.store.rows, instanceNumber);
   }
@@ -82,7 +82,7 @@ export class PriorState {
    */
   async before(revision: number, reporter: string | null): Promise<KvEntry[] | null> {
     const { client, name, node } = this.options;
-    if (node.instanceNumber <= instanceOf(revision) && node.health.isInTouch) {
+    if (node.instanceNumber <= instanceOf(revision) && node.execution.health.isInTouch) {
       // A linearizable read waits until the node has applied everything that is chosen.
       await client.kv.get("", { keysOnly: true, node: name, timeoutMs: CATCH_UP_MS });
     }

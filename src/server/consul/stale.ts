@@ -31,7 +31,7 @@ async function readStale(options: StoreOptions, wait: Wait | null, read: Read): 
   if (!hasCopy(options.node)) return await read(remaining(), false);
   const response = await read(remaining(), true);
   // If the wait has ended because the quorum is back, read again, so that the answer is linearizable.
-  if (!hasCopy(options.node) || (wait !== null && options.node.health.isInTouch)) {
+  if (!hasCopy(options.node) || (wait !== null && options.node.execution.health.isInTouch)) {
     response.discard();
     return await (hasCopy(options.node) ? readStale(options, null, read) : read(null, false));
   }
@@ -42,7 +42,7 @@ async function readStale(options: StoreOptions, wait: Wait | null, read: Read): 
 
 /** Runs a read that needs a quorum. Returns `null` as soon as the node has none, instead of waiting for the timeout. */
 export async function whileInTouch(
-  { node: { health }, quorum }: StoreOptions,
+  { node: { execution: { health } }, quorum }: StoreOptions,
   read: () => Promise<HttpResponse>,
 ): Promise<HttpResponse | null> {
   if (!health.isInTouch) return null;
@@ -64,7 +64,7 @@ export async function whileInTouch(
 
 /** The time since the node has heard from a majority, or since it started. */
 function lastContactMs({ node }: StoreOptions): number {
-  const { peers, uptimeMs } = node.health.status(null);
+  const { peers, uptimeMs } = node.execution.health.status(null);
   const silences = [0, ...peers.map(({ heardMs }) => heardMs ?? uptimeMs)].sort((a, b) => a - b);
   return Math.ceil(silences[node.state.members.quorumSize - 1] ?? uptimeMs);
 }

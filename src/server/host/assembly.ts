@@ -188,7 +188,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     await sleep(0);
   }
   const state = saver.load(options.join === true);
-  const refusal = state && node.machines.refusalOf(state.snapshot);
+  const refusal = state && node.membership.machines.refusalOf(state.snapshot);
   if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
   if (state !== null) node.restore(state);
   // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
@@ -212,7 +212,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const listed = (peer: string) => [
     node.state.members.find(peer)?.address,
     founders.get(peer),
-    node.transfer.addressOf(peer),
+    node.replication.transfer.addressOf(peer),
   ];
   const book = new AddressBook(
     (peer) => listed(peer).filter((text) => text !== undefined),
@@ -224,7 +224,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const leaseWindowMs = node.leaseStatus().mode === "master" ? settings.leaseWindowMs : 0;
   const sender = { cluster, from: name, leaseWindowMs };
   const allowsMixedMode = (peer: string, message: PeerMessage) =>
-    node.heartbeats.mixesWith(peer) ||
+    node.membership.heartbeats.mixesWith(peer) ||
     // A node's heartbeats count only once it has the cluster ID, so let through the messages by which it gets that ID.
     (message.clusterId !== node.state.clusterId &&
       (["join", "snapshot", "fetch", "slice"].includes(message.type) || isFlowMessage(message))) ||
@@ -232,7 +232,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     // recovery.
     (message.type === "hello" && message.hello.follows === true) ||
     (message.type === "conflict" && !!message.successor);
-  const disconnected = (client: string) => node.watchers.release(client);
+  const disconnected = (client: string) => node.execution.watchers.release(client);
   const messenger = new Messenger({
     socket,
     sender,
@@ -243,7 +243,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     security,
     allowsMixedMode,
     clusterId: () => node.state.clusterId,
-    foreignReply: () => node.identity.reply(),
+    foreignReply: () => node.membership.identity.reply(),
     isMember: (peer) => node.state.members.find(peer) !== undefined,
     disconnected,
   });

@@ -60,7 +60,13 @@ export class ClusterLog {
   }
 
   check(): void {
-    const { name: self, health, heartbeats, quorumCheck, settings, state: { clusterId, members } } = this.node;
+    const {
+      name: self,
+      settings,
+      state: { clusterId, members },
+      execution: { health },
+      membership: { heartbeats, quorumCheck },
+    } = this.node;
     const { peers, votes, uptimeMs, transfer, troubles, machine } = health.status(null);
     this.#checkMembers(uptimeMs);
     this.#checkTroubles(troubles.filter(({ code }) => LOGGED.includes(code)));
@@ -107,7 +113,9 @@ export class ClusterLog {
   }
 
   #explainWait(): void {
-    const reason = this.node.voter.troubles.find(({ kind }) => kind === "waiting" || kind === "not_a_member");
+    const reason = this.node.membership.voter.troubles.find(({ kind }) =>
+      kind === "waiting" || kind === "not_a_member"
+    );
     if (reason === undefined || this.#reasonsToWait.has(reason.text)) return;
     this.#reasonsToWait.add(reason.text);
     this.log("waiting", reason.text);
@@ -118,7 +126,7 @@ export class ClusterLog {
    * takes no part.
    */
   #checkTroubles(mistakes: readonly Diagnostic[]): void {
-    const { copies } = this.node;
+    const { membership: { copies } } = this.node;
     const troubles = [...copies.troubles, ...mistakes];
     const texts = troubles.filter(({ kind }) => kind !== "waiting").map(({ text }) => text);
     for (const text of texts) if (!this.#troubles.includes(text)) this.log("trouble", text);

@@ -10,7 +10,7 @@ const REPLY_TIMEOUT_MS = 200;
 
 /** Saves that the cluster was replaced. Returns the error with which the node ends. */
 export function recordReplacement({ store, node }: ServerParts, reason: string): Error {
-  const marker = new ReplacementMarker(store, node.voter.storageId);
+  const marker = new ReplacementMarker(store, node.membership.voter.storageId);
   const text = `${reason}. ${marker.advice}.`;
   try {
     marker.write(reason);
@@ -25,7 +25,7 @@ export async function refuseIfReplaced(parts: ServerParts): Promise<void> {
   const { store, node, messenger, timers, saver } = parts;
   let receiving: Promise<void> | undefined;
   try {
-    const marker = new ReplacementMarker(store, node.voter.storageId);
+    const marker = new ReplacementMarker(store, node.membership.voter.storageId);
     const reason = marker.read();
     if (reason === null) return;
     const reply = Promise.withResolvers<true>();
@@ -50,7 +50,7 @@ export async function refuseIfReplaced(parts: ServerParts): Promise<void> {
  * The new cluster learns from these whether this node has writes that the recovery lacks. It forgets that at a restart.
  */
 function sendHeartbeats({ node, messenger }: ServerParts): void {
-  node.heartbeats.renew();
+  node.membership.heartbeats.renew();
   for (const effect of node.takeEffects()) {
     if (effect.kind === "send") messenger.send(effect.to, effect.message);
   }

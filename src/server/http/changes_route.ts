@@ -36,7 +36,7 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
   let wokenBy: ChangesResult | null = null;
   const subscribe = (wake: () => void) => {
     let isParked = false;
-    const cancel = node.watchers.subscribeToChanges({ key, prefix }, after, (result) => {
+    const cancel = node.execution.watchers.subscribeToChanges({ key, prefix }, after, (result) => {
       // A decision that counts this node's unsaved vote can still be undone (S1), and the client's request waits for
       // that save. Only within the node's step does `hasVoted` tell.
       const isFinal = isParked && !node.out.hasVoted;

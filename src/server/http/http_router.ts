@@ -83,7 +83,7 @@ export class HttpRouter {
     const { configuration, name, observed } = options;
     const localNode: LocalNode = {
       name,
-      isInTouch: () => observed.node.health.isInTouch,
+      isInTouch: () => observed.node.execution.health.isInTouch,
       connect: (receive) => observed.connect(receive),
     };
     return new HttpRouter(options, await openOwnClient(configuration, localNode, observed.hostname), localNode);
@@ -100,7 +100,7 @@ export class HttpRouter {
     this.#hosts = [...addresses.map(({ host }) => host), ...options.hosts ?? []];
     const stopping = this.#stopping.signal;
     const quorum = new QuorumMonitor(node, client, stopping);
-    const { refusals } = observed.node;
+    const { execution: { refusals } } = observed.node;
     const shares = this.shares = createShares(name, refusals, () => this.isBoundByMemory());
     const limits = options.tokens ? new TokenLimits(node, options.tokens, refusals) : null;
     this.#store = {

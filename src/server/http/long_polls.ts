@@ -68,7 +68,7 @@ export class LongPolls {
     let from = given ?? 0;
     // Only a read can tell whether a position belongs to an earlier cluster.
     let mustRead = given === undefined || mayBeForeign(given - 1, node.instanceNumber) ||
-      (!poll.local && !node.health.isInTouch);
+      (!poll.local && !node.execution.health.isInTouch);
     let isOver = poll.signal.aborted || this.stopping.aborted;
     let isCutOff = false;
     let hasGivenWay = false;
@@ -97,7 +97,7 @@ export class LongPolls {
           interruptWait = () => resolve(null);
           const cancel = poll.subscribe
             ? poll.subscribe(() => resolve("woken"))
-            : node.watchers.subscribe(poll, from, resolve);
+            : node.execution.watchers.subscribe(poll, from, resolve);
           const found = await promise;
           cancel?.();
           if (found === null) continue;

@@ -26,12 +26,14 @@ export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers"
     Node["state"],
     "clusterId" | "quota" | "members" | "runner" | "store" | "stepStatus"
   >;
-  readonly watchers: View<Node["watchers"], "subscribe" | "subscribeToChanges">;
-  readonly health: View<Node["health"], "isInTouch" | "status">;
-  readonly heartbeats: View<Node["heartbeats"], "of">;
+  readonly membership: { readonly heartbeats: View<Node["membership"]["heartbeats"], "of"> };
+  readonly replication: { readonly stateChecksums: View<Node["replication"]["stateChecksums"], "outvotedAt"> };
+  readonly execution: {
+    readonly watchers: View<Node["execution"]["watchers"], "subscribe" | "subscribeToChanges">;
+    readonly health: View<Node["execution"]["health"], "isInTouch" | "status">;
+  };
   readonly out: View<Node["out"], "hasVoted">;
   readonly settings: View<Node["settings"], "syncIntervalMs">;
-  readonly stateChecksums: View<Node["stateChecksums"], "outvotedAt">;
 }
 
 /** The part of `Server` that the HTTP service uses. */
@@ -43,22 +45,22 @@ export interface ServerView extends Pick<LocalNode, "connect"> {
 
 /** Returns how many bytes HTTP connections may take now. */
 export function connectionMemory({ node }: ServerView): number {
-  return connectionMemoryOf(node.health.size.usage!, knownMemory()).bytes;
+  return connectionMemoryOf(node.execution.health.size.usage!, knownMemory()).bytes;
 }
 
 /** Returns the memory that a full store would leave. */
 export function surplusMemory({ node }: ServerView): number {
-  return connectionMemoryOf(node.health.size.usage!, knownMemory()).surplusBytes;
+  return connectionMemoryOf(node.execution.health.size.usage!, knownMemory()).surplusBytes;
 }
 
 /** Keeps the node free of slow queries and timers until a refused client has retried. */
 export function awaitRetry(node: Node): void {
-  node.runtime.pacing.awaitRetry();
+  node.execution.runtime.pacing.awaitRetry();
 }
 
 /** Returns `null` if the node has no state machine. */
 export function activityOf(node: Node, isVisible: (type: CallType, name: string) => boolean): Activity | null {
-  return node.runtime.reports.activity(isVisible, node.health.isInTouch);
+  return node.execution.runtime.reports.activity(isVisible, node.execution.health.isInTouch);
 }
 
 /** Returns whether the node runs a state machine, and so takes commands and queries. */
@@ -75,13 +77,16 @@ export function isIntact(state: NodeView["state"]): boolean {
  * Returns whether the node's own store may be read. An empty node would report no keys, and an outvoted one has wrong
  * values.
  */
-export function hasCopy({ state, stateChecksums }: NodeView): boolean {
+export function hasCopy({ state, replication: { stateChecksums } }: NodeView): boolean {
   return isIntact(state) && state.clusterId !== undefined &&
     stateChecksums.outvotedAt === undefined;
 }
 
 /** Returns whether the node's history of changes is that of this cluster. */
-export function hasHistoryOf({ state, stateChecksums }: NodeView, clusterId: string | undefined): boolean {
+export function hasHistoryOf(
+  { state, replication: { stateChecksums } }: NodeView,
+  clusterId: string | undefined,
+): boolean {
   return isIntact(state) && state.clusterId === clusterId &&
     stateChecksums.outvotedAt === undefined;
 }

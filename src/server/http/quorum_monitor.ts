@@ -34,7 +34,7 @@ export class QuorumMonitor {
   }
 
   get isCutOff(): boolean {
-    return this.#hasProbeFailed && !this.node.health.isInTouch;
+    return this.#hasProbeFailed && !this.node.execution.health.isInTouch;
   }
 
   /** Calls the listener after each check. Returns a function that stops it. */
@@ -61,7 +61,7 @@ export class QuorumMonitor {
     // An idle node notices that its outgoing packets are lost only when a request goes unanswered, so make it poll its
     // peers.
     if (isWanted) this.client.status(this.node.name, { reach: true, timeoutMs: CHECK_INTERVAL_MS }).catch(() => {});
-    if (!isWanted || this.node.health.isInTouch) [this.#hasProbeFailed, this.#probedInstance] = [false, null];
+    if (!isWanted || this.node.execution.health.isInTouch) [this.#hasProbeFailed, this.#probedInstance] = [false, null];
     else if (!this.#isProbing) this.#probe();
     this.#notify(this.isCutOff ? "cut_off" : "none");
   }

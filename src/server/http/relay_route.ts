@@ -58,7 +58,7 @@ export async function relayRoute(
     master: node.leaseStatus().master,
   };
   // If this node is cut off, close the connection. A TCP load balancer would otherwise keep sending its requests here.
-  return json(200, reply, response === null && !node.health.isInTouch ? { connection: "close" } : {});
+  return json(200, reply, response === null && !node.execution.health.isInTouch ? { connection: "close" } : {});
 }
 
 async function forward(
@@ -76,7 +76,8 @@ async function forward(
   if (!isLongPoll(request) || !("timeoutMs" in request)) {
     // Give up at once if this node is cut off from the target. Behind a load balancer, the client's retry may reach one
     // that is not.
-    const isOutOfReach = target !== name && !node.health.isInTouch && node.heartbeats.of(target) === null;
+    const isOutOfReach = target !== name && !node.execution.health.isInTouch &&
+      node.membership.heartbeats.of(target) === null;
     // Wait for a write to this node even if the client leaves, because the audit log needs its outcome. Do not do so
     // for a peer, which may be dead: the write would keep its memory until the timeout.
     const outlasts = request.operation === "propose" && target === name;

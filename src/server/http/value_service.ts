@@ -124,7 +124,8 @@ export class ValueService {
       // After a 304 the client polls with the same `after`. If the cluster has not reached that instance, the client
       // would miss every change, so answer with the current value instead.
       if (
-        found === "timeout" && isAmbiguous() && node.health.isInTouch && !requester.signal.aborted && !stopping.aborted
+        found === "timeout" && isAmbiguous() && node.execution.health.isInTouch && !requester.signal.aborted &&
+        !stopping.aborted
       ) {
         const current = await this.#sharedGet({ ...source, isLocal: false });
         if (current.outcome === "value" && after >= current.nodeInstanceNumber) return current;

@@ -5,7 +5,7 @@ import type { CommandSource } from "../../machine/run/commands/command_source.ts
 import { Execution } from "../../machine/run/commands/execution.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
 import type { ClientAddress } from "../../node/ports.ts";
-import { Clients } from "../../node/execution/clients.ts";
+import { Execution as NodeExecution } from "../../node/execution/execution.ts";
 import type { Entry, Output } from "../../store/entry.ts";
 import { fromJson } from "../../common/json.ts";
 import type { Row } from "../../store/steps.ts";
@@ -15,6 +15,7 @@ import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Subject } from "../storms/subject.ts";
 import type { NodeClass } from "../world/host.ts";
 import { type BugDefinition, causing, PLAIN, withBuggyParts, withChange } from "./bug.ts";
+import { withParts } from "../world/with_parts.ts";
 
 /** Each note has the ID of its command, and the next number. Two long results do not fit in one batch. */
 const Diary = machine({
@@ -67,15 +68,13 @@ export const NOTING: Subject = {
 function nodeTrusting(
   isRecent: (request: ClientRequest & { operation: "get" }, instance: number) => boolean,
 ): NodeClass {
-  class TrustingClients extends Clients {
+  class TrustingExecution extends NodeExecution {
     override receive(address: ClientAddress, request: ClientRequest): void {
       const isLocal = request.operation === "get" && isRecent(request, this.node.instanceNumber);
       super.receive(address, isLocal ? { ...request, local: true } : request);
     }
   }
-  return class extends FollowingNode {
-    override readonly clients: Clients = new TrustingClients(this);
-  };
+  return withParts(FollowingNode, { Execution: TrustingExecution });
 }
 
 /** Adds the writes of the command that ran last to its batch, even if the batch has ended before that command. */

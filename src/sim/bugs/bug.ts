@@ -9,7 +9,7 @@ import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import type { Violation } from "../world/events.ts";
 import type { Subject } from "../storms/subject.ts";
 import { BRIEF_STORM_MS, LEASE_STORM_MS } from "../faults/fault_profile.ts";
-import type { PartClasses } from "../../node/part_classes.ts";
+import type { PartClasses } from "../world/with_parts.ts";
 import { withParts } from "../world/with_parts.ts";
 import type { ChainState } from "../../store/chain_state.ts";
 import { Members } from "../../store/members.ts";

@@ -8,6 +8,7 @@ import { PendingUpdates } from "../../node/replication/pending_updates.ts";
 import { FollowingNode, MasterNode, PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip } from "../../paxos/strategies/single_round_trip.ts";
 import { type BugDefinition, causing, PLAIN, type Slip, SOURCES, WITH_MASTER, withChange, withMixin } from "./bug.ts";
+import { withParts } from "../world/with_parts.ts";
 
 /** No transfer fetches the keys of an old snapshot, so the node takes only its head and keeps its own keys. */
 const installsOldSnapshot: Slip = (Base) =>
@@ -38,9 +39,7 @@ class UnverifiedAcceptorDecisions extends Decisions {
   }
 }
 
-class UnverifiedAcceptorsNode extends PlainNode {
-  override readonly decisions: Decisions = new UnverifiedAcceptorDecisions(this);
-}
+const UnverifiedAcceptorsNode = withParts(PlainNode, { Decisions: UnverifiedAcceptorDecisions });
 
 /** Adds a late update to an accept that was already sent. */
 class MutatesAcceptNode extends PlainNode {
@@ -80,9 +79,7 @@ class DropWhenBusyUpdates extends PendingUpdates {
   }
 }
 
-class DropWhenBusyNode extends PlainNode {
-  override readonly proposals: PendingUpdates = new DropWhenBusyUpdates();
-}
+const DropWhenBusyNode = withParts(PlainNode, { PendingUpdates: DropWhenBusyUpdates });
 
 class NoBackoffNode extends PlainNode {
   override proposalRefused(): void {
@@ -100,12 +97,12 @@ class NoRetransmitNode extends PlainNode {
 class SharesFencingTokenNode extends FollowingNode {
   override nextEntry(): Entry | null {
     const entry = super.nextEntry();
-    return entry?.updates ? { ...entry, updates: this.proposals.all.map(({ update }) => update) } : entry;
+    return entry?.updates ? { ...entry, updates: this.replication.proposals.all.map(({ update }) => update) } : entry;
   }
 
   override start(): void {
     super.start();
-    this.proposals.recheck = (entry) => entry;
+    this.replication.proposals.recheck = (entry) => entry;
   }
 }
 

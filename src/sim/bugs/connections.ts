@@ -6,6 +6,7 @@ import { isStall } from "../../protocol/diagnostic.ts";
 import { STALL_RULE } from "../drills/slow_links.ts";
 import { Health } from "../../node/status/health.ts";
 import { type BugDefinition, causing, PLAIN, WITH_MASTER, withBuggyParts, withChange } from "./bug.ts";
+import { withParts } from "../world/with_parts.ts";
 
 /** Believes that a majority always answers. */
 export class DisabledQuorumCheck extends QuorumCheck {
@@ -28,9 +29,7 @@ class CountsUnreachableHealth extends Health {
   }
 }
 
-class CountsUnreachableNode extends PlainNode {
-  override readonly health: Health = new CountsUnreachableHealth(this);
-}
+const CountsUnreachableNode = withParts(PlainNode, { Health: CountsUnreachableHealth });
 
 /** Believes that a quorum which answers also decides. */
 class IgnoresProgressHealth extends Health {
@@ -40,9 +39,7 @@ class IgnoresProgressHealth extends Health {
   }
 }
 
-class IgnoresProgressNode extends PlainNode {
-  override readonly health: Health = new IgnoresProgressHealth(this);
-}
+const IgnoresProgressNode = withParts(PlainNode, { Health: IgnoresProgressHealth });
 
 export const CONNECTION_BUGS: readonly BugDefinition[] = causing(["liveness"], [
   {

@@ -104,7 +104,9 @@ class MasterByAdoptedGrantNode extends MasterNode {
   override readonly lease: Lease = new NeverWithdrawnLease(this.settings.leaseWindowMs);
 
   override acceptLeaves(message: AcceptMessage<Entry>): void {
-    if (message.value.lease?.memory === this.voter.storageId) this.lease.originate(this.instanceNumber, this.env.now());
+    if (message.value.lease?.memory === this.membership.voter.storageId) {
+      this.lease.originate(this.instanceNumber, this.env.now());
+    }
     super.acceptLeaves(message);
   }
 }
@@ -128,14 +130,14 @@ class StaleLeaseViewNode extends MasterNode {
 
 class VotesDespiteLeaseNode extends MasterNode {
   override mayVoteFor(_name: string): boolean {
-    return this.voter.hasVote && this.lease.waitMs(this.env.now()) === 0;
+    return this.membership.voter.hasVote && this.lease.waitMs(this.env.now()) === 0;
   }
 }
 
 /** Becomes master by any lease that it learns, from that moment on. */
 class TransferStartsWhenLearnedNode extends MasterNode {
   override learn(entry: Entry): void {
-    const isOwn = entry.lease?.memory === this.voter.storageId;
+    const isOwn = entry.lease?.memory === this.membership.voter.storageId;
     if (isOwn) this.lease.originate(this.instanceNumber, this.env.now());
     super.learn(entry);
   }

@@ -17,7 +17,7 @@ class LeaseWithoutDurationNode extends MasterNode {
 /** Skips instances as soon as it is asked to. */
 class SkipsUnchosenNode extends PlainNode {
   override offer(): void {
-    if (this.instanceSkip.target > this.instanceNumber) this.advance(this.instanceSkip.target);
+    if (this.replication.instanceSkip.target > this.instanceNumber) this.advance(this.replication.instanceSkip.target);
     super.offer();
   }
 }

@@ -9,28 +9,29 @@ import type { Entry, Update } from "../../store/entry.ts";
 import { Sessions, type UpdateResult } from "../../store/sessions.ts";
 import { type BugDefinition, causing, nodeWithState, WITH_OPERATOR, WITH_STORE, withChange } from "./bug.ts";
 import type { Subject } from "../storms/subject.ts";
+import { withParts } from "../world/with_parts.ts";
 
 const CROWDED: Subject = { ...WITH_STORE, crowded: true };
 
 /** Returns a node that takes a lease's recorded age from this function. */
 function withRecordedAge(ageOf: (state: ChainState) => number): typeof FollowingNode {
-  return class extends FollowingNode {
-    override readonly leaseExpiry: LeaseExpiry = new class extends LeaseExpiry {
+  return withParts(FollowingNode, {
+    LeaseExpiry: class extends LeaseExpiry {
       protected override recordedAgeOf(): number {
         return ageOf(this.node.state);
       }
-    }(this);
-  };
+    },
+  });
 }
 
 /** Counts the time without a decision against a lease. */
-class CountsPauseNode extends FollowingNode {
-  override readonly leaseExpiry: LeaseExpiry = new class extends LeaseExpiry {
+const CountsPauseNode = withParts(FollowingNode, {
+  LeaseExpiry: class extends LeaseExpiry {
     protected override get maxGapMs(): number {
       return Infinity;
     }
-  }(this);
-}
+  },
+});
 
 /** Checks only the growth of rows. */
 class FreeLockDelayState extends ChainState {
@@ -58,13 +59,13 @@ class IgnoresForwardedChangesNode extends FollowingNode {
   }
 }
 
-class KeepsSkipNode extends FollowingNode {
-  override readonly instanceSkip: InstanceSkip = new class extends InstanceSkip {
+const KeepsSkipNode = withParts(FollowingNode, {
+  InstanceSkip: class extends InstanceSkip {
     override request(target: number): boolean {
       return super.request(target, Infinity);
     }
-  }(this);
-}
+  },
+});
 
 /** Gives a leader that alone counts the votes as much time as any other proposer. */
 class LateTakeoverNode extends FollowingNode {

@@ -13,6 +13,7 @@ import type { Subject } from "../storms/subject.ts";
 import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
 import { type BugDefinition, causing, REPLACING, WITH_CHURN, WITH_MASTER, withChange } from "./bug.ts";
+import { withParts } from "../world/with_parts.ts";
 
 /** Lets its followers count the votes, as a leader without a lease does. */
 class MasterWithLearners extends MasterNode {
@@ -115,9 +116,7 @@ class NonMemberQuorumReads extends Reads {
 }
 
 function nodeWithReads(readsClass: typeof Reads, Base: typeof ReplicatedValue = PlainNode): typeof ReplicatedValue {
-  return class extends Base {
-    override readonly reads: Reads = new readsClass(this);
-  };
+  return withParts(Base, { Reads: readsClass });
 }
 
 export const READ_BUGS: readonly BugDefinition[] = causing(["linearizability"], [

@@ -7,12 +7,12 @@ import type { Asker } from "../../node/replication/pending_updates.ts";
 import type { ProposedResult, ProposeRequest } from "../../protocol/requests.ts";
 import { Sessions, type SessionState, type UpdateResult } from "../../store/sessions.ts";
 import { PlainNode } from "../../mod.ts";
-import { Clients } from "../../node/execution/clients.ts";
 import { respond } from "../../node/execution/replies.ts";
 import { Writes } from "../../node/execution/writes.ts";
 import type { NodeClass } from "../world/host.ts";
 import { type BugDefinition, causing, nodeWithState, withChange } from "./bug.ts";
 import type { NodeOptions } from "../../node/ports.ts";
+import { withParts } from "../world/with_parts.ts";
 
 class NoDeduplicationSessions extends Sessions {
   override resultOf(_update: Update, _instanceNumber: number): UpdateResult | null {
@@ -91,9 +91,7 @@ class TimeoutAsNotChosenWrites extends Writes {
 
 /** Changes how a node answers clients. */
 function nodeWithWrites(writesClass: typeof Writes): NodeClass {
-  return class extends PlainNode {
-    override readonly clients: Clients = new Clients(this, new writesClass(this));
-  };
+  return withParts(PlainNode, { Writes: writesClass });
 }
 
 export const SESSION_BUGS: readonly BugDefinition[] = causing(["linearizability"], [

@@ -1,5 +1,5 @@
 import { MachineCheck } from "../../machine/deploys/machine_check.ts";
-import type { Chain } from "../../node/chain.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import { MemberChanges } from "../../node/membership/member_changes.ts";
 import type { MemberChange } from "../../store/members.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
@@ -16,7 +16,7 @@ export class SingleMachineCheck extends MachineCheck {
  * Admits nodes without checking their state machine, which is safe when there is only one. Bugs
  * that depend on the timing of an admission are then found sooner, with shorter counterexamples.
  */
-export function SkipAdmissionChecks<B extends Constructor<Chain>>(Base: B): B {
+export function SkipAdmissionChecks<B extends Constructor<ReplicatedValue>>(Base: B): B {
   return withParts(UnpolledChanges(Base), { MachineCheck: SingleMachineCheck });
 }
 
@@ -24,14 +24,14 @@ export function SkipAdmissionChecks<B extends Constructor<Chain>>(Base: B): B {
  * Queues these kinds of membership change at once and for good, without the poll of M14, which would lengthen other
  * bugs' counterexamples.
  */
-export function UnpolledChanges<B extends Constructor<Chain>>(
+export function UnpolledChanges<B extends Constructor<ReplicatedValue>>(
   Base: B,
   kinds: readonly MemberChange["kind"][] = ["admit", "remove"],
 ): B {
   class Unpolled extends MemberChanges {
     override add(change: MemberChange, untilMs: number, isForced: boolean): void {
       if (!kinds.includes(change.kind)) return super.add(change, untilMs, isForced);
-      this.node.proposals.addChange(change);
+      this.node.replication.proposals.addChange(change);
       this.node.offerSoon();
     }
 

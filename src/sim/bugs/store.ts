@@ -9,6 +9,7 @@ import { revisionAt } from "../../store/steps.ts";
 import type { StoredLease } from "../../store/store.ts";
 import { LeaseExpiry } from "../../node/execution/lease_expiry.ts";
 import { type BugDefinition, causing, nodeWithState, SOURCES, WITH_MASTER, WITH_STORE, withChange } from "./bug.ts";
+import { withParts } from "../world/with_parts.ts";
 
 /** Lacks the assertion on revisions, which would stop the node before the checkers are put to the test. */
 class UncheckedState extends ChainState {
@@ -52,9 +53,7 @@ class NoDriftExpiry extends LeaseExpiry {
   }
 }
 
-class NoDriftExpiryNode extends MasterNode {
-  override readonly leaseExpiry: LeaseExpiry = new NoDriftExpiry(this);
-}
+const NoDriftExpiryNode = withParts(MasterNode, { LeaseExpiry: NoDriftExpiry });
 
 /** Judges each condition by the state before the entry. */
 class StaleForecast extends Forecast {
@@ -64,7 +63,7 @@ class StaleForecast extends Forecast {
 class StaleForecastNode extends FollowingNode {
   override start(): void {
     super.start();
-    this.proposals.forecast = () => StaleForecast.of(this.state);
+    this.replication.proposals.forecast = () => StaleForecast.of(this.state);
   }
 }
 

@@ -1,7 +1,7 @@
 // Planted bugs in catching up by slices.
 import { FollowingNode } from "../../mod.ts";
 import type { Slice } from "../../protocol/messages.ts";
-import type { PartClasses } from "../../node/part_classes.ts";
+import type { PartClasses } from "../world/with_parts.ts";
 import { Donor } from "../../node/replication/transfer/donor.ts";
 import { Stage } from "../../node/replication/transfer/stage.ts";
 import { Transfer } from "../../node/replication/transfer/transfer.ts";

@@ -4,6 +4,7 @@ import { ChangeReader } from "../../node/execution/watch/change_reader.ts";
 import { Watchers } from "../../node/execution/watchers.ts";
 import { type InstanceChanges, isKeyChange } from "../../store/rows/changes.ts";
 import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
+import { withParts } from "../world/with_parts.ts";
 
 /** Treats the deletions of the oldest instance as compacted already. */
 class SkipsOldestDeletion extends ChangeReader {
@@ -38,9 +39,11 @@ class ReportsNoProgress extends ChangeReader {
 }
 
 function withReader(Reader: typeof ChangeReader): Omit<BugDefinition, "name" | "rule" | "source"> {
-  const nodeClass = class extends PlainNode {
-    override readonly watchers: Watchers = Object.assign(new Watchers(this), { reader: new Reader(this) });
-  };
+  const nodeClass = withParts(PlainNode, {
+    Watchers: class extends Watchers {
+      override readonly reader: ChangeReader = new Reader(this.node);
+    },
+  });
   return {
     ruleRef: "C10",
     kinds: ["linearizability"],

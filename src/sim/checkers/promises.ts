@@ -49,10 +49,10 @@ export class RollbackChecker implements Checker {
   moment(hosts: Iterable<Running>): Violation | null {
     const all = [...hosts];
     for (const { name, node } of all) {
-      if (!node?.voter.hasVote) continue;
+      if (!node?.membership.voter.hasVote) continue;
       // Skip a cloned node: the original may not know yet that its clone has taken over.
       if (all.filter((host) => host.name === name).length > 1) continue;
-      const { instanceNumber, peers, voter, paxos: { acceptor: { promisedId, acceptedId } } } = node;
+      const { instanceNumber, peers, paxos: { acceptor: { promisedId, acceptedId } }, membership: { voter } } = node;
       const remembers = (peer: string) =>
         this.#records.get(peer)?.some(({ memory, progress }) =>
           memory === voter.storageId && isBehind({ instanceNumber, promisedId, acceptedId }, progress)

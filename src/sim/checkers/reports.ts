@@ -46,7 +46,7 @@ export class ExplanationChecker implements Checker {
     for (const { name, node } of hosts) {
       if (node === null || node.instanceNumber === this.#lastCheckedInstance.get(name)) continue;
       this.#lastCheckedInstance.set(name, node.instanceNumber);
-      const decision = node.decisions.recall(node.instanceNumber - 1);
+      const decision = node.replication.decisions.recall(node.instanceNumber - 1);
       if (decision === null) continue;
       const { instanceNumber, proposalId, acceptedBy } = decision;
       // The node's own vote may not be durable yet, but then it has not reported the decision either.

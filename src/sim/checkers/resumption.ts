@@ -41,8 +41,8 @@ export class ResumptionChecker implements Checker {
       const observed = this.#observed.get(name)!;
       const first = history.from(node.instanceNumber);
       if (observed.after === null) {
-        observed.after = node.watchers.reader.revision;
-        node.watchers.subscribeToChanges(QUIET, observed.after, () => observed.after = null);
+        observed.after = node.execution.watchers.reader.revision;
+        node.execution.watchers.subscribeToChanges(QUIET, observed.after, () => observed.after = null);
       } else if (instanceAbove(observed.after) < first) {
         return {
           kind: "liveness",

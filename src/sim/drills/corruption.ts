@@ -70,7 +70,7 @@ function checkSilence(drill: Drill, outvoted: string, { from, type, content }: D
 
 function checkReports(drill: Drill, culprit: string): void {
   for (const { name, node } of drill.driver.hosts) {
-    const named = node!.stateChecksums.troubles.map(({ about }) => about ?? "nobody").join(" and ");
+    const named = node!.replication.stateChecksums.troubles.map(({ about }) => about ?? "nobody").join(" and ");
     if (named === culprit && node!.hasVote === (name !== culprit)) continue;
     const vote = node!.hasVote ? "votes" : "has no vote";
     drill.fail(RULE, `node ${culprit} is corrupt, but node ${name} ${vote} and names ${named || "nobody"}`);

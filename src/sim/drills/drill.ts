@@ -68,7 +68,7 @@ export class Drill {
   /** Waits until every member votes. */
   begin(): void {
     this.#members ??= chainOf(this.world).latest.snapshot.members.members;
-    if (!this.until(() => this.names.every((name) => this.node(name)?.voter.hasVote), TIMEOUT_MS)) {
+    if (!this.until(() => this.names.every((name) => this.node(name)?.membership.voter.hasVote), TIMEOUT_MS)) {
       throw new Interruption();
     }
   }

@@ -10,7 +10,7 @@ export function pauseMajority(drill: Drill): void {
   const { names } = drill;
   const lease = "paused";
   const ttlMs = 2000;
-  const roundTripMs = (name: string) => drill.node(name)!.heartbeats.roundTrips.quorumMs;
+  const roundTripMs = (name: string) => drill.node(name)!.membership.heartbeats.roundTrips.quorumMs;
   // Skip the drill if the storm has raised a node's round-trip estimate. It would take a pause this short for a slow
   // decision.
   if (names.some((name) => isRaisedByStorm(roundTripMs(name), ttlMs / 100, MAX_ROUND_TRIP_MS))) return;
@@ -43,7 +43,7 @@ export function restartInTurn(drill: Drill): void {
     const node = names[turn % names.length]!;
     drill.step({ kind: "crash", node });
     drill.step({ kind: "restart", node });
-    drill.until(() => drill.node(node)?.voter.hasVote ?? true, ttlMs);
+    drill.until(() => drill.node(node)?.membership.voter.hasVote ?? true, ttlMs);
   }
   drill.fail(
     "a key lease that nobody renews ends, however often nodes restart",

@@ -29,7 +29,7 @@ export function recoverOneNode(drill: Drill): void {
     silence();
     const stopped = names.map((name) => world.hosts.get(name)!).filter(({ retired }) => retired);
     // A node that has not saved its admission rightly stays.
-    const goesOn = names.map((name) => drill.node(name)).some((one) => one?.voter.wasMember);
+    const goesOn = names.map((name) => drill.node(name)).some((one) => one?.membership.voter.wasMember);
     for (const host of stopped) host.retired = false;
     for (const node of names) drill.step({ kind: "restart", node });
     return { hasStopped: stopped.length > 0, goesOn };

@@ -35,7 +35,8 @@ export function useSlowLinks(drill: Drill): void {
   if (names.length < 3 || !isLikeServer) return;
   // Let the storm's writes end, and heartbeats measure the healed links.
   drill.wait(4 * settings.syncIntervalMs);
-  const hasMet = (name: string) => drill.node(name)?.peers.every((peer) => drill.node(name)!.heartbeats.of(peer));
+  const hasMet = (name: string) =>
+    drill.node(name)?.peers.every((peer) => drill.node(name)!.membership.heartbeats.of(peer));
   if (!drill.until(() => names.every(hasMet), TIMEOUT_MS)) throw new Interruption();
   const links = drill.links = new Bandwidth(BYTES_PER_MS * (names.length - 1));
   const checkTraffic = (what: string, sinceMs: number) => {
@@ -114,7 +115,7 @@ class LosesAccepts extends Bandwidth {
 export function stallOneWrite(drill: Drill): void {
   const { names } = drill;
   if (names.length < 2) return;
-  const isStalled = (name: string) => drill.node(name)?.health.status(null).troubles.some(isStall) ?? false;
+  const isStalled = (name: string) => drill.node(name)?.execution.health.status(null).troubles.some(isStall) ?? false;
   const expect = (condition: () => boolean, failure: string) => {
     for (let waitedMs = 0; !condition(); waitedMs += 500) {
       if (waitedMs >= LIMIT_MS) drill.fail(STALL_RULE, failure);

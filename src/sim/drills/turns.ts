@@ -22,7 +22,7 @@ export function takeTurns(drill: Drill): void {
   for (const host of hosts) {
     host[CALL_MS] = BUSY_MS;
     // The liveness phase has stopped the timers, so that the nodes could converge.
-    if (host.node !== null) host.node.proposals.holds = null;
+    if (host.node !== null) host.node.replication.proposals.holds = null;
   }
   drill.background = () => {
     for (const { name: node } of hosts.filter(({ isBusy }) => isBusy)) {

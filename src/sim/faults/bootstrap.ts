@@ -63,7 +63,11 @@ export function drawLosses(
 /** Returns the request that `paxos create` would send to this host; none unless its node is empty. */
 export function createRequests(world: World, { name, node }: Host): WorldEvent[] {
   if (node === null || node.state.clusterId !== undefined) return [];
-  const request = { operation: "create", requestId: `${world.events}`, memory: node.voter.storageId } as const;
+  const request = {
+    operation: "create",
+    requestId: `${world.events}`,
+    memory: node.membership.voter.storageId,
+  } as const;
   return [{ kind: "request", node: name, request }];
 }
 
@@ -75,7 +79,9 @@ export function resumeBootstrap(world: World): WorldEvent[] {
   const hosts = [...world.hosts.values()];
   const doomed = hosts.filter(({ node }) => node?.state.clusterId !== undefined && !mayReachQuorum(world, node));
   const exists = (clusterId: string) => hosts.some(({ node }) => node?.state.clusterId === clusterId);
-  const stuck = hosts.filter(({ node }) => node?.transfer.stage && !exists(node.transfer.stage.clusterId));
+  const stuck = hosts.filter(({ node }) =>
+    node?.replication.transfer.stage && !exists(node.replication.transfer.stage.clusterId)
+  );
   const requests = hosts[0]!.options.waitForAll === false ? createRequests(world, hosts[0]!) : [];
   return [...restarts("wipe", doomed), ...restarts("crash", stuck), ...requests];
 }
@@ -83,7 +89,7 @@ export function resumeBootstrap(world: World): WorldEvent[] {
 /** Returns the events that wipe the members of other clusters. Unlike other nodes, they never turn to the live one. */
 export function wipeStrandedMembers(world: World): WorldEvent[] {
   if (world.options.clusters!.count < 2 || isBootstrapping(world)) return [];
-  const isStranded = ({ node }: Host) => node?.voter.wasMember && isForeign(node.state.clusterId, world);
+  const isStranded = ({ node }: Host) => node?.membership.voter.wasMember && isForeign(node.state.clusterId, world);
   return restarts("wipe", [...world.hosts.values()].filter(isStranded));
 }
 
@@ -95,6 +101,7 @@ function restarts(kind: "wipe" | "crash", hosts: readonly Host[]): WorldEvent[] 
 function mayReachQuorum(world: World, { state: { clusterId, members } }: ReplicatedValue): boolean {
   return members.hasQuorum((name) => {
     const peer = world.hosts.get(name)?.node;
-    return members.isVoter(name, peer?.voter.storageId ?? null) && (peer!.state.clusterId ?? clusterId) === clusterId;
+    return members.isVoter(name, peer?.membership.voter.storageId ?? null) &&
+      (peer!.state.clusterId ?? clusterId) === clusterId;
   });
 }

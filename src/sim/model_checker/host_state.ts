@@ -35,7 +35,9 @@ export function stateOf(node: ReplicatedValue, disk: string, nowMs: number): Hos
   return {
     node: node.save(),
     paxos: normalizeRoles(node.paxos, node.state.members.names),
-    changes: node.proposals.nextEntry(node.state.members)?.members?.toSorted((a, b) => a.name < b.name ? -1 : 1) ?? [],
+    changes:
+      node.replication.proposals.nextEntry(node.state.members)?.members?.toSorted((a, b) => a.name < b.name ? -1 : 1) ??
+        [],
     decidedId: node.decidedId,
     lease: lease && normalizeLease(shiftTimes(lease.save(), -nowMs), node.instanceNumber),
     disk,
@@ -55,7 +57,7 @@ export function resume(
   // The proposer may continue only with the same members.
   node.advance(state.instanceNumber);
   node.paxos.restore(paxos);
-  for (const change of changes) node.proposals.addChange(change);
+  for (const change of changes) node.replication.proposals.addChange(change);
   node.decidedId = decidedId;
   if (isMasterNode(node)) node.lease.restore(shiftTimes(lease!, nowMs));
 }

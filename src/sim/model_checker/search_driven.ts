@@ -50,7 +50,7 @@ class GeneratedUpdates extends PendingUpdates {
   }
 
   override nextEntry(members: Members): Entry {
-    const { node: { instanceNumber, voter: { storageId } }, plan: { removes: name } } = this;
+    const { node: { instanceNumber, membership: { voter: { storageId } } }, plan: { removes: name } } = this;
     if (name !== undefined) this.addChange({ kind: "remove", name, instead: members.seatOf(name) });
     const update = { value: valueOf(storageId, instanceNumber), session: [0, storageId, instanceNumber] } as const;
     return { ...super.nextEntry(members), updates: [update] };
@@ -76,11 +76,11 @@ function create(node: ReplicatedValue, { losses }: Creation): void {
     return { name, address: name, memory: storageIdOf(name, losses[index]!), firstInstance: 1 };
   });
   const clusterId = firstEntry(members).clusterId!;
-  const heartbeats = node.heartbeats as NoHeartbeats;
+  const heartbeats = node.membership.heartbeats as NoHeartbeats;
   heartbeats.madeUp = new Map(members.map(({ name, address, memory, firstInstance }) => {
     return [name, { memory, asks: false, founders, bootstrap: { address, firstInstance, clusterId } }];
   }));
-  node.bootstrap.create();
+  node.membership.bootstrap.create();
   heartbeats.madeUp = null;
 }
 
@@ -112,8 +112,12 @@ export function SearchDriven<B extends Constructor<ReplicatedValue & Resolving>>
 
   // Agreement must not depend on the check for a live quorum, whose polls would multiply the states.
   return class SearchDriven extends withParts(UnpolledChanges(Base), PARTS) {
-    override readonly proposals: PendingUpdates = new GeneratedUpdates(this, plan);
     readonly #creations = creationsOf(plan, [...this.options.founders.keys()]);
+
+    override createPiece<Args extends unknown[], Piece>(Class: new (...args: Args) => Piece, ...args: Args): Piece {
+      const isQueue = Class.prototype === PendingUpdates.prototype;
+      return isQueue ? new GeneratedUpdates(this, plan) as Piece : super.createPiece(Class, ...args);
+    }
 
     override start(): void {
       super.start();

@@ -99,7 +99,7 @@ export function describeHost({ node, refusal, paused, retired }: Host): string {
   const { promisedId, acceptedId, acceptedValue } = acceptor;
   return [
     `@${instanceNumber}`,
-    ...(node.voter.hasVote ? [] : ["no vote"]),
+    ...(node.membership.voter.hasVote ? [] : ["no vote"]),
     ...(instanceNumber === 0 ? [] : [describeMachine(machine)]),
     `promised ${formatProposalId(promisedId)}`,
     describeAccepted(acceptedId, acceptedValue),

@@ -175,7 +175,7 @@ export class LivenessPhase implements Scheduler {
       // A moved node waits until its old process counts as stopped. That is no livelock, and the time limit still
       // applies.
       for (const { node } of world.hosts.values()) {
-        if (node?.copies.isWaiting) lastEvent = world.events + limitEvents;
+        if (node?.membership.copies.isWaiting) lastEvent = world.events + limitEvents;
       }
       // Extend the event limit too while the nodes work off the hundreds of writes that a storm can leave queued,
       // or timers that may never end.
@@ -218,7 +218,10 @@ export class LivenessPhase implements Scheduler {
   /** Sends a retry to another node if its target is down. */
   #rerouteRetry(event: WorldEvent): WorldEvent {
     if (event.kind !== "retry" || this.world.hosts.get(event.node)!.up) return event;
-    return { ...event, node: this.#healthyHosts().find(({ node }) => node?.voter.hasVote)?.name ?? event.node };
+    return {
+      ...event,
+      node: this.#healthyHosts().find(({ node }) => node?.membership.voter.hasVote)?.name ?? event.node,
+    };
   }
 
   datagram(datagram: Datagram): void {
@@ -289,7 +292,7 @@ export class LivenessPhase implements Scheduler {
     this.#connected = mayStay ? connectedMajority(world) : null;
     // A node that has restarted or moved needs a majority to confirm it, so a link to the proposer is not enough.
     const isUnconfirmed = (name: string) =>
-      world.hosts.get(name)!.node?.voter.status === "recovering" &&
+      world.hosts.get(name)!.node?.membership.voter.status === "recovering" &&
       !hasHealthyQuorum(world, (other) => !isConnected(world, name, other.name));
     // A node that follows another cluster looks for the live one only among the nodes in its configuration.
     const isStranded = (name: string) => {
@@ -313,7 +316,7 @@ export class LivenessPhase implements Scheduler {
     const { world } = this;
     const isIntact = ({ name, memory }: Member) => {
       const node = world.hosts.get(name)?.node;
-      return node === null || (node?.voter.storageId === memory && !isForeign(node.state.clusterId, world));
+      return node === null || (node?.membership.voter.storageId === memory && !isForeign(node.state.clusterId, world));
     };
     return activeMemberLists(world).slice(-2).every((members) => 2 * members.filter(isIntact).length > members.length);
   }
@@ -326,7 +329,7 @@ export class LivenessPhase implements Scheduler {
   /** Issues writes from idle clients, and returns whether every client has completed enough of them. */
   #driveWrites(): boolean {
     const clients = this.world.clients.slice(-LIVENESS_CLIENTS);
-    const up = this.#healthyHosts().filter(({ node }) => node?.voter.hasVote).map(({ name }) => name);
+    const up = this.#healthyHosts().filter(({ node }) => node?.membership.voter.hasVote).map(({ name }) => name);
     const waiting = clients.filter(({ history }) => history.filter(this.#isAnswered).length < this.#writes);
     for (const client of waiting) {
       if (!client.busy && this.#mayCallAgain(client)) this.#call(client, client === clients[0] ? up.at(-1) : up[0]);
@@ -364,10 +367,10 @@ export class LivenessPhase implements Scheduler {
    */
   #converged(): boolean {
     for (const { node } of this.subject.createMachine ? this.world.hosts.values() : []) {
-      if (node !== null) node.proposals.holds ??= () => false;
+      if (node !== null) node.replication.proposals.holds ??= () => false;
     }
     const nodes = this.#healthyHosts().filter((host) => this.#isNearMaster(host)).map(({ node }) => node);
-    return nodes.every((node) => node?.instanceNumber === nodes[0]?.instanceNumber && node?.voter.hasVote);
+    return nodes.every((node) => node?.instanceNumber === nodes[0]?.instanceNumber && node?.membership.voter.hasVote);
   }
 
   /** Join requests are forwarded only once, so during a partition a node must be within two hops of the master. */
@@ -376,7 +379,7 @@ export class LivenessPhase implements Scheduler {
     const master = this.#connected === null ? null : findMaster(world.hosts.values());
     return master === null ||
       [...world.hosts.values()].some(({ name: relay, node }) =>
-        node?.voter.hasVote && isConnected(world, name, relay) && isConnected(world, relay, master)
+        node?.membership.voter.hasVote && isConnected(world, name, relay) && isConnected(world, relay, master)
       );
   }
 
@@ -395,7 +398,7 @@ export class LivenessPhase implements Scheduler {
  * node may not reach the majority that it needs in order to exit.
  */
 function canJoinInPartition(world: World, { name, node, founders }: Host): boolean {
-  if (node === null || node.instanceNumber === 0 || node.voter.wasMember) return false;
+  if (node === null || node.instanceNumber === 0 || node.membership.voter.wasMember) return false;
   return [...founders.keys(), ...node.state.members.names]
     .some((other) => other !== name && world.hosts.get(other)?.up && isConnected(world, name, other));
 }

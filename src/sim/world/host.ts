@@ -236,7 +236,7 @@ export class Host {
       this.node.restore(this.#changeLog?.load(state) ?? state);
       this.disk.renew();
       // Like the real server, save a new storage ID before sending anything.
-      if (this.node.voter.storageId !== state.memory) {
+      if (this.node.membership.voter.storageId !== state.memory) {
         this.disk.durable = encodeState(wholeStateOf(this.node), this.owner);
       }
     }

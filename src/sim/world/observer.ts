@@ -54,7 +54,7 @@ export class Observer {
   /** Checks an announcement of a host or its twin, and stops a node that retires. */
   announced(host: Host, effect: Announcement, nowMs: number, node: ReplicatedValue = host.node!): void {
     const { name } = host;
-    const { instanceNumber, state, voter } = node;
+    const { instanceNumber, state, membership: { voter } } = node;
     // A new node may follow the earlier cluster for a while. A member of the live one must not.
     if (state.clusterId === EARLIER_CLUSTER && (!voter.wasMember || host !== this.hosts.get(name))) return;
     const witness = { name, instanceNumber, snapshot: repaired(state.save()) };

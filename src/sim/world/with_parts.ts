@@ -1,12 +1,15 @@
-import type { Chain } from "../../node/chain.ts";
-import type { PartClasses } from "../../node/part_classes.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 
-/** Returns a node class that builds some of its parts from other classes. */
-export function withParts<B extends Constructor<Chain>>(Base: B, classes: PartClasses): B {
+/** Subclasses of the pieces of a node. Each replaces the class that it extends, and its key is only a label. */
+export type PartClasses = Readonly<Record<string, new (...args: never[]) => object>>;
+
+/** Returns a node class that builds some pieces of its parts from other classes. */
+export function withParts<B extends Constructor<ReplicatedValue>>(Base: B, classes: PartClasses): B {
   return class extends Base {
-    override partClasses(): PartClasses {
-      return { ...super.partClasses(), ...classes };
+    override createPiece<Args extends unknown[], Piece>(Class: new (...args: Args) => Piece, ...args: Args): Piece {
+      const replacement = Object.values(classes).find(({ prototype }) => prototype instanceof Class);
+      return replacement === undefined ? super.createPiece(Class, ...args) : Reflect.construct(replacement, args);
     }
   };
 }

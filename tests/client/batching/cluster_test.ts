@@ -38,7 +38,7 @@ siteTest("the calls of one turn take few requests, and queries share one poll", 
   await times(4, () => bank.ask("all"));
   sizes.length = 0;
   let polls = 0;
-  for (const { server: { node: { polls: own } } } of site.nodes.values()) {
+  for (const { server: { node: { membership: { polls: own } } } } of site.nodes.values()) {
     const begin = own.begin.bind(own);
     own.begin = (...given) => (polls++, begin(...given));
   }

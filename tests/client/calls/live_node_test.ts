@@ -56,7 +56,7 @@ for (const [fault, inject] of Object.entries(FAULTS)) {
       const counts = watch(site, client);
       await site.sleep(2100);
       assertEquals([...new Set(site.runs)], ["A"]);
-      assert(site.node("A").server.node.watchers.isWatched, "the node must not become a spare follower");
+      assert(site.node("A").server.node.execution.watchers.isWatched, "the node must not become a spare follower");
       await inject(site, "A");
       // If A leads, the write itself may take longer than the move.
       const written = add().then(() => site.sleep(50));
@@ -83,7 +83,7 @@ systemTest("a live query at a slow node does not draw other calls there", () =>
 
 systemTest("a live query goes to other nodes if its own has no room", () =>
   run(async (site, add) => {
-    site.node("A").server.node.runtime.queries.live!.subscribe = (_, { wake }) => (wake("no_room"), null);
+    site.node("A").server.node.execution.runtime.queries.live!.subscribe = (_, { wake }) => (wake("no_room"), null);
     using client = await site.client();
     const counts = watch(site, client);
     for (let count = 2; count < 5; count++) {

@@ -138,7 +138,7 @@ Deno.test("every node counts folded results under their command", () => {
   const post = jobs();
   assertEquals(foldedIn(run(post, records("a", "b"))), 2);
   for (const node of post.cluster.nodes) {
-    const { calls } = Object(node.runtime);
+    const { calls } = Object(node.execution.runtime);
     assertEquals(calls.scheduler.counts.report("commands", (_: string, name: string) => name === "record")[0].ok, 2);
   }
 });
@@ -199,7 +199,7 @@ Deno.test("large results are folded only as far as they fit in an entry", () => 
 Deno.test("an action of a shared claim counts as running until the claim lapses", () => {
   const post = jobs();
   const backlog = () => {
-    const { state: { store }, time } = post.cluster.node("A");
+    const { state: { store }, replication: { time } } = post.cluster.node("A");
     const { pending, overdue, overdue_ms: overdueMs } = timerActivity(store, time.forQuery, null, true).timers!;
     return [pending, overdue, Math.round(overdueMs / 1000)];
   };
@@ -210,7 +210,7 @@ Deno.test("an action of a shared claim counts as running until the claim lapses"
   assertEquals(keysOf(post, ".claims").length, 1);
   assertEquals([post.states(), backlog()], [["running", "running"], [2, 0, 0]]);
   assertEquals(post.ask(".actions.due", { name: "mail" }), null);
-  assertEquals(post.cluster.node("A").health.status(null).timers!.held, undefined);
+  assertEquals(post.cluster.node("A").execution.health.status(null).timers!.held, undefined);
   post.wait(8700);
   assertEquals([post.states(), backlog()], [["waiting", "waiting"], [0, 2, 2]]);
   assertEquals(post.claim({ limit: 3 }).map(({ attempt }) => attempt), [2, 2]);

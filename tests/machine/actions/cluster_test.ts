@@ -87,7 +87,7 @@ Deno.test("a full store drops no failed timer, action or result", () => {
   post.fill();
   post.finish(last, recording("fails without room"));
   post.wait(3000);
-  const { failed, dropped } = post.cluster.node("B").health.status(null).timers!;
+  const { failed, dropped } = post.cluster.node("B").execution.health.status(null).timers!;
   assertEquals({ failed, dropped }, { failed: 3, dropped: 0 });
   post.setQuota(1e6);
   post.do("setBroken", false);

@@ -74,7 +74,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       assertEquals(cluster.ask(`["found",["${name}","title"]]`), "unavailable");
     }
     assertEquals(cluster.stored("logins"), ["new", "new", "new"]);
-    const { closed, uses } = cluster.node("A").health.status(null).machine!.migration!;
+    const { closed, uses } = cluster.node("A").execution.health.status(null).machine!.migration!;
     assertEquals(closed, false);
     assertEquals(uses, ["cards", "comments"]);
   });

@@ -111,7 +111,7 @@ Deno.test("a node whose peers have another protocol reports a file that may not 
     cluster.Machine = Machine;
     cluster.restart(["A"], { hasHeardOtherProtocol: () => true });
     cluster.run(10_000);
-    const { troubles } = cluster.node("A").runtime.reports.status([]);
+    const { troubles } = cluster.node("A").execution.runtime.reports.status([]);
     assertEquals(troubles.map(({ code }) => code), reason === null ? [] : ["unfit_file"]);
     if (reason !== null) assert(troubles[0]!.text.includes(reason), troubles[0]!.text);
   }
@@ -391,7 +391,7 @@ Deno.test("a peer that has yet to list its collections is no reason to report a 
   cluster.Machine = release("later", { more: { tags: collection() } });
   cluster.reboot(["A"]);
   cluster.run(4500);
-  assertEquals(cluster.node("A").health.status(null).troubles.map(({ code }) => code), ["checking_items"]);
+  assertEquals(cluster.node("A").execution.health.status(null).troubles.map(({ code }) => code), ["checking_items"]);
   cluster.isLost = () => false;
   cluster.run(20_000);
   assertEquals([(await observe(cluster)).ready, cluster.logged("runs no calls")], ["ABC", []]);

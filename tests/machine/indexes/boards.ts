@@ -54,7 +54,7 @@ export const Board = boardWith({});
 export const taking = (ms: number) => (column: string): string => (spend(column === "todo" ? ms : 0), column);
 
 export function troublesOf(cluster: MachineCluster, name: string): unknown[] {
-  return cluster.node(name).health.status(null).troubles.map(({ code }) => code);
+  return cluster.node(name).execution.health.status(null).troubles.map(({ code }) => code);
 }
 
 export function readAt(cluster: MachineCluster, name: string, ...call: unknown[]): unknown {

@@ -131,7 +131,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.restart(["A"]);
     cluster.reboot(["B"]);
     for (let count = 0; count < 500; count++, cluster.run(10)) {
-      assert(cluster.node("B").health.status(null).troubles.some(stopsRollout));
+      assert(cluster.node("B").execution.health.status(null).troubles.some(stopsRollout));
     }
     await assertSeen(cluster, "C ready, status fails: index_failed,newer_file", "negative");
     assertEquals(cluster.logged("has halted"), []);
@@ -207,7 +207,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 
   Deno.test(`a build that lacks memory halts, frees its entries, and is tried again, ${mode}`, async () => {
     const cluster = before(boardWith({ keyOf: (column) => taking(10)(column).padEnd(1000, "x") }));
-    const indexBytes = () => cluster.node("A").health.size.usage!.indexBytes ?? 0;
+    const indexBytes = () => cluster.node("A").execution.health.size.usage!.indexBytes ?? 0;
     let limit = 2000;
     cluster.restart(["A"], { hasRoomForIndexes: () => indexBytes() < limit });
     await assertSeen(cluster, "BC ready, status fails: index_failed", "does not fit", "more memory");

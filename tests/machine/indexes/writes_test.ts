@@ -73,7 +73,7 @@ Deno.test("indexes may be larger than the quota, and the status has their size",
   const usageAfter = (...call: unknown[]) => {
     assertEquals(cluster.command(...call).outcome, "chosen");
     cluster.run(100);
-    return cluster.node("A").health.size.usage!;
+    return cluster.node("A").execution.health.size.usage!;
   };
   cluster.write({ value: null, steps: [], quota: 10_000 });
   const empty = usageAfter("fill", 0);

@@ -1,5 +1,5 @@
 // `LeaseExpiry` on a lone state, without messages or saves, so that tests can afford many leases.
-import type { ChainView } from "../../../src/node/execution/chain_view.ts";
+import type { ServingNode } from "../../../src/node/execution/serving_node.ts";
 import { LeaseExpiry } from "../../../src/node/execution/lease_expiry.ts";
 import type { Entry, Update } from "../../../src/store/entry.ts";
 import type { Step } from "../../../src/store/steps.ts";
@@ -42,7 +42,7 @@ export class LeaseNode {
         count();
         return super.lifetimeOf(lease);
       }
-    }(this as unknown as ChainView);
+    }(this as unknown as ServingNode);
     this.#timerAtMs = Infinity;
     this.review();
   }

@@ -33,7 +33,7 @@ Deno.test("a node that receives the store sends clients elsewhere", () => {
   cluster.wipe("C");
   cluster.isLost = (_from, _to, message) => message.type === "fetch";
   cluster.start("C");
-  assert(cluster.runUntil(() => cluster.node("C").transfer.report !== null));
+  assert(cluster.runUntil(() => cluster.node("C").replication.transfer.report !== null));
   for (const update of [{ key: "k".repeat(1024) }, { steps: [] }, { steps: [], quota: 5000 }]) {
     const answers = cluster.propose("C", null, update);
     cluster.run(1);

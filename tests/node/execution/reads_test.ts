@@ -52,7 +52,7 @@ Deno.test("a pending read needs a quorum of the new members after a membership c
 
 Deno.test("a late answer from a replaced host does not displace its successor's", () => {
   const node = begin(ReplicatedValue);
-  const poll = node.polls.begin(() => {});
+  const poll = node.membership.polls.begin(() => {});
   const answer = (voter: string, instanceNumber: number) => {
     answers(node, "B", { type: "position", poll: poll.number, instanceNumber, voter, hasAccepted: false });
     return poll.answers.get("B")?.voter;
@@ -126,7 +126,7 @@ Deno.test("reads without a quorum expire, and reads beyond the limit are refused
   cluster.run(1000);
   cluster.heal();
   cluster.run(1000);
-  assertEquals([reads[0], cluster.node("A").reads.size], [[], 0]);
+  assertEquals([reads[0], cluster.node("A").execution.reads.size], [[], 0]);
 });
 
 Deno.test("reads that arrive together share one poll, and a later read gets its own", () => {
@@ -143,7 +143,7 @@ Deno.test("reads that arrive together share one poll, and a later read gets its 
     }
     return node.takeEffects().filter(({ kind }) => kind === "send").length;
   };
-  assertEquals([requestsAfter("1", "2", "3"), requestsAfter("4"), node.reads.size], [2, 2, 4]);
+  assertEquals([requestsAfter("1", "2", "3"), requestsAfter("4"), node.execution.reads.size], [2, 2, 4]);
 });
 
 Deno.test("concurrent reads share a bounded number of polls without returning stale values (M8)", () => {

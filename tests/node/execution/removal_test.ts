@@ -50,10 +50,10 @@ Deno.test("a removed node rejoins only with --join and a new storage ID (M7)", (
   cluster.start("C");
   cluster.run(3000);
   assertEquals(cluster.node("A").state.members.names, ["A", "B"]);
-  assertStringIncludes(cluster.node("C").voter.troubles[0]!.text, "start it with --join");
+  assertStringIncludes(cluster.node("C").membership.voter.troubles[0]!.text, "start it with --join");
   cluster.crash("C");
   cluster.start("C", { join: true });
-  assert(cluster.runUntil(() => cluster.node("C").voter.hasVote, 2000));
+  assert(cluster.runUntil(() => cluster.node("C").membership.voter.hasVote, 2000));
   assertEquals(cluster.node("A").state.members.names, ["A", "B", "C"]);
 });
 
@@ -62,7 +62,7 @@ Deno.test("removal accepts an initial member that never ran, but refuses the las
   cluster.writeSiblingFiles();
   cluster.start("A");
   cluster.start("B");
-  assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.wasMember), 5000));
+  assert(cluster.runUntil(() => cluster.nodes.every(({ membership: { voter } }) => voter.wasMember), 5000));
   const late = { operation: "remove", member: "B", memory: "gone", timeoutMs: 1000 } as const;
   assertEquals(cluster.request("A", { ...late, requestId: "late" }).map(formatResult), ["refused"]);
   for (const member of ["C", "B"]) {
@@ -121,7 +121,11 @@ Deno.test("an operator's request that meets a master's election is chosen or red
     assert(cluster.runUntil(() => cluster.masters.length > 0, 20_000));
     assert(cluster.runUntil(() => first.length > 0, 100), kind);
     assert(first[0]!.result === "redirected", `${kind}: ${formatResult(first[0]!)}`);
-    assertEquals(cluster.node("A").memberChanges.addTo(null), null, "a refusal by the master would be final");
+    assertEquals(
+      cluster.node("A").membership.memberChanges.addTo(null),
+      null,
+      "a refusal by the master would be final",
+    );
     const second = send(first[0]!.master);
     cluster.run(100);
     assert(formatResult(second[0]!).startsWith("chosen"), kind);

@@ -87,7 +87,11 @@ Deno.test("the watcher of an idle key gets a new position and no gap while other
 Deno.test("a prefix subscription is woken once, by a key under it", () => {
   const cluster = new VirtualCluster();
   const woken: unknown[] = [];
-  cluster.node("B").watchers.subscribe({ key: "app/", prefix: true }, 1, ({ updates }) => woken.push(updates));
+  cluster.node("B").execution.watchers.subscribe(
+    { key: "app/", prefix: true },
+    1,
+    ({ updates }) => woken.push(updates),
+  );
   for (const key of ["app", "app/a", "app/b"]) choose(cluster, ["x"], key);
   assertEquals(woken, [[[2, null]]]);
 });
@@ -108,7 +112,7 @@ longTest("watchers beyond the limit are refused, and expired watchers get no res
   choose(cluster, ["x"]);
   assertEquals([late, Object(excess[0]).cause], [[], "busy"]);
   assertEquals(others.every((answers) => batches(answers).length === 1), true);
-  assertEquals(cluster.node("A").watchers.size, 0);
+  assertEquals(cluster.node("A").execution.watchers.size, 0);
 });
 
 Deno.test("the watch history keeps the updates before and after skipped instances", () => {

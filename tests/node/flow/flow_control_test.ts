@@ -248,7 +248,7 @@ Deno.test("a distant member does not delay each large write", () => {
 Deno.test("a member that has just joined gets no large update in an accept", () => {
   const cluster = new SlowCluster();
   cluster.start("D", { join: true });
-  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote));
+  assert(cluster.runUntil(() => cluster.node("D").membership.voter.hasVote));
   lose(cluster, (_from, _to, message) => (assert(JSON.stringify(message).length < 100_000), false));
   const answers = write(cluster, "A", "x".repeat(200_000));
   assert(cluster.runUntil(() => isChosen(answers), 3000));

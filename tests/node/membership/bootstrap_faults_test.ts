@@ -30,7 +30,7 @@ Deno.test("racing create requests produce one cluster, and a repeated one change
 Deno.test("a create request that was meant for a lost disk creates no cluster (M4)", () => {
   const cluster = newCluster();
   start(cluster, "ABC", ON_REQUEST);
-  const { storageId } = cluster.node("A").voter;
+  const { storageId } = cluster.node("A").membership.voter;
   create(cluster, "A");
   choose(cluster, "A", "x");
   for (const name of "ABC") cluster.wipe(name);
@@ -55,7 +55,11 @@ Deno.test("a bootstrap whose save is interrupted is repeated with the same clust
   const options = { ...ON_REQUEST, startsAtClock: true };
   start(cluster, "ABC", options);
   cluster.saveFate = () => "hangs";
-  cluster.request("A", { operation: "create", requestId: "lost", memory: cluster.node("A").voter.storageId });
+  cluster.request("A", {
+    operation: "create",
+    requestId: "lost",
+    memory: cluster.node("A").membership.voter.storageId,
+  });
   const unsaved = clusterIds(cluster);
   cluster.run(100);
   cluster.crash("A");
@@ -92,7 +96,7 @@ Deno.test("a node that a delayed heartbeat has left alone in a cluster chooses n
   const cluster = newCluster();
   allowTwoChains(cluster);
   start(cluster, "ABC", ON_REQUEST);
-  const delayed = [..."BC"].map((name) => [name, cluster.node(name).heartbeats.helloTo("A")] as const);
+  const delayed = [..."BC"].map((name) => [name, cluster.node(name).membership.heartbeats.helloTo("A")] as const);
   cluster.wipe("C");
   start(cluster, "C", ON_REQUEST);
   cluster.isLost = (from, to, message) =>
@@ -113,7 +117,7 @@ Deno.test("a node that a delayed heartbeat has left alone in a cluster chooses n
 Deno.test("a delayed heartbeat from before the bootstrap does not let two empty nodes create a second cluster (M4)", () => {
   const cluster = newCluster();
   start(cluster, "ABC", ON_REQUEST);
-  const hello = cluster.node("B").heartbeats.helloTo("A");
+  const hello = cluster.node("B").membership.heartbeats.helloTo("A");
   cluster.isolate("C");
   assertEquals(create(cluster, "A"), "created");
   choose(cluster, "A", "x");
@@ -125,7 +129,7 @@ Deno.test("a delayed heartbeat from before the bootstrap does not let two empty 
   for (const name of "AC") cluster.send("B", name, { type: "hello", instanceNumber: 0, hello });
   cluster.run(100);
   for (const name of "AC") {
-    assertEquals(cluster.node(name).heartbeats.of("B")?.memory, hello.memory);
+    assertEquals(cluster.node(name).membership.heartbeats.of("B")?.memory, hello.memory);
     create(cluster, name);
   }
   assertEquals(clusterIds(cluster), []);
@@ -141,9 +145,9 @@ Deno.test("an empty node that hears each member while it is empty, but never all
   for (const name of "ABCD") {
     cluster.wipe(name);
     cluster.start(name);
-    assert(cluster.runUntil(() => cluster.node(name).voter.hasVote, 1500), name);
+    assert(cluster.runUntil(() => cluster.node(name).membership.voter.hasVote, 1500), name);
   }
-  assert([..."ABCD"].every((name) => cluster.node("E").heartbeats.of(name)?.bootstrap !== undefined));
+  assert([..."ABCD"].every((name) => cluster.node("E").membership.heartbeats.of(name)?.bootstrap !== undefined));
   assert(create(cluster, "E") !== "created");
   cluster.heal();
   cluster.run(20_000);
@@ -185,7 +189,7 @@ Deno.test("a late member that loses its disk does not vote again beside a member
   cluster.crash("B");
   cluster.wipe("A");
   start(cluster, "AC");
-  assertEquals([write(cluster, "C", "Bob"), cluster.node("A").voter.status], ["unknown", "joining"]);
+  assertEquals([write(cluster, "C", "Bob"), cluster.node("A").membership.voter.status], ["unknown", "joining"]);
   start(cluster, "B");
   assertEquals([voters(cluster), cluster.chain.get(2)?.updates?.[0]?.value], ["ABC", "Ann"]);
 });
@@ -195,13 +199,13 @@ Deno.test("a sibling file from before the bootstrap is detected as an outdated c
   cluster.writeSiblingFiles();
   const copy = cluster.disks.get("C")!;
   start(cluster, "ABC");
-  const { storageId } = cluster.node("C").voter;
+  const { storageId } = cluster.node("C").membership.voter;
   choose(cluster, "A", "x");
   cluster.wipe("C");
   cluster.disks.set("C", copy);
   cluster.start("C");
   assert(cluster.runUntil(() => voters(cluster) === "ABC"));
-  assert(cluster.node("C").voter.storageId !== storageId);
+  assert(cluster.node("C").membership.voter.storageId !== storageId);
 });
 
 Deno.test("waitForAll delays neither a restart nor a readmission while a member is down", () => {

@@ -29,7 +29,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
         cluster.isLost = (_from, _to, message) => message.type === "hello" && cluster.random() < 0.5;
         bootstrap(cluster);
         assert(cluster.runUntil(() => voters(cluster) === "ABC"), `seed ${seed}`);
-        const seats = cluster.nodes.map(({ name, voter }) => {
+        const seats = cluster.nodes.map(({ name, membership: { voter } }) => {
           return { name, address: name, memory: voter.storageId, since: 0 };
         });
         for (const { state } of cluster.nodes) {
@@ -183,7 +183,7 @@ Deno.test("the configured nodes may change after the bootstrap", () => {
   cluster.crash("C");
   start(cluster, "C", { founders: listOf(["B", "C", "F"]) });
   choose(cluster, "C", "x");
-  assertEquals(cluster.nodes.flatMap(({ voter }) => voter.troubles), []);
+  assertEquals(cluster.nodes.flatMap(({ membership: { voter } }) => voter.troubles), []);
 });
 
 Deno.test("nodes with different state machines create no cluster, and name both machines (M4)", () => {

@@ -29,7 +29,7 @@ function addresses(cluster: VirtualCluster, name = "A"): string[] {
 }
 
 function troubles(cluster: VirtualCluster, name: string): string {
-  return cluster.node(name).voter.troubles.map(({ text }) => text).join("\n");
+  return cluster.node(name).membership.voter.troubles.map(({ text }) => text).join("\n");
 }
 
 Deno.test("a copy at another address has no vote while the original runs, and then takes over (M16)", () => {
@@ -39,12 +39,12 @@ Deno.test("a copy at another address has no vote while the original runs, and th
       const original = cluster.node("A");
       cluster.startBeside("A", cluster.disks.get("A")!, { address: "copy" });
       const copy = cluster.node("A");
-      assert(!cluster.runUntil(() => copy.voter.hasVote || !original.voter.hasVote, 20_000));
+      assert(!cluster.runUntil(() => copy.membership.voter.hasVote || !original.membership.voter.hasVote, 20_000));
       for (const name of "AB") assertStringIncludes(troubles(cluster, name), "state file of node A runs at copy");
       // The copy of a master is outdated by now, and two nodes cannot replace one of them.
       if (nodes.length === 2) continue;
       cluster.crashFirst("A");
-      assert(cluster.runUntil(() => copy.voter.hasVote, 8000));
+      assert(cluster.runUntil(() => copy.membership.voter.hasVote, 8000));
       cluster.run(5000);
       assertEquals([addresses(cluster)[0], troubles(cluster, "A"), troubles(cluster, "B")], ["copy", "", ""]);
     }
@@ -56,7 +56,10 @@ Deno.test("copies of all disks do not vote while the originals are reachable (M1
   const originals = cluster.nodes;
   for (const name of "ABC") cluster.startBeside(name, cluster.disks.get(name)!, { address: `copy of ${name}` });
   assert(
-    !cluster.runUntil(() => cluster.nodes.some((node) => node.voter.hasVote !== originals.includes(node)), 20_000),
+    !cluster.runUntil(
+      () => cluster.nodes.some((node) => node.membership.voter.hasVote !== originals.includes(node)),
+      20_000,
+    ),
   );
 });
 
@@ -66,9 +69,14 @@ Deno.test("of two processes with one state file and one address, only one keeps 
     const original = cluster.node("A");
     cluster.startBeside("A", cluster.disks.get("A")!);
     const copy = cluster.node("A");
-    assert(!cluster.runUntil(() => copy.voter.hasVote && original.voter.hasVote && cluster.nowMs > 6100, 10_000));
+    assert(
+      !cluster.runUntil(
+        () => copy.membership.voter.hasVote && original.membership.voter.hasVote && cluster.nowMs > 6100,
+        10_000,
+      ),
+    );
     assertStringIncludes(cluster.trace.join("\n"), "has heard another process start from the state file of node A");
-    assert(copy.voter.storageId !== original.voter.storageId);
+    assert(copy.membership.voter.storageId !== original.membership.voter.storageId);
   }
 });
 
@@ -97,10 +105,10 @@ Deno.test("a node that votes for its own move still does after a restart (M16)",
   move(cluster, "AB");
   cluster.run(3000);
   move(cluster, "A");
-  assert(!cluster.node("A").copies.isWaiting);
+  assert(!cluster.node("A").membership.copies.isWaiting);
   cluster.crash("A");
   cluster.start("A", { address: "a third one" });
-  assert(cluster.node("A").copies.isWaiting);
+  assert(cluster.node("A").membership.copies.isWaiting);
 });
 
 Deno.test("a moved disk and an unmoved one readmit a member that has lost its disk (M16)", () => {
@@ -108,17 +116,17 @@ Deno.test("a moved disk and an unmoved one readmit a member that has lost its di
   cluster.wipe("C");
   move(cluster, "A");
   cluster.start("C");
-  assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.hasVote), 10_000));
+  assert(cluster.runUntil(() => cluster.nodes.every(({ membership: { voter } }) => voter.hasVote), 10_000));
 });
 
 Deno.test("a moved node waits with an explanation while the others could be a quorum without it (M16)", () => {
   const cluster = running();
   cluster.crash("C");
   move(cluster, "A");
-  assert(!cluster.runUntil(() => cluster.node("A").voter.hasVote, 20_000));
+  assert(!cluster.runUntil(() => cluster.node("A").membership.voter.hasVote, 20_000));
   assertStringIncludes(troubles(cluster, "A"), "has moved from A to new A");
   cluster.start("C");
-  assert(cluster.runUntil(() => cluster.node("A").voter.hasVote, 5000));
+  assert(cluster.runUntil(() => cluster.node("A").membership.voter.hasVote, 5000));
 });
 
 Deno.test("the only member votes at a new address at once", () => {

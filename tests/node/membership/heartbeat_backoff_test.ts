@@ -8,7 +8,8 @@ Deno.test("heartbeats to a peer stop backing off once it answers", () => {
   cluster.run(100_000);
   cluster.heal();
   const knowEachOther = () =>
-    cluster.node("A").heartbeats.of("B") !== null && cluster.node("B").heartbeats.of("A") !== null;
+    cluster.node("A").membership.heartbeats.of("B") !== null &&
+    cluster.node("B").membership.heartbeats.of("A") !== null;
   assert(cluster.runUntil(knowEachOther, 100_000));
   assert(!cluster.runUntil(() => !knowEachOther(), 30_000));
 });

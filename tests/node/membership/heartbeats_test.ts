@@ -6,15 +6,15 @@ const isHello = (message: { readonly type: string }) => message.type === "hello"
 Deno.test("nodes learn their peers' configuration at startup", () => {
   const cluster = new VirtualCluster();
   cluster.run(10);
-  const { founders, mode, memory, asks } = cluster.node("A").heartbeats.of("B")!;
+  const { founders, mode, memory, asks } = cluster.node("A").membership.heartbeats.of("B")!;
   assertEquals({ founders, mode, memory }, {
     founders: ["A", "B", "C"],
     mode: "plain",
-    memory: cluster.node("B").voter.storageId,
+    memory: cluster.node("B").membership.voter.storageId,
   });
-  assertEquals([asks, cluster.node("B").heartbeats.of("nobody")], [false, null]);
+  assertEquals([asks, cluster.node("B").membership.heartbeats.of("nobody")], [false, null]);
   cluster.run(60_000);
-  assertEquals(cluster.node("C").heartbeats.of("A")?.memory, cluster.node("A").voter.storageId);
+  assertEquals(cluster.node("C").membership.heartbeats.of("A")?.memory, cluster.node("A").membership.voter.storageId);
 });
 
 Deno.test("a silent peer's heartbeat expires, and heartbeats to it back off", () => {
@@ -27,8 +27,8 @@ Deno.test("a silent peer's heartbeat expires, and heartbeats to it back off", ()
     return true;
   };
   cluster.run(10_000);
-  assertEquals(cluster.node("A").heartbeats.of("C"), null);
-  assertEquals(cluster.node("A").heartbeats.of("B") === null, false);
+  assertEquals(cluster.node("A").membership.heartbeats.of("C"), null);
+  assertEquals(cluster.node("A").membership.heartbeats.of("B") === null, false);
   asked.length = 0;
   cluster.run(600_000);
   assertEquals(asked.length < 16, true, `asked ${asked.length} times in ten minutes`);
@@ -36,7 +36,11 @@ Deno.test("a silent peer's heartbeat expires, and heartbeats to it back off", ()
   cluster.crash("C");
   cluster.start("C");
   cluster.run(10);
-  assertEquals(cluster.node("A").heartbeats.of("C") === null, false, "a node sends a heartbeat at its start");
+  assertEquals(
+    cluster.node("A").membership.heartbeats.of("C") === null,
+    false,
+    "a node sends a heartbeat at its start",
+  );
 });
 
 Deno.test("members that have restarted ask a long-waiting applicant for its heartbeat", () => {
@@ -48,5 +52,5 @@ Deno.test("members that have restarted ask a long-waiting applicant for its hear
   cluster.run(80_000);
   cluster.heal();
   for (const name of "ABC") cluster.start(name);
-  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 5000));
+  assert(cluster.runUntil(() => cluster.node("D").membership.voter.hasVote, 5000));
 });

@@ -48,7 +48,7 @@ Deno.test("a node of an earlier cluster changes nothing, and both sides report i
   cluster.run(10_000);
   assertEquals([cluster.node("A").instanceNumber, acceptor.save()], [instanceNumber, before]);
   assertEquals(cluster.node("C").state.read(""), "old");
-  const told = (name: string) => cluster.node(name).voter.troubles.map(({ text }) => text).join();
+  const told = (name: string) => cluster.node(name).membership.voter.troubles.map(({ text }) => text).join();
   assertStringIncludes(told("A"), `node C at C has the cluster ID first, and node A has ${clusterId}`);
   assertStringIncludes(told("C"), `has the cluster ID ${clusterId}, and node C has first`);
 });
@@ -62,9 +62,12 @@ Deno.test("an empty node that first meets a node of an earlier cluster finds the
   cluster.run(5000);
   const node = cluster.node("B");
   assertEquals(node.state.clusterId, "first");
-  assertStringIncludes(node.voter.troubles.map(({ text }) => text).join(), "cluster with ID first, but no majority");
+  assertStringIncludes(
+    node.membership.voter.troubles.map(({ text }) => text).join(),
+    "cluster with ID first, but no majority",
+  );
   cluster.heal();
-  assert(cluster.runUntil(() => node.voter.hasVote, 5000));
+  assert(cluster.runUntil(() => node.membership.voter.hasVote, 5000));
   assertEquals([node.state.clusterId, node.state.read("")], [
     cluster.node("A").state.clusterId,
     "new",
@@ -92,7 +95,7 @@ function findLiveCluster(cluster: VirtualCluster, ...requests: (readonly object[
   cluster.run(100);
   assertEquals(requests.flat(), []);
   cluster.heal();
-  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 15_000));
+  assert(cluster.runUntil(() => cluster.node("D").membership.voter.hasVote, 15_000));
   cluster.run(5000);
   assertEquals(requests.flat().map((answer) => Object(answer).outcome), requests.map(() => "unknown"));
 }
@@ -164,7 +167,7 @@ Deno.test("initial members that meet a node of an earlier cluster keep the seats
   cluster.run(10_000);
   assertEquals(cluster.node("B").state.clusterId, "first");
   cluster.heal();
-  assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.isMember), 10_000));
+  assert(cluster.runUntil(() => cluster.nodes.every(({ membership: { voter } }) => voter.isMember), 10_000));
   choose(cluster, "B", "x");
 });
 
@@ -173,7 +176,7 @@ Deno.test("a node that never voted leaves a dead cluster, also after a restart (
   cluster.crash("D");
   cluster.heal();
   cluster.start("D", { join: true });
-  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 15_000));
+  assert(cluster.runUntil(() => cluster.node("D").membership.voter.hasVote, 15_000));
   assertEquals(cluster.node("D").state.save(), cluster.node("A").state.save());
 });
 
@@ -186,5 +189,5 @@ Deno.test("a node that waits for its cluster does not follow a minority of anoth
   cluster.run(1000);
   cluster.start("C");
   assert(!cluster.runUntil(() => cluster.node("D").state.read("") !== "new", 15_000));
-  assert(cluster.node("D").identity.isSearching);
+  assert(cluster.node("D").membership.identity.isSearching);
 });

@@ -49,7 +49,7 @@ Deno.test("a node that asks once and vanishes is not added (M14)", () => {
   assertEquals(cluster.node("A").state.members.names, ["A", "B", "C"]);
   cluster.heal();
   cluster.start("D", { join: true });
-  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 5000), "one that stays is added");
+  assert(cluster.runUntil(() => cluster.node("D").membership.voter.hasVote, 5000), "one that stays is added");
 });
 
 Deno.test("a removal that would leave no live quorum is refused for good, unless it is forced (M14)", () => {
@@ -106,7 +106,7 @@ Deno.test("a node that missed an admission does not report that member as remove
   cluster.isolate("A");
   cluster.cut("A", "D");
   cluster.start("D", { join: true });
-  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 5000));
+  assert(cluster.runUntil(() => cluster.node("D").membership.voter.hasVote, 5000));
   const answers = remove(cluster, "A", "D");
   cluster.run(2000);
   assertEquals(answers.map(formatResult), ["refused"]);
@@ -137,7 +137,7 @@ Deno.test("a forced removal that has timed out lends no force to a patient one (
   cluster.isLost = (_from, _to, { type }) => type === "prepare" || type === "accept";
   remove(cluster, "A", "B", { timeoutMs: 30_000 });
   remove(cluster, "A", "B", { force: true, timeoutMs: 100 });
-  const { memberChanges } = cluster.node("A");
+  const { membership: { memberChanges } } = cluster.node("A");
   const change = { kind: "remove", name: "B", instead: "b0" } as const;
   cluster.run(50);
   assert(memberChanges.isForced(change));

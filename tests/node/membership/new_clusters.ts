@@ -18,7 +18,11 @@ export function start(cluster: VirtualCluster, names: string, options: Partial<N
 }
 
 /** Sends a `create` request, and returns `created` or the reason for its refusal. */
-export function create(cluster: VirtualCluster, name: string, memory = cluster.node(name).voter.storageId): string {
+export function create(
+  cluster: VirtualCluster,
+  name: string,
+  memory = cluster.node(name).membership.voter.storageId,
+): string {
   const answers = cluster.request(name, { operation: "create", requestId: `create ${cluster.trace.length}`, memory });
   assert(cluster.runUntil(() => answers.length > 0, 1000));
   return answers[0]!.result === "refused" ? answers[0]!.reason : "created";
@@ -37,7 +41,7 @@ export function choose(cluster: VirtualCluster, name: string, value: string): vo
 
 /** Returns the names of the running nodes that have a vote, such as `AB`. */
 export function voters({ nodes }: VirtualCluster): string {
-  return nodes.filter(({ voter }) => voter.hasVote).map(({ name }) => name).sort().join("");
+  return nodes.filter(({ membership: { voter } }) => voter.hasVote).map(({ name }) => name).sort().join("");
 }
 
 /** Returns the distinct cluster IDs of the running nodes. */
@@ -47,5 +51,5 @@ export function clusterIds({ nodes }: VirtualCluster): string[] {
 
 /** Returns the node's diagnostic with this code; an empty text if it has none. */
 export function trouble(cluster: VirtualCluster, name: string, code: string): string {
-  return cluster.node(name).voter.troubles.find((one) => one.code === code)?.text ?? "";
+  return cluster.node(name).membership.voter.troubles.find((one) => one.code === code)?.text ?? "";
 }

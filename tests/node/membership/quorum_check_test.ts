@@ -46,7 +46,7 @@ Deno.test("one lost reply never marks a peer as unreachable", () => {
   cluster.run(20);
   cluster.heal();
   cluster.run(100_000);
-  assert(cluster.nodes.every(({ quorumCheck }) => quorumCheck.hasQuorum));
+  assert(cluster.nodes.every(({ membership: { quorumCheck } }) => quorumCheck.hasQuorum));
 });
 
 Deno.test("peers forward the join of a wiped node that cannot reach the master (M5)", () => {
@@ -58,7 +58,7 @@ Deno.test("peers forward the join of a wiped node that cannot reach the master (
   cluster.wipe(lost!);
   cluster.cut(lost!, master!);
   cluster.start(lost!);
-  assert(cluster.runUntil(() => cluster.node(lost!).voter.hasVote, 3000));
+  assert(cluster.runUntil(() => cluster.node(lost!).membership.voter.hasVote, 3000));
   assertEquals(cluster.masters, [master!]);
 });
 
@@ -71,7 +71,8 @@ scaledTest("replacing a running master from another host never yields two master
     cluster.move(master);
     const isMoved = () => {
       assert(cluster.masters.length <= 1, `${cluster.masters} are master at one moment`);
-      return cluster.retired.has(master) && cluster.node(master).voter.hasVote && cluster.masters.length === 1;
+      return cluster.retired.has(master) && cluster.node(master).membership.voter.hasVote &&
+        cluster.masters.length === 1;
     };
     assert(cluster.runUntil(isMoved, 5000), `seed ${seed}`);
     const answer = cluster.propose(cluster.masters[0]!, "x");
@@ -99,7 +100,7 @@ Deno.test("a peer that has lost its disk answers, but does not count towards a m
     cluster.start("C");
     cluster.propose("A", "x");
     cluster.run(1000);
-    assertEquals(cluster.runUntil(() => cluster.node("A").quorumCheck.hasQuorum, 3000), false);
+    assertEquals(cluster.runUntil(() => cluster.node("A").membership.quorumCheck.hasQuorum, 3000), false);
   }
 });
 
@@ -112,5 +113,5 @@ Deno.test("a wiped node is readmitted promptly after a long partition heals (M5)
   cluster.start("C");
   cluster.run(90 * syncIntervalMs);
   cluster.heal();
-  assert(cluster.runUntil(() => cluster.node("C").voter.hasVote, 4 * syncIntervalMs));
+  assert(cluster.runUntil(() => cluster.node("C").membership.voter.hasVote, 4 * syncIntervalMs));
 });

@@ -31,7 +31,7 @@ function withOldCopy(options: ClusterOptions = {}, prepare: (cluster: VirtualClu
 Deno.test("a node with a rolled-back state file does not vote until it is readmitted (M10)", () => {
   for (const nodeClass of [PlainNode, MasterNode]) {
     const { cluster, memory } = withOldCopy({ nodeClass });
-    const { voter } = cluster.node("B");
+    const { membership: { voter } } = cluster.node("B");
     assertEquals([voter.hasVote, voter.storageId], [false, memory]);
     assertStringIncludes(voter.troubles[0]!.text, "asks the others whether its state file is the newest");
     assert(cluster.runUntil(() => voter.hasVote, 10_000));
@@ -46,21 +46,21 @@ Deno.test("a rollback is detected even after all peers have restarted", () => {
     for (const name of ["A", "C"]) cluster.crash(name);
     for (const name of ["A", "C"]) cluster.start(name);
   });
-  assert(cluster.runUntil(() => cluster.node("B").voter.hasVote, 10_000));
-  assert(cluster.node("B").voter.storageId !== memory);
+  assert(cluster.runUntil(() => cluster.node("B").membership.voter.hasVote, 10_000));
+  assert(cluster.node("B").membership.voter.storageId !== memory);
 });
 
 Deno.test("a node with a current state file votes once all peers confirm it, or a majority after one second", () => {
   const cluster = new VirtualCluster({ recalls: true });
   cluster.run(5000);
   write(cluster, "1");
-  const { storageId } = cluster.node("B").voter;
+  const { storageId } = cluster.node("B").membership.voter;
   const restart = (limitMs: number) => {
     cluster.crash("B");
     cluster.start("B");
     const beganMs = cluster.nowMs;
-    assert(cluster.runUntil(() => cluster.node("B").voter.hasVote, limitMs));
-    assertEquals(cluster.node("B").voter.storageId, storageId);
+    assert(cluster.runUntil(() => cluster.node("B").membership.voter.hasVote, limitMs));
+    assertEquals(cluster.node("B").membership.voter.storageId, storageId);
     return cluster.nowMs - beganMs;
   };
   assertEquals(restart(10), 2);
@@ -72,7 +72,7 @@ Deno.test("a node with a current state file votes once all peers confirm it, or 
 Deno.test("a rolled-back node that has been alone for long does not vote when a peer returns (M10)", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, memory } = withOldCopy({ seed }, (cluster) => cluster.isolate("B"));
-    const { voter } = cluster.node("B");
+    const { membership: { voter } } = cluster.node("B");
     const votesWithOldCopy = () => voter.hasVote && voter.storageId === memory;
     assert(!cluster.runUntil(votesWithOldCopy, 20_000));
     cluster.heal();
@@ -86,7 +86,7 @@ Deno.test("a peer that has lost its disk cannot vouch for a state file (M10)", (
     cluster.wipe("C");
     cluster.start("C");
   });
-  assert(!cluster.runUntil(() => cluster.node("B").voter.hasVote, 20_000));
+  assert(!cluster.runUntil(() => cluster.node("B").membership.voter.hasVote, 20_000));
 });
 
 Deno.test("neither silence nor lost heartbeats end the rollback check (M10)", () => {
@@ -96,7 +96,7 @@ Deno.test("neither silence nor lost heartbeats end the rollback check (M10)", ()
     for (const name of "ABC") cluster.crash(name);
     cluster.run(10);
     for (const name of running) cluster.start(name);
-    assert(!cluster.runUntil(() => cluster.node("B").voter.hasVote, 30_000), running);
+    assert(!cluster.runUntil(() => cluster.node("B").membership.voter.hasVote, 30_000), running);
   }
 });
 
@@ -113,7 +113,7 @@ Deno.test("a copy from before the bootstrap gets no vote, however long it was al
   cluster.isolate("B");
   cluster.start("B");
   cluster.run(10_000);
-  const { voter } = cluster.node("B");
+  const { membership: { voter } } = cluster.node("B");
   const { memory } = JSON.parse(copy);
   cluster.heal();
   assert(cluster.runUntil(() => voter.hasVote, 10_000));
@@ -124,14 +124,14 @@ Deno.test("a heartbeat that was sent before the restart does not confirm a state
   const cluster = new VirtualCluster({ recalls: true });
   cluster.run(5000);
   const copy = cluster.disks.get("B")!;
-  const delayed = [..."AC"].map((name) => ({ name, hello: cluster.node(name).heartbeats.helloTo("B") }));
+  const delayed = [..."AC"].map((name) => ({ name, hello: cluster.node(name).membership.heartbeats.helloTo("B") }));
   write(cluster, "1", "2");
   cluster.crash("B");
   cluster.disks.set("B", copy);
   cluster.isLost = (from) => from === "B";
   cluster.start("B");
   for (const { name, hello } of delayed) cluster.send(name, "B", { type: "hello", instanceNumber: 1, hello });
-  const { voter } = cluster.node("B");
+  const { membership: { voter } } = cluster.node("B");
   assert(!cluster.runUntil(() => voter.hasVote, 5000));
   cluster.heal();
   assert(cluster.runUntil(() => voter.hasVote, 10_000));

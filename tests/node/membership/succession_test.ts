@@ -49,11 +49,11 @@ function join(cluster: VirtualCluster, name: string): void {
   cluster.wipe(name);
   cluster.retired.delete(name);
   cluster.start(name, { join: true });
-  assert(cluster.runUntil(() => cluster.node(name).voter.hasVote), `${name} was not admitted`);
+  assert(cluster.runUntil(() => cluster.node(name).membership.voter.hasVote), `${name} was not admitted`);
 }
 
 const losses = (cluster: VirtualCluster, name: string) =>
-  cluster.node(name).voter.troubles.filter(({ code }) => code === "newer_copy");
+  cluster.node(name).membership.voter.troubles.filter(({ code }) => code === "newer_copy");
 
 for (const [mode, nodeClass] of [["without a master", FollowingNode], ["with a master", MasterNode]] as const) {
   Deno.test(`old nodes stop when they meet a recovered cluster, also after repeated recoveries, ${mode}`, () => {
@@ -148,7 +148,7 @@ Deno.test("a recovery at an address that only the configuration has stops no nod
   cluster.start("A", { address: "retired" });
   cluster.start("B", { founders: new Map([["A", "retired"], ["B", "B"], ["C", "C"]]) });
   cluster.run(5000);
-  assert(cluster.node("A").voter.troubles.some(({ code }) => code === "replaced_cluster"));
+  assert(cluster.node("A").membership.voter.troubles.some(({ code }) => code === "replaced_cluster"));
   cluster.run(60_000);
   assertEquals(cluster.retired.size, 0);
 });

@@ -17,12 +17,12 @@ function choose(cluster: VirtualCluster, name: string, value: string): void {
 }
 
 function isVoter(cluster: VirtualCluster, name: string): boolean {
-  return cluster.isUp(name) && cluster.node(name).voter.hasVote;
+  return cluster.isUp(name) && cluster.node(name).membership.voter.hasVote;
 }
 
 Deno.test("a node with an unlisted storage ID makes no promises and reports that it has no vote (M3)", () => {
   const node = begin(PlainNode);
-  node.voter.restore({ ...node.save(), memory: "another" });
+  node.membership.voter.restore({ ...node.save(), memory: "another" });
   assertEquals(answers(node, "B", prepare("1.B")), ["ignores prepare: this node may not vote for its sender now"]);
   node.step({ kind: "message", from: "B", message: { type: "position_request", poll: 7, clusterId: CLUSTER_ID } });
   const [effect] = node.takeEffects();
@@ -51,7 +51,7 @@ Deno.test("nobody votes in a seat that 0.9 left unfilled until a majority has ad
   const told = [cluster.propose("A", "y", {}, 60_000), cluster.get("C", { timeoutMs: 60_000 })];
   cluster.run(20_000);
   assertEquals(told, [[], []]);
-  const { voter, state } = cluster.node("C");
+  const { state, membership: { voter } } = cluster.node("C");
   assertEquals([voter.status, state.members.seatOf("C"), state.read("")], ["joining", UNFILLED_SEAT, "x"]);
   cluster.start("B");
   assert(cluster.runUntil(() => isVoter(cluster, "C"), 10_000));
@@ -93,7 +93,7 @@ Deno.test("a delayed join from a lost storage ID does not evict its successor (M
   cluster.heal();
   cluster.start("A");
   assert(cluster.runUntil(() => isVoter(cluster, "A"), 1000));
-  const memory = cluster.node("A").voter.storageId;
+  const memory = cluster.node("A").membership.voter.storageId;
   for (const join of joins) cluster.send("A", "B", join);
   choose(cluster, "B", "x");
   assertEquals(cluster.node("B").state.members.seatOf("A"), memory);
@@ -105,7 +105,7 @@ Deno.test("a replaced storage ID does not vote, never requests readmission, and 
   cluster.wipe("A");
   cluster.start("A");
   assert(cluster.runUntil(() => isVoter(cluster, "A"), 1000));
-  const memory = cluster.node("A").voter.storageId;
+  const memory = cluster.node("A").membership.voter.storageId;
   cluster.crash("A");
   cluster.crash("B");
   cluster.disks.set("A", old);
@@ -145,7 +145,7 @@ Deno.test("the voter status follows a node through bootstrap, restart, disk loss
   const cluster = new VirtualCluster({ founded: false, recalls: true });
   const startC = (): string[] => {
     cluster.start("C");
-    const { voter } = cluster.node("C");
+    const { membership: { voter } } = cluster.node("C");
     const seen = new Set<string>();
     assert(cluster.runUntil(() => seen.add(voter.status).has("voting")));
     cluster.run(3000);
@@ -158,7 +158,7 @@ Deno.test("the voter status follows a node through bootstrap, restart, disk loss
   assertEquals(startC(), ["recovering", "voting"]);
   cluster.wipe("C");
   assertEquals(startC(), ["bootstrapping", "joining", "voting"]);
-  const { voter } = cluster.node("C");
+  const { membership: { voter } } = cluster.node("C");
   cluster.request("A", { operation: "remove", requestId: "r", member: "C", memory: voter.storageId, timeoutMs: 5000 });
   assert(cluster.runUntil(() => cluster.retired.has("C")));
   assertEquals([voter.status, voter.hasVote], ["retired", false]);
@@ -171,5 +171,5 @@ Deno.test("an empty node is admitted through a member that its configuration doe
   cluster.wipe("B");
   for (const other of "AC") cluster.cut("B", other);
   cluster.start("B");
-  assert(cluster.runUntil(() => cluster.node("B").voter.isMember, 20_000));
+  assert(cluster.runUntil(() => cluster.node("B").membership.voter.isMember, 20_000));
 });

@@ -60,7 +60,10 @@ Deno.test("a node keeps the last 1,024 decisions and truncates long descriptions
     answers(node, "B", accept("1.B", entry("x".repeat(1000), { session: [0, "s", i] })));
     answers(node, "B", accepted("1.B"));
   }
-  assertEquals([node.decisions.recall(1), node.decisions.recall(2)?.text], [null, `${"x".repeat(200)}...`]);
+  assertEquals([node.replication.decisions.recall(1), node.replication.decisions.recall(2)?.text], [
+    null,
+    `${"x".repeat(200)}...`,
+  ]);
 });
 
 Deno.test("explain shows the promises of a proposal that is chosen after its proposer has moved to a higher ID", () => {
@@ -75,5 +78,5 @@ Deno.test("explain shows the promises of a proposal that is chosen after its pro
   assertEquals(node.paxos.proposer.proposalId, id("6.A"));
   answers(node, "B", accepted("1.A"));
   const promises = ["A", "B"].map((acceptor) => ({ acceptor, acceptedId: null }));
-  assertEquals(node.decisions.recall(1)?.promises, promises);
+  assertEquals(node.replication.decisions.recall(1)?.promises, promises);
 });

@@ -149,7 +149,7 @@ longTest("writes go on when TCP is blocked under a grown entry, and speed up whe
 
 Deno.test("a node survives a decision on a slow link while a subclass of its queue holds all updates back", () => {
   const cluster = distant();
-  cluster.node("B").proposals.nextEntry = () => null;
+  cluster.node("B").replication.proposals.nextEntry = () => null;
   new ClosedLoop(cluster, ["B"], 20, VALUE);
   cluster.answered = () => {};
   const answers = cluster.propose("A", "x");

@@ -135,7 +135,7 @@ class RepeatingNode extends PlainNode {
   #kept: Entry | null = null;
 
   override nextEntry(): Entry | null {
-    if (this.#kept?.updates?.length !== this.proposals.size) this.#kept = super.nextEntry();
+    if (this.#kept?.updates?.length !== this.replication.proposals.size) this.#kept = super.nextEntry();
     return this.#kept;
   }
 }
@@ -144,7 +144,9 @@ class RepeatingNode extends PlainNode {
 class ReversingNode extends PlainNode {
   override nextEntry(): Entry | null {
     const entry = super.nextEntry();
-    return entry?.updates ? { ...entry, updates: this.proposals.all.map(({ update }) => update).reverse() } : entry;
+    return entry?.updates
+      ? { ...entry, updates: this.replication.proposals.all.map(({ update }) => update).reverse() }
+      : entry;
   }
 }
 

@@ -43,7 +43,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
       refused[0]!.text!,
       /^all values together would take \d+ bytes \(30\S* kB\).* nodes A, B are short of disk space: delete keys, or free disk space$/,
     );
-    assertEquals(cluster.node("C").health.status(null).noRoom?.map(({ name }) => name), ["A", "B"]);
+    assertEquals(cluster.node("C").execution.health.status(null).noRoom?.map(({ name }) => name), ["A", "B"]);
     assertEquals([write({ op: "delete", key: "k", prefix: true }), write(set("new"))], ["chosen", "chosen"]);
   });
 
@@ -51,9 +51,9 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     const { cluster, write } = start({ A: 1e9, B: 1e9, C: 1e9 });
     const step = 2 * cluster.node("A").sizes.segment;
     // A periodic heartbeat would report it too, so all of this happens between two.
-    const reported = () => cluster.node("B").heartbeats.of("A")!.room!.weight;
-    const before = cluster.node("B").heartbeats.of("A");
-    cluster.runUntil(() => cluster.node("B").heartbeats.of("A") !== before);
+    const reported = () => cluster.node("B").membership.heartbeats.of("A")!.room!.weight;
+    const before = cluster.node("B").membership.heartbeats.of("A");
+    cluster.runUntil(() => cluster.node("B").membership.heartbeats.of("A") !== before);
     for (let count = 0; count < 12; count++) {
       write(set(`k${count}`, "x".repeat(step / 10)));
       cluster.fire("A", ROOM_CHANGED);
@@ -115,9 +115,9 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
 
   Deno.test(`${nodeClass.name}: the first heartbeat of a restarted member does not end the refusal`, () => {
     const { cluster } = start({ A: 0, B: 0, C: 0 });
-    const { room: _room, echoMs: _echoMs, ...first } = cluster.node("C").heartbeats.helloTo("A");
-    cluster.node("A").heartbeats.receive("C", first);
-    assertEquals(cluster.node("A").health.status(null).noRoom?.map(({ name }) => name), ["A", "B"]);
+    const { room: _room, echoMs: _echoMs, ...first } = cluster.node("C").membership.heartbeats.helloTo("A");
+    cluster.node("A").membership.heartbeats.receive("C", first);
+    assertEquals(cluster.node("A").execution.health.status(null).noRoom?.map(({ name }) => name), ["A", "B"]);
   });
 
   Deno.test(`${nodeClass.name}: without working space, only large writes are refused, even overwrites`, () => {

@@ -47,7 +47,7 @@ function withOutvotedC(): VirtualCluster {
 
 /** Returns whom each node blames. */
 const blamed = ({ nodes }: VirtualCluster) =>
-  nodes.toSorted((a, b) => a.name < b.name ? -1 : 1).map(({ health }) =>
+  nodes.toSorted((a, b) => a.name < b.name ? -1 : 1).map(({ execution: { health } }) =>
     health.status(null).troubles.map(({ about }) => about)
   );
 
@@ -59,7 +59,7 @@ longTest("all nodes name the replica that a majority outvotes, and never another
       corrupt(cluster, odd);
       assert(!cluster.runUntil(() => blamed(cluster).flat().some((about) => about !== odd), 15_000));
       assertEquals(blamed(cluster), nodes.map(() => [odd]));
-      assertEquals(cluster.nodes.filter(({ voter }) => !voter.hasVote).map(({ name }) => name), [odd]);
+      assertEquals(cluster.nodes.filter(({ membership: { voter } }) => !voter.hasVote).map(({ name }) => name), [odd]);
       assert(!cluster.masters.includes(odd));
       choose(cluster, "next");
     }
@@ -141,7 +141,7 @@ Deno.test("an outvoted replica is readmitted with a new state file", () => {
   const cluster = withOutvotedC();
   cluster.wipe("C");
   cluster.start("C");
-  assert(cluster.runUntil(() => cluster.node("C").voter.hasVote, 10_000));
+  assert(cluster.runUntil(() => cluster.node("C").membership.voter.hasVote, 10_000));
   assert(!cluster.runUntil(() => blamed(cluster).flat().length > 0, 15_000));
   assertEquals(cluster.node("C").state.read(""), "right");
 });
@@ -152,19 +152,19 @@ Deno.test("without a matching majority, replicas report their difference, name n
     for (const name of nodes.slice(1)) corrupt(cluster, name, withValue(name));
     cluster.run(15_000);
     assertEquals(blamed(cluster), nodes.map(() => [null]));
-    assert(cluster.nodes.every(({ voter }) => voter.hasVote));
+    assert(cluster.nodes.every(({ membership: { voter } }) => voter.hasVote));
   }
 });
 
 const codes = ({ nodes }: VirtualCluster) =>
-  nodes.map(({ health }) => health.status(null).troubles.map(({ code }) => code));
+  nodes.map(({ execution: { health } }) => health.status(null).troubles.map(({ code }) => code));
 
 const findings = ({ nodes }: VirtualCluster) =>
-  findingsOf(nodes.map(({ name, health }) => ({ name, status: health.status(null) })), {});
+  findingsOf(nodes.map(({ name, execution: { health } }) => ({ name, status: health.status(null) })), {});
 
 /** Returns the status codes of `/healthz` and `/readyz` at node A, if all running nodes answer its poll. */
 async function probes(cluster: VirtualCluster): Promise<number[]> {
-  const status = { ...cluster.node("A").health.status(null), voters: cluster.nodes.map(({ name }) => name) };
+  const status = { ...cluster.node("A").execution.health.status(null), voters: cluster.nodes.map(({ name }) => name) };
   const health = new Health({ status: () => Promise.resolve(status) } as unknown as PaxosClient, "A");
   return [(await health.healthz()).status, (await health.readyz(false)).status];
 }
@@ -234,7 +234,7 @@ Deno.test("the log reports a divergence once, although writes go on", () => {
 
 Deno.test("the findings name only the outvoted replica, and do not recover from it", () => {
   const { nodes } = withOutvotedC();
-  const reports = nodes.toReversed().map(({ name, health }) => ({ name, status: health.status(null) }));
+  const reports = nodes.toReversed().map(({ name, execution: { health } }) => ({ name, status: health.status(null) }));
   assertEquals(findingsOf(reports, {}).map(({ node, next }) => [node, next]), [
     ["C", "stop node C and move its state file away, and the others readmit it: paxos serve C"],
   ]);
@@ -294,15 +294,15 @@ Deno.test("the checksum ignores the wording of results, and configured addresses
 
 Deno.test("a node that installs a snapshot keeps only the checksums that a majority shares", () => {
   const cluster = running();
-  const shared = cluster.node("C").stateChecksums.newest;
+  const shared = cluster.node("C").replication.stateChecksums.newest;
   cluster.isolate("C");
   // C takes one more checksum, which no peer confirms, and then misses an instance.
-  cluster.node("C").stateChecksums.applied(1023);
+  cluster.node("C").replication.stateChecksums.applied(1023);
   for (const value of ["1", "2"]) choose(cluster, value);
   const { instanceNumber } = cluster.node("A");
   const snapshot = cluster.node("A").state.save();
   cluster.node("C").catchUp("A", { type: "snapshot", instanceNumber, snapshot, lease: "none", answers: null });
-  assertEquals(cluster.node("C").stateChecksums.newest, shared);
+  assertEquals(cluster.node("C").replication.stateChecksums.newest, shared);
   assert(shared !== undefined);
 });
 
@@ -312,6 +312,6 @@ Deno.test("a burst of checksums does not displace the regular ones from a heartb
     choose(cluster, `${count}`);
     cluster.run(2000);
   }
-  const { earlierChecksums = [], checksum } = cluster.node("A").stateChecksums.tell();
+  const { earlierChecksums = [], checksum } = cluster.node("A").replication.stateChecksums.tell();
   assert(checksum!.instanceNumber > 15 + 10 && earlierChecksums.some(([instanceNumber]) => instanceNumber === 15));
 });

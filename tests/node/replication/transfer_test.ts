@@ -59,7 +59,7 @@ function assertInStep(cluster: VirtualCluster, name: string, other = "A"): void 
   assertEquals(JSON.stringify(node.state.save()), JSON.stringify(peer.state.save()));
 }
 
-const keysOf = (cluster: VirtualCluster, name: string) => cluster.node(name).transfer.report?.keys ?? 0;
+const keysOf = (cluster: VirtualCluster, name: string) => cluster.node(name).replication.transfer.report?.keys ?? 0;
 
 Deno.test("a node that was briefly absent fetches only the changes, also from peers that have restarted", () => {
   const cluster = filled();
@@ -103,7 +103,7 @@ Deno.test("a transfer continues at another peer when its donor crashes, and mean
   const count = countKeys(cluster, "C");
   cluster.start("C");
   cluster.runUntil(() => keysOf(cluster, "C") >= KEYS / 2);
-  const { transfer, votes } = cluster.node("C").health.status(null);
+  const { transfer, votes } = cluster.node("C").execution.health.status(null);
   assertEquals([votes, transfer?.totalKeys, transfer?.keys], [false, KEYS, keysOf(cluster, "C")]);
   const [read] = cluster.get("C", { key: "k1", local: true });
   const [written] = cluster.propose("C", "x");
@@ -124,8 +124,8 @@ Deno.test("a transfer starts over if only its lost donor knew the last decision"
   cluster.cut("A", "C");
   cluster.cut("B", "C");
   cluster.start("B");
-  cluster.runUntil(() => keysOf(cluster, "B") > 30 && cluster.node("B").transfer.stage!.contents !== null);
-  assert(cluster.node("B").transfer.stage!.upTo! > cluster.node("C").instanceNumber);
+  cluster.runUntil(() => keysOf(cluster, "B") > 30 && cluster.node("B").replication.transfer.stage!.contents !== null);
+  assert(cluster.node("B").replication.transfer.stage!.upTo! > cluster.node("C").instanceNumber);
   cluster.crash("A");
   cluster.heal();
   assert(cluster.runUntil(() => cluster.node("B").state.read("") === "last", 20_000));
@@ -141,7 +141,11 @@ Deno.test("two wiped members do not bootstrap a new cluster while they wait for 
     0,
     false,
   ]]);
-  assert(cluster.node("B").health.status(null).troubles.some(({ text }) => text.includes("no member sends the rest")));
+  assert(
+    cluster.node("B").execution.health.status(null).troubles.some(({ text }) =>
+      text.includes("no member sends the rest")
+    ),
+  );
   cluster.heal();
   assert(cluster.runUntil(() => cluster.node("B").state.store.rows.size === KEYS));
 });
@@ -154,14 +158,18 @@ Deno.test("a receiver that is slower than the writes says so, and finishes once 
   cluster.start("C");
   for (let round = 0; round < 2; round++) {
     isOpen = true;
-    cluster.runUntil(() => keysOf(cluster, "C") > 30 && cluster.node("C").transfer.stage!.restarts === round);
+    cluster.runUntil(() =>
+      keysOf(cluster, "C") > 30 && cluster.node("C").replication.transfer.stage!.restarts === round
+    );
     isOpen = false;
     for (let index = 0; index < 5; index++) write(cluster, "y".repeat(9000));
   }
   isOpen = true;
-  cluster.runUntil(() => cluster.node("C").transfer.stage!.restarts === 2);
+  cluster.runUntil(() => cluster.node("C").replication.transfer.stage!.restarts === 2);
   assert(
-    cluster.node("C").health.status(null).troubles.some(({ text }) => text.includes("more slowly than it changes")),
+    cluster.node("C").execution.health.status(null).troubles.some(({ text }) =>
+      text.includes("more slowly than it changes")
+    ),
   );
   assertInStep(cluster, "C");
 });

@@ -20,7 +20,9 @@ class Observed extends VirtualCluster {
   }
 
   get stalled(): string[] {
-    return this.nodes.filter(({ health }) => health.status(null).troubles.some(isStall)).map(({ name }) => name);
+    return this.nodes.filter(({ execution: { health } }) => health.status(null).troubles.some(isStall)).map((
+      { name },
+    ) => name);
   }
 
   /** Calls `act` four times a second. Returns the nodes that were stalled at any time. */
@@ -66,14 +68,15 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     // Each conditional update of one key that succeeds needs its own instance.
     const overload = () => [1, 2, 3, 4].map(() => cluster.propose(cluster.writer, null, { expect: null }));
     assertEquals(cluster.observe(2 * DETECTION_MS, overload), []);
-    assert(cluster.node(cluster.writer).proposals.size > 20);
+    assert(cluster.node(cluster.writer).replication.proposals.size > 20);
   });
 }
 
 Deno.test("writes that take five seconds each, or that are decided after their timeouts, are no stall", () => {
   const cluster = new Observed();
   cluster.delayMs = (_from, _to, bytes) => bytes > 3000 ? 5000 : 1;
-  const writeNext = () => cluster.node("A").proposals.size > 0 || cluster.propose("A", "x".repeat(3000), {}, 30_000);
+  const writeNext = () =>
+    cluster.node("A").replication.proposals.size > 0 || cluster.propose("A", "x".repeat(3000), {}, 30_000);
   const before = cluster.node("A").instanceNumber;
   assertEquals(cluster.observe(2 * DETECTION_MS, writeNext), []);
   assert(cluster.node("A").instanceNumber > before + 1);

@@ -71,7 +71,7 @@ Deno.test("golden: a node that has lost its disk is admitted again", async (t) =
   const cluster = quiet();
   cluster.wipe("C");
   cluster.start("C");
-  assert(cluster.runUntil(() => cluster.node("C").voter.hasVote, 1000));
+  assert(cluster.runUntil(() => cluster.node("C").membership.voter.hasVote, 1000));
   await t.assertSnapshot(cluster.trace.join("\n"));
 });
 

@@ -78,7 +78,7 @@ Deno.test("a leader stops waiting for clients that have left before a follower t
   cluster.run(100);
   cluster.answered = () => {};
   cluster.trace.length = 0;
-  cluster.runUntil(() => cluster.nodes.every(({ proposals }) => proposals.size === 0));
+  cluster.runUntil(() => cluster.nodes.every(({ replication: { proposals } }) => proposals.size === 0));
   const answers = cluster.propose(cluster.nodes.find(({ promisedEarlier }) => !promisedEarlier)!.name, "last");
   assert(cluster.runUntil(() => answers.length > 0, 15));
   const events = cluster.trace.flatMap((line) => /prepare|wakes up to group commit/.exec(line) ?? []);

@@ -11,7 +11,7 @@ function NaiveResolution<B extends Constructor<ReplicatedValue>>(Base: B): B {
 
     override timerFired(name: string): void {
       super.timerFired(name);
-      const isUndecided = this.paxos.acceptor.acceptedId !== null || this.reads.wantDecision;
+      const isUndecided = this.paxos.acceptor.acceptedId !== null || this.execution.reads.wantDecision;
       if (isUndecided || this.nextEntry() !== null) this.#drive();
     }
 

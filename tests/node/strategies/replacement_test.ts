@@ -80,7 +80,7 @@ const CASES: readonly (readonly [strategy: string, shipped: NodeClass, replaced:
 function assertHeartbeats(cluster: VirtualCluster): void {
   // Long enough for the heartbeats sent at startup to expire.
   cluster.run(12_000);
-  for (const { name, peers, heartbeats } of cluster.nodes) {
+  for (const { name, peers, membership: { heartbeats } } of cluster.nodes) {
     assert(peers.every((peer) => heartbeats.of(peer) !== null), `${name} misses heartbeats`);
   }
 }

@@ -69,7 +69,7 @@ Deno.test("a slow follower leaves the quorum although it answers in time", () =>
 Deno.test("a follower keeps up while it has a watcher, even of another key", () => {
   const { cluster, spare, lag } = busy();
   const node = cluster.node(spare);
-  const cancel = node.watchers.subscribe({ key: "quiet" }, node.instanceNumber, () => {});
+  const cancel = node.execution.watchers.subscribe({ key: "quiet" }, node.instanceNumber, () => {});
   cluster.run(30);
   assert(!cluster.runUntil(() => lag() > 2, 100));
   cancel!();

@@ -3,7 +3,7 @@ import { BaseChain } from "../../../src/paxos/chain/chain.ts";
 import { BaseHooks } from "../../../src/paxos/chain/hooks.ts";
 import { Questions } from "../../../src/paxos/chain/questions.ts";
 import { MasterLease, MasterNode, Resolution } from "../../../src/mod.ts";
-import { Chain } from "../../../src/node/chain.ts";
+import { ReplicatedValue } from "../../../src/node/replicated_value.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { read, sectionOf } from "../../support/documents.ts";
@@ -36,7 +36,7 @@ function methodsOf(prototype: object): string[] {
 
 /** Returns the prototypes that the strategies in a folder add to a node, including those that they apply themselves. */
 async function strategyPrototypes(folder: URL): Promise<object[]> {
-  const Base = MasterLease(Resolution(Chain));
+  const Base = MasterLease(Resolution(ReplicatedValue));
   const prototypes: object[] = [];
   for (const { name, isDirectory } of [...Deno.readDirSync(folder)]) {
     if (isDirectory) prototypes.push(...await strategyPrototypes(new URL(`${name}/`, folder)));
@@ -66,7 +66,12 @@ systemTest("the guide lists every hook, every question and every method that a s
 });
 
 systemTest("the guide names the class or strategy that introduces each method", () => {
-  const origins = Object.entries({ BaseChain, Chain, Resolution: Resolution(Chain), MasterLease: MasterLease(Chain) });
+  const origins = Object.entries({
+    BaseChain,
+    ReplicatedValue,
+    Resolution: Resolution(ReplicatedValue),
+    MasterLease: MasterLease(ReplicatedValue),
+  });
   for (const [name, from] of listedMethods()) {
     assertEquals(from, origins.find(([, { prototype }]) => name in prototype)?.[0], name);
   }
@@ -94,7 +99,7 @@ systemTest("a node calls each method that the guide lists", () => {
   cluster.run(100);
   cluster.heal();
   cluster.run(3000);
-  cluster.node(other).health.status(null);
+  cluster.node(other).execution.health.status(null);
   // A peer asks for the master's position while the master still holds back a decision.
   const before = cluster.node(master).instanceNumber;
   cluster.propose(master, "y");
@@ -131,18 +136,26 @@ Deno.test("a node's public parts can be called directly", () => {
   const watch = { operation: "watch", requestId: "w", from: null, timeoutMs: 9 } as const;
   const refusal = { result: "refused", reason: "no", requestId: "n", node: node.name } as const;
   const update = { value: "y", session: [instanceNumber, "s", 1] } as const;
-  assertEquals(told(() => node.reads.begin(asker("r"), "", node.env.now() + 9)), ["value x"]);
-  assertEquals(told(() => node.watchers.add(asker("w"), watch)).length, 1);
-  assertEquals(told(() => node.health.ask(asker("h"), false)).length, 1);
+  assertEquals(told(() => node.execution.reads.begin(asker("r"), "", node.env.now() + 9)), ["value x"]);
+  assertEquals(told(() => node.execution.watchers.add(asker("w"), watch)).length, 1);
+  assertEquals(told(() => node.execution.health.ask(asker("h"), false)).length, 1);
   assertEquals(told(() => node.out.respond("client", refusal)), ["refused"]);
-  assert(node.proposals.add({ update, bytes: 9, asker: asker("p"), deadlineMs: node.env.now() + 99 }));
+  assert(node.replication.proposals.add({ update, bytes: 9, asker: asker("p"), deadlineMs: node.env.now() + 99 }));
   assertEquals(node.nextEntry()?.updates, [update]);
-  assertEquals([node.reads.wantDecision, node.reads.size, node.watchers.size], [false, 0, 0]);
-  assertEquals([node.voter.hasVote, node.leaseGuard.savedWindowMs, node.leaseGuard.waitMs(node.env.now())], [
+  assertEquals([node.execution.reads.wantDecision, node.execution.reads.size, node.execution.watchers.size], [
+    false,
+    0,
+    0,
+  ]);
+  assertEquals([node.membership.voter.hasVote, node.leaseGuard.savedWindowMs, node.leaseGuard.waitMs(node.env.now())], [
     true,
     0,
     0,
   ]);
-  assertEquals(node.decisions.recall(instanceNumber - 1)?.text, "x");
-  assertEquals(node.polls.position, { instanceNumber, voter: node.voter.storageId, hasAccepted: false });
+  assertEquals(node.replication.decisions.recall(instanceNumber - 1)?.text, "x");
+  assertEquals(node.membership.polls.position, {
+    instanceNumber,
+    voter: node.membership.voter.storageId,
+    hasAccepted: false,
+  });
 });

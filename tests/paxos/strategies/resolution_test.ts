@@ -36,7 +36,7 @@ Deno.test("dueling proposers converge, and every value is chosen (A5)", () => {
 Deno.test("each nack doubles the backoff window up to 2 s, and a decision resets it", () => {
   const node = begin(PlainNode);
   const { settings } = node;
-  node.proposals.add({
+  node.replication.proposals.add({
     update: entry("x").updates![0]!,
     bytes: 9,
     asker: { address: "", requestId: "r" },

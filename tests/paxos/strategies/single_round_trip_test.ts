@@ -61,7 +61,7 @@ Deno.test("the master gets a value chosen in one round trip, without a prepare",
 Deno.test("the master runs phase 1 again after a membership change (M6)", () => {
   const { cluster, master, sent } = tracedCluster();
   cluster.start("D", { join: true });
-  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 2000));
+  assert(cluster.runUntil(() => cluster.node("D").membership.voter.hasVote, 2000));
   const changed = sent.length;
   cluster.propose(master, "x");
   cluster.run(10);

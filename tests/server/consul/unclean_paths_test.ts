@@ -8,7 +8,7 @@ type Answer = { readonly status: number; readonly index: number; readonly text: 
 
 async function setUp() {
   const http = await HttpCluster.start({ size: 2 });
-  const { watchers } = http.servers.running.get("A")!.node;
+  const { execution: { watchers } } = http.servers.running.get("A")!.node;
   const subscribe = watchers.subscribe.bind(watchers);
   const waiting = new Set<object>();
   let onWait = () => {};

@@ -102,7 +102,7 @@ async function record(
     "chosen",
   );
   await servers.start("C", options);
-  await servers.until("C votes", () => servers.running.get("C")!.node.voter.hasVote);
+  await servers.until("C votes", () => servers.running.get("C")!.node.membership.voter.hasVote);
   recorder.losesDatagrams = true;
   const connected = await open();
   if (!createMachine) {

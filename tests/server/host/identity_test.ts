@@ -43,8 +43,11 @@ longTest("a clone of the master has no vote, and status names it", async () => {
   const { node: clone } = await clones.start(name, { master: true, config: { nodes } });
   const peer = servers.running.get(name === "A" ? "B" : "A")!.node;
   // Lease renewals are events, so the condition is checked often.
-  await servers.until("a peer has noticed", () => clone.voter.hasVote || peer.voter.troubles.length > 0);
-  assert(!clone.voter.hasVote);
+  await servers.until(
+    "a peer has noticed",
+    () => clone.membership.voter.hasVote || peer.membership.voter.troubles.length > 0,
+  );
+  assert(!clone.membership.voter.hasVote);
   assertStringIncludes((await client.status(peer.name))!.troubles[0]!.text, `a copy of the state file of node ${name}`);
   assertEquals((await client.propose("y")).outcome, "chosen");
 });

@@ -36,7 +36,7 @@ async function writeAndRecover(servers: Servers, value: string): Promise<void> {
   const { value: event } = await watched;
   assert(event?.kind === "update" && event.value === value);
   const { node } = await servers.start("C");
-  await servers.until("C votes again", () => node.voter.hasVote);
+  await servers.until("C votes again", () => node.membership.voter.hasVote);
   const found = await client.get({ node: "C", ...LONG_TIMEOUT });
   assert(found.outcome === "value" && found.value === value, found.outcome);
   assert(

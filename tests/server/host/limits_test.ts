@@ -64,7 +64,7 @@ systemTest(
 systemTest("a watch parks on TCP, resumes after its node restarts, and is released on disconnect", async () => {
   await using servers = new Servers();
   await servers.start("A");
-  const size = () => servers.running.get("A")!.node.watchers.size;
+  const size = () => servers.running.get("A")!.node.execution.watchers.size;
   // With a longer deadline, a watch that merely expires could pass for one that is released or resumed.
   const untilSize = (what: string, holds: (size: number) => boolean) => until(what, size, { holds, timeoutMs: 20_000 });
   const client = await servers.client();

@@ -37,12 +37,12 @@ systemTest(
     assertEquals((await client.propose("precious")).outcome, "chosen");
     await servers.admitted("A", "B", "C");
     for (const name of ["A", "B", "C"]) {
-      const { storageId } = servers.running.get(name)!.node.voter;
+      const { storageId } = servers.running.get(name)!.node.membership.voter;
       await servers.stop(name);
       Deno.removeSync(servers.stateFile(name));
       const { node } = await servers.start(name);
-      assert(node.voter.storageId !== storageId);
-      await servers.until(`${name} has a vote`, () => node.voter.hasVote);
+      assert(node.membership.voter.storageId !== storageId);
+      await servers.until(`${name} has a vote`, () => node.membership.voter.hasVote);
       assertEquals(node.state.read(""), "precious");
     }
     assertEquals((await client.propose("still here")).outcome, "chosen");
@@ -61,10 +61,10 @@ systemTest("a removed member exits, and returns as a new member when started wit
   assertEquals(again.outcome === "not_chosen" && again.reason, "C is no member: the members are A, B");
   assertEquals(await (await servers.start("C")).finished, null, "its state says that it was removed");
   const { node } = await servers.start("C", { join: true });
-  await servers.until("C has a vote", () => node.voter.hasVote);
+  await servers.until("C has a vote", () => node.membership.voter.hasVote);
   // D is not an initial member.
   const { node: other } = await servers.start("D", { join: true });
-  await servers.until("D has a vote", () => other.voter.hasVote);
+  await servers.until("D has a vote", () => other.membership.voter.hasVote);
   assert((await client.status("D"))?.votes, "the client discovers D through the members");
   assertEquals(client.nodes, ["A", "B", "C", "D"]);
 });
@@ -77,7 +77,7 @@ systemTest("a node started from a superseded state file exits with advice", asyn
   const old = Deno.readFileSync(servers.stateFile("C"));
   Deno.removeSync(servers.stateFile("C"));
   const { node } = await servers.start("C");
-  await servers.until("the new C has a vote", () => node.voter.hasVote);
+  await servers.until("the new C has a vote", () => node.membership.voter.hasVote);
   await servers.stop("C");
   Deno.writeFileSync(servers.stateFile("C"), old);
   const error = await (await servers.start("C")).finished;
@@ -103,7 +103,7 @@ systemTest(
         [() => Deno.writeFileSync(path, backup), "was changed or replaced while the node was running"],
       ] as const
     ) {
-      const { finished, node: { voter: { storageId } } } = servers.running.get("C")!;
+      const { finished, node: { membership: { voter: { storageId } } } } = servers.running.get("C")!;
       assertEquals((await client.propose("x")).outcome, "chosen");
       injectFault();
       const error = await finished;
@@ -111,8 +111,8 @@ systemTest(
       assertStringIncludes(error.message, message);
       if (message.includes("replaced")) Deno.removeSync(path);
       const { node } = await servers.start("C");
-      assert(node.voter.storageId !== storageId);
-      await servers.until("C has a vote", () => node.voter.hasVote);
+      assert(node.membership.voter.storageId !== storageId);
+      await servers.until("C has a vote", () => node.membership.voter.hasVote);
     }
   },
 );
@@ -202,7 +202,7 @@ systemTest(
       for (const name of names) {
         await servers.stop(name);
         const { node } = await servers.start(name, { master });
-        await servers.until(`node ${name} votes`, () => node.voter.hasVote);
+        await servers.until(`node ${name} votes`, () => node.membership.voter.hasVote);
         assertEquals((await client.propose(`${name} ${master}`)).outcome, "chosen");
         const read = await client.get();
         assertEquals("value" in read && read.value, `${name} ${master}`);
@@ -219,7 +219,7 @@ systemTest("a node with another lease window is admitted and reports no trouble"
   await Promise.all(["A", "B", "C"].map((name) => servers.start(name, { master: true })));
   await servers.admitted("A", "B", "C");
   const other = await servers.start("D", { master: true, join: true, config: { leaseWindowMs: 3000 } });
-  await servers.until("D is a member", () => other.node.voter.isMember);
+  await servers.until("D is a member", () => other.node.membership.voter.isMember);
   assertEquals(servers.events.filter(([, event]) => event.kind === "trouble" && /has leases/.test(event.text)), []);
 });
 
@@ -231,7 +231,7 @@ systemTest("a master transfers its lease before it stops", async () => {
   await servers.until("there is a master", () => masters().length === 1);
   const master = masters()[0]!;
   await servers.until(`node ${master} knows the others`, () => {
-    const { peers, heartbeats } = servers.running.get(master)!.node;
+    const { peers, membership: { heartbeats } } = servers.running.get(master)!.node;
     return peers.every((name) => heartbeats.of(name) !== null);
   });
   assertEquals(await servers.stop(master), null);
@@ -276,7 +276,7 @@ systemTest("a server tells its peers how long its saves take", async () => {
   const [, b] = await Promise.all(["A", "B"].map((name) => servers.start(name)));
   const client = await servers.client();
   for (let count = 0; count < 5; count++) await client.propose("x", { node: "A" });
-  await until("B knows the time", () => b!.node.heartbeats.of("A")?.saveMs !== undefined);
+  await until("B knows the time", () => b!.node.membership.heartbeats.of("A")?.saveMs !== undefined);
 });
 
 systemTest("a node that fails in its first step leaves no timer behind", async () => {
@@ -304,7 +304,7 @@ systemTest("empty nodes create no cluster beside a member with another protocol,
   await until("both have heard A", () => [b, c].every(({ node }) => node.options.hasHeardOtherProtocol!()));
   const client = await servers.client();
   assert((await client.propose("x", { timeoutMs: 2500 })).outcome !== "chosen");
-  assertEquals([b.node.voter.hasVote, b.node.instanceNumber], [false, 0]);
+  assertEquals([b.node.membership.voter.hasVote, b.node.instanceNumber], [false, 0]);
   const { next } = (await client.status("B"))!.troubles.find(({ code }) => code === "other_protocol")!;
   assertStringIncludes(next!, "upgrade no other node yet: check the state directory of node B");
 

@@ -47,7 +47,7 @@ Deno.test("/changes asks its client if the node is outvoted", async () => {
   using a = setUp();
   const found = await a.poll(() => {
     a.write("new");
-    a.node.stateChecksums.restore({ ...a.node.save(), outvotedAt: 1 });
+    a.node.replication.stateChecksums.restore({ ...a.node.save(), outvotedAt: 1 });
   });
   assertEquals(found, ASKED_AGAIN);
 });

@@ -118,7 +118,7 @@ Deno.test("a local poll on a lagging node times out with 304 instead of an older
   a.cluster.run(3000);
   a.cluster.isolate("A");
   a.poll(a.write("second"));
-  assert(a.cluster.node("A").health.isInTouch);
+  assert(a.cluster.node("A").execution.health.isInTouch);
   await a.pass(LONG_POLL_MS + 1);
   assertEquals(a.ended, [[304, ""]]);
 });

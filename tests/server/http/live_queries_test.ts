@@ -36,7 +36,7 @@ systemTest("live queries", async (t) => {
   const seats = client.connect(Seats);
   const book = (guest: string) => seats.do("book", guest);
   const parked = (name: string) =>
-    until(`node ${name} has a poll`, () => servers.running.get(name)!.node.watchers.size > 0);
+    until(`node ${name} has a poll`, () => servers.running.get(name)!.node.execution.watchers.size > 0);
 
   await t.step("the watchers of one client share a poll, which outlasts any of them", async () => {
     const end = new AbortController();
@@ -44,7 +44,7 @@ systemTest("live queries", async (t) => {
     for (const answers of all) assertEquals((await answers.next()).value, null);
     const [aborted, ...others] = all.map((answers) => answers.next());
     await parked(client.preferredNode);
-    assert(nodes.every(({ watchers }) => watchers.size < 10));
+    assert(nodes.every(({ execution: { watchers } }) => watchers.size < 10));
     end.abort();
     assert((await aborted!).done);
     await book("Ann");
@@ -85,7 +85,7 @@ systemTest("live queries", async (t) => {
     using relayed = await PaxosClient.open({ urls: [cluster.url("")], token: "viewer" });
     const chosen = new LiveNode(routerOf(relayed));
     const [first] = chosen.candidates;
-    const { reads } = servers.running.get(first!)!.node;
+    const { execution: { reads } } = servers.running.get(first!)!.node;
     reads.begin = () => {};
     await chosen.check().finally(() => Reflect.deleteProperty(reads, "begin"));
     assert(chosen.candidates[0] !== first);
@@ -143,7 +143,9 @@ systemTest("live queries", async (t) => {
       await servers.stop(client.preferredNode);
       await book("Gus");
       assertEquals((await next).value, "Gus");
-      for (const node of nodes) node.runtime.queries.live!.subscribe = (_, { wake }) => (wake("no_room"), null);
+      for (const node of nodes) {
+        node.execution.runtime.queries.live!.subscribe = (_, { wake }) => (wake("no_room"), null);
+      }
       await book("Hal");
       assertEquals((await answers.next()).value, "Hal");
       const last = answers.next();

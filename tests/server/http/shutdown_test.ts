@@ -7,7 +7,7 @@ async function pendingWrite<T>({ servers }: HttpCluster, send: () => Promise<T>)
   await send();
   await Promise.all(["B", "C"].map((name) => servers.stop(name)));
   const answer = send();
-  await servers.until("the write is pending", () => servers.running.get("A")!.node.proposals.size > 0);
+  await servers.until("the write is pending", () => servers.running.get("A")!.node.replication.proposals.size > 0);
   return { answer };
 }
 

@@ -199,7 +199,7 @@ Deno.test("the console and explain show a condition, and that the update had no 
   const text = 'db-2 if the value is "db-4" (no effect: the value is "db-1", not "db-4")';
   for (const node of cluster.nodes) {
     assertShows(take(node.name), ['... accept ... "db-2" if the value is "db-4"', `chosen ${instanceNumber} ${text}`]);
-    const decision = node.decisions.recall(instanceNumber)!;
+    const decision = node.replication.decisions.recall(instanceNumber)!;
     const explanation = { decision, members: ["A", "B", "C"], withoutPromises: "" };
     assert(explanationLines(explanation)[0]!.includes(text));
     const { chose, description } = JSON.parse(explanationJson(explanation));

@@ -214,7 +214,7 @@ Deno.test("an idle node logs readiness, unreachable peers, and the loss and retu
   assertEquals(run(), ["peer_unreachable", "peer_unreachable", "quorum_lost"]);
   cluster.heal();
   assertEquals(run(), ["peer_back", "peer_back", "quorum_regained"]);
-  const memory = cluster.node("C").voter.storageId;
+  const memory = cluster.node("C").membership.voter.storageId;
   cluster.request("A", { operation: "remove", requestId: "r", member: "C", memory, timeoutMs: 5000 });
   assertEquals(run(), ["members"]);
 });
@@ -224,7 +224,7 @@ function membersLoggedBy(cluster: VirtualCluster, name: string, listed: string):
   cluster.start(name, { join: true, founders: new Map([...listed].map((name) => [name, name])) });
   const lines: string[] = [];
   const log = new ClusterLog(cluster.node(name), (change, text) => change === "members" && lines.push(text));
-  assert(cluster.runUntil(() => (log.check(), cluster.node(name).voter.hasVote), 30_000));
+  assert(cluster.runUntil(() => (log.check(), cluster.node(name).membership.voter.hasVote), 30_000));
   return lines;
 }
 
@@ -241,7 +241,7 @@ Deno.test("a new node logs no removal of itself or another future member that it
 Deno.test("a new node logs the removal of a former member that its configuration still lists", () => {
   const cluster = new VirtualCluster();
   cluster.run(5000);
-  const memory = cluster.node("C").voter.storageId;
+  const memory = cluster.node("C").membership.voter.storageId;
   cluster.request("A", { operation: "remove", requestId: "r", member: "C", memory, timeoutMs: 5000 });
   cluster.run(5000);
   const removals = membersLoggedBy(cluster, "D", "ABCDE").join("\n").match(/\w+ was removed/g);

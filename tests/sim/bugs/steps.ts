@@ -31,7 +31,7 @@ function holdsAt(name: string, test: (node: ReplicatedValue) => boolean): Condit
 
 export const isAnswered = (client: number): Condition => ({ clients }) => !clients[client]!.busy;
 export const isMaster = (name: string): Condition => holdsAt(name, (node) => node.isMaster);
-export const hasVote = (name: string): Condition => holdsAt(name, ({ voter }) => voter.hasVote);
+export const hasVote = (name: string): Condition => holdsAt(name, ({ membership: { voter } }) => voter.hasVote);
 export const hasPrepared = (name: string): Condition =>
   holdsAt(name, ({ paxos }) => paxos.proposer.proposalId !== null);
 export const hasPromised = (name: string, proposer: string): Condition =>
@@ -43,7 +43,7 @@ export const knowsMaster = (name: string, master: string): Condition =>
 export const hasValue = (name: string, value: string): Condition =>
   holdsAt(name, ({ state }) => state.read("") === value);
 export const hasStaged = (name: string, key: string, value: string): Condition =>
-  holdsAt(name, ({ transfer }) => transfer.stage?.contents?.rows.get(key)?.[1] === value);
+  holdsAt(name, ({ replication: { transfer } }) => transfer.stage?.contents?.rows.get(key)?.[1] === value);
 
 /** Whether the node has learned an instance that the other has not. */
 export const isAhead = (name: string, other: string): Condition => (world) =>

@@ -16,7 +16,7 @@ class RecordingNode extends PlainNode {
   override learn(entry: Entry): void {
     const { instanceNumber } = this;
     super.learn(entry);
-    const record = this.decisions.recall(instanceNumber);
+    const record = this.replication.decisions.recall(instanceNumber);
     if (record !== null) recorded.set(instanceNumber, [...recorded.get(instanceNumber) ?? [], record]);
   }
 }

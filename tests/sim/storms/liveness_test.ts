@@ -109,7 +109,7 @@ Deno.test("a node is not expected to join if it reaches only a member that is in
   const membersAt = (name: string) => world.hosts.get(name)!.node!.state.members.names.join("");
   assertEquals([membersAt("D"), membersAt("E")], ["ABC", "ABCE"]);
   const { joins, node } = world.hosts.get("D")!;
-  assert(joins && node!.instanceNumber > 0 && !node!.voter.wasMember && isConnected(world, "D", "E"));
+  assert(joins && node!.instanceNumber > 0 && !node!.membership.voter.wasMember && isConnected(world, "D", "E"));
 });
 
 longTest("working off a storm's queued writes does not count as a livelock", () => {

@@ -102,7 +102,7 @@ export class ClubChecker implements Checker {
     this.#heardServingPeer = Boolean(node && hearsServingPeer(node));
     if (!node) return null;
     const hasMisfit = node.state.store.rows.get(`_machine/members/${FOUNDER}`) !== undefined;
-    const hearsAll = node.peers.every((peer) => node.heartbeats.of(peer) !== null);
+    const hearsAll = node.peers.every((peer) => node.membership.heartbeats.of(peer) !== null);
     this.#mayServe ||= node.hasVote && (!hasMisfit || (hearsAll && !this.#heardServingPeer));
     if (this.#mayServe || !hadServingPeer || !this.#heardServingPeer) return null;
     this.seen.add("an unfit file beside a serving peer");
@@ -111,7 +111,7 @@ export class ClubChecker implements Checker {
   }
 }
 
-function hearsServingPeer({ peers, heartbeats, state }: ReplicatedValue): boolean {
+function hearsServingPeer({ peers, state, membership: { heartbeats } }: ReplicatedValue): boolean {
   const builds = peers.flatMap((peer) => heartbeats.of(peer)?.build ?? []);
   const dataVersion = state.dataVersion?.version;
   return builds.some(({ version, isOnTrial, hasMistake }) => version === dataVersion && !isOnTrial && !hasMistake);

@@ -12,7 +12,7 @@ function estimating(roundTripMs: number): Subject {
   class FixedEstimateNode extends FollowingNode {
     constructor(options: NodeOptions) {
       super(options);
-      Object.defineProperty(this.heartbeats.roundTrips, "quorumMs", { value: roundTripMs });
+      Object.defineProperty(this.membership.heartbeats.roundTrips, "quorumMs", { value: roundTripMs });
     }
   }
   return { nodeClass: FixedEstimateNode };
@@ -46,13 +46,13 @@ Deno.test("the drill of a leader's crash blames no node for an estimate that a s
 Deno.test("the cap equals the longest timeout that round-trip samples cause in a correct node", () => {
   const { hosts } = new Replay({ ...CALM, shortcuts: [] }, {}).world;
   const node = hosts.get("A")!.node!;
-  const hello = hosts.get("B")!.node!.heartbeats.helloTo("A");
+  const hello = hosts.get("B")!.node!.membership.heartbeats.helloTo("A");
   let longestMs = 0;
   let roundTripMs = 0;
   for (let sampleMs = 0; sampleMs <= 10 * MAX_TIMEOUT_MS; sampleMs++) {
-    node.heartbeats.roundTrips.hear("B", { ...hello, echoMs: node.env.now() - sampleMs });
+    node.membership.heartbeats.roundTrips.hear("B", { ...hello, echoMs: node.env.now() - sampleMs });
     longestMs = Math.max(longestMs, node.resendMs);
-    roundTripMs = Math.max(roundTripMs, node.heartbeats.roundTrips.quorumMs);
+    roundTripMs = Math.max(roundTripMs, node.membership.heartbeats.roundTrips.quorumMs);
   }
   assertEquals([longestMs, roundTripMs], [MAX_TIMEOUT_MS, MAX_ROUND_TRIP_MS]);
 });

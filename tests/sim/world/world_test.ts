@@ -104,7 +104,7 @@ Deno.test("a node that lost its disk has no vote until its new storage ID is adm
   world.step({ kind: "wipe", node: "A" });
   world.step({ kind: "restart", node: "A" });
   const { node } = world.hosts.get("A")!;
-  assertEquals([node!.instanceNumber, node!.voter.hasVote], [1, false]);
+  assertEquals([node!.instanceNumber, node!.membership.voter.hasVote], [1, false]);
   deliver(world, "C", "B", "position_request");
   deliver(world, "B", "C", "position");
   world.step({ kind: "timer", node: "A", name: "join" });
@@ -112,7 +112,7 @@ Deno.test("a node that lost its disk has no vote until its new storage ID is adm
   deliver(world, "B", "C", "promise");
   deliver(world, "C", "B", "accept");
   deliver(world, "B", "C", "accepted");
-  assertEquals(world.hosts.get("C")!.node!.state.members.find("A")?.memory, node!.voter.storageId);
+  assertEquals(world.hosts.get("C")!.node!.state.members.find("A")?.memory, node!.membership.voter.storageId);
 });
 
 Deno.test("a removed member exits once the others know, and returns only through a join", () => {

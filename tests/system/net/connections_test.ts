@@ -42,7 +42,7 @@ systemTest(
     await using servers = new Servers();
     const { node } = await servers.start("A");
     await servers.start("B");
-    await servers.until("A has a vote", () => node.voter.hasVote);
+    await servers.until("A has a vote", () => node.membership.voter.hasVote);
     const { port } = servers.nodes.A!;
     const answers = await exchange(port, [get.slice(0, 30), get.slice(30) + get], 2);
     assertEquals(answers.map((answer) => JSON.parse(answer).responses[0].result), ["value", "value"]);

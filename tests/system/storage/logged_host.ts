@@ -24,7 +24,8 @@ export class LoggedHost {
   readonly state = new ChainState(new Members([["A", "A"]]));
   readonly sizes: Draft<Sizes> = { ...DEFAULT_SIZES, segment: 350, tail: 1400, kept: 1000 };
   readonly transfer: { stage: Stage | null } = { stage: null };
-  readonly voter = { storageId: BASE.memory };
+  readonly replication = { transfer: this.transfer };
+  readonly membership = { voter: { storageId: BASE.memory } };
   readonly saver: StateSaver;
   readonly store: StateStore;
   instanceNumber = BASE.instanceNumber;

@@ -50,7 +50,7 @@ Deno.test("a state machine is recovered, and empty nodes join it", () => {
   recover(cluster, "A");
   for (const name of "BC") cluster.wipe(name);
   for (const name of "BC") cluster.start(name, { join: true });
-  assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.hasVote), 10_000));
+  assert(cluster.runUntil(() => cluster.nodes.every(({ membership: { voter } }) => voter.hasVote), 10_000));
   cluster.crash("A");
   assertEquals(read(cluster, "B", SUM_KEY), "5");
   assert(cluster.node("B").instanceNumber > old.instanceNumber + 1_000_000);

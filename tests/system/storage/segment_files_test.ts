@@ -130,7 +130,7 @@ Deno.test("segments with other keys than the digest are refused", async () => {
 Deno.test("a removed member that joins again deletes its segments, and those of a moved state file stay", async () => {
   const members = { members: [], removed: [] };
   const removed = await edited((state) => ({ ...state, snapshot: { ...state.snapshot, members } }));
-  removed.voter.storageId = "a1";
+  removed.membership.voter.storageId = "a1";
   assertEquals([removed.load(true), segmentsOf(removed.disk), removed.saver.notices()], [null, [], []]);
 
   const { disk } = await running();
@@ -138,7 +138,7 @@ Deno.test("a removed member that joins again deletes its segments, and those of 
   disk.renameSync(PATH, `${PATH}.damaged`);
   disk.mkdirSync("state/A.B.b0.log");
   const host = new LoggedHost(disk);
-  host.voter.storageId = "a1";
+  host.membership.voter.storageId = "a1";
   assertEquals(host.load(), null);
   await host.commit();
   assertEquals(segmentsOf(disk), before);

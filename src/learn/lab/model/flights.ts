@@ -83,7 +83,7 @@ export class Flights {
     if (message?.type === "accept") return topic !== null && !isLease;
     if (message?.type !== "sync" || message.decidedId) return drink !== null;
     const [sender, receiver] = [from, to].map((name) => this.world.hosts.get(name)?.node);
-    return (sender?.voter.hasVote ?? false) && sender!.instanceNumber < (receiver?.instanceNumber ?? 0);
+    return (sender?.membership.voter.hasVote ?? false) && sender!.instanceNumber < (receiver?.instanceNumber ?? 0);
   }
 
   #valueBefore(name: string, instanceNumber: number): string | null {

@@ -62,7 +62,7 @@ export function viewOf(host: Host, timers: ReadonlyMap<string, unknown>, off: st
     reached: state?.instanceNumber ?? null,
     known: [],
     state,
-    hasVote: node?.voter.hasVote ?? false,
+    hasVote: node?.membership.voter.hasVote ?? false,
   };
 }
 

@@ -11,7 +11,6 @@ import {
   SingleRoundTrip,
   Synchronization,
 } from "../../../mod.ts";
-import type { Chain } from "../../../node/chain.ts";
 import type { AcceptorState } from "../../../paxos/instance/acceptor.ts";
 import type { PaxosInstance } from "../../../paxos/instance/instance.ts";
 import type { Entry } from "../../../store/entry.ts";
@@ -163,7 +162,7 @@ function compose(strategies: readonly Strategy[]): NodeClass {
  * explains.
  */
 function withoutQuorumCheck(Base: NodeClass): NodeClass {
-  return withParts(Base as Constructor<Chain>, { QuorumCheck: DisabledQuorumCheck }) as NodeClass;
+  return withParts(Base as Constructor<ReplicatedValue>, { QuorumCheck: DisabledQuorumCheck }) as NodeClass;
 }
 
 class DisabledQuorumCheck extends QuorumCheck {

@@ -35,7 +35,7 @@ export class EntryOrder {
 
   /** Call this after each entry, whoever has proposed it. */
   applied(results: readonly UpdateResult[]): void {
-    const { proposals, sizes } = this.node;
+    const { sizes, replication: { proposals } } = this.node;
     if (results.length === 0) return;
     const calls = results.filter(({ update }) => isCommand(update));
     this.#writesGoFirst = calls.length > 0;

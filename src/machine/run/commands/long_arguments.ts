@@ -1,7 +1,7 @@
 // Replicas apply only the output of a command, so an entry can do without its argument.
 import type { Output, Update } from "../../../store/entry.ts";
 import type { CommandRun } from "../../../protocol/messages.ts";
-import type { NodeView } from "../../../node/node_view.ts";
+import type { Context } from "../../../node/context.ts";
 import { SMALL_BYTES } from "../../../node/replication/links.ts";
 import { excerptOf } from "../../../store/limits.ts";
 import { callOf, isCommand } from "../call.ts";
@@ -12,13 +12,13 @@ export function withoutLongArgument(update: Update, output: Output): readonly [U
 }
 
 /** Returns whether the argument may be truncated. Timers and built-in commands stay whole: replicas read their text. */
-export function mayCut({ state: { runner } }: NodeView, update: Update): boolean {
+export function mayCut({ state: { runner } }: Context, update: Update): boolean {
   return runner.program?.cutsLongArguments === true && isCommand(update) &&
     (update.value?.length ?? 0) > SMALL_BYTES && update.timer === undefined && !looksBuiltIn(callOf(update));
 }
 
 /** Returns copies with truncated arguments. `run` is not changed, because a slow command may have to run again. */
-export function cutLongArguments(node: NodeView, run: CommandRun): Pick<CommandRun, "updates" | "outputs"> {
+export function cutLongArguments(node: Context, run: CommandRun): Pick<CommandRun, "updates" | "outputs"> {
   const updates = [...run.updates];
   const outputs = [...run.outputs];
   run.outputs.forEach((output, at) => {

@@ -94,7 +94,7 @@ export class Reservation {
 
   /** Call this after each entry. A reservation lasts until the next entry with a command. */
   applied({ updates, outputs, reservedBy }: Entry): void {
-    const { env, name, out, proposals, state: { runner } } = this.node;
+    const { env, name, out, state: { runner }, replication: { proposals } } = this.node;
     if (reservedBy === undefined && !outputs?.some((output) => output !== null)) return;
     this.end();
     this.#isOwn = reservedBy === name;
@@ -116,7 +116,7 @@ export class Reservation {
   #pauseAfter(last: Update, tookMs: number): void {
     if (tookMs < SLOW_MS || tookMs < SLOW_MS + this.node.resendMs) return;
     const name = nameHashOf(callOf(last));
-    this.node.proposals.holds = (next) =>
+    this.node.replication.proposals.holds = (next) =>
       isCommand(next) && next.token === last.token && nameHashOf(callOf(next)) === name;
     this.node.out.setTimer("reservation", PAUSE_SHARE * Math.min(tookMs, MAX_COMMAND_WAIT_MS));
   }
@@ -126,7 +126,7 @@ export class Reservation {
    * would otherwise tell it that it has missed the entry that ends the reservation.
    */
   check(): void {
-    const { instanceNumber, out, peers, proposals } = this.node;
+    const { instanceNumber, out, peers, replication: { proposals } } = this.node;
     if (proposals.holds !== isCommand) return;
     if (proposals.size > 0) { for (const peer of peers) out.send(peer, { type: "sync", instanceNumber }); }
     out.setTimer("reservation check", CHECK_INTERVAL_MS);
@@ -155,8 +155,8 @@ export class Reservation {
 
   /** Stops holding commands back. Call this when a peer reports a run. */
   end(): void {
-    if (this.node.proposals.holds === null) return;
-    this.node.proposals.holds = null;
+    if (this.node.replication.proposals.holds === null) return;
+    this.node.replication.proposals.holds = null;
     this.node.offerSoon();
   }
 }

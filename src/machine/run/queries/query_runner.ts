@@ -106,7 +106,7 @@ export class QueryRunner {
 
   /** Returns the runs of the first queries, as many as fit in the slice. */
   #run(jobs: readonly QueryJob[]): QueryRun[] {
-    const { node: { instanceNumber, state, time: { forQuery } }, scheduler } = this;
+    const { node: { instanceNumber, state, replication: { time: { forQuery } } }, scheduler } = this;
     const ranAt = [instanceNumber, Math.floor(forQuery)] as const;
     const calls = jobs.map(({ call }) => call);
     const refusals = calls.map((call) => this.screen?.(call));
@@ -128,7 +128,7 @@ export class QueryRunner {
   runNow(text: string): BatchRun | null {
     const parsed = new ParsedAnswer(text);
     const { call } = parsed;
-    const { node: { env, instanceNumber, state, time }, scheduler: { counts } } = this;
+    const { node: { env, instanceNumber, state, replication: { time } }, scheduler: { counts } } = this;
     if (this.screen?.(call) || this.timeLimit.knownRefusal(call)) return null;
     const startMs = env.now();
     // Estimating the cluster's time takes as long as a small query.

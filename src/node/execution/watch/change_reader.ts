@@ -4,7 +4,7 @@ import { DEFAULT_SIZES } from "../../sizes.ts";
 import { historyWeightOf } from "../../../store/limits.ts";
 import { changeBytes, type InstanceChanges, isKeyChange, isSkip, type KeyChange } from "../../../store/rows/changes.ts";
 import { instanceOf, revisionAt, revisionOf } from "../../../store/steps.ts";
-import type { ChainView } from "../chain_view.ts";
+import type { ServingNode } from "../serving_node.ts";
 import { matches, type Target } from "./subscriptions.ts";
 
 /**
@@ -29,7 +29,7 @@ export function instanceAbove(revision: number): number {
  * @internal
  */
 export class ChangeReader {
-  constructor(protected readonly node: ChainView) {}
+  constructor(protected readonly node: ServingNode) {}
 
   /** The last revision whose changes this node has applied. */
   get revision(): number {
@@ -81,7 +81,7 @@ export class ChangeReader {
 
   /** `records` are complete up to the revision `last`. */
   #collect(target: Target, after: number, records: Records, last: number): ChangesResult | GapResult {
-    const budget = this.node.budget.current();
+    const budget = this.node.execution.budget.current();
     const changes: KeyChange[] = [];
     let bytes = 0;
     let scanned = 0;

@@ -5,7 +5,7 @@ import { type InstanceChanges, isKeyChange, isSkip, weightOf } from "../../../st
 import { History } from "../../../store/rows/history.ts";
 import { MIN_HISTORY_BYTES } from "../../../store/limits.ts";
 import { revisionOf } from "../../../store/steps.ts";
-import type { ChainView } from "../chain_view.ts";
+import type { ServingNode } from "../serving_node.ts";
 import { MAX_SCANNED } from "./change_reader.ts";
 import { matches, type Target } from "./subscriptions.ts";
 import { watchedTextOf } from "../../../store/rows/row.ts";
@@ -36,7 +36,7 @@ export class RecentWrites {
    */
   #spans: Span[] = [];
 
-  constructor(private readonly node: ChainView) {}
+  constructor(private readonly node: ServingNode) {}
 
   /** Records the instance that the node has just applied. */
   applied(): void {

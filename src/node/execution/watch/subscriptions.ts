@@ -1,5 +1,5 @@
 import { type InstanceChanges, isKeyChange, type KeyChange } from "../../../store/rows/changes.ts";
-import type { ChainView } from "../chain_view.ts";
+import type { ServingNode } from "../serving_node.ts";
 
 /** A key, or with `prefix` all keys that begin with it. */
 export interface Target {
@@ -67,7 +67,7 @@ export class Subscriptions<Result> {
   #oldest = Infinity;
   #nextProgressAtMs = -Infinity;
 
-  constructor(private readonly node: Pick<ChainView, "env" | "instanceNumber">) {}
+  constructor(private readonly node: Pick<ServingNode, "env" | "instanceNumber">) {}
 
   get isEmpty(): boolean {
     return this.#size === 0;

@@ -36,6 +36,16 @@ export class Donor {
     return this.#isLastSlice(slice, null) ? slice : undefined;
   }
 
+  /** Sends a snapshot. It has no more keys than the slice does. */
+  sendSnapshot(to: string, answers: string | null, slice: Slice | undefined = this.sliceFor(to)): void {
+    const { instanceNumber, hasVote, out, state } = this.node;
+    const snapshot = state.head();
+    const lease = this.node.leaseView();
+    const hasExpired = lease === "none" && snapshot.leaseWindowMs !== undefined;
+    const optional = { ...(hasExpired && { hasVote }), ...(slice && { slice }) };
+    out.send(to, { type: "snapshot", instanceNumber, snapshot, lease, answers, ...optional });
+  }
+
   /** Answers a request for the next slice. The last one comes with a snapshot. */
   receiveFetch(from: string, { of, since, cursor, answers }: FetchMessage): void {
     const { node, node: { instanceNumber, state: { clusterId, contents } } } = this;
@@ -43,7 +53,7 @@ export class Donor {
     if (of !== clusterId || (since ?? 0) > instanceNumber) return;
     const [slice, weight] = this.cut(contents, since ?? -1, cursor);
     // A full session table and a full slice do not fit in one message.
-    if (weight <= node.sizes.slice && this.#isLastSlice(slice, cursor)) node.sendHead(from, answers, slice);
+    if (weight <= node.sizes.slice && this.#isLastSlice(slice, cursor)) this.sendSnapshot(from, answers, slice);
     else node.out.send(from, { type: "slice", instanceNumber, slice, size: contents.digest });
   }
 

@@ -1,5 +1,5 @@
 import type { PaxosMessage } from "../../../paxos/instance/messages.ts";
-import type { Chain } from "../../chain.ts";
+import type { ReplicatedValue } from "../../replicated_value.ts";
 import type { Outbox, TimerName } from "../../outbox.ts";
 import type { Entry } from "../../../store/entry.ts";
 import type { SnapshotMessage } from "../../../protocol/messages.ts";
@@ -20,7 +20,7 @@ export interface Followed {
  * So `--master` can be switched on and off one node at a time: a lease binds all nodes, whatever they were started
  * with.
  */
-export function Following<B extends Constructor<Chain>>(Base: B): B & Constructor<Followed> {
+export function Following<B extends Constructor<ReplicatedValue>>(Base: B): B & Constructor<Followed> {
   return class Following extends LeaseTracking(Base) implements Followed {
     declare readonly out: Outbox<TimerName>;
 
@@ -48,7 +48,7 @@ export function Following<B extends Constructor<Chain>>(Base: B): B & Constructo
       if (name === "lease") this.#follow();
     }
 
-    override leaseStatus(): ReturnType<Chain["leaseStatus"]> {
+    override leaseStatus(): ReturnType<ReplicatedValue["leaseStatus"]> {
       const { otherMaster: master } = this;
       const leaseRemainingMs = master === null ? null : this.lease.remainingMs(this.env.now());
       return { ...super.leaseStatus(), master, leaseRemainingMs };
@@ -58,7 +58,7 @@ export function Following<B extends Constructor<Chain>>(Base: B): B & Constructo
     #follow(): void {
       const nowMs = this.env.now();
       const nextMs = this.lease.nextChangeMs(nowMs);
-      this.clients.redirectAll();
+      this.execution.redirectAll();
       // Add a millisecond, so that a timer that fires slightly early still sees the deadline as passed.
       if (nextMs !== null) this.out.setTimer("lease", nextMs - nowMs + 1);
     }

@@ -1,5 +1,5 @@
 import type { AcceptMessage } from "../../../paxos/instance/messages.ts";
-import type { Chain } from "../../chain.ts";
+import type { ReplicatedValue } from "../../replicated_value.ts";
 import type { TimerName } from "../../outbox.ts";
 import type { Entry, Holder } from "../../../store/entry.ts";
 import type { PeerMessage } from "../../../protocol/messages.ts";
@@ -28,7 +28,7 @@ interface Ticket {
  * precedes the proposal, so the lease still expires on the master first. A successor that does not recognize the ticket
  * must acquire a lease of its own.
  */
-export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base: B): B {
+export function LeadershipTransfer<B extends Constructor<ReplicatedValue & Leasing>>(Base: B): B {
   return class LeadershipTransfer extends Base {
     #ticket: Ticket | null = null;
     /** The last instance in which this node has seen its ticket. */
@@ -41,7 +41,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
 
     override timerFired(name: TimerName): void {
       super.timerFired(name);
-      const { heartbeats, heartbeats: { saveTimes }, runtime: { routing } } = this;
+      const { membership: { heartbeats, heartbeats: { saveTimes } }, execution: { runtime: { routing } } } = this;
       if (name === LEAVE) this.#leavesUntilMs = this.env.now() + this.lease.windowMs;
       if (name === "sync") this.#yieldToBetter();
       const leaves = name === LEAVE || (name === "sync" && saveTimes.isSlow(this.name));
@@ -52,7 +52,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
     }
 
     #yieldToBetter(): void {
-      const { env, instanceNumber, runtime: { routing } } = this;
+      const { env, instanceNumber, execution: { runtime: { routing } } } = this;
       if (!routing.isMixed || !this.isMaster || env.now() - this.#yielded.atMs < this.resendMs) return;
       const better = this.peers.filter((peer) => routing.compareAsMaster(peer) > 0);
       if (better.length > 0) this.#yielded = { atMs: env.now(), instanceNumber };
@@ -61,8 +61,8 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
 
     override receive(from: string, message: PeerMessage): void {
       if (message.type === "ticket_request") {
-        if (this.env.now() < this.#leavesUntilMs && this.runtime.routing.isMixed) return;
-        return this.out.send(from, { type: "position", ...this.polls.position, ticket: this.drawTicket() });
+        if (this.env.now() < this.#leavesUntilMs && this.execution.runtime.routing.isMixed) return;
+        return this.out.send(from, { type: "position", ...this.membership.polls.position, ticket: this.drawTicket() });
       }
       super.receive(from, message);
       if (message.type === "position" && message.ticket !== undefined) {
@@ -95,7 +95,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
       const succeeds = this.#succeedsAt === this.instanceNumber;
       const isHandedOver = this.#successor !== null && entry.lease?.memory === this.#successor.memory;
       // A renewal that was already under way must not end the transfer.
-      const isRenewal = this.isMaster && entry.lease?.memory === this.voter.storageId;
+      const isRenewal = this.isMaster && entry.lease?.memory === this.membership.voter.storageId;
       super.learn(entry);
       this.#yieldToBetter();
       if (entry.lease === undefined || isRenewal) return;
@@ -122,7 +122,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
 
     #useTicket({ instanceNumber, value }: { instanceNumber: number; value: Entry }, number: number): void {
       const ticket = this.#ticket;
-      const isOwn = value.lease?.memory === this.voter.storageId && instanceNumber === this.instanceNumber;
+      const isOwn = value.lease?.memory === this.membership.voter.storageId && instanceNumber === this.instanceNumber;
       // The issue time is unreliable if the host has been suspended since.
       if (!isOwn || ticket?.number !== number || Math.abs(this.#aheadMs - ticket.aheadMs) >= 1) return;
       this.lease.originate(instanceNumber, ticket.atMs);

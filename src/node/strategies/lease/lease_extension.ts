@@ -10,7 +10,7 @@
 //
 // - The master counts the extension from its first request, and each voter from its answer, so the master's ends first.
 // - A confirmation counts only for its own poll and instance, and only while this node is still master.
-import type { Chain } from "../../chain.ts";
+import type { ReplicatedValue } from "../../replicated_value.ts";
 import type { Outbox, TimerName } from "../../outbox.ts";
 import type { ChainMessage, PositionMessage } from "../../../protocol/messages.ts";
 import type { Entry } from "../../../store/entry.ts";
@@ -28,7 +28,7 @@ const MAX_IDLE_MS = 60_000;
  *
  * A quorum is not enough. That wait ends when any member reports that the lease is over, so every member must confirm.
  */
-export function LeaseExtension<B extends Constructor<Chain & { readonly lease: Lease }>>(Base: B): B {
+export function LeaseExtension<B extends Constructor<ReplicatedValue & { readonly lease: Lease }>>(Base: B): B {
   return class LeaseExtension extends Base {
     declare readonly out: Outbox<TimerName>;
     /** The instance after the last entry with nothing but a renewal; -1 once a poll has failed. */
@@ -75,7 +75,7 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
     }
 
     #isOnlyRenewal(entry: Entry | null): boolean {
-      return entry?.lease?.memory === this.voter.storageId && entry.lease.windowMs === this.lease.windowMs &&
+      return entry?.lease?.memory === this.membership.voter.storageId && entry.lease.windowMs === this.lease.windowMs &&
         Object.keys(entry).length === 1;
     }
 
@@ -88,7 +88,8 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       if (this.#poll !== null) return;
       const { lease, voters } = this;
       const timeoutMs = TIMEOUT_SHARE * lease.windowMs;
-      const isHopeless = this.roundTripMs > timeoutMs || this.peers.some((name) => this.heartbeats.of(name) === null);
+      const isHopeless = this.roundTripMs > timeoutMs ||
+        this.peers.some((name) => this.membership.heartbeats.of(name) === null);
       if (isHopeless || this.env.now() - this.#idleSinceMs > MAX_IDLE_MS) return super.offer();
       const gainMs = this.env.now() + lease.masterWindowMs - lease.save().masterUntilMs;
       this.#polls++;
@@ -112,7 +113,7 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       this.out.setTimer("extension", TIMEOUT_SHARE * this.lease.windowMs);
     }
 
-    positionHeard(from: string, message: PositionMessage): void {
+    override positionHeard(from: string, message: PositionMessage): void {
       if (message.extended === this.#polls) this.#unconfirmed.delete(from);
       const poll = this.#poll;
       // Late confirmations count too: in a latency spike, they arrive before the votes for the renewal that followed.

@@ -1,10 +1,12 @@
-import type { Chain } from "../../chain.ts";
+import type { ReplicatedValue } from "../../replicated_value.ts";
 import type { ExtensionRequestMessage, SnapshotMessage } from "../../../protocol/messages.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import { Lease } from "./lease.ts";
 
 /** The part that `Following` and `MasterLease` share: a `Lease` that restricts voting and is updated from snapshots. */
-export function LeaseTracking<B extends Constructor<Chain>>(Base: B): B & Constructor<{ readonly lease: Lease }> {
+export function LeaseTracking<B extends Constructor<ReplicatedValue>>(
+  Base: B,
+): B & Constructor<{ readonly lease: Lease }> {
   return class LeaseTracking extends Base {
     /** The last extension that this node has confirmed. */
     #confirmed = "";
@@ -20,9 +22,9 @@ export function LeaseTracking<B extends Constructor<Chain>>(Base: B): B & Constr
     }
 
     /** Confirms a `LeaseExtension`. The answer to a probe refuses it. */
-    confirmExtension(from: string, { idleAt, number }: ExtensionRequestMessage): boolean {
+    override confirmExtension(from: string, { idleAt, number }: ExtensionRequestMessage): boolean {
       if (idleAt !== this.instanceNumber) return false;
-      const { lease, out, polls: { position } } = this;
+      const { lease, out, membership: { polls: { position } } } = this;
       const holder = lease.holder(this.env.now());
       if (position.hasAccepted || holder?.node !== from || holder.windowMs === undefined) return false;
       out.send(from, { type: "position", ...position, extended: number });

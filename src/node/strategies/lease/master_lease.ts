@@ -29,7 +29,7 @@ import { sameProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { Entry, Holder } from "../../../store/entry.ts";
 import type { SnapshotMessage } from "../../../protocol/messages.ts";
 import type { LeaseEvent } from "../../ports.ts";
-import type { Chain } from "../../chain.ts";
+import type { ReplicatedValue } from "../../replicated_value.ts";
 import type { Outbox, TimerName } from "../../outbox.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import { DistinguishedLearner } from "../distinguished_learner.ts";
@@ -69,7 +69,7 @@ const CLOCK_TOLERANCE_MS = 1;
  * propose one for itself. The chain is safe even if clocks are wrong. Only reads and the question who is master need
  * clocks that are accurate to 2.5 %.
  */
-export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Constructor<Leasing> {
+export function MasterLease<B extends Constructor<ReplicatedValue>>(Base: B): B & Constructor<Leasing> {
   const Tracking = LeaseExtension(LeaseTracking(DistinguishedLearner(SingleRoundTrip(Base))));
   return class MasterLease extends GroupCommit(Tracking, ({ lease, env }) => lease.isRenewalDue(env.now()))
     implements Leasing {
@@ -85,7 +85,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     /** A master that admits its own replacement learns of it first, and steps down immediately. */
     override get isMaster(): boolean {
       this.#detectSuspend();
-      return this.voter.hasVote && this.lease.isMaster(this.env.now());
+      return this.membership.voter.hasVote && this.lease.isMaster(this.env.now());
     }
 
     /** Ages the lease after a suspend. A forward clock step looks the same, and costs at most one lease. */
@@ -112,16 +112,16 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     override nextEntry(): Entry | null {
       const entry = super.nextEntry();
       // Piggyback the renewal on an update slightly early, because an instance of its own would delay the next update.
-      const earlyMs = entry === null ? 0 : EARLY_RENEWAL_ROUND_TRIPS * this.heartbeats.roundTrips.quorumMs;
+      const earlyMs = entry === null ? 0 : EARLY_RENEWAL_ROUND_TRIPS * this.membership.heartbeats.roundTrips.quorumMs;
       if (this.isMaster && !this.lease.isRenewalDue(this.env.now() + earlyMs)) return entry;
       const { updates, ...rest } = entry ?? {};
-      const lease = { node: this.name, memory: this.voter.storageId, windowMs: this.lease.windowMs };
+      const lease = { node: this.name, memory: this.membership.voter.storageId, windowMs: this.lease.windowMs };
       return { ...rest, lease, ...(this.isMaster && updates && { updates }) };
     }
 
     override acceptLeaves(message: AcceptMessage<Entry>): void {
       super.acceptLeaves(message);
-      const isOwn = message.value.lease?.memory === this.voter.storageId;
+      const isOwn = message.value.lease?.memory === this.membership.voter.storageId;
       this.#detectSuspend();
       if (isOwn && this.paxos.proposer.free) this.lease.originate(this.instanceNumber, this.env.now());
     }
@@ -141,7 +141,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       this.tendLease();
       // A candidate that had to finish another proposal tries again at once. If it adopted an old lease for itself, it
       // is not master, but the others vote only for it. So nobody else can resolve this.
-      const isHolder = this.lease.holder(nowMs)?.memory === this.voter.storageId;
+      const isHolder = this.lease.holder(nowMs)?.memory === this.membership.voter.storageId;
       if ((hasDriven || isHolder) && !this.isMaster) this.decisionWanted();
     }
 
@@ -168,7 +168,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       this.tendLease();
     }
 
-    override leaseStatus(): ReturnType<Chain["leaseStatus"]> {
+    override leaseStatus(): ReturnType<ReplicatedValue["leaseStatus"]> {
       const nowMs = this.env.now();
       const master = this.isMaster ? this.name : this.otherMaster;
       const leaseRemainingMs = master === null ? null : this.lease.remainingMs(nowMs);
@@ -199,7 +199,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       }
       this.#lastHolder = holder;
       if (isMaster && this.lease.isRenewalDue(nowMs)) this.offerSoon();
-      this.clients.redirectAll();
+      this.execution.redirectAll();
       this.#setCandidate(!isMaster && this.mayVoteFor(this.name));
       const nextMs = this.lease.nextChangeMs(nowMs);
       if (nextMs === null || nextMs === this.#timerAtMs) return;
@@ -228,7 +228,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       if (!this.#isCandidate) return;
       const delayMs = Math.max(
         Math.min(this.lease.windowMs * CANDIDACY_SHARE, MAX_CANDIDACY_MS),
-        CANDIDACY_ROUND_TRIPS * this.heartbeats.roundTrips.quorumMs,
+        CANDIDACY_ROUND_TRIPS * this.membership.heartbeats.roundTrips.quorumMs,
       );
       this.out.setTimer("election", delayMs * (1 + this.env.random()));
     }

@@ -1,4 +1,4 @@
-import type { Chain } from "../../chain.ts";
+import type { ReplicatedValue } from "../../replicated_value.ts";
 import { SLOW_LINK_MS } from "../../membership/round_trips.ts";
 
 /** Load begins with this many rounds, each within the shortest retransmission timeout of the last. */
@@ -9,7 +9,7 @@ export class LoadDetector {
   #rounds = 0;
   #untilMs = -Infinity;
 
-  constructor(private readonly node: Pick<Chain, "env" | "heartbeats" | "settings" | "state">) {}
+  constructor(private readonly node: Pick<ReplicatedValue, "env" | "membership" | "settings" | "state">) {}
 
   countRound(): void {
     const nowMs = this.node.env.now();
@@ -20,6 +20,6 @@ export class LoadDetector {
   get isUnderLoad(): boolean {
     const { node } = this;
     return this.#rounds >= LOAD_ROUNDS && node.env.now() < this.#untilMs &&
-      node.heartbeats.roundTrips.quorumMs < SLOW_LINK_MS;
+      node.membership.heartbeats.roundTrips.quorumMs < SLOW_LINK_MS;
   }
 }

@@ -1,4 +1,4 @@
-import type { Chain } from "../../chain.ts";
+import type { ReplicatedValue } from "../../replicated_value.ts";
 import type { Effect, Input } from "../../ports.ts";
 import type { PaxosMessage } from "../../../paxos/instance/messages.ts";
 import type { ChainMessage } from "../../../protocol/messages.ts";
@@ -17,7 +17,7 @@ const AFTER_GAP_MS = 10_000;
 /**
  * The follower's half of `Thrifty`. Its votes tell the leader whether it may lag, which it may while it has no clients.
  */
-export function SpareFollower<B extends Constructor<Chain>>(Base: B): B {
+export function SpareFollower<B extends Constructor<ReplicatedValue>>(Base: B): B {
   return class SpareFollower extends Base {
     readonly #load = new LoadDetector(this);
     #mayLagFromMs = -Infinity;
@@ -40,7 +40,7 @@ export function SpareFollower<B extends Constructor<Chain>>(Base: B): B {
     override isCurrent(from: string, message: ChainMessage): boolean {
       if (message.skipsPrepare && from !== this.name) {
         this.#load.countRound();
-        if (this.clients.isWatched) this.#keepUpFor(AFTER_CLIENT_MS);
+        if (this.execution.watchers.isWatched) this.#keepUpFor(AFTER_CLIENT_MS);
       }
       if (this.#mayLag && message.instanceNumber > this.instanceNumber) {
         if (message.type === "accept") this.#keepUpFor(AFTER_GAP_MS);

@@ -20,7 +20,7 @@
 // - The messages to one peer keep their order. Only polls that have ended are dropped.
 // - The timer runs whenever something is held, so a failure in the quorum only delays a decision.
 // - A retransmitted accept is never held, nor is one with a lease or a membership change.
-import type { Chain } from "../../chain.ts";
+import type { ReplicatedValue } from "../../replicated_value.ts";
 import type { TimerName } from "../../outbox.ts";
 import type { Effect, Input } from "../../ports.ts";
 import type { PeerMessage } from "../../../protocol/messages.ts";
@@ -83,7 +83,7 @@ class HeldRequests {
  *
  * Source: Moraru, Andersen and Kaminsky, *There Is More Consensus in Egalitarian Parliaments*, SOSP 2013.
  */
-export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
+export function Thrifty<B extends Constructor<ReplicatedValue>>(Base: B): B {
   return class Thrifty extends SpareFollower(Base) {
     readonly #load = new LoadDetector(this);
     /** By peer; empty without load. */
@@ -105,7 +105,7 @@ export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
       // Any other message than a vote may be on behalf of a client.
       if (held !== undefined && message.type !== "position") held.mayLag = "mayLag" in message && !!message.mayLag;
       const isNeeded = message.type === "position"
-        ? message.voter !== null && message.poll !== undefined && this.polls.isOpen(message.poll)
+        ? message.voter !== null && message.poll !== undefined && this.membership.polls.isOpen(message.poll)
         : message.type === "accepted" && message.instanceNumber === this.instanceNumber && this.promisedEarlier;
       if (!isNeeded || !this.voters.includes(from)) return;
       this.#load.countRound();
@@ -172,13 +172,13 @@ export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
       if (message.type !== "accept" || !beforeSave || !held.mayLag || !this.promisedEarlier) return false;
       // The queue includes the entry, so its size is an upper bound.
       return (message.value.lease ?? message.value.members) === undefined &&
-        held.hold(send, this.proposals.bytes, sinceMs);
+        held.hold(send, this.replication.proposals.bytes, sinceMs);
     }
 
     /** Returns whether an accept or poll still lacks answers. */
     #isAwaited(message: PeerMessage): boolean {
       return message.type === "position_request"
-        ? this.polls.isOpen(message.poll)
+        ? this.membership.polls.isOpen(message.poll)
         : message.type === "accept" && message.instanceNumber === this.instanceNumber;
     }
 
@@ -190,7 +190,7 @@ export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
       }
       if (timed === this.#timed) return;
       this.#timed = timed;
-      const delayMs = timed === "idle" ? IDLE_MS : HEDGE_MS + this.heartbeats.roundTrips.quorumMs;
+      const delayMs = timed === "idle" ? IDLE_MS : HEDGE_MS + this.membership.heartbeats.roundTrips.quorumMs;
       effects.push(
         timed === null ? { kind: "cancel_timer", name: TIMER } : { kind: "set_timer", name: TIMER, delayMs },
       );

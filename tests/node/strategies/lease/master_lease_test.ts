@@ -180,10 +180,10 @@ Deno.test("a master that loses its disk is replaced when its window ends, and co
   assertEquals(told.map(formatResult), ["redirected"]);
   runWatched(cluster, WINDOW_MS / 2);
   assertEquals(cluster.masters, []);
-  assertEquals(cluster.node(master).voter.hasVote, false);
+  assertEquals(cluster.node(master).membership.voter.hasVote, false);
   elect(cluster);
   assert(cluster.nowMs - lostMs < 1.5 * WINDOW_MS);
-  assert(cluster.runUntil(() => cluster.node(master).voter.hasVote, WINDOW_MS));
+  assert(cluster.runUntil(() => cluster.node(master).membership.voter.hasVote, WINDOW_MS));
 });
 
 Deno.test("a lease from before a restart makes nobody master, even if the node has just proposed an equal one (L8)", () => {

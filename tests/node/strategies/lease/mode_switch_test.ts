@@ -35,7 +35,7 @@ Deno.test("a node restarted without leases does not vote until its saved lease w
   before.run(100);
   const after = restartedAs(PlainNode, before);
   const told = after.propose("A", "y", { session: [0, "later", 1] }, 60_000);
-  const { votes, troubles, leaseWaitMs } = after.node("A").health.status(null);
+  const { votes, troubles, leaseWaitMs } = after.node("A").execution.health.status(null);
   assertEquals({ votes, troubles, leaseWaitMs }, { votes: true, troubles: [], leaseWaitMs: WINDOW_MS });
   after.run(WINDOW_MS - 1);
   assertEquals([told, after.chain.size], [[], 0]);

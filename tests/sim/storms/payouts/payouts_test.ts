@@ -91,7 +91,7 @@ function withoutFolding(Base: NodeClass): NodeClass {
 /** Stores the results of a report although it has run them. */
 class KeepsFoldedResults extends FollowingNode {
   override step(input: Input): void {
-    const { runtime } = this;
+    const { execution: { runtime } } = this;
     if (!Object.hasOwn(runtime, "complete")) {
       const complete = runtime.complete.bind(runtime);
       runtime.complete = (...given) => {

@@ -61,7 +61,10 @@ systemTest("recover keeps a write that was acknowledged in instance 0, and the o
   const { printed } = await succeed(servers, "recover B");
   assertStringIncludes(printed[0]!, "ends at instance 0: the files of a majority");
   for (const name of "BAC") await servers.start(name, { join: true });
-  await servers.until("all nodes vote", () => [...servers.running.values()].every(({ node }) => node.voter.hasVote));
+  await servers.until(
+    "all nodes vote",
+    () => [...servers.running.values()].every(({ node }) => node.membership.voter.hasVote),
+  );
   const found = Object(await (await servers.client()).get({ key: "a", node: "C", timeoutMs: 20_000 }));
   assertEquals([found.value, found.instanceNumber], ["acknowledged", 0]);
 });

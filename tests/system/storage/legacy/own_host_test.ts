@@ -17,7 +17,7 @@ Deno.test("a state of a program's own host is refused without a quota", () => {
 Deno.test("with a quota, a state of a program's own host keeps its membership and its vote", () => {
   for (const [name, state] of Object.entries(recorded)) {
     const node = restored(name, { ...state, snapshot: { ...state.snapshot, quota: 256_000_000 } });
-    assertEquals([node.voter.isMember, node.save().acceptor], [true, state.acceptor]);
+    assertEquals([node.membership.voter.isMember, node.save().acceptor], [true, state.acceptor]);
     node.state.apply(node.paxos.acceptor.acceptedValue!, node.instanceNumber);
     assertEquals([node.state.read("k"), node.state.quota], ["hello", 256_000_000]);
   }

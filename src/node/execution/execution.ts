@@ -1,0 +1,146 @@
+import { MACHINE_TIMERS, type Runtime } from "../../machine/run/runtime.ts";
+import { createRuntime } from "../../machine/run/runtimes.ts";
+import type { Timers } from "../context.ts";
+import type { ClientAddress } from "../ports.ts";
+import { type ClientRequest, IN_PROCESS, UNGUARDED } from "../../protocol/requests.ts";
+import type { UpdateResult } from "../../store/sessions.ts";
+import type { ServingNode } from "./serving_node.ts";
+import { Health } from "../status/health.ts";
+import { Progress } from "../status/progress.ts";
+import { RecentRefusals } from "../status/recent_refusals.ts";
+import { AnswerBudget } from "./answer_budget.ts";
+import { LeaseExpiry } from "./lease_expiry.ts";
+import { respond, respondValue } from "./replies.ts";
+import { answerCreate } from "./administration.ts";
+import { rejectIfUnavailable } from "./availability.ts";
+import { respondToBatch } from "./batch_replies.ts";
+import { Reads } from "./reads.ts";
+import { refuseUntilReceived, respondList } from "./store_replies.ts";
+import { Watchers } from "./watchers.ts";
+import { Writes } from "./writes.ts";
+
+/**
+ * The part of a node that serves clients: their writes, reads and watches, and the calls of the state machine.
+ *
+ * @internal
+ */
+export class Execution {
+  readonly runtime: Runtime;
+  readonly writes: Writes;
+  readonly reads: Reads;
+  readonly watchers: Watchers;
+  readonly leaseExpiry: LeaseExpiry;
+  readonly budget: AnswerBudget;
+  readonly health: Health;
+  readonly progress: Progress;
+  readonly refusals: RecentRefusals;
+
+  readonly timers: Timers = {
+    ...Object.fromEntries(MACHINE_TIMERS.map((name) => [name, () => this.runtime.timerFired(name)])),
+    sync: () => {
+      this.runtime.timerFired("sync");
+      this.progress.review(null);
+    },
+    deadline: () => this.writes.expire(),
+    poll: () => this.reads.timePasses(),
+    expiry: () => this.leaseExpiry.schedule(),
+    outvoted: () => this.watchers.handOver(),
+    "live review": () => this.watchers.reviewQueries(),
+    status: () => this.health.review(),
+  };
+
+  constructor(readonly node: ServingNode) {
+    this.runtime = createRuntime(node, node.replication.room);
+    this.writes = node.createPiece(Writes, node);
+    this.reads = node.createPiece(Reads, node);
+    this.watchers = node.createPiece(Watchers, node);
+    this.leaseExpiry = node.createPiece(LeaseExpiry, node);
+    this.budget = new AnswerBudget(() => node.env.now());
+    this.health = node.createPiece(Health, node);
+    this.progress = new Progress(node, () => this.health.mayDecide);
+    this.refusals = new RecentRefusals(() => node.env.now());
+  }
+
+  /** Dispatches a request. The response may be sent in a later step. */
+  receive(address: ClientAddress, request: ClientRequest): void {
+    const { node } = this;
+    const asker = { address, requestId: request.requestId };
+    if (rejectIfUnavailable(node, asker, request)) return;
+    switch (request.operation) {
+      case "open":
+        return this.writes.open(asker, !this.health.isInTouch, request.renews);
+      case "propose":
+        return this.writes.propose(asker, request);
+      case "get": {
+        const { key = "", batch, timeoutMs, token, after, atLeast = Infinity } = request;
+        if (request.local && refuseUntilReceived(node, asker)) return;
+        const reader = token !== undefined
+          ? { ...asker, token }
+          : IN_PROCESS in request
+          ? { ...asker, isInProcess: true, isUnguarded: UNGUARDED in request }
+          : asker;
+        if (request.local && after !== undefined) return this.watchers.addQuery(reader, key, after, timeoutMs);
+        const deadlineMs = node.env.now() + timeoutMs;
+        if (!request.local && node.instanceNumber <= atLeast) return this.reads.begin(reader, batch ?? key, deadlineMs);
+        if (batch !== undefined) return respondToBatch(node, reader, batch, "local", deadlineMs);
+        return respondValue(node, reader, key, "local", deadlineMs);
+      }
+      case "list":
+      case "leases":
+        if (request.operation === "list" && request.local) return respondList(node, asker, request, "local");
+        return this.reads.begin(asker, request, node.env.now() + request.timeoutMs);
+      case "watch":
+        return this.watchers.add(asker, request);
+      case "changes":
+        return this.watchers.addForChanges(asker, request);
+      case "status":
+        // Only the host can test connections. It fills in this report.
+        if (request.tcp) return respond(node, asker, { ...this.health.status(null), tcp: { links: [] } });
+        return this.health.ask(asker, request.reach);
+      case "explain": {
+        const decision = node.replication.decisions.recall(request.instanceNumber);
+        const members = node.replication.decisions.membersOf(request.instanceNumber);
+        return respond(node, asker, {
+          ...{ result: "explained", nodeInstanceNumber: node.instanceNumber, decision },
+          ...(members !== null && { members }),
+        });
+      }
+      case "create":
+        return respond(node, asker, answerCreate(node, request));
+      case "remove":
+        return this.writes.remove(asker, request);
+      case "advance":
+        return this.writes.advance(asker, request);
+    }
+  }
+
+  /** Notifies the handlers that an instance was applied. */
+  applied(results: readonly UpdateResult[]): void {
+    this.watchers.applied();
+    this.runtime.queries.live?.applied();
+    const { size } = this.node.replication.proposals;
+    this.writes.applied(results);
+    if (this.node.replication.proposals.size < size) this.progress.settled();
+    this.leaseExpiry.review();
+    this.reads.review();
+    this.runtime.review();
+  }
+
+  /** Notifies the handlers that the node started or installed a snapshot. */
+  skipped(): void {
+    this.watchers.skipped();
+    this.runtime.queries.live?.skipped();
+    const { size } = this.node.replication.proposals;
+    this.writes.skipped();
+    if (this.node.replication.proposals.size < size) this.progress.settled();
+    this.leaseExpiry.review();
+    this.reads.review();
+    this.runtime.review();
+  }
+
+  /** Redirects waiting clients to a node that can serve them, if there is one. */
+  redirectAll(): void {
+    this.writes.redirectAll();
+    this.reads.redirectAll();
+  }
+}

@@ -1,0 +1,162 @@
+import type { Draft } from "../../common/draft.ts";
+import { MachineCheck } from "../../machine/deploys/machine_check.ts";
+import type { Hello, PeerMessage } from "../../protocol/messages.ts";
+import type { Context, Timers } from "../context.ts";
+import type { NodeState } from "../node_state.ts";
+import { Admission } from "./admission.ts";
+import { Bootstrap } from "./bootstrap.ts";
+import { CopyDetector } from "./copy_detector.ts";
+import { Heartbeats } from "./heartbeats.ts";
+import { Identity } from "./identity.ts";
+import { MemberChanges } from "./member_changes.ts";
+import { Polls } from "./polls.ts";
+import { QuorumCheck } from "./quorum_check.ts";
+import { Retirement } from "./retirement.ts";
+import { RollbackDetector } from "./rollback_detector.ts";
+import { randomId, type StorageIdentity } from "./storage_id.ts";
+import { Succession } from "./succession.ts";
+import { Voter } from "./voter.ts";
+
+/**
+ * The part of a node that knows who votes: which cluster this is, which peers are alive, and whether this node's state
+ * file may be trusted with a vote.
+ *
+ * @internal
+ */
+export class Membership {
+  readonly heartbeats: Heartbeats;
+  readonly quorumCheck: QuorumCheck;
+  readonly polls: Polls;
+  readonly machines: MachineCheck;
+  readonly identity: Identity;
+  readonly bootstrap: Bootstrap;
+  readonly copies: CopyDetector;
+  readonly rollbackDetector: RollbackDetector;
+  readonly memberChanges: MemberChanges;
+  readonly voter: Voter;
+
+  readonly timers: Timers = {
+    sync: () => {
+      this.heartbeats.greet();
+      this.identity.timePasses();
+    },
+    join: () => {
+      this.bootstrap.askAgain();
+      this.review();
+    },
+    lease: () => this.node.offerSoon(),
+    recall: () => this.rollbackDetector.review(),
+    move: () => this.copies.askAgain(this.rollbackDetector.isAsking),
+    poll: () => this.polls.askAgain(),
+    reach: () => this.quorumCheck.askAgain(),
+  };
+
+  constructor(private readonly node: Context) {
+    const { name, env, options } = node;
+    const address = options.address ?? options.founders.get(name) ?? "";
+    const own: StorageIdentity = { storageId: randomId(env), wasMember: false, address };
+    const heartbeats = this.heartbeats = node.createPiece(Heartbeats, node, own);
+    this.quorumCheck = node.createPiece(QuorumCheck, node, heartbeats);
+    this.polls = node.createPiece(Polls, node, own, heartbeats, this.quorumCheck);
+    this.machines = node.createPiece(MachineCheck, node, heartbeats);
+    const succession = node.createPiece(Succession, node, own, heartbeats);
+    this.identity = node.createPiece(Identity, node, own, heartbeats, succession);
+    this.bootstrap = node.createPiece(Bootstrap, node, own, heartbeats, this.machines);
+    this.copies = node.createPiece(CopyDetector, node, own, heartbeats);
+    this.rollbackDetector = node.createPiece(RollbackDetector, node, own, heartbeats, this.copies);
+    this.memberChanges = node.createPiece(MemberChanges, node, heartbeats, this.polls);
+    this.voter = node.createPiece(
+      Voter,
+      node,
+      own,
+      heartbeats,
+      this.bootstrap,
+      this.identity,
+      this.copies,
+      this.rollbackDetector,
+      new Admission(node, heartbeats, this.machines, this.memberChanges),
+      new Retirement(node, own, this.polls),
+    );
+  }
+
+  start(): void {
+    const { env, leaseGuard, out } = this.node;
+    const nowMs = env.now();
+    leaseGuard.begin(this.voter.storageId, nowMs, leaseGuard.savedWindowMs);
+    this.copies.start();
+    this.rollbackDetector.start();
+    this.voter.review();
+    this.bootstrap.start();
+    // Add a millisecond, so that a timer that fires slightly early still sees the deadline as passed.
+    const waitMs = leaseGuard.waitMs(nowMs);
+    if (waitMs > 0) out.setTimer("lease", waitMs + 1);
+    this.heartbeats.greet();
+  }
+
+  /** Call this when the members or the cluster ID may have changed. */
+  review(): void {
+    this.quorumCheck.review();
+    this.voter.review();
+    this.node.offerSoon();
+  }
+
+  /** Call this when a snapshot has brought a cluster ID. The peers have ignored all earlier heartbeats. */
+  enterCluster(): void {
+    this.heartbeats.renew();
+    this.voter.resetBackoff();
+  }
+
+  /** Gives up the storage ID, because the state file has lost promises or votes, or a copy of it has started. */
+  renewStorageId(): void {
+    this.voter.renew();
+  }
+
+  /** Handles heartbeats, requests for a seat and polls, and ignores other messages. */
+  receive(from: string, message: PeerMessage): void {
+    switch (message.type) {
+      case "hello":
+        this.heartbeats.receive(from, message.hello);
+        return this.bootstrap.review();
+      case "join":
+        return this.voter.receiveJoin(from, message);
+      case "position_request":
+        return this.polls.receiveRequest(from, message);
+      case "probe":
+      case "extension_request": // If a strategy has not taken these two, the plain answer refuses them.
+      case "ticket_request":
+        return this.polls.receiveProbe(from);
+      case "position":
+        this.polls.receiveAnswer(from, message);
+        return this.quorumCheck.receivePosition(from, message);
+    }
+  }
+
+  heartbeatFields(to: string, known: Hello | null): Partial<Hello> {
+    return {
+      ...(this.rollbackDetector.asks(to) && { asks: true }),
+      ...this.rollbackDetector.tell(to, known?.memory),
+      ...this.copies.tell(to),
+      ...this.identity.succession.tell(),
+      ...this.bootstrap.tell(),
+    };
+  }
+
+  heartbeatReceived(from: string, hello: Hello): void {
+    this.copies.hear(from, hello);
+    this.identity.succession.hear(from, hello);
+    this.rollbackDetector.hear(from, hello);
+  }
+
+  /** Adds this part's optional fields to a state that is about to be saved. */
+  saveTo(saved: Draft<NodeState>): void {
+    Object.assign(saved, this.copies.save(), this.identity.succession.tell(), this.bootstrap.save());
+  }
+
+  /** Call this after the chain was restored, because the rollback check starts from the acceptor's state. */
+  restore(saved: NodeState): void {
+    this.rollbackDetector.restore(saved.peers ?? []);
+    this.copies.restore(saved);
+    this.identity.succession.predecessors = saved.predecessors ?? [];
+    this.bootstrap.restore(saved);
+  }
+}
