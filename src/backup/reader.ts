@@ -6,7 +6,7 @@ import type { Draft } from "../common/draft.ts";
 import { keyError, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../store/limits.ts";
 import { quota as quotaShape, steps } from "../protocol/wire/store_shapes.ts";
 import { type Backup, type Item, type Origin, type ReadOptions, TEXT_ATTRIBUTES } from "./item.ts";
-import { checksumOf } from "./checksum.ts";
+import { checksumOf } from "./writer.ts";
 import { Spool } from "./spool.ts";
 import { type ContentAttributes, pickContent } from "../store/rows/row.ts";
 

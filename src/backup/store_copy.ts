@@ -11,9 +11,8 @@ import { DEFAULT_QUOTA_BYTES } from "../store/limits.ts";
 import { headerOf } from "../machine/program.ts";
 import { MACHINE_PREFIX } from "../store/machine_keys.ts";
 import { revisionAt } from "../store/steps.ts";
-import { namesHolder } from "./holders.ts";
+import { hasOutlivedLease, namesHolder } from "./holders.ts";
 import type { Item, OnProgress, Origin } from "./item.ts";
-import { hasOutlivedLease } from "./leased_keys.ts";
 import { Spool } from "./spool.ts";
 import {
   describeStore,

@@ -5,8 +5,9 @@
 // - `binary`: the values that are not UTF-8, in base64. Omitted if there are none.
 // - `flags`: the flags that are not 0, in decimal. Omitted if there are none.
 import { Buffer } from "node:buffer";
-import { type Item, type Origin, TEXT_ATTRIBUTES } from "./item.ts";
+import { createHash } from "node:crypto";
 import { type ContentAttributes, pickContent } from "../store/rows/row.ts";
+import { type Item, type Origin, TEXT_ATTRIBUTES } from "./item.ts";
 
 /** Lines are buffered until they total this many units, and then passed to `write`. */
 const CHUNK_UNITS = 100_000;
@@ -71,4 +72,17 @@ export function asciiJson(json: string): string {
     }
   }
   return bytes.toString("utf8", 0, end);
+}
+
+/**
+ * Covers what the reader returns, so it survives another layout, encoding or order of the keys. Files keep it for
+ * years: what is hashed must not change.
+ */
+export function checksumOf(origin: Origin, items: Iterable<Item>): string {
+  const { cluster, cluster_id, instance, quota, prefix, backup_machine = "" } = origin;
+  const hash = createHash("sha256").update(
+    JSON.stringify([cluster, cluster_id, instance, quota, prefix]) + backup_machine,
+  );
+  for (const item of items) hash.update(JSON.stringify([item.key, item.value, pickContent(item)]));
+  return `sha256:${hash.digest("hex")}`;
 }

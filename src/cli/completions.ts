@@ -71,7 +71,7 @@ async function nextWords(
 
 async function valuesOf(placeholder: string): Promise<readonly string[]> {
   if (placeholder === "BUG") return (await import("../sim/bugs/index.ts")).BUGS.map(({ name }) => name);
-  if (placeholder === "STATE") return [...(await import("./machine/timer_selection.ts")).STATES, "all"];
+  if (placeholder === "STATE") return [...(await import("./machine/timers.ts")).STATES, "all"];
   return placeholder.includes("|") ? placeholder.split("|") : [];
 }
 

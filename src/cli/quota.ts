@@ -1,6 +1,6 @@
 import type { QuotaOutcome } from "../client/client.ts";
 import { formatBytes } from "../common/byte_sizes.ts";
-import { parseQuota } from "./shared/byte_size.ts";
+import { parseQuota } from "./shared/arguments.ts";
 import { callOf, TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, QUIET } from "./shared/command.ts";
 import { counted } from "../system/platform/counted.ts";

@@ -7,13 +7,11 @@ import { ConfigurationError, ignoreErrors, UsageError } from "../system/platform
 import { exists } from "../system/storage/atomic_file.ts";
 import { installState, recoveredState, type Survivor } from "../system/storage/recovery.ts";
 import { REAL_HOST, statePath } from "../system/storage/state_store.ts";
-import { loadNextMachine } from "./recovery/machines.ts";
-import { readSource } from "./recovery/source.ts";
+import { loadNextMachine, readSource } from "./recovery/source.ts";
 import { localFiles } from "./recovery/survivors.ts";
 import { AT } from "./backup/open_input.ts";
-import { describeActions, HOLD_ACTIONS } from "./backup/restored_actions.ts";
-import { TaskProgress } from "./backup/task_progress.ts";
-import { warnIfAheadOfClock } from "./shared/advance.ts";
+import { describeActions, HOLD_ACTIONS, warnIfAheadOfClock } from "./backup/repeats.ts";
+import { TaskProgress } from "./shared/progress.ts";
 import { withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "../system/platform/escape.ts";

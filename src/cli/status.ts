@@ -1,13 +1,4 @@
 import type { PaxosClient } from "../client/client.ts";
-import { statusToJson } from "../server/http/json.ts";
-import { formatProposalId } from "../paxos/instance/proposal_id.ts";
-import { UsageError } from "../system/platform/errors.ts";
-import { refuseSeveral } from "./shared/arguments.ts";
-import { withClient } from "./shared/cluster.ts";
-import { STATUS_TIMEOUT, statusTimeoutMs } from "./shared/status_timeout.ts";
-import { type Command, command, CONNECTION, EXIT, QUIET } from "./shared/command.ts";
-import { colours, escapeForTerminal } from "../system/platform/escape.ts";
-import { textField } from "./shared/listing.ts";
 import { commandLine, type Finding, findingsOf, noticesOf } from "../client/diagnosis/findings.ts";
 import {
   type Answer,
@@ -17,9 +8,27 @@ import {
   type NodeReport,
   programOf,
 } from "../client/diagnosis/reports.ts";
-import { asTyped } from "./shared/self.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "../client/diagnosis/summary.ts";
 import { usageSummary } from "../client/diagnosis/usage.ts";
+import { REACH_MS } from "../node/status/health.ts";
+import { formatProposalId } from "../paxos/instance/proposal_id.ts";
+import { statusToJson } from "../server/http/json.ts";
+import { UsageError } from "../system/platform/errors.ts";
+import { colours, escapeForTerminal } from "../system/platform/escape.ts";
+import { refuseSeveral, timeoutMs } from "./shared/arguments.ts";
+import { withClient } from "./shared/cluster.ts";
+import { type Command, command, CONNECTION, EXIT, QUIET } from "./shared/command.ts";
+import { textField } from "./shared/listing.ts";
+import { asTyped } from "./shared/self.ts";
+
+export const STATUS_TIMEOUT = {
+  "timeout TIME": "how long to wait for each node's answer, at least 500ms (default: 1s)",
+} as const;
+
+/** A node waits `REACH_MS` for a silent peer, so with less time a live node would seem to be down too. */
+export function statusTimeoutMs(time: string = "1"): number {
+  return Math.max(timeoutMs(time), REACH_MS + 100);
+}
 
 export const status: Command = command({
   name: "status",

@@ -7,7 +7,7 @@ import { ConfigurationError } from "../system/platform/errors.ts";
 import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../store/limits.ts";
 import { REFUSALS } from "../store/refusals.ts";
 import { AT, inputOf } from "./backup/open_input.ts";
-import { TaskProgress } from "./backup/task_progress.ts";
+import { TaskProgress } from "./shared/progress.ts";
 import { verifyArchive } from "./backup/verify_archive.ts";
 import { type Command, command, EXIT, JSON_OUTPUT, QUIET } from "./shared/command.ts";
 import { counted } from "../system/platform/counted.ts";

@@ -8,7 +8,7 @@
 // medians. Fails if one write in a thousand ends as unknown. The shell must allow enough open files: `ulimit -n 20000`.
 import { Baseline } from "../../src/cli/bench/baseline.ts";
 import { percentile } from "../../src/cli/bench/load.ts";
-import { resourceUsage } from "../../src/cli/bench/processes.ts";
+import { resourceUsage } from "../../src/cli/bench/bench.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { etcdRequest, grpcWriter, httpWriter, sessionWriter, type Writer } from "./crowd_clients.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";

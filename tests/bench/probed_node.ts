@@ -2,7 +2,7 @@
 // millisecond. Any other line stops it, and prints "pauses" and a JSON array: the time between each two calls, and the
 // part of it spent in syncs.
 import { run } from "../../src/cli/run.ts";
-import { linesOf } from "../../src/cli/shared/lines.ts";
+import { linesOf } from "../../src/cli/shared/child.ts";
 import { systemTerminal } from "../../src/cli/shared/terminal.ts";
 
 let syncMs = 0;

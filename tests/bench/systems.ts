@@ -1,5 +1,5 @@
 // Starts the paxos cluster that a benchmark measures: three local processes with their files in TMPDIR.
-import { resourceUsage } from "../../src/cli/bench/processes.ts";
+import { resourceUsage } from "../../src/cli/bench/bench.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { join } from "../../src/system/platform/paths.ts";
 import { succeeds } from "../permissions.ts";

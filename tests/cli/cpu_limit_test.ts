@@ -1,4 +1,4 @@
-import { withinCpuTime } from "../../src/cli/exercise/cpu_limit.ts";
+import { withinCpuTime } from "../../src/cli/exercise/verdict.ts";
 import { assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 

@@ -1,6 +1,5 @@
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
-import { awaitBootstrap } from "../../src/cli/demo/await_status.ts";
-import { Consoles, roundOf } from "../../src/cli/demo/consoles.ts";
+import { awaitBootstrap, Consoles, roundOf } from "../../src/cli/demo/consoles.ts";
 import { parseInput } from "../../src/cli/demo/input.ts";
 import { runPrompt } from "../../src/cli/demo/prompt.ts";
 import { runTour, TourError } from "../../src/cli/demo/tour.ts";

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { readSingleToken } from "../../src/server/credentials/single_token.ts";
+import { readSingleToken } from "../../src/server/credentials/credentials.ts";
 import { ConfigurationError } from "../../src/system/platform/errors.ts";
 import { assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";

@@ -1,5 +1,5 @@
 // What the log, `status` and `doctor` say about a large store.
-import { checkSegments, leftoversOf } from "../../src/cli/doctor/segments.ts";
+import { checkSegments, leftoversOf } from "../../src/cli/doctor/inspection.ts";
 import { ClusterLog } from "../../src/server/host/cluster_log.ts";
 import { nodeLog } from "../../src/server/logs/node_log.ts";
 import { findingsOf } from "../../src/client/diagnosis/findings.ts";

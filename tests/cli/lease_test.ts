@@ -1,5 +1,5 @@
 // `paxos lease`, and what `kv put` and `kv del` do with leases, odd values and counts.
-import { leaseLine, leaseLines } from "../../src/cli/lease/format.ts";
+import { leaseLine, leaseLines } from "../../src/cli/lease/reads.ts";
 import { keepAlive } from "../../src/cli/lease/keep_alive.ts";
 import { hintPrefix } from "../../src/cli/shared/hints.ts";
 import type { KvWriteOutcome } from "../../src/client/client.ts";

@@ -1,6 +1,6 @@
 // Checks that a minimal set of Deno permissions is both sufficient and necessary for nodes and clients.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { linesOf } from "../../src/cli/shared/lines.ts";
+import { linesOf } from "../../src/cli/shared/child.ts";
 import { join } from "../../src/system/platform/paths.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";

@@ -1,4 +1,4 @@
-import { argumentOf } from "../../src/cli/machine/call_argument.ts";
+import { argumentOf } from "../../src/cli/machine/calls.ts";
 import { UsageError } from "../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import { failOnce, Hall, HOSTILE } from "../machine/actions/hall.ts";

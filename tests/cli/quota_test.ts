@@ -1,5 +1,5 @@
 // `paxos quota`, and what a full store answers.
-import { parseQuota } from "../../src/cli/shared/byte_size.ts";
+import { parseQuota } from "../../src/cli/shared/arguments.ts";
 import { Random } from "../../src/machine/define/random.ts";
 import { UsageError } from "../../src/system/platform/errors.ts";
 import { formatBytes } from "../../src/common/byte_sizes.ts";

@@ -1,4 +1,4 @@
-import { awaitRestoredIndexes } from "../../src/cli/backup/restored_indexes.ts";
+import { awaitRestoredIndexes } from "../../src/cli/backup/load_command.ts";
 import { ROUTER } from "../../src/client/api/on_behalf.ts";
 import { assertEquals } from "../assert.ts";
 

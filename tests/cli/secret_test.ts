@@ -2,7 +2,7 @@
 import type { Finding } from "../../src/client/diagnosis/findings.ts";
 import { fingerprintsOf } from "../../src/cli/secret/steps.ts";
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
-import { linesOf } from "../../src/cli/shared/lines.ts";
+import { linesOf } from "../../src/cli/shared/child.ts";
 import { platform } from "../../src/system/platform/platform.ts";
 import { MessageSecurity } from "../../src/system/security/message_security.ts";
 import { newSecret, readSecrets } from "../../src/system/security/secret.ts";

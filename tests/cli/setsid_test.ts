@@ -1,4 +1,4 @@
-import { mayCallSetsid } from "../../src/cli/watch/setsid.ts";
+import { mayCallSetsid } from "../../src/cli/watch/scope.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 

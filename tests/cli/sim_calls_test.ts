@@ -1,5 +1,5 @@
 // `paxos sim --from` with a new file that has `calls`.
-import { boundSampleOf } from "../../src/cli/sim/bound_samples.ts";
+import { boundSampleOf } from "../../src/cli/sim/machine_definition.ts";
 import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
 import { collection, each, machine } from "../../src/machine/machine.ts";
 import type { Replicable } from "../../src/machine/program.ts";

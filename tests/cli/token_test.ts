@@ -108,7 +108,7 @@ systemTest("a mistaken token command explains itself and leaves the file as it w
 
 systemTest("concurrent edits of a token file lose nothing", async () => {
   using it = setUp();
-  const code = `import { editTokens } from "${import.meta.resolve("../../src/cli/token/edit.ts")}";
+  const code = `import { editTokens } from "${import.meta.resolve("../../src/cli/token/files.ts")}";
     for (let i = 0; i < 30; i++) {
       editTokens(Deno.args[0], (all) => [...all, { name: Deno.pid + "-" + i, read: [], write: [], sha256: [] }]);
     }`;

@@ -1,7 +1,7 @@
 import { nextPageCall } from "../../src/machine/run/call.ts";
 import { collection, machine } from "../../src/machine/machine.ts";
 import { Contents } from "../../src/store/rows/contents.ts";
-import { keysOfCalls } from "../../src/server/http/access/calls.ts";
+import { keysOfCalls } from "../../src/server/http/access/rights.ts";
 import { nodeFindings } from "../../src/server/http/findings.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";

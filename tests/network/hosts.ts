@@ -1,6 +1,6 @@
 // Test hosts in network namespaces, each with its own interface, firewall and hosts file. Requires root.
 import { selfCommand } from "../../src/cli/shared/self.ts";
-import { linesOf } from "../../src/cli/shared/lines.ts";
+import { linesOf } from "../../src/cli/shared/child.ts";
 import { type Requirement, succeeds } from "../permissions.ts";
 import { until } from "../support/until.ts";
 import { enterNamespace } from "./namespace.ts";

@@ -2,7 +2,7 @@
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import deno from "../../deno.json" with { type: "json" };
 import { fileURLToPath } from "node:url";
-import { linesOf } from "../../src/cli/shared/lines.ts";
+import { linesOf } from "../../src/cli/shared/child.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { hasLines } from "../support/doc_steps.ts";

@@ -1,5 +1,5 @@
 import { fromFileUrl } from "@std/path";
-import { linesOf } from "../../src/cli/shared/lines.ts";
+import { linesOf } from "../../src/cli/shared/child.ts";
 import { quoted, selfCommand, V8_FLAGS } from "../../src/cli/shared/self.ts";
 
 /** Number of output lines kept for error messages. */

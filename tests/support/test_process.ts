@@ -2,7 +2,7 @@ import { relative } from "node:path";
 import { clearInterval, setInterval } from "node:timers";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { stripVTControlCharacters } from "node:util";
-import { linesOf } from "../../src/cli/shared/lines.ts";
+import { linesOf } from "../../src/cli/shared/child.ts";
 import { type Failure, failuresIn } from "./failures.ts";
 
 export interface Timing {

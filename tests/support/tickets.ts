@@ -1,7 +1,7 @@
 // Runs the ticket shop of guides/node-js.md in projects outside the checkout.
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { linesOf } from "../../src/cli/shared/lines.ts";
+import { linesOf } from "../../src/cli/shared/child.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
 import { PaxosClient } from "../../src/client/client.ts";

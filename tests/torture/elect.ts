@@ -8,7 +8,7 @@
  *
  * @module
  */
-import { linesOf } from "../../src/cli/shared/lines.ts";
+import { linesOf } from "../../src/cli/shared/child.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { join } from "../../src/system/platform/paths.ts";
 import { Random } from "../../src/machine/define/random.ts";

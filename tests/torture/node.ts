@@ -1,7 +1,7 @@
 // Runs `paxos serve` with fault injection. Each line on standard input is a partial `Controls` object in JSON, or
 // has a `burst` of calls for the client that `runNode` would return. Each line of output is a node event or a report.
 import { run } from "../../src/cli/run.ts";
-import { linesOf } from "../../src/cli/shared/lines.ts";
+import { linesOf } from "../../src/cli/shared/child.ts";
 import { flushNotes, systemTerminal } from "../../src/cli/shared/terminal.ts";
 import { openLocalClient } from "../../src/embed/own_node.ts";
 import type { ClusterConfiguration } from "../../src/system/config/configuration.ts";

@@ -10,7 +10,7 @@
  * @module
  */
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { linesOf } from "../../src/cli/shared/lines.ts";
+import { linesOf } from "../../src/cli/shared/child.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
 import { OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/replication/idle_sessions.ts";
 import { createShares } from "../../src/server/http/shares.ts";

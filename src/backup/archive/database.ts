@@ -5,7 +5,7 @@ import type { DatabaseSync, SQLInputValue, StatementSync } from "node:sqlite";
 import { explained } from "../../system/config/text_file.ts";
 import { ConfigurationError, ignoreErrors, osCode, osReason } from "../../system/platform/errors.ts";
 import { platform } from "../../system/platform/platform.ts";
-import { SQLITE_SIGNATURE } from "../import/binary_formats.ts";
+import { SQLITE_SIGNATURE } from "../input.ts";
 import { APPLICATION_ID, FORMAT } from "./format.ts";
 
 /** How long to wait for another program's lock. Readers take none that stops a writer. */

@@ -10,7 +10,7 @@ import { noteOutages, withLastingClient } from "../shared/outages.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { type SaveOptions, STANDARD_OUTPUT } from "./save_command.ts";
-import { TaskProgress } from "./task_progress.ts";
+import { TaskProgress } from "../shared/progress.ts";
 
 const HOUR_MS = 3_600_000;
 

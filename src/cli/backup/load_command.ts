@@ -1,24 +1,24 @@
 // What `restore` and `kv import` do once they have read their input.
-import { UsageError } from "../../system/platform/errors.ts";
-import { advancePastBackup } from "../shared/advance.ts";
-import { type Given, timeoutMs } from "../shared/arguments.ts";
-import { TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
-import { CONNECTION, EXIT, QUIET } from "../shared/command.ts";
-import { counted } from "../../system/platform/counted.ts";
-import { escapeForTerminal, escapeLine } from "../../system/platform/escape.ts";
-import { onStopSignal } from "../shared/signals.ts";
-import type { Terminal } from "../shared/terminal.ts";
 import type { Items, Origin, ReadOptions } from "../../backup/item.ts";
-import { isOwnBackup } from "./lineage.ts";
 import { INTERRUPTED, Loader, needsBatches } from "../../backup/load.ts";
-import { type Deletion, type DeletionOptions, warnOfReplacedLists } from "./deletion.ts";
-import { LoadReport, type Wording } from "./load_report.ts";
 import { MachineRestore } from "../../backup/machine_restore.ts";
 import { planWrites, WRITES } from "../../backup/plan.ts";
 import { ReadError } from "../../backup/store_contents.ts";
-import { describeActions, HOLD_ACTIONS } from "./restored_actions.ts";
-import { awaitRestoredIndexes } from "./restored_indexes.ts";
-import { TaskProgress } from "./task_progress.ts";
+import type { PaxosClient } from "../../client/client.ts";
+import { type Answer, answersOf, askNodes } from "../../client/diagnosis/reports.ts";
+import { counted } from "../../system/platform/counted.ts";
+import { UsageError } from "../../system/platform/errors.ts";
+import { escapeForTerminal, escapeLine } from "../../system/platform/escape.ts";
+import { sleep } from "../../system/platform/steady_timers.ts";
+import { advancePastBackup, describeActions, HOLD_ACTIONS } from "./repeats.ts";
+import { type Given, timeoutMs } from "../shared/arguments.ts";
+import { TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
+import { CONNECTION, EXIT, QUIET } from "../shared/command.ts";
+import { onStopSignal } from "../shared/signals.ts";
+import type { Terminal } from "../shared/terminal.ts";
+import { type Deletion, type DeletionOptions, warnOfReplacedLists } from "./deletion.ts";
+import { LoadReport, type Wording } from "./load_report.ts";
+import { TaskProgress } from "../shared/progress.ts";
 
 export const LOAD_OPTIONS = {
   force: "with --delete: go on even if the deletions look like a mistake",
@@ -144,4 +144,49 @@ export class LoadCommand implements ReadOptions, Disposable {
   [Symbol.dispose](): void {
     this.#progress[Symbol.dispose]();
   }
+}
+
+const STATUS_MS = 1000;
+
+/**
+ * Returns whether the backup is of the cluster that has answered the client, or of one that a recovery has replaced
+ * with it. The name counts only without an ID, because staging and production often share a default one.
+ */
+async function isOwnBackup(origin: Origin, client: PaxosClient, clusterName: string): Promise<boolean> {
+  const { cluster = clusterName, cluster_id: id } = origin;
+  if (id === undefined) return cluster === clusterName;
+  if (id === client.clusterId) return true;
+  const answers = answersOf(await askNodes(client, { timeoutMs: STATUS_MS, reach: false }));
+  return answers.some(({ predecessors = [] }) => predecessors.some(([replaced]) => replaced === id));
+}
+
+/** A node that builds indexes still answers within this time. */
+const INDEX_STATUS_MS = 2000;
+const POLL_MS = 100;
+const MAX_WAIT_MS = 120_000;
+
+/**
+ * Waits until the nodes have built the indexes of a restored machine, so that a script can go on to use it. Returns
+ * false if it has not seen them finish.
+ */
+export async function awaitRestoredIndexes(client: PaxosClient, signal: AbortSignal): Promise<boolean> {
+  const untilMs = performance.now() + MAX_WAIT_MS;
+  const ask = async (names?: readonly string[]): Promise<Answer[]> =>
+    answersOf(await askNodes(client, { timeoutMs: INDEX_STATUS_MS, reach: false }, names));
+  // A node that is silent from the start is taken to be down.
+  let answers = await ask();
+  let hasLostNode = answers.length === 0;
+  while (answers.some(isUnfinished)) {
+    if (signal.aborted || performance.now() >= untilMs) return false;
+    await sleep(POLL_MS);
+    const names = answers.filter(isUnfinished).map(({ name }) => name);
+    answers = await ask(names);
+    hasLostNode ||= answers.length < names.length;
+  }
+  return !hasLostNode;
+}
+
+/** After the backup of an older version, the switch follows the build. */
+function isUnfinished({ troubles }: Answer): boolean {
+  return troubles.some(({ code }) => code === "restoring" || code === "switch_due");
 }

@@ -2,7 +2,7 @@ import { openSocket } from "../../system/net/datagram_socket.ts";
 import { NetworkError } from "../../system/platform/errors.ts";
 import { addressAt, BaselineNode, CLUSTER, type Level } from "./baseline_node.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
-import { linesOf } from "../shared/lines.ts";
+import { linesOf } from "../shared/child.ts";
 import type { NodeAt } from "./load.ts";
 import { selfCommand } from "../shared/self.ts";
 

@@ -1,21 +1,20 @@
+import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
 import { localAddress } from "../../client/transport/answers.ts";
-import { Load, type LoadOperation, type LoadResult, type NodeAt, percentile } from "./load.ts";
 import { isLoopback, resolveAddress } from "../../system/net/addresses.ts";
 import { openSocket } from "../../system/net/datagram_socket.ts";
 import { ConfigurationError, NetworkError } from "../../system/platform/errors.ts";
 import { MessageSecurity } from "../../system/security/message_security.ts";
 import { randomClientName, readSecrets } from "../../system/security/secret.ts";
 import { duration, integerInRange } from "../shared/arguments.ts";
-import { type BenchReport, type Measured, reportLines, reportToJson } from "./report.ts";
-import { Baseline } from "./baseline.ts";
-import type { Level } from "./baseline_node.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { LocalCluster } from "../shared/local_cluster.ts";
-import { type ResourceUsage, resourceUsage } from "./processes.ts";
 import { Progress } from "../shared/progress.ts";
-import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
 import type { Terminal } from "../shared/terminal.ts";
+import { Baseline } from "./baseline.ts";
+import type { Level } from "./baseline_node.ts";
+import { Load, type LoadOperation, type LoadResult, type NodeAt, percentile } from "./load.ts";
+import { type BenchReport, type Measured, reportLines, reportToJson } from "./report.ts";
 
 /** Stays below the cluster's session limit. */
 const MAX_CLIENTS = 5000;
@@ -170,4 +169,32 @@ function summarize(result: LoadResult, before: ResourceUsage[] | null, after: Re
     cpuUsPerOp: cpuMs === null || ops === 0 ? null : cpuMs * 1000 / ops,
     memoryBytes: after && Math.max(...after.map(({ memoryBytes }) => memoryBytes)),
   };
+}
+
+export interface ResourceUsage {
+  /** User plus system CPU time. */
+  readonly cpuMs: number;
+  readonly memoryBytes: number;
+}
+
+/** Linux counts a process's time in hundredths of a second. */
+const TICK_MS = 10;
+
+/** Returns each process's usage, or `null` if unavailable. Uses `cat` because Deno needs --allow-all for /proc. */
+export async function resourceUsage(pids: readonly number[]): Promise<ResourceUsage[] | null> {
+  if (Deno.build.os !== "linux") return null;
+  const args = pids.flatMap((pid) => [`/proc/${pid}/stat`, `/proc/${pid}/status`]);
+  const cat = new Deno.Command("cat", { args, stderr: "null" });
+  const { success, stdout } = await cat.output().catch(() => ({ success: false, stdout: new Uint8Array() }));
+  return success ? parseUsage(new TextDecoder().decode(stdout)) : null;
+}
+
+/** Parses each process's `stat` and `status`. The parenthesized name in `stat` may contain any character. */
+function parseUsage(text: string): ResourceUsage[] {
+  const times = [...text.matchAll(/^\d+ \(.*\) [A-Z](?: -?\d+){10} (\d+) (\d+) /gm)];
+  const sizes = [...text.matchAll(/^VmRSS:\s+(\d+) kB$/gm)];
+  return times.map(([, user, system], i) => ({
+    cpuMs: (Number(user) + Number(system)) * TICK_MS,
+    memoryBytes: Number(sizes[i]?.[1]) * 1024,
+  }));
 }

@@ -6,15 +6,14 @@ import { UsageError } from "../../system/platform/errors.ts";
 import { findBug } from "../../sim/bugs/index.ts";
 import { traceSchedule } from "../../sim/report/trace.ts";
 import { type Given, integerInRange } from "../shared/arguments.ts";
-import { type CheckJob, modelOfJob } from "./job.ts";
-import { type JobResult, runJobs } from "./pool.ts";
+import { type CheckJob, type JobResult, modelOfJob, runJobs } from "./pool.ts";
 import { boundsLine, checkJson, exitCodeOf, reportLines } from "./report.ts";
 import { type Command, command, EXIT, JSON_OUTPUT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../../system/platform/escape.ts";
 import { Progress } from "../shared/progress.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { writeTraceFile } from "../shared/trace_file.ts";
+import { writeTraceFile } from "../shared/simulation.ts";
 
 /** The search of a model stops after this many states, which take about 2 GB. */
 const DEFAULT_STATES = 80_000_000;

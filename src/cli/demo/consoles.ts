@@ -1,4 +1,6 @@
-// Collects what the demo's nodes print, so that it appears under the step or command that caused it.
+// Watches the demo's nodes: collects what they print, so that it appears under the step or command that caused it, and
+// waits for them to reach a state.
+import type { PaxosClient, StatusResult } from "../../client/client.ts";
 import { HIDDEN_NOTICE } from "../../server/logs/idle_filter.ts";
 import { START_NOTICE } from "../../server/logs/start_filter.ts";
 import { counted } from "../../system/platform/counted.ts";
@@ -81,4 +83,38 @@ export function roundOf(lines: readonly Line[]): Line[] {
 
 export function formatLine({ node, text }: Line): string {
   return `   ${node}: ${text}`;
+}
+
+/** A node that the user has killed delays each poll by this long. */
+const ANSWER_TIMEOUT_MS = 500;
+
+/** In the order of the names; `null` for a node that did not answer. */
+type Statuses = readonly (StatusResult | null)[];
+
+/** Polls the nodes until their statuses satisfy the condition, and returns those; `null` on a timeout. */
+export function awaitStatus(
+  client: Pick<PaxosClient, "status">,
+  names: readonly string[],
+  timeoutMs: number,
+  condition: (statuses: Statuses) => boolean,
+): Promise<Statuses | null> {
+  const attempt = async () => {
+    const statuses = await Promise.all(names.map((name) => client.status(name, { timeoutMs: ANSWER_TIMEOUT_MS })));
+    return condition(statuses) ? statuses : null;
+  };
+  return pollUntil(attempt, timeoutMs, POLL_MS);
+}
+
+/** Waits until every node votes, and returns the next instance; `null` on a timeout. */
+export async function awaitBootstrap(
+  client: Pick<PaxosClient, "status">,
+  names: readonly string[],
+  timeoutMs: number,
+): Promise<number | null> {
+  const statuses = await awaitStatus(client, names, timeoutMs, (all) => all.every((status) => status?.votes));
+  return statuses === null ? null : newestInstance(statuses);
+}
+
+export function newestInstance(statuses: Statuses): number {
+  return Math.max(...statuses.map((status) => status?.nodeInstanceNumber ?? 0));
 }

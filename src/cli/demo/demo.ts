@@ -6,7 +6,7 @@ import { Consoles } from "./consoles.ts";
 import { runPrompt } from "./prompt.ts";
 import { runTour, TourError } from "./tour.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
-import { linesOf } from "../shared/lines.ts";
+import { linesOf } from "../shared/child.ts";
 import { LocalCluster } from "../shared/local_cluster.ts";
 import { onStopSignal } from "../shared/signals.ts";
 

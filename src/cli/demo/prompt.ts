@@ -5,8 +5,7 @@ import { explainInstance } from "../explain/explain.ts";
 import type { LocalCluster } from "../shared/local_cluster.ts";
 import { askNodes } from "../../client/diagnosis/reports.ts";
 import { summaryOf } from "../../client/diagnosis/summary.ts";
-import { awaitBootstrap, awaitStatus, newestInstance } from "./await_status.ts";
-import { type Consoles, formatLine, roundOf } from "./consoles.ts";
+import { awaitBootstrap, awaitStatus, type Consoles, formatLine, newestInstance, roundOf } from "./consoles.ts";
 import { HELP, type Input, parseInput } from "./input.ts";
 
 export interface Prompt {

@@ -1,6 +1,5 @@
 // The non-interactive demo. Each step reports its actual result, and a failed step aborts the tour.
-import { awaitBootstrap, awaitStatus } from "./await_status.ts";
-import { formatLine, isMessage, type Line, roundOf } from "./consoles.ts";
+import { awaitBootstrap, awaitStatus, formatLine, isMessage, type Line, roundOf } from "./consoles.ts";
 import type { Prompt } from "./prompt.ts";
 
 const STEP_TIMEOUT_MS = 20_000;

@@ -1,7 +1,10 @@
-// Inspects a local node through the operating system: its port, lock, process and state file.
+// Inspects a local node through the operating system: its port, lock, process, state file and segments.
+import type { Notice } from "../../client/diagnosis/findings.ts";
+import { formatBytes } from "../../common/byte_sizes.ts";
+import { type LogState, segmentNames } from "../../node/log/segment.ts";
 import { StateDamage } from "../../node/node_state.ts";
-import { dirname, join } from "../../system/platform/paths.ts";
 import { osCode, osReason } from "../../system/platform/errors.ts";
+import { dirname, join } from "../../system/platform/paths.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
 import { cleanUp, exists } from "../../system/storage/atomic_file.ts";
 import {
@@ -11,11 +14,11 @@ import {
   whyConversionIsNeeded,
 } from "../../system/storage/legacy/border.ts";
 import { readStoredFile } from "../../system/storage/legacy/stored_file.ts";
-import { SegmentStore } from "../../system/storage/segment_files.ts";
 import { ReplacementMarker } from "../../system/storage/replacement_marker.ts";
-import { largeStoreOf } from "../../system/storage/saved_state.ts";
+import { largeStoreOf, readState } from "../../system/storage/saved_state.ts";
+import { SegmentStore } from "../../system/storage/segment_files.ts";
 import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
-import { checkSegments } from "./segments.ts";
+import { quoted } from "../shared/self.ts";
 
 export interface InspectionTarget {
   readonly name: string;
@@ -59,7 +62,7 @@ export function inspectNode({ name, cluster, address, stateDir }: InspectionTarg
   const process = isLocked ? processOf(lockPath) : null;
   const state = isLocked
     ? { state: "usable", why: null, hasLease: false } as const
-    : readState(stateDir, { name, cluster });
+    : inspectState(stateDir, { name, cluster });
   const isNew = state.state === "none" && !exists(REAL_HOST, lockPath);
   const loading = isLocked && port === "free" ? largeStoreOf(path) : null;
   return { port, isLocked, process, isNew, loading, ...state };
@@ -127,7 +130,7 @@ function processOf(lockPath: string): Inspection["process"] {
   return { pid, isStopped: state === "T" };
 }
 
-function readState(
+function inspectState(
   stateDir: string,
   owner: { name: string; cluster: string },
 ): Pick<Inspection, "state" | "why" | "advice" | "isInSegment" | "hasLease" | "unreadSegments" | "replacement"> {
@@ -152,4 +155,45 @@ function readState(
     if (isDecoded) return { ...unusable("damaged", error.message), isInSegment: true };
     return unusable(error.kind, error.message);
   }
+}
+
+/** How long one node's segments are read. `doctor` must end soon, however large the store is. */
+const READ_MS = 400;
+
+/**
+ * Looks for every segment, and verifies as many as time allows. Returns how many were not read. Throws `StateDamage`.
+ */
+export function checkSegments(statePath: string, log: LogState, readMs: number = READ_MS): number {
+  const store = new SegmentStore(statePath);
+  const untilMs = performance.now() + readMs;
+  let unread = 0;
+  for (const name of segmentNames(log)) {
+    // Once the time is up, only check that a segment exists. A missing one is still read, to throw the error that a
+    // start would.
+    if (performance.now() >= untilMs && exists(REAL_HOST, store.pathOf(log.directory, name))) unread++;
+    else store.read(log.directory, name);
+  }
+  return unread;
+}
+
+/** Reports the node's segment directories that its state file does not name. */
+export function leftoversOf(name: string, statePath: string, isRunning: boolean): Notice[] {
+  try {
+    const state = readState(statePath)?.state;
+    // Until its first log is saved, a running node may fill a directory that the file does not name yet.
+    if (isRunning && state?.log === undefined) return [];
+    return new SegmentStore(statePath).otherDirectories(state?.log?.directory ?? state?.memory ?? "").map((path) => {
+      const text = `${path} (${formatBytes(sizeOf(path))}) holds the keys of an earlier state file of node ${name}`;
+      const next = `unless you still want to recover from that file, delete it: rm -r ${quoted(path)}`;
+      return { kind: "unused_segments", node: name, text, next };
+    });
+  } catch {
+    // Without a readable state file, nobody can tell which directory is in use.
+    return [];
+  }
+}
+
+function sizeOf(directory: string): number {
+  const sizes = [...Deno.readDirSync(directory)].map(({ name }) => Deno.lstatSync(join(directory, name)).size);
+  return sizes.reduce((sum, size) => sum + size, 0);
 }

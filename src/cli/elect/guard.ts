@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { integerInRange } from "../shared/arguments.ts";
-import { startCommand } from "../shared/child.ts";
+import { linesOf, startCommand } from "../shared/child.ts";
 import { type Command, command } from "../shared/command.ts";
-import { linesOf } from "../shared/lines.ts";
 import {
   Descendants,
   describeProcesses,

@@ -1,5 +1,5 @@
 import { ignoreErrors } from "../../system/platform/errors.ts";
-import { linesOf } from "../shared/lines.ts";
+import { linesOf } from "../shared/child.ts";
 import { Descendants, markerFor } from "../../system/processes/descendants.ts";
 import { signalGroup } from "../../system/processes/process_group.ts";
 import type { Terminal } from "../shared/terminal.ts";

@@ -7,9 +7,8 @@ import { wrap } from "../help.ts";
 import { EXIT } from "../shared/command.ts";
 import { type Colours, colours, escapeForTerminal } from "../../system/platform/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { confine } from "./confine.ts";
+import { confine, type GoalResult, judge } from "./verdict.ts";
 import type { Answer } from "./files.ts";
-import { type GoalResult, judge } from "./verdict.ts";
 
 export interface Verdict extends Pick<GoalResult, "story" | "error"> {
   readonly missed: readonly Goal[];

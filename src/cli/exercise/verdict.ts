@@ -1,14 +1,14 @@
 // Runs a learner's code against the goals.
+import process from "node:process";
 import { format } from "node:util";
 import { type Goal, type Grade, grade } from "../../learn/exercises/goal.ts";
 import { storyOf } from "../../learn/exercises/narration.ts";
 import type { Story } from "../../learn/exercises/story.ts";
-import { ConfigurationError } from "../../system/platform/errors.ts";
 import { withoutRealTime } from "../../server/user_code/user_file.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import { runWithin } from "../../system/platform/run_within.ts";
 import { blame, type Miss } from "./blame.ts";
-import { confine } from "./confine.ts";
 import { type Answer, partsOf } from "./files.ts";
-import { withinCpuTime } from "./cpu_limit.ts";
 
 /** The CPU time that one goal may take. The slowest goal normally takes about ten seconds. */
 const GOAL_CPU_MS = 30_000;
@@ -75,4 +75,61 @@ export function gradeSafely(
     `${files}: the goal "${goal.name}" did not end within ${limitMs / 1000} s of CPU time. Look for an endless loop: ` +
       "simulated time stands still while your code runs, so wait with this.out.setTimer.",
   );
+}
+
+/**
+ * Until the result is disposed of, `capture` gets whatever an answer prints, and exiting or sleeping throws. This
+ * catches a learner's mistakes. It is not a sandbox.
+ */
+export function confine(capture: (args: unknown[]) => void): Disposable {
+  const originals = new DisposableStack();
+  const replace = (object: object, name: string, replacement: (...args: unknown[]) => unknown) => {
+    const original = Reflect.get(object, name);
+    Reflect.set(object, name, replacement);
+    originals.defer(() => void Reflect.set(object, name, original));
+  };
+  const refuse = (reason: string) => () => {
+    throw new Error(reason);
+  };
+  for (const [name, value] of Object.entries(console)) {
+    if (typeof value === "function") replace(console, name, (...args) => capture(args));
+  }
+  replace(console, "assert", (holds, ...args) => holds || capture(["Assertion failed:", ...args]));
+  replace(process.stdout, "write", (text) => capture([text]));
+  replace(Deno, "exit", refuse("an answer must not end the grader. To stop a run, throw an error."));
+  replace(Atomics, "wait", refuse("simulated time stands still while a node sleeps. Wait with this.out.setTimer."));
+  return originals;
+}
+
+/** The timeout is a little longer than the limit, so that a quiet host needs only one attempt. */
+const SLACK = 1.25;
+/** Bounds how much longer the next attempt may take. */
+const MAX_GROWTH = 8;
+/**
+ * An attempt that gets less than this share of a core counts as suspended. After two such attempts, the code counts as
+ * blocked.
+ */
+const IDLE_SHARE = 0.005;
+
+function processCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}
+
+/**
+ * Returns the result of `run`, or `null` if it blocks or needs more CPU time than `limitMs`. Only elapsed time can
+ * interrupt a loop, so on a busy host `run` is started again with a longer timeout. It must be repeatable.
+ */
+export function withinCpuTime<T>(limitMs: number, run: () => T, cpuMs: () => number = processCpuMs): T | null {
+  let idleAttempts = 0;
+  for (let timeoutMs = SLACK * limitMs;;) {
+    const startMs = cpuMs();
+    const results: T[] = [];
+    runWithin(timeoutMs, () => results.push(run()));
+    const usedMs = cpuMs() - startMs;
+    if (usedMs > limitMs) return null;
+    if (results.length > 0) return results[0]!;
+    if (usedMs >= IDLE_SHARE * timeoutMs) timeoutMs *= Math.min(SLACK * limitMs / usedMs, MAX_GROWTH);
+    else if (++idleAttempts === 2) return null;
+  }
 }

@@ -4,7 +4,7 @@ import { ConfigurationError } from "../../system/platform/errors.ts";
 import { instanceOf } from "../../store/steps.ts";
 import { integerInRange, refuseSeveral } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
-import { STATUS_TIMEOUT, statusTimeoutMs } from "../shared/status_timeout.ts";
+import { STATUS_TIMEOUT, statusTimeoutMs } from "../status.ts";
 import { type Command, command, CONFIG, EXIT, JSON_OUTPUT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { type Explanation, explanationJson, explanationLines } from "./explanation.ts";

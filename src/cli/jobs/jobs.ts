@@ -1,15 +1,14 @@
 import { ReadError } from "../../backup/store_contents.ts";
 import { type Elected, electedToJson } from "../../client/jobs/elected.ts";
 import { resultText, STATES } from "../../client/jobs/summary.ts";
-import { TaskProgress } from "../backup/task_progress.ts";
+import { TaskProgress } from "../shared/progress.ts";
 import { COMMON } from "../kv/shared.ts";
 import { duration } from "../shared/arguments.ts";
 import { callOf, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
-import { keyField } from "../shared/listing.ts";
+import { formatTable, keyField } from "../shared/listing.ts";
 import { reportFailedRead } from "../shared/requests.ts";
-import { formatTable } from "../shared/table.ts";
 import { awaitRenewals, findElected } from "./survey.ts";
 
 const MAX_WAIT_SECONDS = 86_400;

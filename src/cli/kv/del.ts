@@ -1,11 +1,15 @@
-import type { KvClient, KvWriteOutcome } from "../../client/client.ts";
+import type { KeyConditions, KvClient, KvEntry, KvWriteOutcome } from "../../client/client.ts";
 import { deleteAtomically, deleteInBatches } from "../../client/kv/prefix_deletion.ts";
-import { UsageError } from "../../system/platform/errors.ts";
-import type { Call } from "../shared/cluster.ts";
-import { type Command, command, NODE, QUIET } from "../shared/command.ts";
 import { counted } from "../../system/platform/counted.ts";
+import { UsageError } from "../../system/platform/errors.ts";
+import type { Given } from "../shared/arguments.ts";
+import { type Call, callOf, withClient } from "../shared/cluster.ts";
+import { type Command, command, EXIT, NODE, QUIET } from "../shared/command.ts";
 import { hintPrefix } from "../shared/hints.ts";
+import { textField } from "../shared/listing.ts";
 import { Progress } from "../shared/progress.ts";
+import { reportFailedRead } from "../shared/requests.ts";
+import type { Terminal } from "../shared/terminal.ts";
 import { checkKey, COMMON } from "./shared.ts";
 import { type Chosen, CONDITIONS, conditionsOf, deletedText, type Send, write } from "./writes.ts";
 
@@ -45,7 +49,6 @@ export const del: Command = command({
     throw new UsageError(`${given.all ? "--all" : "--prefix"} allows no condition`);
   }
   if (given["dry-run"]) {
-    const { previewDeletion } = await import("./del_preview.ts");
     return await previewDeletion({ key, isPrefix, conditions }, given, terminal);
   }
   const send: Send = async (client, call) => {
@@ -81,4 +84,33 @@ async function deletePrefix(
   const outcome = await deleteAtomically(kv, prefix, call);
   const isTooLarge = outcome.outcome === "not_chosen" && outcome.cause === "too_large";
   return isTooLarge ? { ...outcome, reason: `${outcome.reason}, or add --batches` } : outcome;
+}
+
+interface Target {
+  readonly key: string;
+  readonly isPrefix: boolean;
+  readonly conditions: KeyConditions;
+}
+
+/** Prints the keys that match. Like the deletion, it exits with 1 if there are none. */
+function previewDeletion(
+  { key, isPrefix, conditions: { ifValue, ifRevision } }: Target,
+  given: Given<{ options: typeof COMMON & typeof NODE }>,
+  terminal: Terminal,
+): Promise<number> {
+  const options = { ...callOf(given), keysOnly: isPrefix, timesEachRequest: true };
+  const matches = ({ text, revision }: KvEntry): boolean =>
+    text === (ifValue ?? text) && revision === (ifRevision ?? revision);
+  return withClient(terminal, given, async ({ kv }) => {
+    const found = await (isPrefix ? kv.list(key, options) : kv.get(key, options));
+    if (found.outcome !== "value") return reportFailedRead(found, terminal);
+    const keys = found.entries.filter(matches).map(({ key }) => key);
+    if (keys.length < found.entries.length) terminal.note("the key exists, but does not meet the condition");
+    const lines = given.json ? [JSON.stringify({ dry_run: true, deleted: keys, deleted_count: keys.length })] : [
+      ...keys.map((key) => `would delete ${textField(key || null, terminal.isInteractive, "the unnamed value")}`),
+      `dry run: would delete ${counted(keys.length, "key")}`,
+    ];
+    if (!lines.every((line) => terminal.print(line))) return EXIT.unknown;
+    return keys.length > 0 ? EXIT.done : EXIT.no;
+  }, { taskTimeoutMs: options.timeoutMs });
 }

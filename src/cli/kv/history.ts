@@ -1,9 +1,11 @@
+import type { ReadFailure } from "../../client/api/outcomes.ts";
+import type { KvEntry, PaxosClient } from "../../client/client.ts";
 import { DEFAULT_VERSIONS, readHistory, type Version } from "../../client/kv/history.ts";
 import { historyToJson } from "../../server/http/store_json.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { integerInRange, timeoutMs } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
-import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { valueField } from "../shared/listing.ts";
 import { reportFailedRead } from "../shared/requests.ts";
@@ -53,3 +55,22 @@ export const history: Command = command({
     return versions.length > 0 ? EXIT.done : EXIT.no;
   });
 });
+
+/** Reads the value that a revision wrote, and the current one. */
+export async function readVersion(
+  client: PaxosClient,
+  key: string,
+  revision: number,
+  timeoutMs: number,
+): Promise<{ readonly outcome: "value"; readonly entry: KvEntry; readonly current: KvEntry | null } | ReadFailure> {
+  const found = await readHistory(client, key, { limit: 1, after: revision - 1, before: revision + 1, timeoutMs });
+  if (found.outcome !== "value") return found;
+  const { versions: [entry], current, since } = found;
+  if (entry !== undefined && !("deleted" in entry)) return { outcome: "value", entry, current };
+  const why = entry !== undefined
+    ? "deleted the key, so it has no value"
+    : since < revision
+    ? "did not write this key"
+    : `is not in the history, which can be read after revision ${since}`;
+  return { outcome: "refused", reason: `revision ${revision} ${why}: choose one from paxos kv history` };
+}

@@ -1,8 +1,14 @@
-// Says how to change a key that belongs to a state machine.
+// Advice about the keys of a state machine: how to change one, and which one a user has probably meant.
+import type { CallOptions, PaxosClient } from "../../client/client.ts";
+import { tryParse } from "../../common/json.ts";
 import { ACTION_PREFIX, QUEUE_PREFIX } from "../../machine/actions/rows.ts";
-import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { encodeKey } from "../../machine/define/key_encoding.ts";
+import { isEncoded, itemAt } from "../../machine/define/repair.ts";
 import { isRecurrenceKey } from "../../machine/timers/recurrences.ts";
 import { ALL_TIMERS, DROPPED_KEY, KEPT_PREFIX } from "../../machine/timers/timer_rows.ts";
+import { keyError } from "../../store/limits.ts";
+import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 
 function cancel({ id, name, state }: Readonly<{ id?: string; name?: string; state?: string }>): string {
@@ -41,4 +47,25 @@ function adviceForActions(key: string, isPrefix: boolean): string {
     ? ["failed", "the failed actions of a name"]
     : ["all", "all actions of a name, in any state"];
   return `to cancel ${which}: ${cancel({ name: name || "ACTION", state })}`;
+}
+
+/** Returns a sentence that names the key that was probably meant instead of this missing one, or `null`. */
+export async function likelyKeyHint(client: PaxosClient, key: string, call: CallOptions): Promise<string | null> {
+  const [collection, id] = itemAt(key);
+  if (collection === "") return null;
+  const literal = tryParse(id) ?? (isEncoded(id) ? null : id);
+  const texts = id.replace(/^\[|[\]!]$/g, "").split(/, ?|[/!:]/).map((part) => part.replace(/^#[a-z]?|^'|'$/g, ""));
+  const parts = texts.map((text) => /^-?\d+$/.test(text) ? Number(text) : text);
+  let hint: string | null = null;
+  for (const meant of new Set([literal, id, ...parts.length === 1 ? [...parts, ...texts] : [], parts, texts])) {
+    const other = key.slice(0, key.length - id.length) + (ignoreErrors(() => encodeKey(meant)) ?? id);
+    if (other === key || keyError(other) !== null) continue;
+    const found = await client.kv.get(other, call);
+    const item = `item ${JSON.stringify(meant)}`;
+    if (found.outcome === "value" && found.entry) return `you may mean the existing ${item}, at ${quoted(other)}`;
+    // The other readings are too speculative to name unless they exist.
+    if (meant === literal) hint = `the ${item} would be at ${quoted(other)}`;
+    if (found.outcome !== "value") break;
+  }
+  return hint;
 }

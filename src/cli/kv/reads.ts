@@ -31,7 +31,7 @@ export const get: Command = command({
     // A plain `kv get` starts faster without the modules for the history.
     const read = revision === null
       ? client.kv.get(key, options)
-      : import("./versions.ts").then(({ readVersion }) => readVersion(client, key, revision, options.timeoutMs));
+      : import("./history.ts").then(({ readVersion }) => readVersion(client, key, revision, options.timeoutMs));
     const found = await explained<Awaited<typeof read>>(read);
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const { entry } = found;
@@ -40,7 +40,7 @@ export const get: Command = command({
       hintPrefix("list", key, terminal);
       // Importing `MACHINE_PREFIX` would slow down the start of every read.
       if (key.startsWith("_machine/")) {
-        const hint = await (await import("./likely_key.ts")).likelyKeyHint(client, key, options);
+        const hint = await (await import("./machine_keys.ts")).likelyKeyHint(client, key, options);
         if (hint !== null) terminal.note(escapeForTerminal(hint));
       }
       if (given.json) terminal.print(JSON.stringify(absentToJson(key, 0)));

@@ -8,7 +8,7 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { refuseSeveral } from "../shared/arguments.ts";
 import { asTyped, quoted } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { likelyKeyHint } from "./likely_key.ts";
+import { likelyKeyHint } from "./machine_keys.ts";
 import type { Send } from "./writes.ts";
 
 const UNSUPPORTED = [

@@ -6,7 +6,7 @@ import { pickContent } from "../../store/rows/row.ts";
 import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { type Command, command, QUIET } from "../shared/command.ts";
 import { checkKey, checkRevision, COMMON } from "./shared.ts";
-import { readVersion } from "./versions.ts";
+import { readVersion } from "./history.ts";
 import { CONDITIONS, conditionsOf, EXPECT_NONE, withLease, write } from "./writes.ts";
 
 export const rollback: Command = command({

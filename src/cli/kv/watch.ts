@@ -10,7 +10,7 @@ import { MAX_OUTAGE, noteOutages, outageLimit, withLastingClient } from "../shar
 import { abortOnStopSignal } from "../shared/signals.ts";
 import { handlerOf } from "../watch/handler.ts";
 import { PROCESS_OPTIONS } from "../watch/scope.ts";
-import { onStdoutClosed } from "../watch/reader.ts";
+import { onStdoutClosed } from "../shared/stdio.ts";
 import { checkKey, isNamed } from "./shared.ts";
 
 /**

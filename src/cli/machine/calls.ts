@@ -1,18 +1,18 @@
 import { orThrow } from "../../backup/store_contents.ts";
 import { idempotencyOptions } from "../../client/calls/writes.ts";
 import { textOf } from "../../client/kv/encoding.ts";
-import type { MachineContents } from "../../machine/run/key_counts.ts";
-import { bind } from "../../machine/run/call.ts";
 import { tryParse } from "../../common/json.ts";
-import { MAX_UPDATE_BYTES } from "../../store/limits.ts";
+import { bind } from "../../machine/run/call.ts";
+import type { MachineContents } from "../../machine/run/key_counts.ts";
 import { outcomeToJson, withKind } from "../../server/http/json.ts";
+import { MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import { UsageError } from "../../system/platform/errors.ts";
+import { quoted } from "../../system/platform/shell.ts";
 import { didYouMean } from "../../system/platform/spelling.ts";
 import { integerInRange, refuseGarbled } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { argumentOf } from "./call_argument.ts";
 import { COMMON, type MachineSession, withMachine } from "./shared.ts";
 
 const VERSION = {
@@ -115,4 +115,36 @@ async function readArgument(terminal: Terminal): Promise<string> {
 
 function answerText(answer: unknown, { isInteractive }: Terminal): string {
   return JSON.stringify(answer, null, isInteractive ? 2 : 0);
+}
+
+const FIELD = /^([\p{ID_Start}_$][\p{ID_Continue}$-]*)=(.*)$/su;
+
+/** Returns the JSON of one value, or of the object that `NAME=VALUE` words describe; `null` without words. */
+export function argumentOf(words: readonly string[]): string | null {
+  if (words.length === 0) return null;
+  if (words.length === 1 && !FIELD.test(words[0]!)) return jsonOf(words[0]!);
+  const fields = new Map<string, string>();
+  for (const word of words) {
+    const [, name, value] = FIELD.exec(word) ?? [];
+    if (name === undefined) {
+      throw new UsageError(`${JSON.stringify(word)} is not NAME=VALUE: give one argument, or name each of its fields`);
+    }
+    if (fields.has(name)) throw new UsageError(`the field ${name} is given twice`);
+    fields.set(name, `${JSON.stringify(name)}:${jsonOf(value!)}`);
+  }
+  return `{${[...fields.values()].join(",")}}`;
+}
+
+function jsonOf(word: string): string {
+  const value = tryParse(word);
+  const asText = quoted(JSON.stringify(word));
+  if (value === null && word !== "null") {
+    if (!/^\s*[[{"]/.test(word)) return JSON.stringify(word);
+    throw new UsageError(`${word} is not valid JSON: correct it, or write it as text: ${asText}`);
+  }
+  // A version such as 1.10, or a long ID, would change in silence.
+  if (typeof value === "number" && String(value) !== word) {
+    throw new UsageError(`${word} may be a number or text: write ${value}, or ${asText}`);
+  }
+  return word.trim();
 }

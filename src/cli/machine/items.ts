@@ -8,7 +8,7 @@ import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
-import { formatTable } from "../shared/table.ts";
+import { formatTable } from "../shared/listing.ts";
 import { COMMON, LIMIT, limitOf, type MachineSession, withMachine } from "./shared.ts";
 
 /** Two UUIDs in a list still fit. */

@@ -7,10 +7,10 @@ const subcommands: Readonly<Record<string, Loader>> = {
   items: () => import("./items.ts").then(({ items }) => items),
   ask: () => import("./calls.ts").then(({ ask }) => ask),
   do: () => import("./calls.ts").then(({ run }) => run),
-  actions: () => import("./timer_lists.ts").then(({ actions }) => actions),
-  timers: () => import("./timer_lists.ts").then(({ timers }) => timers),
-  retry: () => import("./timer_changes.ts").then(({ retry }) => retry),
-  cancel: () => import("./timer_changes.ts").then(({ cancel }) => cancel),
+  actions: () => import("./timers.ts").then(({ actions }) => actions),
+  timers: () => import("./timers.ts").then(({ timers }) => timers),
+  retry: () => import("./timers.ts").then(({ retry }) => retry),
+  cancel: () => import("./timers.ts").then(({ cancel }) => cancel),
 };
 
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {

@@ -4,7 +4,7 @@ import { type Backlog, BACKLOG_STATES, type Backlogs } from "../../protocol/back
 import { counted } from "../../system/platform/counted.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
-import { formatTable } from "../shared/table.ts";
+import { formatTable } from "../shared/listing.ts";
 import { COMMON, withMachine } from "./shared.ts";
 
 export const show: Command = command({

@@ -1,12 +1,15 @@
 // Chooses the data for a recovery, and describes what it has and what it may lack.
 import type { ActionCounts } from "../../backup/restored_work.ts";
+import { machine } from "../../machine/machine.ts";
 import { StateDamage } from "../../node/node_state.ts";
+import { loadComposition } from "../../server/user_code/node_file.ts";
+import { ChainState } from "../../store/chain_state.ts";
+import { Members } from "../../store/members.ts";
 import { ConfigurationError, UsageError } from "../../system/platform/errors.ts";
 import { type Conversion, type ConversionOptions, convert } from "../../system/storage/legacy/conversion.ts";
 import { newestFirst, type NewestState, newestState } from "../../system/storage/legacy/newest_state.ts";
-import { COLLECTION } from "../../system/storage/legacy/opaque_state.ts";
+import { COLLECTION, type NextMachine } from "../../system/storage/legacy/opaque_state.ts";
 import type { Survivor } from "../../system/storage/recovery.ts";
-import { emptyMachine } from "./machines.ts";
 import { type FoundFile, isIntact, readSurvivor, type Search } from "./survivors.ts";
 
 export interface Source extends Disposable {
@@ -134,4 +137,17 @@ function reportOf(
     );
   }
   return lines;
+}
+
+export const emptyMachine: ConversionOptions["emptyMachine"] = (name) => {
+  const Empty = machine({ name, collections: {}, commands: {} });
+  return new Empty();
+};
+
+/** Loads the file of `recover --node`. */
+export async function loadNextMachine(path: string): Promise<NextMachine> {
+  const { createMachine } = await loadComposition(path, false);
+  const { program } = new ChainState(new Members([]), createMachine?.()).runner;
+  if (program?.model !== undefined) return { path, name: program.name, model: program.model };
+  throw new ConfigurationError(`${path} exports no state machine: name a file with export default machine({ ... }).`);
 }

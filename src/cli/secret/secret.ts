@@ -6,7 +6,7 @@ import { dirname, join } from "../../system/platform/paths.ts";
 import { didYouMean } from "../../system/platform/spelling.ts";
 import { encodeSecrets, readSecrets, SECRET_FILE, type Secrets, variableAt } from "../../system/security/secret.ts";
 import { withClient } from "../shared/cluster.ts";
-import { STATUS_TIMEOUT, statusTimeoutMs } from "../shared/status_timeout.ts";
+import { STATUS_TIMEOUT, statusTimeoutMs } from "../status.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { commandLine, unresponsiveMembers } from "../../client/diagnosis/findings.ts";

@@ -64,3 +64,14 @@ function parseJsonString(field: string): string | null {
   const text = ignoreErrors(() => JSON.parse(field));
   return typeof text === "string" && jsonString(text) === field ? text : null;
 }
+
+/** Longer cells do not widen their column. */
+const MAX_WIDTH = 40;
+
+/** Aligns cells that are escaped already. The first row has the headings. */
+export function formatTable(rows: readonly (readonly string[])[], maxWidth: number = MAX_WIDTH): string {
+  const widths = rows[0]!.map((_, column) =>
+    Math.min(rows.reduce((width, row) => Math.max(width, row[column]!.length), 0), maxWidth)
+  );
+  return rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column]!)).join("  ").trimEnd()).join("\n");
+}

@@ -6,8 +6,7 @@ import { join } from "../../system/platform/paths.ts";
 import { newSecret } from "../../system/security/secret.ts";
 import { absentAsNull } from "../../system/storage/atomic_file.ts";
 import { statePath } from "../../system/storage/state_store.ts";
-import { signalChild } from "./child.ts";
-import { linesOf } from "./lines.ts";
+import { linesOf, signalChild } from "./child.ts";
 import { selfCommand } from "./self.ts";
 
 export interface LocalOptions {

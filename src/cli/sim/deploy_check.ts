@@ -10,12 +10,10 @@ import type { CommandPlace } from "../../store/state_machine.ts";
 import type { Row } from "../../store/steps.ts";
 import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { bulkLimitMs, describeItems, machineView } from "../../sim/storms/machine_view.ts";
-import { boundSampleOf } from "./bound_samples.ts";
-import type { Diagnosis } from "./diagnosis.ts";
+import { boundSampleOf, definitionOf, type TestedDefinition } from "./machine_definition.ts";
+import { type Diagnosis, unknownTimerAdvice } from "./diagnosis.ts";
 import { type DroppedField, droppedFromCall, droppedFromItems } from "./dropped_fields.ts";
-import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import { lostCollections, ONLY_IF_NEW, versionExample } from "./old_data.ts";
-import { unknownTimerAdvice } from "./refusals.ts";
 import { Replica } from "./replica.ts";
 import { endsInTime } from "./time_limit.ts";
 

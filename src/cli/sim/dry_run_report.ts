@@ -8,7 +8,7 @@ import { AlteredResults } from "./altered_results.ts";
 import { DeployCheck } from "./deploy_check.ts";
 import { definitionOf } from "./machine_definition.ts";
 import { dryRun, type Failure, failureLines } from "./dry_run.ts";
-import { FailedWrites } from "./failed_writes.ts";
+import { FailedWrites } from "./index_functions.ts";
 import { findingLostChanges, lateWriteWarning, type LostChange, lostChangeWarning } from "./lost_changes.ts";
 import { MigrationWatch } from "./migrations.ts";
 import { tallyLines } from "./tallies.ts";

@@ -11,8 +11,7 @@ import type { Search } from "../../sim/storms/search.ts";
 import type { StormResult, Subject } from "../../sim/storms/subject.ts";
 import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
 
-import { boundSampleOf } from "./bound_samples.ts";
-import { definitionOf } from "./machine_definition.ts";
+import { boundSampleOf, definitionOf } from "./machine_definition.ts";
 import { loadDeployed } from "./migrations.ts";
 import { awaitPromisesOf, endsInTime, withPromiseLimit } from "./time_limit.ts";
 

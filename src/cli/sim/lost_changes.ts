@@ -2,7 +2,7 @@
 import { type Collection, type CommandContext, type Key, machine } from "../../machine/machine.ts";
 import type { Replicable } from "../../machine/program.ts";
 import { formatPlace, userFrame } from "../../server/user_code/user_sources.ts";
-import { FailedWrites } from "./failed_writes.ts";
+import { FailedWrites } from "./index_functions.ts";
 import { optionsOf } from "./machine_definition.ts";
 
 type Items = Collection<Key, unknown>;

@@ -2,6 +2,7 @@
 import { synchronous } from "../../machine/define/calls.ts";
 import type { MachineDefinition, Schema } from "../../machine/machine.ts";
 import { programOf, type Replicable } from "../../machine/program.ts";
+import { bind, Call } from "../../machine/run/call.ts";
 
 /** The parts of a definition that the simulator uses. */
 export interface TestedDefinition {
@@ -56,4 +57,17 @@ export function optionsOf(definition: object): MachineDefinition<Schema, object,
   const { version: _, migrations, calls, ...options } = Object(definition);
   const versions = Object.entries(migrations).map(([version, data]) => [version, { data, calls: calls[version] }]);
   return { ...options, versions: Object.fromEntries(versions) };
+}
+
+/**
+ * Returns the machine's `sample`, with each call bound to the machine's version. Nodes refuse an unbound call that a
+ * version has changed.
+ */
+export function boundSampleOf(machine: Replicable): TestedDefinition["sample"] {
+  const { sample, version } = definitionOf(machine);
+  const sinceOf = (name: string) => programOf(machine)!.calls!.unchangedSince("commands", name, version);
+  return (...given) => {
+    const call = sample(...given);
+    return bind(call, { since: Math.max(1, ...new Call("command", call).names.map(sinceOf)), version });
+  };
 }

@@ -5,7 +5,7 @@ import { loadComposition } from "../../server/user_code/node_file.ts";
 import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import type { Build } from "../../sim/storms/subject.ts";
 import { UsageError } from "../../system/platform/errors.ts";
-import { boundSampleOf } from "./bound_samples.ts";
+import { boundSampleOf } from "./machine_definition.ts";
 import { awaitPromisesOf } from "./time_limit.ts";
 
 /** Loads the build that `machine` is to replace. */

@@ -1,7 +1,7 @@
 // Runs storms on all cores. The results are in the order of the seeds, and do not depend on the number of cores.
 import { blockOf, Search } from "../../sim/storms/search.ts";
 import type { Subject } from "../../sim/storms/subject.ts";
-import { mayStartWorker } from "../shared/workers.ts";
+import { mayStartWorker } from "../shared/simulation.ts";
 import { nextTurn, runSeeds, type SeedOutcome, type Seeds, type SimJob, type SimRequest } from "./job.ts";
 
 const WORKER = new URL("./worker.ts", import.meta.url);

@@ -21,7 +21,7 @@ import { withPromiseLimit } from "./time_limit.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { writeTraceFile } from "../shared/trace_file.ts";
+import { writeTraceFile } from "../shared/simulation.ts";
 
 /** How many seeds to try by default: for the real node, and for a planted bug. */
 const DEFAULT_SEEDS = { real: 1000, bug: 20_000 } as const;

@@ -1,6 +1,6 @@
 // A worker of `paxos sim`. It sends exactly one reply per request.
 import { Search } from "../../sim/storms/search.ts";
-import type { WorkerScope } from "../shared/workers.ts";
+import type { WorkerScope } from "../shared/simulation.ts";
 import { loadSubject, runSeeds, type SeedOutcome, type SimRequest } from "./job.ts";
 
 const scope = globalThis as unknown as WorkerScope<SimRequest, boolean | readonly SeedOutcome[] | null>;

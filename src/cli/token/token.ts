@@ -5,15 +5,14 @@ import type { Token } from "../../system/security/token.ts";
 import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import { formatBytes } from "../../common/byte_sizes.ts";
 import type { Draft } from "../../common/draft.ts";
-import { type Given, integerInRange, refuseGarbled } from "../shared/arguments.ts";
-import { parseQuota } from "../shared/byte_size.ts";
+import { type Given, integerInRange, parseQuota, refuseGarbled } from "../shared/arguments.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { group } from "../shared/group.ts";
 import { asTyped } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { editTokens } from "./edit.ts";
+import { applicationWriter, editTokens } from "./files.ts";
 import { ALL_TIMERS } from "../../machine/timers/timer_rows.ts";
 import {
   hashOf,
@@ -23,7 +22,6 @@ import {
   TOKEN_NAME,
   type TokenEntry,
 } from "../../server/credentials/token_file.ts";
-import { applicationWriter } from "./application_files.ts";
 
 const DEFAULT_FILE = "paxos.tokens";
 const FILE = { "file FILE": `the token file (default: ${DEFAULT_FILE})` } as const;

@@ -12,7 +12,7 @@ import { MAX_OUTAGE, noteOutages, outageLimit, withLastingClient } from "../shar
 import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { handlerOf } from "./handler.ts";
-import { onStdoutClosed } from "./reader.ts";
+import { onStdoutClosed } from "../shared/stdio.ts";
 import { environmentOf, Runner } from "./runner.ts";
 import { PROCESS_OPTIONS } from "./scope.ts";
 import { warnIfInit } from "../shared/child.ts";

@@ -1,16 +1,18 @@
-import type { Certificate } from "../http/connections/exchange.ts";
-import { type Clocks, SYSTEM_CLOCKS } from "../../system/platform/clock.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
-import { MIN_RELOAD_INTERVAL_MS } from "../../system/security/polled_file.ts";
-import { withRecentTokens } from "../../system/security/recent_tokens.ts";
-import type { NamedToken, Token, TokenSource } from "../../system/security/token.ts";
+import { readText } from "../../system/config/text_file.ts";
+import { type Clocks, SYSTEM_CLOCKS } from "../../system/platform/clock.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
-import { readSingleToken } from "./single_token.ts";
-import { hashOf, parseTokens, readTokensText } from "./token_file.ts";
+import { platform } from "../../system/platform/platform.ts";
+import { MIN_RELOAD_INTERVAL_MS } from "../../system/security/polled_file.ts";
+import { withRecentTokens } from "../../system/security/recent_tokens.ts";
+import { MAX_SECRET_BYTES, MIN_SECRET_BYTES, privacyProblem, variableAt } from "../../system/security/secret.ts";
+import type { NamedToken, Token, TokenSource } from "../../system/security/token.ts";
+import type { Certificate } from "../http/connections/exchange.ts";
+import { parseHttpAddress } from "../http/http_address.ts";
 import { certificateFormat, type DatedCertificate, expiryWarning } from "./certificate.ts";
 import { CredentialFile, type CredentialFormat, type ReloadLog } from "./credential_file.ts";
-import { parseHttpAddress } from "../http/http_address.ts";
+import { hashOf, parseTokens, readTokensText } from "./token_file.ts";
 
 export type CredentialFlags =
   & Readonly<Partial<Record<"http" | `http-${"token" | "tokens" | "cert" | "key"}`, string | undefined>>>
@@ -131,4 +133,21 @@ function singleToken(path: string): CredentialFormat<TokensByHash> {
     parse: ([token]) => new Map([[hashOf(token!), { name: null, read: [], write: [""] }]]),
     describe: () => "the previous one is refused",
   };
+}
+
+/** Reads the file of `--http-token`, which holds the token itself. */
+export function readSingleToken(path: string): string {
+  const advice = "Name a readable file with a random token, such as the output of `openssl rand -hex 32`";
+  const value = variableAt(path);
+  const token = (value ?? readText(path, "the token file", advice)).trim();
+  const isToken = token.length >= MIN_SECRET_BYTES && token.length <= MAX_SECRET_BYTES &&
+    /^[\t -~\xa0-\xff]+$/.test(token) && !/\s(#|\/\/)\s/.test(token);
+  if (isToken && value !== undefined && !token.includes('"sha256"')) return token;
+  const problem = /^\{\s*"tokens"|"sha256"/.test(token)
+    ? "it holds the hashes of named tokens, so pass it as --http-tokens"
+    : isToken
+    ? privacyProblem(path, platform.statSync(path), "read and write every key")
+    : `write one line of ${MIN_SECRET_BYTES} to ${MAX_SECRET_BYTES} ASCII characters, without comments`;
+  if (problem === null) return token;
+  throw new ConfigurationError(`Cannot use the token ${value === undefined ? "file" : "in"} ${path}: ${problem}.`);
 }

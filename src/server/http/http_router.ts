@@ -1,32 +1,31 @@
-import type { PaxosClient } from "../../client/client.ts";
 import type { LocalNode } from "../../client/api/local_node.ts";
-import { isLoopback } from "../../system/net/addresses.ts";
-import type { ClusterConfiguration } from "../../system/config/configuration.ts";
-import { DirectReads } from "./direct_reads.ts";
-import { awaitRetry, type NodeView } from "./node_view.ts";
-import { HttpResponse, text } from "./responses.ts";
-import { openOwnClient } from "./own_client.ts";
-import { PauseDetector } from "./pause_detector.ts";
-import { crossSiteRefusal, protectInBrowser } from "./cross_site.ts";
+import { PaxosClient } from "../../client/client.ts";
+import { type ClusterConfiguration, nodeAddress } from "../../system/config/configuration.ts";
+import { isLoopback, literal } from "../../system/net/addresses.ts";
 import type { Clocks } from "../../system/platform/clock.ts";
-import { ValueService } from "./value_service.ts";
-import { LongPolls } from "./long_polls.ts";
-import { CHECK_INTERVAL_MS, QuorumMonitor } from "./quorum_monitor.ts";
-import { admit } from "./admission.ts";
-import type { Certificate, Exchange } from "./connections/exchange.ts";
-import { createShares, MONITORING, OTHERS, type Shares } from "./shares.ts";
-import { TokenLimits } from "./access/token_limits.ts";
-import { type RequestTarget, targetOf } from "./request_target.ts";
-import { type HttpRequest, RequestError, type RequestHeaders, responseTo } from "./requests.ts";
-import { type StoreOptions, TIMEOUT_MS } from "./store.ts";
 import type { TokenSource } from "../../system/security/token.ts";
 import { Access, type Route } from "./access/access.ts";
 import type { Audit } from "./access/audit.ts";
 import { bearerOf, Gate, NO_TOKENS } from "./access/gate.ts";
-import { Monitoring, type MonitoringOptions } from "./monitoring.ts";
-import { type Handlers, pathsFor, type RouteEntry, routeOf } from "./routes.ts";
-import type { UiFiles } from "./ui_route.ts";
+import { TokenLimits } from "./access/token_limits.ts";
+import { admit } from "./admission.ts";
+import type { Certificate, Exchange } from "./connections/exchange.ts";
+import { crossSiteRefusal, protectInBrowser } from "./cross_site.ts";
+import { DirectReads } from "./direct_reads.ts";
 import type { HttpAddress } from "./http_address.ts";
+import { LongPolls } from "./long_polls.ts";
+import { Monitoring, type MonitoringOptions } from "./monitoring.ts";
+import { awaitRetry, type NodeView } from "./node_view.ts";
+import { PauseDetector } from "./pause_detector.ts";
+import { CHECK_INTERVAL_MS, QuorumMonitor } from "./quorum_monitor.ts";
+import { type RequestTarget, targetOf } from "./request_target.ts";
+import { type HttpRequest, RequestError, type RequestHeaders, responseTo } from "./requests.ts";
+import { HttpResponse, text } from "./responses.ts";
+import { type Handlers, pathsFor, type RouteEntry, routeOf } from "./routes.ts";
+import { createShares, MONITORING, OTHERS, type Shares } from "./shares.ts";
+import { type StoreOptions, TIMEOUT_MS } from "./store.ts";
+import type { UiFiles } from "./ui_route.ts";
+import { ValueService } from "./value_service.ts";
 
 /** Serves the store in another system's API, under `/v1/`. */
 export interface Adapter {
@@ -244,4 +243,22 @@ export function makeLinksRelative({ headers }: HttpResponse, requestPath: string
     const link = headers.get(name);
     if (link !== undefined) headers.set(name, link.replace(/^(<?)\//, `$1${root}`));
   }
+}
+
+/**
+ * Opens the client through which the HTTP service asks its node and the others. It never waits for DNS, which would
+ * hold up the health checks and a shutdown. With host names, its socket is therefore of the kind that the node has at
+ * `hostname`.
+ */
+function openOwnClient(
+  configuration: ClusterConfiguration,
+  localNode: LocalNode,
+  hostname: string,
+): Promise<PaxosClient> {
+  const { cluster, secretFile } = configuration;
+  const { name } = localNode;
+  // Listing the local node first makes the client prefer it.
+  const nodes = { [name]: nodeAddress(configuration, name), ...Object.fromEntries(configuration.nodes) };
+  const needsDns = Object.values(nodes).some(({ host }) => literal(host) === null);
+  return PaxosClient.open({ cluster, nodes, secretFile, localNode: needsDns ? { ...localNode, hostname } : localNode });
 }

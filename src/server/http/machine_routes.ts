@@ -1,19 +1,20 @@
 // `/commands/NAME` and `/queries/NAME`: the calls of a state machine.
-import { queryTooLong } from "../../store/limits.ts";
+import { onBehalfOf } from "../../client/api/on_behalf.ts";
+import { idempotencyOptions } from "../../client/calls/writes.ts";
+import { fromJson } from "../../common/json.ts";
+import { looksBuiltIn } from "../../machine/run/built_ins.ts";
+import { bind, Call } from "../../machine/run/call.ts";
+import { idempotencyKeyError, queryTooLong } from "../../store/limits.ts";
 import type { Access, Route } from "./access/access.ts";
-import { keyOfCall } from "./access/calls.ts";
+import { keyOfCall } from "./access/rights.ts";
 import { failedQueryToJson, withKind } from "./json.ts";
 import { hasMachine } from "./node_view.ts";
 import { allowOnly } from "./parameters.ts";
+import { pollQuery } from "./query_polls.ts";
 import { bodyOf, decodeKey, type HttpRequest, parseJson, RequestError } from "./requests.ts";
 import { type HttpResponse, json, notAllowed, text } from "./responses.ts";
-import { pollQuery } from "./query_polls.ts";
 import { type ReadFailure, readFailureResponse, writeResponse } from "./store.ts";
 import { refuseConditions } from "./store_routes.ts";
-import { fromJson } from "../../common/json.ts";
-import { idempotencyOf } from "./idempotency_header.ts";
-import { bind, Call } from "../../machine/run/call.ts";
-import { looksBuiltIn } from "../../machine/run/built_ins.ts";
 
 export const commandRoute: Route = async (access, request, { pathname, searchParams: query }) => {
   if (request.method !== "POST") return notAllowed("POST");
@@ -82,4 +83,23 @@ function encodeCall(name: string, argument: Uint8Array, source: string): string 
   if (argument.length === 0) return JSON.stringify([name]);
   parseJson(argument, undefined, source);
   return `[${JSON.stringify(name)},${new TextDecoder().decode(argument).trim()}]`;
+}
+
+/** The draft asks for a structured string, which has quotes. */
+const QUOTED = /^"((?:[ !#-[\]-~]|\\["\\])*)"$/;
+/** Many clients omit them. A comma is what joins two such headers. */
+const BARE = /^[ !#-+\--~]+$/;
+const INVALID = "Idempotency-Key is invalid: send it once, with 1 to 255 ASCII characters in quotes, such as a UUID";
+
+/**
+ * Returns what the header adds to the options of a command. Throws if it is invalid. It follows draft-ietf-httpapi-
+ * idempotency-key-header.
+ */
+function idempotencyOf(access: Access, { headers }: HttpRequest): object {
+  const header = headers.get("idempotency-key");
+  if (header === null) return {};
+  const key = BARE.test(header) ? header : QUOTED.exec(header)?.[1]?.replace(/\\(.)/g, "$1");
+  if (idempotencyKeyError(key) !== null) throw new RequestError(INVALID);
+  // The token is the scope of the key.
+  return { ...onBehalfOf(access.authenticate().name ?? undefined), ...idempotencyOptions(key) };
 }

@@ -2,19 +2,18 @@ import type { PaxosClient } from "../../client/client.ts";
 import type { Access } from "./access/access.ts";
 import { shownStatus } from "./access/redaction.ts";
 import { EVERY_KEY } from "./access/rights.ts";
+import type { TokenLimits, TokenUsage } from "./access/token_limits.ts";
+import { RequestCounts, type UserReport } from "./counts.ts";
 import type { EventFeed } from "./event_feed.ts";
 import { stateFields } from "./event_json.ts";
-import type { TokenLimits } from "./access/token_limits.ts";
 import { nodeFindings } from "./findings.ts";
-import { userReports } from "./users.ts";
 import { Health } from "./health.ts";
 import { statusToJson } from "./json.ts";
 import { metricsText, metricsType } from "./metrics.ts";
 import { activityOf, defaultValueOf, type ServerView, stateOf } from "./node_view.ts";
-import type { Shares } from "./shares.ts";
-import { RequestCounts, type UserReport } from "./counts.ts";
-import { HttpResponse, json, text, TRY_AGAIN } from "./responses.ts";
 import type { HttpRequest, RequestHeaders } from "./requests.ts";
+import { HttpResponse, json, text, TRY_AGAIN } from "./responses.ts";
+import { MONITORING, OTHERS, type Shares } from "./shares.ts";
 
 export interface MonitoringOptions {
   readonly name: string;
@@ -90,4 +89,24 @@ export class Monitoring {
     const stream = feed.open(state, { hasValues, register });
     return new HttpResponse(200, stream.pipeThrough(new TextEncoderStream()), headers);
   }
+}
+
+/** Returns who uses how much of a node, for `/status`, `/ui` and the metrics. */
+function userReports(tokens: readonly TokenUsage[], shares: Shares): UserReport[] {
+  const users: (Partial<TokenUsage> & { name: string })[] = [...tokens, { name: OTHERS }, { name: MONITORING }];
+  return users.map((
+    { name, commandBytes = null, bytes = null, maxBytes = null, keys = null, leases = null, maxLeases = null },
+  ) => ({
+    name,
+    stored_bytes: bytes,
+    limit_bytes: maxBytes,
+    command_bytes: commandBytes,
+    keys,
+    leases,
+    limit_leases: maxLeases,
+    connections: shares.connections.usedBy(name),
+    requests: shares.requests.usedBy(name),
+    polls: shares.polls.usedBy(name),
+    transfer_bytes: shares.upload_bytes.usedBy(name) + shares.download_bytes.usedBy(name),
+  }));
 }

@@ -46,7 +46,7 @@ const PAGE_LIMIT_MS = 10_000;
 
 /**
  * Restarts a node that has missed some writes. With each page that it gets, one write appends nearly a slice of new
- * keys.
+ * keys. The liveness phase cannot test this, because any transfer outlasts its few writes.
  */
 export function catchUpUnderLoad(drill: Drill): void {
   const { names } = drill;

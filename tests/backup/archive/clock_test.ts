@@ -1,5 +1,5 @@
 // Clocks that are wrong for a while, on the follower's host and the nodes alike.
-import { ArchiveClock } from "../../../src/backup/archive/clock.ts";
+import { ArchiveClock } from "../../../src/backup/archive/cluster_probe.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { SampleArchive } from "./sample.ts";

@@ -1,5 +1,5 @@
 // `paxos elect` with real processes and signals. The commands append to one file, which shows their order.
-import { linesOf } from "../../../src/cli/shared/lines.ts";
+import { linesOf } from "../../../src/cli/shared/child.ts";
 import { selfCommand } from "../../../src/cli/shared/self.ts";
 import { join } from "../../../src/system/platform/paths.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";

@@ -1,7 +1,7 @@
 // Tests the guard process in isolation, with the test acting as `paxos elect`.
 import { leaseMs } from "../../../src/client/leases/election.ts";
 import type { CommandLimits } from "../../../src/cli/elect/guarded.ts";
-import { linesOf } from "../../../src/cli/shared/lines.ts";
+import { linesOf } from "../../../src/cli/shared/child.ts";
 import { selfCommand } from "../../../src/cli/shared/self.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";

@@ -6,10 +6,11 @@ import {
   encodeRun,
   encodeStory,
   playMoves,
+  playScript,
+  scriptOf,
 } from "../../../src/learn/lab/link.ts";
 import { disagreement, switchOff } from "../../../src/learn/lab/model/actions.ts";
 import { Run } from "../../../src/learn/lab/model/run.ts";
-import { playScript, scriptOf } from "../../../src/learn/lab/model/script.ts";
 import { DEFAULT_START } from "../../../src/learn/lab/model/start.ts";
 import { codesIn } from "../../../src/learn/lab/puzzles/board.ts";
 import { PUZZLES } from "../../../src/learn/lab/puzzles/puzzles.ts";

@@ -1,7 +1,7 @@
 import { disagreement, knows, submit, switchOn } from "../../../src/learn/lab/model/actions.ts";
 import { openTrace } from "../../../src/learn/lab/model/recordings.ts";
 import { Run } from "../../../src/learn/lab/model/run.ts";
-import { playScript, type Script, scriptOf } from "../../../src/learn/lab/model/script.ts";
+import { playScript, type Script, scriptOf } from "../../../src/learn/lab/link.ts";
 import { DEFAULT_START } from "../../../src/learn/lab/model/start.ts";
 import { run as runCommand } from "../../../src/cli/run.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";

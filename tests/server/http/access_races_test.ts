@@ -4,7 +4,7 @@ import { Access } from "../../../src/server/http/access/access.ts";
 import type { AuditRecord } from "../../../src/server/http/access/audit.ts";
 import { Gate } from "../../../src/server/http/access/gate.ts";
 import { relay } from "../../../src/server/http/access/protocol.ts";
-import { withoutValues } from "../../../src/server/http/event_redaction.ts";
+import { withoutValues } from "../../../src/server/http/event_feed.ts";
 import { Health } from "../../../src/server/http/health.ts";
 import { leaseRoute } from "../../../src/server/http/store_routes.ts";
 import { diagnostic } from "../../../src/protocol/diagnostic.ts";

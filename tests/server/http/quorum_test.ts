@@ -1,5 +1,5 @@
 // What waiting clients learn when their node loses touch with the others.
-import { linesOf } from "../../../src/cli/shared/lines.ts";
+import { linesOf } from "../../../src/cli/shared/child.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { ask } from "../consul/programs.ts";
 import { longTest, repeatedTest } from "../../permissions.ts";

@@ -1,5 +1,5 @@
 // The HTTP service of `paxos serve`.
-import { linesOf } from "../../../src/cli/shared/lines.ts";
+import { linesOf } from "../../../src/cli/shared/child.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { longTest, systemTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";

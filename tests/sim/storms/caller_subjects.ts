@@ -1,6 +1,5 @@
 // Storms that deploy builds of a ledger whose calls change, with bound callers of every build.
-import { boundSampleOf } from "../../../src/cli/sim/bound_samples.ts";
-import { optionsOf } from "../../../src/cli/sim/machine_definition.ts";
+import { boundSampleOf, optionsOf } from "../../../src/cli/sim/machine_definition.ts";
 import { collection, each, eachTimer, machine, walk } from "../../../src/machine/machine.ts";
 import { MasterNode } from "../../../src/mod.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";

@@ -1,6 +1,5 @@
 // Storms that deploy schemas and a unique index over a club's members, and roll them back.
-import { boundSampleOf } from "../../../src/cli/sim/bound_samples.ts";
-import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
+import { boundSampleOf, definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { collection, each, machine, Refusal, type StandardSchema, walk } from "../../../src/machine/machine.ts";
 import type { Effect } from "../../../src/node/ports.ts";
 import type { ReplicatedValue } from "../../../src/node/replicated_value.ts";

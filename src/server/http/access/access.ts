@@ -13,11 +13,24 @@ import { NotSent } from "./token_limits.ts";
 import { OTHERS } from "../shares.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../store.ts";
 import { audited, type AuditedStep, type AuditRecord } from "./audit.ts";
-import { keyOfCall, keysOfCalls } from "./calls.ts";
+import {
+  covers,
+  describeRights,
+  describeTarget,
+  EVERY_KEY,
+  keyOfCall,
+  keysOfCalls,
+  type LeaseStep,
+  type LeaseUse,
+  mayUseLease,
+  missingLease,
+  namesLease,
+  type Right,
+  STAND_IN,
+  withOwner,
+} from "./rights.ts";
 import type { Gate } from "./gate.ts";
-import { type LeaseStep, missingLease, namesLease, STAND_IN, withOwner } from "./lease_steps.ts";
 import { pauseOptions } from "./paused_calls.ts";
-import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
 
 export type Route = (access: Access, request: HttpRequest, url: RequestTarget) => HttpResponse | Promise<HttpResponse>;
 

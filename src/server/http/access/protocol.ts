@@ -14,11 +14,10 @@ import type { Step } from "../../../store/steps.ts";
 import { RequestError } from "../requests.ts";
 import type { StoreOptions } from "../store.ts";
 import type { Access } from "./access.ts";
-import { missingLease, STAND_IN } from "./lease_steps.ts";
+import { EVERY_KEY, missingLease, STAND_IN } from "./rights.ts";
 import { NotSent } from "./token_limits.ts";
 import { splitNote } from "../../../system/security/lease_owner.ts";
 import { shownLeasePage, shownStatus } from "./redaction.ts";
-import { EVERY_KEY } from "./rights.ts";
 
 /** Resolves with `null` if the node does not answer. It may be called again once it has resolved. */
 export type Send = (store: StoreOptions, request: ClientRequest) => Promise<ClientResponse | null>;

@@ -1,7 +1,7 @@
 // How a conversion chooses among files, and which votes it applies.
 import { PROTOCOL_VERSION } from "../../../../src/store/protocol_version.ts";
 import { ELECTION_FLAGS } from "../../../../src/store/rows/row.ts";
-import { emptyMachine } from "../../../../src/cli/recovery/machines.ts";
+import { emptyMachine } from "../../../../src/cli/recovery/source.ts";
 import type { MemberChange } from "../../../../src/store/members.ts";
 import type { Row } from "../../../../src/store/steps.ts";
 import { ConfigurationError } from "../../../../src/system/platform/errors.ts";

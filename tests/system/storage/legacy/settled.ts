@@ -1,5 +1,5 @@
 import assert from "node:assert";
-import { emptyMachine } from "../../../../src/cli/recovery/machines.ts";
+import { emptyMachine } from "../../../../src/cli/recovery/source.ts";
 import type { NodeState } from "../../../../src/node/node_state.ts";
 import { convert } from "../../../../src/system/storage/legacy/conversion.ts";
 import type { Survivor } from "../../../../src/system/storage/recovery.ts";

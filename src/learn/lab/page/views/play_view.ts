@@ -1,16 +1,16 @@
+import { button, h, set } from "../../../../server/ui/dom.ts";
 import { submit } from "../../model/actions.ts";
 import { FREE_PLAY, FREE_PLAY_VISIBILITY, repeatWith, switchedOn, withStrategy } from "../../model/free_play.ts";
 import type { Moment } from "../../model/moment.ts";
 import { Run } from "../../model/run.ts";
-import type { Visibility } from "../../model/visibility.ts";
 import { type Start, STRATEGIES, type Strategy } from "../../model/start.ts";
 import { verdictOf } from "../../model/verdict.ts";
+import type { Visibility } from "../../model/visibility.ts";
+import { ruleOf } from "../../rules.ts";
 import { Playback } from "../playback.ts";
-import { button, h, set } from "../../../../server/ui/dom.ts";
+import type { Player } from "../player.ts";
 import { MorePanel } from "./more_panel.ts";
 import { actionsFor, explain, type Selection } from "./selection.ts";
-import { ruleOf } from "../../rules.ts";
-import { speedControl } from "./speed_control.ts";
 import { StageView } from "./view.ts";
 
 const DRINKS = ["tea", "coffee", "juice"];
@@ -214,4 +214,13 @@ export class PlayView extends StageView {
     this.#act((run) => void submit(run, name, drink, true));
     this.#drink.value = DRINKS[(DRINKS.indexOf(drink) + 1) % DRINKS.length]!;
   }
+}
+
+const PACES: readonly number[] = [0.25, 0.5, 1, 2, 4, 8];
+
+/** Returns a menu for the player's speed. It changes only animations and pauses, and so neither a run nor its link. */
+function speedControl(player: Player): HTMLElement {
+  const options = PACES.map((pace) => h("option", { value: pace, selected: pace === player.pace }, `${pace}×`));
+  const menu = h("select", { onchange: () => void (player.pace = Number(menu.value)) }, ...options);
+  return h("label", { class: "speed" }, "Speed", menu);
 }

@@ -1,10 +1,18 @@
-// The steps of a dry run that finish some due actions.
-import { Random } from "../../machine/define/random.ts";
-import type { ClaimAnswer } from "../../machine/actions/worker_protocol.ts";
+// The steps of a dry run besides commands: pauses, and workers that finish some due actions.
 import { fromJson } from "../../common/json.ts";
+import type { ClaimAnswer } from "../../machine/actions/worker_protocol.ts";
+import { Random } from "../../machine/define/random.ts";
 import type { Replicable } from "../../machine/program.ts";
 import { actionSamples } from "../../sim/storms/action_samples.ts";
 import type { Diagnosis } from "./diagnosis.ts";
+
+/** Steps that advance a machine's clock, in ms. They are round, so that some commands hit a deadline exactly. */
+export const PAUSES: ReadonlyMap<string, number> = new Map<string, number>(
+  Object.entries({ ms: 1, s: 1_000, min: 60_000, h: 3_600_000, d: 86_400_000 })
+    .flatMap(([unit, ms]) => [1, 5, 50].map((count) => [`(${count} ${unit} later)`, count * ms] as const)),
+);
+
+export const LONGEST_PAUSE: string = [...PAUSES.keys()].at(-1)!;
 
 /** Each has its own random numbers, which shrinking therefore leaves alone. */
 export const WORKERS: readonly string[] = Array.from({ length: 15 }, (_, index) => `(worker ${index + 1} runs)`);

@@ -1,8 +1,12 @@
+// Keeps fencing tokens and actions from repeating after `restore`, `kv import` and `recover`.
+import type { ActionCounts } from "../../backup/restored_work.ts";
 import type { PaxosClient } from "../../client/client.ts";
+import { commandLine } from "../../client/diagnosis/findings.ts";
+import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
 import { clockInstance, instanceAfterRecovery } from "../../protocol/instance_numbers.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
-import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
-import type { Terminal } from "./terminal.ts";
+import { asTyped } from "../shared/self.ts";
+import type { Terminal } from "../shared/terminal.ts";
 
 /**
  * Moves a cluster's instance number beyond that of the cluster that a backup came from, or warns that tokens may repeat
@@ -46,4 +50,26 @@ export function warnIfAheadOfClock(instance: number, nowMs: number, remedy: stri
     `warning: instance ${instance} is ahead of this host's clock (${now}), so fencing tokens ` +
       `and ETags may repeat if the cluster is rebuilt more than once. Correct the clock, or each time ${remedy}`,
   );
+}
+
+export const HOLD_ACTIONS = { "hold-actions": "let no worker run the file's actions until you release them" } as const;
+
+export function describeActions(
+  actions: readonly ActionCounts[],
+  config: string | undefined,
+  isDryRun = false,
+): string[] {
+  const [runnable, held] = (["runnable", "held"] as const).map((kind) =>
+    actions.filter((counts) => counts[kind] > 0).map((counts) => `${counts[kind]} ${counts.name}`).join(", ")
+  );
+  const line = (command: string): string => asTyped(commandLine(`machine ${command} --state held`, { config }));
+  const lines = held === "" ? [] : isDryRun ? [`these actions would be held, so no worker would get them: ${held}`] : [
+    `these actions are held, so no worker will get them: ${held}`,
+    `to list them: ${line("actions")}`,
+    `to release them: ${line("retry --all")}`,
+    `to cancel them: ${line("cancel --all")}`,
+  ];
+  const warning = `warning: workers will run these actions, even if they have run since the backup: ${runnable}. ` +
+    "The option --hold-actions prevents that";
+  return runnable === "" ? lines : [warning, ...lines];
 }
