@@ -17,7 +17,7 @@ export class EffectLoop extends BaseEffectLoop<NodeState> {
   /** Restore the node first. Its state must be the one in the store. */
   constructor(node: Steppable, override readonly store: Store, override readonly outside: Outside) {
     const takeEffects = () => sendForwards(node.takeEffects(), outside);
-    super({ step: node.step.bind(node), save: node.save.bind(node), takeEffects }, store, outside);
+    super({ step: (input) => node.step(input as Input), save: () => node.save(), takeEffects }, store, outside);
   }
 
   /** Queues inputs, and processes them unless a save is under way. */

@@ -1,5 +1,5 @@
 // The messages between nodes, as plain data.
-import type { PaxosMessage } from "../paxos/instance/messages.ts";
+import type { AcceptedMessage, AcceptMessage, PaxosMessage } from "../paxos/instance/messages.ts";
 import type { Snapshot } from "../store/snapshot.ts";
 import type { Cursor, Digest, InstanceChanges, Page } from "../store/rows/changes.ts";
 import type { Entry, Holder, Output, Update } from "../store/entry.ts";
@@ -13,28 +13,32 @@ export type * from "./heartbeat.ts";
 export type * from "./positions.ts";
 
 /** The sender's position in the chain. */
-export interface Place extends BasePosition {
-  /**
-   * In a leadership transfer: the receiver's ticket, which proves that the proposal was made after the ticket was
-   * issued.
-   */
-  readonly ticket?: number;
-  /** In a vote under load: the sender has no clients, so it may get its accepts late and in bursts. */
-  readonly mayLag?: boolean;
-  /** In an accept: its proposer has skipped phase 1, and is the only one that needs the votes. */
-  readonly skipsPrepare?: boolean;
-  /** In an accept: the followers whose clients wait for it, and which therefore count the votes too. */
-  readonly learners?: readonly string[];
-}
+export interface Place extends BasePosition {}
 
-/** A message of Paxos together with its instance. */
-export type ChainMessage = PaxosMessage<Entry> & Place;
+/** A message of Paxos together with its instance, and with what the strategies add to an accept or a vote. */
+export type ChainMessage =
+  & Place
+  & (
+    | Exclude<PaxosMessage<Entry>, Typed<"accept" | "accepted">>
+    | AcceptMessage<Entry> & {
+      /** Set if the proposer has skipped phase 1, and is the only one that needs the votes. */
+      readonly skipsPrepare?: boolean;
+      /** The followers whose clients wait for the decision, and which therefore count the votes too. */
+      readonly learners?: readonly string[];
+      /** In a leadership transfer: the receiver's ticket, which proves that the proposal was made after it was issued. */
+      readonly ticket?: number;
+    }
+    | AcceptedMessage & {
+      /** Under load: the sender has no clients, so it may get its accepts late and in bursts. */
+      readonly mayLag?: boolean;
+    }
+  );
 
 /**
  * Tells a peer which instance the sender has reached, so that the one that is behind can catch up. With `decidedId`, a
  * peer that has accepted that proposal learns the decision.
  */
-export interface SyncMessage extends Typed<"sync">, BasePosition {}
+export interface SyncMessage extends Typed<"sync">, Place {}
 
 /**
  * A message with the sender's current instance.

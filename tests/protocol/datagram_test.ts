@@ -122,7 +122,7 @@ Deno.test("unknown keys are tolerated at every depth of peer messages and respon
     const decoded = decodeDatagram(text);
     assert(decoded.kind === "peer", decoded.kind === "bad" ? decoded.reason : text);
     // Only replicated data keeps its unknown keys.
-    const { value: _, acceptedValue: _v, snapshot: _s, lease: _l, piece: _p, ...rest } = {
+    const { value: _, acceptedValue: _v, snapshot: _s, lease: _l, slice: _p, ...rest } = {
       ...decoded.message,
     } as Record<
       string,

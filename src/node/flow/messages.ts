@@ -5,7 +5,8 @@ import type { HelloMessage, PeerMessage, Slice } from "../../protocol/messages.t
 /** Returns a message's kind of stream, and a key that it shares with the messages that repeat it. */
 export function classify(message: PeerMessage): readonly [kind: StreamKind, key: string] {
   if (message.type === "accept" || message.type === "promise") {
-    const { type, instanceNumber, proposalId, ticket } = message;
+    const { type, instanceNumber, proposalId } = message;
+    const ticket = message.type === "accept" ? message.ticket : undefined;
     return ["proposal", `${type} ${instanceNumber} ${proposalId.number} ${ticket}`];
   }
   if (message.type === "snapshot") {

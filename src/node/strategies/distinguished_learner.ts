@@ -35,8 +35,9 @@ export function DistinguishedLearner<B extends Constructor<ReplicatedValue>>(Bas
     #early: (readonly [from: string, accept: ChainMessage])[] = [];
 
     override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
-      this.#repliesToProposer = !onlyWithoutPrepare || message.skipsPrepare === true;
-      this.#learners = message.learners ?? [];
+      const accept = message.type === "accept" ? message : null;
+      this.#repliesToProposer = !onlyWithoutPrepare || accept?.skipsPrepare === true;
+      this.#learners = accept?.learners ?? [];
       super.vote(from, message);
     }
 

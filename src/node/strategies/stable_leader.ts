@@ -296,7 +296,7 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
      */
     override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
       super.vote(from, message);
-      if (from === this.name || !message.skipsPrepare) return;
+      if (from === this.name || message.type !== "accept" || !message.skipsPrepare) return;
       // The leader is alive, so the short wait begins again, until the entry that should have the update.
       const isDue = this.#waitsSinceMs !== null && this.instanceNumber <= this.#waitsSinceInstance + 1;
       if (isDue && from === this.#leader && !this.isUnderLoad()) this.#setForwardTimer();

@@ -5,18 +5,24 @@ import { MAX_SKIP_TO } from "../instance_numbers.ts";
 import type { Decision } from "../decision.ts";
 import type { Diagnostic } from "../diagnostic.ts";
 import type {
+  BatchAnswer,
   CapacityReport,
   ClientRequest,
   ClientResponse,
   PeerReport,
+  QueryPosition,
+  RefusedResult,
   SecretsReport,
+  SeenAnswer,
   StaleKeyClient,
+  StatusResult,
   TransferReport,
   VersionReport,
 } from "../requests.ts";
 import { MAX_BATCH_CALLS, MAX_KEY_UNITS, MAX_QUERY_UNITS } from "../../store/limits.ts";
 import {
   anything,
+  finite,
   flag,
   type Keys,
   listOf,
@@ -28,7 +34,6 @@ import {
   type Shape,
   text,
   tuple,
-  typed,
   unionOf,
   whole,
 } from "./shapes.ts";
@@ -53,10 +58,10 @@ const plainOrTransaction: Shape = (json) =>
   plain(json) ?? ("steps" in (json as object) || "quota" in (json as object) ? transaction(json) : null);
 
 const safeInteger = whole(0, Number.MAX_SAFE_INTEGER);
-const ranAt = tuple([safeInteger, safeInteger]);
-const seenAnswer = record({ ranAt, hash: safeInteger });
+const ranAt = tuple<QueryPosition>([safeInteger, safeInteger]);
+const seenAnswer = recordOf<SeenAnswer>("refuse", { ranAt, hash: safeInteger });
 
-export const clientRequest: Shape = unionOf<ClientRequest, "operation", "requestId" | "clusterId">(
+export const clientRequest: Shape<ClientRequest> = unionOf<ClientRequest, "operation", "requestId" | "clusterId">(
   "operation",
   request,
   {
@@ -87,7 +92,7 @@ export const clientRequest: Shape = unionOf<ClientRequest, "operation", "request
   },
 );
 
-const decision = recordOf<Decision>("remove", {
+const decision = openRecord<Decision>({
   instanceNumber: whole(),
   proposalId,
   text: text(),
@@ -95,19 +100,25 @@ const decision = recordOf<Decision>("remove", {
   promises: orNull(listOf(openRecord({ acceptor: name, acceptedId: orNull(proposalId) }))),
   promisedEarlier: flag,
 }, { description: text() });
-const peer = recordOf<PeerReport>("remove", { name, heardMs: orNull(typed("number")), answers: orNull(flag) });
-const tcpLink = openRecord({ name, address: text(), connects: orNull(flag) }, {
+const peer = openRecord<PeerReport>({ name, heardMs: orNull(finite), answers: orNull(flag) });
+const tcpLink = openRecord<NonNullable<StatusResult["tcp"]>["links"][number]>({
+  name,
+  address: text(),
+  connects: orNull(flag),
+}, {
   reason: text(),
   dropsLargePackets: flag,
 });
-const diagnostic = recordOf<Diagnostic>("remove", { kind: text(), about: orNull(name), text: text() }, {
-  code: text(),
+/** A code that a later release may have added, so that the client must tolerate any text. */
+const anyCode: Shape = text();
+const diagnostic = openRecord<Diagnostic>({ kind: anyCode, about: orNull(name), text: text() }, {
+  code: anyCode,
   next: text(),
 });
 
 const versions = { version: whole(1), next: orNull(whole()), lacking: listOf(name) };
-const rules = recordOf<VersionReport>("remove", versions);
-const machine = openRecord({ name: text(100), ...versions }, {
+const rules = openRecord<VersionReport>(versions);
+const machine = openRecord<NonNullable<StatusResult["machine"]>>({ name: text(100), ...versions }, {
   file: openRecord({
     version: whole(1),
     oldest: whole(1),
@@ -120,25 +131,25 @@ const machine = openRecord({ name: text(100), ...versions }, {
     total: whole(),
   }),
 });
-const staleKeyClient = recordOf<StaleKeyClient>("remove", {
+const staleKeyClient = openRecord<StaleKeyClient>({
   host: text(),
   fingerprint: text(),
   signs: flag,
-  heardMs: typed("number"),
+  heardMs: finite,
 });
-const secrets = recordOf<SecretsReport>("remove", {
+const secrets = openRecord<SecretsReport>({
   fingerprints: listOf(text()),
   allowsSigned: flag,
   stragglers: listOf(staleKeyClient),
 });
-const capacity = listOf(recordOf<CapacityReport>("remove", {
+const capacity = listOf(openRecord<CapacityReport>({
   resource: text(),
   level: text(),
   limitBytes: whole(),
   neededBytes: whole(),
   neededAtQuotaBytes: whole(),
 }, { freeBytes: whole() }));
-const transfer = recordOf<TransferReport>("remove", {
+const transfer = openRecord<TransferReport>({
   from: name,
   keys: whole(),
   bytes: whole(),
@@ -148,18 +159,22 @@ const transfer = recordOf<TransferReport>("remove", {
 });
 
 const response = (fields: Keys, optional?: Keys): Shape =>
-  openRecord({ requestId, node: name, ...fields }, { ...optional, clusterId: name });
+  record({ requestId, node: name, ...fields }, { ...optional, clusterId: name }, "remove");
 const maybeText = orNull(text());
 const maybeWhole = orNull(whole());
 const parsedAnswer = tuple([anything]);
 const refusalDetails = { cause: text(), code: text(), data: text() };
-const refusedAnswer = openRecord({ result: oneOf("refused"), reason: text() }, refusalDetails);
-const batchAnswer: Shape = (json) =>
+const refusedAnswer = openRecord<RefusedResult>({ result: oneOf("refused"), reason: text() }, refusalDetails);
+const batchAnswer: Shape<BatchAnswer> = (json) =>
   json === false
     ? null
     : (Array.isArray(json) ? parsedAnswer : json instanceof Object ? refusedAnswer : maybeText)(json);
 
-export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestId" | "node" | "clusterId">(
+export const clientResponse: Shape<ClientResponse> = unionOf<
+  ClientResponse,
+  "result",
+  "requestId" | "node" | "clusterId"
+>(
   "result",
   response,
   {
@@ -176,7 +191,7 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
       replaced: flag,
       deletedCount: whole(),
       failedStep: whole(),
-      failure: text(),
+      failure: anyCode,
     }],
     value: [{
       value: maybeText,
@@ -200,11 +215,11 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
       promisedId: orNull(proposalId),
       acceptedId: orNull(proposalId),
       master: orNull(name),
-      leaseRemainingMs: orNull(typed("number")),
-      leaseWaitMs: typed("number"),
+      leaseRemainingMs: orNull(finite),
+      leaseWaitMs: finite,
       mode: oneOf("plain", "master"),
       pid: whole(),
-      uptimeMs: typed("number"),
+      uptimeMs: finite,
       votes: flag,
       members: listOf(member("remove")),
       peers: listOf(peer),
@@ -224,8 +239,8 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
         names: listOf(text()),
         waiting: listOf(openRecord({ name: text(), reason: text() })),
       }, { held: whole(), failedActions: whole(), actionNames: whole() }),
-      timeAheadMs: typed("number"),
-      clockMs: typed("number"),
+      timeAheadMs: finite,
+      clockMs: finite,
       reachesQuorum: flag,
       capacity,
       volatileFileSystem: text(),

@@ -3,11 +3,10 @@ import { MAX_SKIP_TO } from "../instance_numbers.ts";
 import type { Entry, Holder, Output, Update } from "../../store/entry.ts";
 import { idempotencyKeyError, MAX_BATCH_CALLS, MAX_KEY_UNITS } from "../../store/limits.ts";
 import {
+  type Fields,
   flag,
-  type Keys,
   listOf,
   orNull,
-  record,
   recordOf,
   type Shape,
   text,
@@ -19,17 +18,19 @@ import {
 import { quota, revision, steps, storedId } from "./store_shapes.ts";
 
 /** An object whose unknown keys are preserved, because every node must forward replicated data unchanged. */
-export const replicatedRecord = (required: Keys, optional?: Keys): Shape => record(required, optional, "keep");
+export function replicatedRecord<T>(...fields: Fields<NoInfer<T>>): Shape<T> {
+  return recordOf<T>("keep", ...fields);
+}
 
 /** A node name or storage ID. */
-export const name: Shape = text(64, 1);
+export const name: Shape<string> = text(64, 1);
 
 const idempotencyKey: Shape = (json) => idempotencyKeyError(json) && " is invalid";
 const withoutKey = tuple([text()]);
 const withKey = tuple([text(), idempotencyKey]);
 const batchCommand: Shape = (json) => (Object(json).length === 2 ? withKey : withoutKey)(json);
 
-export function update(unknownKeys: UnknownKeys): Shape {
+export function update(unknownKeys: UnknownKeys): Shape<Update> {
   return recordOf<Update>(unknownKeys, { value: orNull(text()), session: tuple([whole(), text(16), whole()]) }, {
     key: text(MAX_KEY_UNITS),
     expect: orNull(text()),
@@ -45,7 +46,7 @@ export function update(unknownKeys: UnknownKeys): Shape {
   });
 }
 
-export const refusalCode: Shape = text(32, 1);
+export const refusalCode: Shape<string> = text(32, 1);
 const output = recordOf<Output>("keep", {}, {
   writes: listOf(tuple([text(), orNull(text())])),
   result: text(),
@@ -56,15 +57,15 @@ const output = recordOf<Output>("keep", {}, {
   isCut: flag,
   folded: listOf(text()),
 });
-export const updates: Shape = listOf(update("keep"));
-export const outputs: Shape = listOf(orNull(output));
+export const updates: Shape<readonly Update[]> = listOf(update("keep"));
+export const outputs: Shape<readonly (Output | null)[]> = listOf(orNull(output));
 
 const change = variant("kind", {
   admit: (kind) => replicatedRecord({ ...kind, name, address: text(300), memory: name, instead: text(100) }),
   remove: (kind) => replicatedRecord({ ...kind, name, instead: text(100) }),
 });
-export const holder: Shape = recordOf<Holder>("keep", { node: name, memory: name }, { windowMs: whole(1) });
-export const entry: Shape = recordOf<Entry>("keep", {}, {
+export const holder: Shape<Holder> = recordOf<Holder>("keep", { node: name, memory: name }, { windowMs: whole(1) });
+export const entry: Shape<Entry> = recordOf<Entry>("keep", {}, {
   version: whole(),
   members: listOf(change),
   lease: holder,

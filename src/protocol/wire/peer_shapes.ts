@@ -1,22 +1,25 @@
 // Schemas of peer messages. Unknown keys are ignored.
 import { MAX_SKIP_TO } from "../instance_numbers.ts";
-import type { CommandRun, Hello, Overlong, PeerMessage, Progress } from "../messages.ts";
+import type { Hello, LeaseView, PeerMessage, Progress } from "../messages.ts";
+import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
+import type { Predecessor } from "../successor.ts";
 import type { Member } from "../../store/members.ts";
 import type { Snapshot } from "../../store/snapshot.ts";
 import { MAX_NAMED, MAX_STREAM_UNITS } from "../../store/limits.ts";
 import {
   anything,
+  finite,
   flag,
   type Keys,
   listOf,
   oneOf,
   openRecord,
   orNull,
+  record,
   recordOf,
   type Shape,
   text,
   tuple,
-  typed,
   unionOf,
   type UnknownKeys,
   whole,
@@ -24,17 +27,17 @@ import {
 import { entry, holder, name, outputs, refusalCode, replicatedRecord, updates } from "./entry_shapes.ts";
 import { cursor, digest, quota, revision, slice, storeState } from "./store_shapes.ts";
 
-export const proposalId: Shape = openRecord({ number: whole(), node: name });
+export const proposalId: Shape<ProposalId> = openRecord({ number: whole(), node: name });
 
 const leaseKeyword = oneOf("none", "unknown");
-const leaseView: Shape = (json) => typeof json === "string" ? leaseKeyword(json) : holder(json);
-export function member(unknownKeys: UnknownKeys): Shape {
+const leaseView: Shape<LeaseView> = (json) => typeof json === "string" ? leaseKeyword(json) : holder(json);
+export function member(unknownKeys: UnknownKeys): Shape<Member> {
   return recordOf<Member>(unknownKeys, { name, address: text(300), memory: orNull(name), since: whole() });
 }
 
 const result = text();
 const position = whole();
-const resultOrPosition: Shape = (json) => typeof json === "number" ? position(json) : result(json);
+const resultOrPosition: Shape<string | number> = (json) => typeof json === "number" ? position(json) : result(json);
 const snapshot = recordOf<Snapshot>("keep", {
   members: replicatedRecord({ members: listOf(member("keep"), 64), removed: listOf(member("keep"), 64) }),
   sessions: listOf(tuple([whole(), text(16), whole(), whole(), flag, resultOrPosition], 5)),
@@ -55,19 +58,19 @@ const snapshot = recordOf<Snapshot>("keep", {
   clusterId: name,
   runs: replicatedRecord({ name: text(100), version: whole(1) }),
 });
-const wholeOrHead: Shape = (json) => {
+const wholeOrHead: Shape<Snapshot> = (json) => {
   const { digest, clusterId } = Object(json);
   return snapshot(json) ?? (digest === undefined || clusterId !== undefined ? null : ".digest needs a cluster ID");
 };
-const progress = recordOf<Progress>("remove", {
+const progress = openRecord<Progress>({
   instanceNumber: whole(),
   promisedId: orNull(proposalId),
   acceptedId: orNull(proposalId),
 });
 /** A monotonic clock has an arbitrary origin, so readings may be negative. */
-const clockReading = typed("number");
-export const predecessors: Shape = listOf(tuple([name, whole()]), 64);
-const hello = recordOf<Hello>("remove", { memory: name, asks: flag }, {
+const clockReading = finite;
+export const predecessors: Shape<readonly Predecessor[]> = listOf(tuple([name, whole()]), 64);
+const hello = openRecord<Hello>({ memory: name, asks: flag }, {
   program: text(64),
   founders: listOf(name),
   mode: text(16),
@@ -108,8 +111,8 @@ const hello = recordOf<Hello>("remove", { memory: name, asks: flag }, {
   recalls: openRecord({ memory: name, progress: orNull(progress) }),
   address: text(300),
   awayIn: whole(),
-  start: typed("number"),
-  sighted: openRecord({ memory: name, start: typed("number"), runsForMs: whole() }),
+  start: finite,
+  sighted: openRecord({ memory: name, start: finite, runsForMs: whole() }),
 });
 const streamId = text(64);
 const offset = whole(0, MAX_STREAM_UNITS);
@@ -118,22 +121,20 @@ const instance = { instanceNumber: whole() };
 const proposal = { ...instance, proposalId };
 const decided = { decidedId: orNull(proposalId) };
 
-const message = (required: Keys, optional?: Keys): Shape => openRecord(required, { ...optional, clusterId: name });
+const message = (required: Keys, optional?: Keys): Shape =>
+  record(required, { ...optional, clusterId: name }, "remove");
 
-/** Fields that need no shape in every message type: `Place` declares them for more messages than carry them. */
-type Unchecked = "clusterId" | "decidedId" | "ticket" | "mayLag" | "skipsPrepare" | "learners";
-
-export const peerMessage: Shape = unionOf<PeerMessage, "type", Unchecked>("type", message, {
+export const peerMessage: Shape<PeerMessage> = unionOf<PeerMessage, "type", "clusterId">("type", message, {
   prepare: [proposal, decided],
-  promise: [{ ...proposal, acceptedId: orNull(proposalId), acceptedValue: orNull(entry) }],
-  nack: [{ ...proposal, promisedId: orNull(proposalId) }],
+  promise: [{ ...proposal, acceptedId: orNull(proposalId), acceptedValue: orNull(entry) }, decided],
+  nack: [{ ...proposal, promisedId: orNull(proposalId) }, decided],
   accept: [{ ...proposal, value: entry }, {
     ...decided,
     ticket: whole(),
     skipsPrepare: flag,
     learners: listOf(name, 64),
   }],
-  accepted: [proposal, { mayLag: flag }],
+  accepted: [proposal, { ...decided, mayLag: flag }],
   sync: [instance, decided],
   hello: [{ ...instance, hello }, { takesChunks: flag }],
   conflict: [{}, { successor: openRecord({ predecessors, address: text(300), members: whole() }) }],
@@ -142,8 +143,8 @@ export const peerMessage: Shape = unionOf<PeerMessage, "type", Unchecked>("type"
     removal: openRecord({ name, instead: text(100), force: flag }),
     skipTo: whole(0, MAX_SKIP_TO),
   }],
-  slow_run: [{ ...instance, run: recordOf<CommandRun>("remove", { ...instance, now: whole(), updates, outputs }) }],
-  overlong: [{ ...instance, overlong: recordOf<Overlong>("remove", { id: text(), name: text(), text: text() }) }],
+  slow_run: [{ ...instance, run: openRecord({ ...instance, now: whole(), updates, outputs }) }],
+  overlong: [{ ...instance, overlong: openRecord({ id: text(), name: text(), text: text() }) }],
   fetch: [
     { ...instance, of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) },
     { has: listOf(streamId, MAX_NAMED) },

@@ -21,7 +21,7 @@ export interface RelayReply {
   readonly master?: string | null;
 }
 
-export const relayReply: Shape = openRecord(
+export const relayReply: Shape<RelayReply> = openRecord(
   { via: name, members: listOf(name), response: orNull(clientResponse) },
   { readable: text(), rights: text(), master: orNull(name) },
 );

@@ -1,7 +1,16 @@
-// Validators for untrusted JSON.
+// Validators for untrusted JSON. A shape carries the type that it accepts, and the compiler checks it against the type
+// that is expected: the names of the fields, which of them are optional, and their types, at every depth.
 
-/** Returns the path and description of the first error in a value; `null` if it is valid. */
-export type Shape = (json: unknown) => string | null;
+declare const TYPE: unique symbol;
+
+/** Accepts exactly the values of `T`. A handwritten function can stand for any shape, so the compiler trusts it. */
+// deno-lint-ignore no-explicit-any
+export interface Shape<T = any> {
+  /** Returns the path and description of the first error in a value; `null` if it is valid. */
+  (json: unknown): string | null;
+  /** It exists only for the compiler. As both parameter and result, `T` can be neither wider nor narrower. */
+  readonly [TYPE]?: (value: T) => T;
+}
 
 export type Keys = Readonly<Record<string, Shape>>;
 
@@ -9,7 +18,7 @@ export type Keys = Readonly<Record<string, Shape>>;
 const MAX_NUMBER = 2 ** 52;
 
 /** A string with a length in this range. */
-export function text(maxLength = Infinity, minLength = 0): Shape {
+export function text(maxLength = Infinity, minLength = 0): Shape<string> {
   const range = maxLength < Infinity ? ` of ${minLength} to ${maxLength} characters` : "";
   return (json) => {
     const isValid = typeof json === "string" && json.length <= maxLength && json.length >= minLength;
@@ -18,34 +27,28 @@ export function text(maxLength = Infinity, minLength = 0): Shape {
 }
 
 /** An integer in this range. */
-export function whole(min = 0, max: number = MAX_NUMBER): Shape {
+export function whole(min = 0, max: number = MAX_NUMBER): Shape<number> {
   return (json) =>
     Number.isInteger(json) && (json as number) >= min && (json as number) <= max
       ? null
       : ` must be a whole number from ${min} to ${max}`;
 }
 
-/** A finite number, or a boolean. */
-export function typed(type: "number" | "boolean"): Shape {
-  return (json) => {
-    const isValid = type === "number" ? Number.isFinite(json) : typeof json === "boolean";
-    return isValid ? null : ` must be a ${type}`;
-  };
-}
+export const finite: Shape<number> = (json) => Number.isFinite(json) ? null : " must be a number";
 
-export const flag: Shape = typed("boolean");
+export const flag: Shape<boolean> = (json) => typeof json === "boolean" ? null : " must be a boolean";
 
-export function oneOf(...texts: readonly string[]): Shape {
-  return (json) => texts.includes(json as string) ? null : ` must be ${texts.map((text) => `"${text}"`).join(" or ")}`;
+export function oneOf<T extends string>(...texts: readonly T[]): Shape<NoInfer<T>> {
+  return (json) => texts.includes(json as T) ? null : ` must be ${texts.map((text) => `"${text}"`).join(" or ")}`;
 }
 
 export const anything: Shape = (): null => null;
 
-export function orNull(shape: Shape): Shape {
+export function orNull<T>(shape: Shape<T>): Shape<T | null> {
   return (json) => json === null ? null : shape(json);
 }
 
-export function listOf(shape: Shape, maxLength = Infinity): Shape {
+export function listOf<T>(shape: Shape<T>, maxLength = Infinity): Shape<readonly T[]> {
   return (json) => {
     if (!Array.isArray(json) || json.length > maxLength) return " must be a list";
     for (let index = 0; index < json.length; index++) {
@@ -57,7 +60,12 @@ export function listOf(shape: Shape, maxLength = Infinity): Shape {
 }
 
 /** A tuple whose elements after `minLength` are optional. */
-export function tuple(shapes: readonly Shape[], minLength: number = shapes.length): Shape {
+export function tuple<T extends readonly unknown[]>(
+  shapes:
+    & NoInfer<unknown[] extends T ? readonly Shape[] : { readonly [K in keyof T]-?: FieldShape<T, K> }>
+    & readonly Shape[],
+  minLength: number = shapes.length,
+): Shape<T> {
   return (json) => {
     const isValid = Array.isArray(json) && json.length >= minLength && json.length <= shapes.length;
     if (!isValid) return ` must be a list of ${shapes.length}`;
@@ -75,6 +83,7 @@ export function tuple(shapes: readonly Shape[], minLength: number = shapes.lengt
  */
 export type UnknownKeys = "refuse" | "remove" | "keep";
 
+/** An object without a type. Use `recordOf` if there is one. */
 export function record(
   required: Keys,
   optional: Keys = {},
@@ -110,11 +119,6 @@ export function record(
   };
 }
 
-/** An object whose unknown keys are stripped. */
-export function openRecord(required: Keys, optional?: Keys): Shape {
-  return record(required, optional, "remove");
-}
-
 /** A union discriminated by `key`. Each factory receives the discriminator's shape to include in its record. */
 export function variant(
   key: string,
@@ -130,24 +134,33 @@ export function variant(
 }
 
 type IsOptional<T, K extends keyof T> = Partial<Pick<T, K>> extends Pick<T, K> ? true : false;
-type Shapes<T, Optional> = { readonly [K in keyof T as IsOptional<T, K> extends Optional ? K : never]-?: Shape };
+type FieldShape<T, K extends keyof T> = Shape<Exclude<T[K], undefined>>;
+type Shapes<T, Optional> = {
+  readonly [K in keyof T as IsOptional<T, K> extends Optional ? K : never]-?: FieldShape<T, K>;
+};
 
 /** A shape for each required field of `T`, and for each optional one. The compiler asks for any that is missing. */
-type Fields<T, Allowed extends string = never> = keyof Shapes<T, true> extends never
-  ? [required: Shapes<T, false>, optional?: { readonly [K in Allowed]?: Shape }]
-  : [required: Shapes<T, false>, optional: Shapes<T, true> & { readonly [K in Allowed]?: Shape }];
+export type Fields<T> = unknown extends T ? [required: Keys, optional?: Keys]
+  : keyof Shapes<T, true> extends never ? [required: Shapes<T, false>]
+  : [required: Shapes<T, false>, optional: Shapes<T, true>];
 
-export function recordOf<T>(unknownKeys: UnknownKeys, ...fields: Fields<T>): Shape {
+/** The object `T`. Inside another shape, the compiler infers `T` from there. */
+export function recordOf<T>(unknownKeys: UnknownKeys, ...fields: Fields<NoInfer<T>>): Shape<T> {
   const [required, optional] = fields as Keys[];
   return record(required!, optional, unknownKeys);
 }
 
-/** The union `T`, discriminated by `key`. A case may leave out the `Common` fields, which `build` can add. */
+/** The object `T`, whose unknown keys are stripped. */
+export function openRecord<T>(...fields: Fields<NoInfer<T>>): Shape<T> {
+  return recordOf<T>("remove", ...fields);
+}
+
+/** The union `T`, discriminated by `key`. `build` adds the `Common` fields to each case. */
 export function unionOf<T, Key extends keyof T & string, Common extends string>(
   key: Key,
   build: (required: Keys, optional?: Keys) => Shape,
-  cases: { readonly [Case in T as Case[Key] & string]: Fields<Omit<Case, Key | Common>, Common> },
-): Shape {
+  cases: { readonly [Case in T as Case[Key] & string]: Fields<Omit<Case, Key | Common>> },
+): Shape<T> {
   const entries = Object.entries(cases as Record<string, Keys[]>).map(([name, [required, optional]]) =>
     [name, (tag: Keys) => build({ ...tag, ...required }, optional)] as const
   );

@@ -8,7 +8,10 @@ import {
   MIN_QUOTA_BYTES,
   RESULT_MARK,
 } from "../../store/limits.ts";
-import type { Step } from "../../store/steps.ts";
+import type { Change, Cursor, Digest, KeyChange, StoredLease } from "../../store/rows/changes.ts";
+import type { Snapshot } from "../../store/snapshot.ts";
+import type { KeyAttributes, KeyLease, KeyLeaseDetails, Row, Step, Tombstone } from "../../store/steps.ts";
+import type { Slice } from "../messages.ts";
 import {
   flag,
   listOf,
@@ -19,28 +22,29 @@ import {
   type Shape,
   text,
   tuple,
-  variant,
+  unionOf,
   whole,
 } from "./shapes.ts";
 import { ATTRIBUTE_NAMES, ATTRIBUTES, CONTENT_NAMES } from "../../store/rows/row.ts";
 
 export const MAX_NOTE_UNITS = 200;
 
-export const revision: Shape = whole(0, Number.MAX_SAFE_INTEGER);
+export const revision: Shape<number> = whole(0, Number.MAX_SAFE_INTEGER);
 
 function attribute(name: keyof typeof ATTRIBUTES): Shape {
   const { isValid, expected } = ATTRIBUTES[name];
   return (json) => isValid(json) ? null : ` must be ${expected}`;
 }
 
-function attributeShapes(names: typeof ATTRIBUTE_NAMES): Record<string, Shape> {
-  return Object.fromEntries(names.map((name) => [name, attribute(name)]));
+function attributeShapes<Name extends keyof typeof ATTRIBUTES>(names: readonly Name[]): Record<Name, Shape> {
+  return Object.fromEntries(names.map((name) => [name, attribute(name)])) as Record<Name, Shape>;
 }
 
-export const leaseId: Shape = attribute("lease");
+export const leaseId: Shape<string> = attribute("lease");
 /** The ID of a lease, or of a result that is kept like one. */
-export const storedId: Shape = (json) => typeof json === "string" && json[0] === RESULT_MARK ? null : leaseId(json);
-export const flags: Shape = attribute("flags");
+export const storedId: Shape<string> = (json) =>
+  typeof json === "string" && json[0] === RESULT_MARK ? null : leaseId(json);
+export const flags: Shape<string> = attribute("flags");
 const content = attributeShapes(CONTENT_NAMES);
 const conditions = { ifRevision: revision, ifValue: text(), ifExists: flag, ifLease: leaseId };
 const leaseOptions = {
@@ -53,17 +57,16 @@ const leaseOptions = {
 };
 
 const key = text();
-const stepFields = variant("op", {
-  set: (op) =>
-    record(
-      { ...op, key, value: text() },
-      { ...conditions, ...content, lease: leaseId, acquire: flag, keepLease: flag, keepRevision: flag },
-    ),
-  delete: (op) => record({ ...op, key }, { ...conditions, prefix: flag }),
-  check: (op) => record({ ...op, key }, conditions),
-  grant: (op) => record({ ...op, lease: leaseId }, leaseOptions),
-  renew: (op) => record({ ...op, lease: leaseId }),
-  revoke: (op) => record({ ...op, lease: leaseId }),
+const stepFields = unionOf<Step, "op", never>("op", record, {
+  set: [
+    { key, value: text() },
+    { ...conditions, ...content, lease: leaseId, acquire: flag, keepLease: flag, keepRevision: flag },
+  ],
+  delete: [{ key }, { ...conditions, prefix: flag }],
+  check: [{ key }, conditions],
+  grant: [{ lease: leaseId }, leaseOptions],
+  renew: [{ lease: leaseId }],
+  revoke: [{ lease: leaseId }],
 });
 
 /** Returns why the fields of a step do not go together. */
@@ -83,48 +86,51 @@ function conflictIn(step: Step): string | null {
 const stepList = listOf((json) => stepFields(json) ?? conflictIn(json as Step));
 
 /** The steps of a transaction. Unknown fields are refused everywhere, because ignoring one could drop a condition. */
-export const steps: Shape = (json) =>
+export const steps: Shape<readonly Step[]> = (json) =>
   stepList(json) ??
     ((json as Step[]).filter((step) => step.op === "delete" && step.prefix).length > MAX_PREFIX_DELETIONS
       ? ` may delete at most ${MAX_PREFIX_DELETIONS} prefixes`
       : null);
 
-const attributes = openRecord({}, attributeShapes(ATTRIBUTE_NAMES));
-export const row: Shape = tuple([text(), text(), whole(), whole(), revision, attributes], 3);
+const attributes = openRecord<KeyAttributes>({}, attributeShapes(ATTRIBUTE_NAMES));
+export const row: Shape<Row> = tuple([text(), text(), whole(), whole(), revision, attributes], 3);
 
 const leaseFields = { id: leaseId, createRevision: revision, revision };
 const leaseDetails = { remainingMs: whole(), keyCount: whole(), keys: listOf(key) };
-export const detailedLease: Shape = openRecord(leaseFields, { ...leaseOptions, ...leaseDetails });
+export const detailedLease: Shape<KeyLease & KeyLeaseDetails> = openRecord(leaseFields, {
+  ...leaseOptions,
+  ...leaseDetails,
+});
 
 const endedFields = { delayedKeys: listOf(key), result: text() };
-const storedLease = record({ ...leaseFields, id: storedId }, { ...leaseOptions, ...endedFields }, "keep");
+const storedLease = recordOf<StoredLease>("keep", { ...leaseFields, id: storedId }, {
+  ...leaseOptions,
+  ...endedFields,
+});
 
-export const storeState: Shape = record(
-  {
-    leases: listOf(storedLease),
-    leasesRevision: revision,
-    deletions: listOf(tuple([key, revision])),
-    floor: revision,
-  },
-  { commandBytes: listOf(tuple([text(), text(), whole(1)])) },
-  "keep",
-);
+export const storeState: Shape<NonNullable<Snapshot["store"]>> = recordOf("keep", {
+  leases: listOf(storedLease),
+  leasesRevision: revision,
+  deletions: listOf(tuple([key, revision])),
+  floor: revision,
+}, { commandBytes: listOf(tuple([text(), text(), whole(1)])) });
 
-export const quota: Shape = whole(MIN_QUOTA_BYTES, MAX_QUOTA_BYTES);
-export const digest: Shape = openRecord({ sum: whole(), keys: whole(), bytes: whole() });
-export const cursor: Shape = (json) => typeof json === "string" && /^([kl]|$)/.test(json) ? null : " must be a cursor";
+export const quota: Shape<number> = whole(MIN_QUOTA_BYTES, MAX_QUOTA_BYTES);
+export const digest: Shape<Digest> = openRecord({ sum: whole(), keys: whole(), bytes: whole() });
+export const cursor: Shape<Cursor> = (json) =>
+  typeof json === "string" && /^([kl]|$)/.test(json) ? null : " must be a cursor";
 
-const tombstone = tuple([key, () => null, whole(), whole()]);
-export const keyChange: Shape = (json) => (Array.isArray(json) && json[1] === null ? tombstone : row)(json);
-const change: Shape = (json) =>
+const tombstone = tuple<Tombstone>([key, () => null, whole(), whole()]);
+export const keyChange: Shape<KeyChange> = (json) => (Array.isArray(json) && json[1] === null ? tombstone : row)(json);
+const change: Shape<Change> = (json) =>
   (Array.isArray(json) ? keyChange : typeof json === "string" ? storedId : storedLease)(json);
 
-export const slice: Shape = openRecord(
+export const slice: Shape<Slice> = openRecord(
   { since: whole(), upTo: whole(), changes: listOf(tuple([whole(), listOf(change)])) },
   { page: openRecord({ cursor, next: cursor, rows: listOf(row), leases: listOf(storedLease) }) },
 );
 
-export const usage: Shape = recordOf<StoreUsage>("remove", {
+export const usage: Shape<StoreUsage> = openRecord({
   bytes: whole(),
   maxBytes: whole(),
   keys: whole(),

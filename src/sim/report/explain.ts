@@ -12,7 +12,7 @@ import {
 import { tryParse } from "../../common/json.ts";
 import { name as isName } from "../../protocol/wire/entry_shapes.ts";
 import { peerMessage, proposalId as isProposalId } from "../../protocol/wire/peer_shapes.ts";
-import { anything, listOf, orNull, record, text, typed, whole } from "../../protocol/wire/shapes.ts";
+import { anything, flag, listOf, orNull, record, text, whole } from "../../protocol/wire/shapes.ts";
 import { TRACE_FORMAT } from "./trace.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
 
@@ -52,7 +52,7 @@ const isState = record({
   accepted_id: orNull(isProposalId),
   accepted_value: anything,
 });
-const isNode = record({ node: isName, joins: typed("boolean"), clock_rate: anything, clock_offset_ms: anything });
+const isNode = record({ node: isName, joins: flag, clock_rate: anything, clock_offset_ms: anything });
 const isDatagram = record({ from: text(), to: text(), type: text(), text: text(), sent_at: whole() });
 
 /** Reads a trace, as written by `traceStorm`. */

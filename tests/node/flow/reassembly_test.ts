@@ -40,7 +40,7 @@ sampledTest("a node survives damaged content in abridged messages and chunks", (
   cluster.propose("A", "x".repeat(900_000), { key: "k" });
   cluster.run(6000);
   cluster.isLost = isLost;
-  assertEquals(new Set(samples.map((sample) => Object(sample).type)), new Set(["accept", "forward", "snapshot"]));
+  assertEquals(new Set(samples.map((sample) => Object(sample).type)), new Set(["accept", "slice", "snapshot"]));
   const random = new Random(1);
   const odd: unknown[] = [null, -1, "", "x".repeat(99), [], [[]], ["x", 1e9], {}, { toString: 1 }];
   for (let round = 0; round < scale(200, 1500); round++) {

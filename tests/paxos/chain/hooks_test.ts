@@ -104,7 +104,7 @@ systemTest("a node calls each method that the guide lists", () => {
   const before = cluster.node(master).instanceNumber;
   cluster.propose(master, "y");
   assert(cluster.runUntil(() => cluster.node(master).instanceNumber > before));
-  cluster.send(other, master, { type: "probe" });
+  cluster.send(other, master, { type: "position_request", poll: 1 });
   cluster.run(100);
   // The master's accept is refused, and then the master loses and regains its quorum.
   cluster.isolate(master);

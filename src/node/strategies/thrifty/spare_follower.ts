@@ -38,7 +38,7 @@ export function SpareFollower<B extends Constructor<ReplicatedValue>>(Base: B): 
     }
 
     override isCurrent(from: string, message: ChainMessage): boolean {
-      if (message.skipsPrepare && from !== this.name) {
+      if (message.type === "accept" && message.skipsPrepare && from !== this.name) {
         this.#load.countRound();
         if (this.execution.watchers.isWatched) this.#keepUpFor(AFTER_CLIENT_MS);
       }

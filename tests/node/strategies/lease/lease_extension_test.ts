@@ -159,7 +159,7 @@ Deno.test("repeated confirmations of an earlier poll extend nothing (L13)", () =
   };
   cluster.run(WINDOW_MS);
   cluster.isLost = (from, to, message) => {
-    if (from === master && "extension" in message) cluster.send(to, master, confirmations.get(to)!);
+    if (from === master && message.type === "extension_request") cluster.send(to, master, confirmations.get(to)!);
     return from === master;
   };
   cluster.run(WINDOW_MS);
