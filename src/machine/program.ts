@@ -15,13 +15,8 @@ export type Item = readonly [key: string, value: string, ...rest: unknown[]];
 export interface Keys {
   get(key: string): string | null;
   set(key: string, value: string | null): void;
-  /**
-   * Returns the items from `start` on, as long as their keys are `within` the range. Without the range's `end`, a live
-   * query depends on all later items.
-   */
-  scan(start: string, within: (key: string) => boolean, limit: number, end?: string): readonly Item[];
-  /** Like `scan`, for the items before `end`, last first. */
-  scanBefore(end: string, within: (key: string) => boolean, limit: number, start?: string): readonly Item[];
+  /** Returns the items from `start` up to just before `end`. */
+  scan(start: string, end: string, limit?: number, reverse?: boolean): readonly Item[];
   /**
    * Like `get`, but does not count towards the call's limit, so that the extra reads during a migration do not reduce
    * how much a call may read.
@@ -31,12 +26,15 @@ export interface Keys {
   isPageFull(): boolean;
   /** Ends the call as `unavailable`. A timer then waits, and does not fail. */
   defer(reason: string): never;
-  /** Undoes the writes of `write` if it throws, because the machine's code may catch the error and go on. */
+  /**
+   * Undoes the writes of `write` if it throws, because the machine's code may catch the error and go on. A single `set`
+   * is atomic by itself.
+   */
   atomically(write: () => void): void;
   /** Returns how many keys are within the bounds. */
   count(bounds: Bounds): number;
   /** Like `scan`, for the first item and a few short ones after it. */
-  scanAhead(start: string, within: (key: string) => boolean): readonly Item[];
+  scanAhead(start: string, end: string): readonly Item[];
   /** Returns the entries that the node has computed for an index, or why they cannot be read now. */
   openIndex(index: IndexFunction): IndexReader | IndexOutage;
   /** Set if the store would take another small row. */

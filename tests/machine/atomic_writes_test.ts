@@ -41,7 +41,7 @@ Deno.test("an undone write leaves the earlier writes of its call, also in scans"
   const { rows } = new Contents();
   rows.load([["a", "stored", 1], ["b", "stored", 1]]);
   const keys = new Workspace(rows, true);
-  const values = () => keys.scan("", () => true, Infinity).map(([, value]) => value);
+  const values = () => keys.scan("", "z").map(([, value]) => value);
   keys.set("c", "earlier");
   const fail = () => {
     for (const key of ["a", "b", "c", "c", "d"]) keys.set(key, "undone");

@@ -15,9 +15,9 @@ Deno.test("scanAhead returns the start of what scan does, with at most one long 
     for (let step = 0; step < 10; step++) {
       keys.set(keyOf(random.below(12 * (step + 1))), random.chance(0.3) ? null : value());
       const start = keyOf(random.below(120));
-      const within = (key: string) => key < keyOf(110);
-      const ahead = keys.scanAhead(start, within);
-      assertEquals(ahead, keys.scan(start, within, Math.max(ahead.length, 1)), `seed ${seed}`);
+      const end = keyOf(110);
+      const ahead = keys.scanAhead(start, end);
+      assertEquals(ahead, keys.scan(start, end, Math.max(ahead.length, 1)), `seed ${seed}`);
       assert(ahead.slice(1).every(([, text]) => text.length <= 1000), `seed ${seed}`);
       longest = Math.max(longest, ahead.length);
     }

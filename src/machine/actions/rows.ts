@@ -74,6 +74,10 @@ export function queueKeyOf({ call: [name], state, at, id }: Action): string {
   return `${queueOf(name, state)}${paddedTime(at)}/${id}`;
 }
 
+export function idIn(queueKey: string): string {
+  return queueKey.slice(queueKey.lastIndexOf("/") + 1);
+}
+
 /** Returns `null` unless the text is a record. A restore can write any value. */
 export function parseAction(id: string, text: string | null): Action | null {
   const record = Object(text && tryParse(text));

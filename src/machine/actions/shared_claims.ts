@@ -1,6 +1,7 @@
 // The first attempts that one call begins share a row, which lists their IDs. The actions' own rows still say
 // `pending`, so an attempt that succeeds before its first renewal only deletes them. Any other transition takes the
 // action off the list, and stores its state in its own rows, which needs no room. A deleted action may stay listed.
+import { endOfPrefix } from "../../common/key_order.ts";
 import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import type { Keys } from "../program.ts";
 import { type Action, ACTION_PREFIX, queueKeyOf, readAction } from "./rows.ts";
@@ -50,7 +51,7 @@ export class SharedClaims {
     let claims = this.#ofName.get(name);
     if (claims !== undefined) return claims;
     const start = sharedKey(name, "");
-    const rows = this.keys.scan(start, (key) => key.startsWith(start), Infinity, `${start}~`);
+    const rows = this.keys.scan(start, endOfPrefix(start));
     this.#ofName.set(name, claims = rows.map(([key, value]) => parseShared(key, value)));
     for (const claim of claims) for (const id of claim.ids) this.#ofId.set(id, claim);
     return claims;

@@ -1,4 +1,20 @@
 // The built-in calls with which a worker waits for actions, claims them, and renews its claims.
+import { endOfPrefix } from "../../common/key_order.ts";
+import { endOfDue } from "../timers/timer_rows.ts";
+import {
+  type Action,
+  ACTION_PREFIX,
+  type ActionState,
+  CLAIMABLE_STATES,
+  idIn,
+  isActionName,
+  isRunning,
+  parseAction,
+  QUEUE_PREFIX,
+  queueKeyOf,
+  queueOf,
+  readAction,
+} from "./rows.ts";
 import {
   type AttemptEnd,
   type Claim,
@@ -14,7 +30,6 @@ import { MAX_KEYED_RESULT_BYTES, MAX_TIMER_BYTES, utf8Bytes } from "../../store/
 import { refusalOf } from "../run/machine_errors.ts";
 import { invalidArgument, RefusalError } from "../../store/refusals.ts";
 import type { Keys, Program } from "../program.ts";
-import { paddedTime } from "../timers/timer_rows.ts";
 import { abandon, Attempts, complete, failAttempt, release, renewClaim } from "./lifecycle.ts";
 import {
   findShared,
@@ -26,19 +41,6 @@ import {
   sweep,
   underClaim,
 } from "./shared_claims.ts";
-import {
-  type Action,
-  ACTION_PREFIX,
-  type ActionState,
-  CLAIMABLE_STATES,
-  isActionName,
-  isRunning,
-  parseAction,
-  QUEUE_PREFIX,
-  queueKeyOf,
-  queueOf,
-  readAction,
-} from "./rows.ts";
 import type { Rows } from "../run/workspace.ts";
 import { fromJson } from "../../common/json.ts";
 
@@ -57,16 +59,15 @@ export function findClaimed(keys: Keys, name: string, claim: string): readonly [
   return action?.call[0] === name && action.token === token && !action.held ? [action, Number(version)] : null;
 }
 
-const idIn = (queueKey: string): string => queueKey.slice(queueKey.lastIndexOf("/") + 1);
-
 /** Returns the first due rows of a queue, without those of the actions that a shared claim lists. */
 export function dueKeys(shared: SharedClaims, name: string, state: ActionState, now: number, limit: number): string[] {
   const start = queueOf(name, state);
-  const end = start + paddedTime(Math.floor(now) + 1);
+  const end = endOfDue(start, now);
   const listed = state === "pending" ? shared.of(name).reduce((sum, { ids }) => sum + ids.length, 0) : 0;
-  // The recorded range covers the whole queue (`:` sorts after the digits). A live query must notice the rows that
-  // later commands add, and their times lie beyond `end`.
-  const due = shared.keys.scan(start, (key) => key < end, listed + limit, `${start}:`).map(([key]) => key);
+  // The scan covers the whole queue, because a live query must notice the rows that later commands add.
+  const due = shared.keys.scan(start, endOfPrefix(start), listed + limit).map(([key]) => key).filter((key) =>
+    key < end
+  );
   return listed === 0 ? due : due.filter((key) => shared.find(name, idIn(key)) === undefined).slice(0, limit);
 }
 

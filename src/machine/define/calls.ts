@@ -31,7 +31,8 @@ export function parseCommands(
   }
   const json = names.includes(value) ? [value] : tryParse(value);
   const isList = Array.isArray(json) && json.length > 0 && json.every(Array.isArray);
-  const calls = (isList ? json : [json]).map((call) => validateCall("command", call, value, names));
+  const calls = (isList ? json : [json]) as Call[];
+  for (const call of calls) validateCall("command", call, value, names);
   return { calls, isList };
 }
 
@@ -42,7 +43,8 @@ export function parseQuery(key: string, names: readonly string[]): Call {
 
 function validateCall(kind: string, call: unknown, text: string, names: readonly string[]): Call {
   if (Array.isArray(call) && call.length <= 2 && names.includes(call[0])) {
-    checkArgument(call[1], 0);
+    // Each level takes two characters.
+    if (text.length > 2 * MAX_DEPTH) checkArgument(call[1], 0);
     return call as unknown as Call;
   }
   const hasExtraArguments = Array.isArray(call) && call.length > 2;
@@ -70,39 +72,45 @@ type Table = Readonly<Record<string, (state: unknown, argument: unknown, moment:
 
 /** Calls the commands and queries of a definition. Results are JSON. */
 export class Handlers {
+  readonly names: Readonly<Record<"commands" | "queries", readonly string[]>>;
   readonly #commands: Table;
   readonly #queries: Table;
+
   constructor({ commands, queries = {} }: { readonly commands: object; readonly queries?: object }) {
+    this.names = { commands: Object.keys(commands), queries: Object.keys(queries) };
     this.#commands = commands as Table;
     this.#queries = queries as Table;
   }
 
   /** Runs the command, or the list of commands, that the value contains. */
   command(state: unknown, command: Command, place: CommandPlace, timers: Timers): string | undefined {
-    const { calls, isList } = parseCommands(command, Object.keys(this.#commands));
-    this.#refuseMisplacedKey(calls[0]!, command);
+    const { calls, isList } = parseCommands(command, this.names.commands);
+    if (this.#commands[calls[0]![0]]!.length <= 1) refuseMisplacedKey(calls[0]!, command);
     const context = Object.assign(momentAt(place), { timers });
-    const results = calls.map(([name, argument]) => synchronous(name, this.#commands[name]!(state, argument, context)));
+    const results: unknown[] = [];
+    for (const [name, argument] of calls) {
+      results.push(synchronous(name, this.#commands[name]!(state, argument, context)));
+    }
     if (place.onResult) calls.forEach(([name], index) => place.onResult!(name, results[index]));
     return withinResultLimit(JSON.stringify(isList ? results : results[0]));
   }
 
-  /** `do("bump", { idempotencyKey })` sends its options as the argument, so a repeat would run again. */
-  #refuseMisplacedKey([name, argument]: Call, { idempotencyKey, timer }: Partial<Update>): void {
-    if (idempotencyKey !== undefined || timer !== undefined || this.#commands[name]!.length > 1) return;
-    const others = Object.keys(argument ?? {}).filter((key) => key !== "node" && key !== "timeoutMs");
-    if (others.length !== 1 || others[0] !== "idempotencyKey") return;
-    throw invalidArgument(
-      `${name} declares no argument, and options come third: use do("${name}", undefined, { idempotencyKey })`,
-    );
-  }
-
   query(state: unknown, key: string, place: CommandPlace, taker?: AnswerTaker): string | null {
-    const [name, argument] = parseQuery(key, Object.keys(this.#queries));
+    const [name, argument] = parseQuery(key, this.names.queries);
     const result = synchronous(name, this.#queries[name]!(state, argument, momentOfQuery(place)), "query");
     place.onResult?.(name, result);
     return taker?.take(result) ? null : JSON.stringify(result) ?? null;
   }
+}
+
+/** `do("bump", { idempotencyKey })` sends its options as the argument, so a repeat would run again. */
+function refuseMisplacedKey([name, argument]: Call, { idempotencyKey, timer }: Partial<Update>): void {
+  if (idempotencyKey !== undefined || timer !== undefined) return;
+  const others = Object.keys(argument ?? {}).filter((key) => key !== "node" && key !== "timeoutMs");
+  if (others.length !== 1 || others[0] !== "idempotencyKey") return;
+  throw invalidArgument(
+    `${name} declares no argument, and options come third: use do("${name}", undefined, { idempotencyKey })`,
+  );
 }
 
 export function withinResultLimit(result: string | undefined): string | undefined {

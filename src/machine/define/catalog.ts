@@ -1,19 +1,22 @@
+import { checkItem, StoredCollection, type WriteCheck } from "./collection.ts";
+import { entryOf, refuseDuplicate, splitUnique } from "../indexes/index_entry.ts";
+import { indexView, openIndex } from "../indexes/index_view.ts";
 import { isClosedBy, type Layout, parseLayout, stepsAhead, versionIn } from "../deploys/layout.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import { CONVERSION_FAILED, type DeployRecord, type IndexFunction, type Keys } from "../program.ts";
 import { dataModelOf, type DeclaredModel } from "../migrations/data_model.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
-import { IndexedItems, StoredCollection } from "./collection.ts";
 import { type DeclaredCollection, declaredCollections } from "./declaration.ts";
 import type { Schema } from "./collection_types.ts";
 import type { KeyedDefinition } from "./option_types.ts";
 import { Items } from "./items.ts";
-import { type DeclaredIndex, entryOf, splitUnique } from "../indexes/index_entry.ts";
-import { indexView } from "../indexes/index_view.ts";
 import { failureQuoting } from "../../store/refusals.ts";
 import { misfitOf } from "./item_schemas.ts";
 import { CallConversions } from "../migrations/call_conversions.ts";
 import { describeThrown } from "../run/machine_errors.ts";
+
+/** What a call needs to open a collection. `indexes` has the function of each declared index. */
+type Prepared = Readonly<{ declared: DeclaredCollection; indexes: IndexFunction[]; check: WriteCheck | undefined }>;
 
 /** The collections, indexes and migrations of a definition. */
 export class Catalog {
@@ -21,9 +24,10 @@ export class Catalog {
   readonly collections: ReadonlyMap<string, DeclaredCollection>;
   readonly calls: CallConversions;
   readonly model: DeclaredModel;
-  readonly indexFunctions = new Map<DeclaredIndex, IndexFunction>();
+  readonly indexes: IndexFunction[] = [];
   /** See `Program.checks`. */
   readonly checks: IndexFunction[] = [];
+  readonly #prepared: Prepared[] = [];
   #cached: { readonly text: string | null; readonly layout: Layout } = { text: null, layout: parseLayout(null) };
 
   constructor(readonly definition: KeyedDefinition<Schema, object, object>) {
@@ -33,12 +37,14 @@ export class Catalog {
       ...this.calls.names.commands,
       ...this.calls.actions.keys(),
     ]);
-    for (const collection of this.collections.values()) {
-      const { storedName, indexes, schemas } = collection;
-      for (const index of indexes) {
+    for (const declared of this.collections.values()) {
+      const { storedName, schemas } = declared;
+      const indexes = declared.indexes.map((index) => {
         const plain = this.#functionOf(storedName, index.fullName, (id, text) => entryOf(index, id, text));
-        this.indexFunctions.set(index, index.isUnique ? { ...plain, splitUnique } : plain);
-      }
+        return index.isUnique ? { ...plain, splitUnique } : plain;
+      });
+      this.indexes.push(...indexes);
+      this.#prepared.push({ declared, indexes, check: writeCheckOf(declared, indexes) });
       if (schemas === null) continue;
       this.checks.push(this.#functionOf(storedName, `${storedName}.(schema)`, (id, text) => {
         const misfit = misfitOf(schemas, id, text);
@@ -80,29 +86,33 @@ export class Catalog {
 
   /** Returns the collections for a command or query. */
   open(keys: Keys): Record<string, object> {
-    const { steps } = this.layoutIn(keys);
+    const { steps } = this.#parse(keys.get(LAYOUT_KEY));
     const collections: Record<string, object> = {};
-    for (const declared of this.collections.values()) {
+    for (const { declared, indexes, check } of this.#prepared) {
       const name = declared.storedName;
+      if (steps.length > 0 && isClosedBy(steps, name)) {
+        collections[declared.name] = closedCollection(keys, declared);
+        continue;
+      }
       const items = steps.length === 0 ? new Items(keys, name) : new ConvertingItems(keys, name, this.model, steps);
-      collections[declared.name] = steps.length > 0 && isClosedBy(steps, name)
-        ? closedCollection(keys, declared.name, declared.indexes)
-        : this.#withIndexes(items, declared);
+      const collection = collections[declared.name] = new StoredCollection(items, check);
+      for (let at = 0; at < indexes.length; at++) {
+        // This hides the collection's `count` if an index has that name.
+        (collection as unknown as Record<string, object>)[declared.indexes[at]!.name] = indexView(items, indexes[at]!);
+      }
     }
     return collections;
   }
+}
 
-  #withIndexes(items: Items, declared: DeclaredCollection): StoredCollection {
-    const indexed = new IndexedItems(items, declared, this.indexFunctions);
-    const collection = new StoredCollection(items, indexed);
-    // Every call opens all indexes, and `Reflect.set` takes many times as long as an assignment.
-    const views = collection as unknown as Record<string, object>;
-    for (const index of declared.indexes) {
-      // This hides the collection's `count` if an index has that name.
-      views[index.name] = indexView(indexed, index);
-    }
-    return collection;
-  }
+function writeCheckOf(declared: DeclaredCollection, indexes: readonly IndexFunction[]): WriteCheck | undefined {
+  if (declared.schemas === null && indexes.length === 0) return undefined;
+  return ({ keys }, id, text) => {
+    const entries = checkItem(declared, id, text);
+    declared.indexes.forEach(({ name, isUnique }, at) => {
+      if (isUnique && entries[at]) refuseDuplicate(openIndex(keys, indexes[at]!), entries[at], declared.name, name);
+    });
+  };
 }
 
 function convertForIndex(items: ConvertingItems, id: string, text: string): string {
@@ -115,15 +125,10 @@ function convertForIndex(items: ConvertingItems, id: string, text: string): stri
 }
 
 /** Stands for a collection that a `walk` uses. A call that only receives it goes on. */
-function closedCollection(keys: Keys, name: string, declared: readonly DeclaredIndex[]): object {
+function closedCollection(keys: Keys, { name, indexes }: DeclaredCollection): object {
   const wait = (): never =>
     keys.defer(`the collection ${name} is being migrated: try again later, and see paxos status`);
   const reads = { scan: wait, count: wait };
-  return {
-    get: wait,
-    set: wait,
-    delete: wait,
-    ...reads,
-    ...Object.fromEntries(declared.map(({ name }) => [name, reads])),
-  };
+  const views = Object.fromEntries(indexes.map(({ name }) => [name, reads]));
+  return { get: wait, set: wait, delete: wait, ...reads, ...views };
 }

@@ -3,47 +3,42 @@ import type { Collection, Key, Range } from "./collection_types.ts";
 import type { Items, ParsedItem } from "./items.ts";
 import { encodeKey } from "./key_encoding.ts";
 import { toJson } from "./plain_json.ts";
-import { boundsOf, refuseMissingPrefix, scanRange } from "./range.ts";
-import type { IndexFunction, IndexReader } from "../program.ts";
+import { boundsOf, refuseMissingPrefix } from "./range.ts";
 import { failureQuoting } from "../../store/refusals.ts";
-import { type DeclaredIndex, entryOf, refuseDuplicate } from "../indexes/index_entry.ts";
-import { readerOrDefer } from "../indexes/index_view.ts";
+import { entryOf } from "../indexes/index_entry.ts";
 import type { DeclaredCollection } from "./declaration.ts";
 import { misfitOf } from "./item_schemas.ts";
 
-export interface ItemWriter {
-  /** Replaces or deletes an item, with whatever depends on it. */
-  write(id: string, text: string | null): void;
-}
+/** Throws if an item must not be stored. */
+export type WriteCheck = (items: Items, id: string, text: string) => void;
 
 /** A collection as the machine's code sees it. */
 export class StoredCollection implements Collection<Key, unknown> {
   readonly #items: Items;
-  readonly #writer: ItemWriter;
+  readonly #check: WriteCheck | undefined;
 
-  constructor(items: Items, writer: ItemWriter) {
+  constructor(items: Items, check: WriteCheck | undefined) {
     this.#items = items;
-    this.#writer = writer;
-  }
-
-  #write(id: string, text: string | null): void {
-    this.#items.keys.atomically(() => this.#writer.write(id, text));
+    this.#check = check;
   }
 
   get(key: Key): unknown {
-    const text = this.#items.read(encodeKey(key));
-    return text === null ? undefined : fromJson(text);
+    const id = encodeKey(key);
+    const text = this.#items.stored(id);
+    return text === null ? undefined : fromJson(this.#items.current(id, text));
   }
 
   set(key: Key, value: unknown): void {
     const text = toJson(value);
-    this.#write(encodeKey(key), text);
+    const id = encodeKey(key);
+    this.#check?.(this.#items, id, text);
+    this.#items.write(id, text);
   }
 
   delete(key: Key): boolean {
     const id = encodeKey(key);
     const existed = this.#items.stored(id) !== null;
-    if (existed) this.#write(id, null);
+    if (existed) this.#items.write(id, null);
     return existed;
   }
 
@@ -57,7 +52,8 @@ export class StoredCollection implements Collection<Key, unknown> {
     refuseMissingPrefix(range);
     const items = this.#items;
     const { keys, prefix } = items;
-    const rows = scanRange(keys, prefix, range);
+    const { start, end, limit, reverse } = boundsOf(prefix, range);
+    const rows = keys.scan(start, end, limit, reverse);
     const cache = items.openCache();
     return rows.map(([key, text]) => {
       const item = cache?.find(key)?.derived as ParsedItem | undefined;
@@ -67,39 +63,12 @@ export class StoredCollection implements Collection<Key, unknown> {
 }
 
 /**
- * The items of a collection with its indexes and schemas, for one call. Every call opens all collections, and closures
- * would take several times as much memory as this class.
+ * Throws unless an item fits the schemas of its collection, and all its index functions work on it. One that throws
+ * would close its index on every node. Returns the item's entry in each index.
  */
-export class IndexedItems implements ItemWriter {
-  constructor(
-    readonly items: Items,
-    private readonly declared: DeclaredCollection,
-    private readonly functions: ReadonlyMap<DeclaredIndex, IndexFunction>,
-  ) {}
-
-  open(index: DeclaredIndex): IndexReader {
-    const { keys } = this.items;
-    return readerOrDefer(keys, index.fullName, keys.openIndex(this.functions.get(index)!));
-  }
-
-  write(id: string, text: string | null): void {
-    const { declared } = this;
-    if (text !== null) {
-      checkSchemas(declared, id, text);
-      for (const index of declared.indexes) {
-        // An item on which a function fails would close its index on every node.
-        const entry = entryOf(index, id, text);
-        if (entry !== null && index.isUnique) refuseDuplicate(this.open(index), entry, declared.name, index.name);
-      }
-    }
-    this.items.write(id, text);
-  }
-}
-
-/** Throws unless an item that is about to be stored fits the schemas of its collection. */
-export function checkSchemas({ name, schemas }: DeclaredCollection, id: string, text: string): void {
+export function checkItem({ name, schemas, indexes }: DeclaredCollection, id: string, text: string): (string | null)[] {
   const misfit = schemas && misfitOf(schemas, id, text);
-  if (misfit === null) return;
+  if (misfit === null) return indexes.map((index) => entryOf(index, id, text));
   const next = "correct the item or the schema";
   throw failureQuoting(misfit, (why) => `the item does not fit the schema of ${name}, because ${why}: ${next}`);
 }

@@ -26,14 +26,15 @@ export function createProgram(catalog: Catalog): Program {
   const { definition, model, calls } = catalog;
   const { name, buildId, timeLimitMs, idempotencyTtlMs, cutsLongArguments = false } = definition;
   const handlers = new Handlers(definition);
-  const commands = Object.keys(definition.commands);
+  const { names } = handlers;
+  const indexes = [...catalog.collections.values()].flatMap(({ indexes }) => indexes);
   return {
     interface: PROGRAM_INTERFACE,
     name,
     timeLimitMs,
     idempotencyTtlMs,
     cutsLongArguments,
-    names: { commands, queries: Object.keys(definition.queries ?? {}) },
+    names,
     model,
     buildId: buildId && declaredBuildId(buildId),
     calls: {
@@ -56,12 +57,10 @@ export function createProgram(catalog: Catalog): Program {
       source: sourceOf(definition.commands) + sourceOf(definition.queries) +
         Object.values(calls.changes).flatMap(Object.entries).map(([name, change]) => name + sourceOf(change ?? {}))
           .join(),
-      indexSource: sourceOf(
-        Object.fromEntries([...catalog.indexFunctions.keys()].map(({ fullName, keyOf }) => [fullName, keyOf])),
-      ),
+      indexSource: sourceOf(Object.fromEntries(indexes.map(({ fullName, keyOf }) => [fullName, keyOf]))),
     },
     migrate: (keys, place) => new Page(catalog, keys, place).run(),
-    indexes: [...catalog.indexFunctions.values()],
+    indexes: catalog.indexes,
     collections: [...catalog.collections.keys()],
     checks: catalog.checks,
     describeSchemas: () =>
@@ -78,7 +77,7 @@ export function createProgram(catalog: Catalog): Program {
         if (call === null) keys.defer("the timer is from an earlier version, and has no conversion: add one to calls");
         command = { ...command, value: JSON.stringify(call) };
       }
-      return handlers.command(collections, command, place, timersOf(keys, catalog, commands, place));
+      return handlers.command(collections, command, place, timersOf(keys, catalog, names.commands, place));
     },
     query: (keys, key, place, taker) => handlers.query(catalog.open(keys), key, place, taker),
     inspect(saved) {

@@ -24,13 +24,7 @@ export class Items {
     return this.keys.get(this.keyOf(id));
   }
 
-  /** Returns the text that the machine's code sees. */
-  read(id: string): string | null {
-    const text = this.stored(id);
-    return text === null ? null : this.current(id, text);
-  }
-
-  /** Like `read`, if the stored text is at hand. */
+  /** Returns a stored text as the machine's code sees it. */
   current(_id: string, text: string): string {
     return text;
   }

@@ -1,18 +1,10 @@
 import { failureQuoting, machineFailure } from "../../store/refusals.ts";
-import type { Bounds, Item, Keys } from "../program.ts";
-import { endOfPrefix, isBefore, isPlainKey } from "../../common/key_order.ts";
+import type { Bounds } from "../program.ts";
+import { endOfPrefix, isBefore } from "../../common/key_order.ts";
 import type { Key, Range } from "./collection_types.ts";
 import { encodeKey, encodeSuccessor, type PartEncoder } from "./key_encoding.ts";
 
 const OPTIONS = "prefix, from, after, before, cursor, limit or reverse";
-
-/** Returns the rows of a range among the keys that start with `base`. */
-export function scanRange(keys: Keys, base: string, range?: Range<Key>): readonly Item[] {
-  const { start, end, limit, reverse } = boundsOf(base, range);
-  const isPlain = isPlainKey(reverse ? start : end);
-  if (reverse) return keys.scanBefore(end, (key) => !isBefore(key, start, isPlain), limit, start);
-  return keys.scan(start, (key) => isBefore(key, end, isPlain), limit, end);
-}
 
 /** Throws for a range that was meant to select some items, but selects all, as after a caller has omitted an ID. */
 export function refuseMissingPrefix(range: Range<Key> | undefined): void {

@@ -6,10 +6,9 @@ import { describeThrown } from "../run/machine_errors.ts";
 import { invalidArgument, quote } from "../../store/refusals.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
 import type { Catalog } from "./catalog.ts";
-import { checkSchemas } from "./collection.ts";
+import { checkItem } from "./collection.ts";
 import { decodeKey, encodeKey } from "./key_encoding.ts";
 import { toJson } from "./plain_json.ts";
-import { entryOf } from "../indexes/index_entry.ts";
 
 /** Replaces or deletes an item. The value has the shape of the stored one, so a halted migration still converts it. */
 export function repair(catalog: Catalog, keys: Keys, key: string, value: string | null): void {
@@ -24,7 +23,6 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
   const text = value === null ? null : normalized(value);
   const layout = catalog.layoutIn(keys);
   const items = new ConvertingItems(keys, name, model, layout.steps);
-  const declared = collections.get(name)?.indexes ?? [];
   if (text === null) return items.write(id, null);
   if (items.stored(id) === null && layout.steps.some(({ target }) => target === name)) {
     throw invalidArgument(
@@ -36,9 +34,7 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
   // This build's schemas and index functions do not fit the item yet.
   if (blockerOf(model, version, layout) !== null || isClosedBy(layout.steps, name)) return;
   try {
-    const converted = items.converted(id, text);
-    checkSchemas(collections.get(name)!, id, converted);
-    for (const index of declared) entryOf(index, id, converted);
+    checkItem(collections.get(name)!, id, items.converted(id, text));
   } catch (error) {
     const failure = collections.get(name)!.schemas ? "does not fit, or cannot be" : "cannot be";
     throw invalidArgument(

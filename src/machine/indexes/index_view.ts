@@ -1,40 +1,34 @@
+import type { Bounds, IndexFunction, IndexReader, Keys } from "../program.ts";
 import type { Key, Range } from "../define/collection_types.ts";
 import type { Items, ParsedItem } from "../define/items.ts";
-import type { Bounds, IndexOutage, IndexReader, Keys } from "../program.ts";
-import { type DeclaredIndex, ENTRY_START, indexKeyIn, itemIn } from "./index_entry.ts";
+import { ENTRY_START, indexKeyIn, itemIn } from "./index_entry.ts";
 import { boundsOf, refuseMissingPrefix } from "../define/range.ts";
 import { decodeKey, encodeIndexPart, encodeKey } from "../define/key_encoding.ts";
 import { endOfPrefix } from "../../common/key_order.ts";
 import { machineFailure } from "../../store/refusals.ts";
 
 /** Returns the entries of an index, or ends the call as `unavailable`. */
-export function readerOrDefer(keys: Keys, fullName: string, reader: IndexReader | IndexOutage): IndexReader {
+export function openIndex(keys: Keys, index: IndexFunction): IndexReader {
+  const reader = keys.openIndex(index);
   // The caller may have no right to read the item, so it gets neither the key nor the error.
-  if (reader === "failed") return keys.defer(`the index ${fullName} has failed: see paxos status`);
+  if (reader === "failed") return keys.defer(`the index ${index.name} has failed: see paxos status`);
   if (reader !== "building") return reader;
-  return keys.defer(`the index ${fullName} is being filled: try again later, and see paxos status`);
-}
-
-interface IndexSource {
-  readonly items: Items;
-  /** Returns the current entries of an index. */
-  open(index: DeclaredIndex): IndexReader;
+  return keys.defer(`the index ${index.name} is being filled: try again later, and see paxos status`);
 }
 
 /** Returns an index as the machine's code sees it. Its functions need no `this`. */
-export function indexView(source: IndexSource, index: DeclaredIndex): object {
+export function indexView(items: Items, index: IndexFunction): object {
   return {
-    scan: (range?: Range<Key>): [Key, unknown][] => scanItems(select(source, index, range)),
-    count: (range?: Range<Key>): number => countItems(select(source, index, range)),
+    scan: (range?: Range<Key>): [Key, unknown][] => scanItems(select(items, index, range)),
+    count: (range?: Range<Key>): number => countItems(select(items, index, range)),
   };
 }
 
 /** A range of an index. `prefixEnd` is where the range's prefix ends in an entry. */
 type Selection = Readonly<{ items: Items; fullName: string; reader: IndexReader; bounds: Bounds; prefixEnd: number }>;
 
-function select(source: IndexSource, index: DeclaredIndex, range?: Range<Key>): Selection {
-  const { items } = source;
-  const { fullName } = index;
+function select(items: Items, index: IndexFunction, range?: Range<Key>): Selection {
+  const { name: fullName } = index;
   refuseMissingPrefix(range);
   for (const bound of [range?.prefix, range?.from, range?.after, range?.before, range?.cursor]) {
     if (Array.isArray(bound ?? [])) continue;
@@ -43,7 +37,7 @@ function select(source: IndexSource, index: DeclaredIndex, range?: Range<Key>): 
         "as in { prefix: [email], cursor: [email, lastId] }",
     );
   }
-  const reader = source.open(index);
+  const reader = openIndex(items.keys, index);
   const prefix = encodeKey(range?.prefix ?? [], true, encodeIndexPart);
   const encodeCursor = (cursor: unknown): string => {
     const parts = encodeKey(cursor, false, encodeIndexPart);

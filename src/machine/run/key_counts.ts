@@ -18,7 +18,7 @@ export function countWithPrefix(keys: Keys, start: string): number {
 export function* foldersIn(keys: Keys, prefix: string): Generator<string, void> {
   const end = endOfPrefix(prefix);
   for (let start = prefix;;) {
-    const [row] = keys.scan(start, (key) => key.startsWith(prefix), 1, end);
+    const [row] = keys.scan(start, end, 1);
     if (row === undefined) return;
     const slash = row[0].indexOf("/", prefix.length);
     if (slash >= 0) yield row[0].slice(prefix.length, slash);

@@ -1,11 +1,11 @@
+import { compareKeys, isBefore, isPlainKey } from "../../common/key_order.ts";
 import type { Write } from "../../store/entry.ts";
 import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../../store/limits.ts";
 import { failureQuoting, machineFailure, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import { OVERHEAD_BYTES } from "../../store/rows/changes.ts";
-import { compareKeys, endOfPrefix, isBefore } from "../../common/key_order.ts";
 import { SortedMap } from "../../common/sorted_map.ts";
 import type { Bounds, IndexFunction, IndexOutage, IndexReader, Item, ItemCache, Keys } from "../program.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { LAYOUT_KEY } from "../../store/machine_keys.ts";
 import type { ReadSet } from "./queries/read_set.ts";
 import { ALL_KEYS, IndexOverlay, type IndexSource } from "../indexes/layers.ts";
 import { EntryReader } from "../indexes/reader.ts";
@@ -20,8 +20,6 @@ export interface Rows {
   /** Returns the items before a key, last first. */
   before(key: string): Iterable<Item>;
 }
-
-const MACHINE_END = endOfPrefix(MACHINE_PREFIX);
 
 /** Where a page of a migration ends. Each limit leaves room in the call for one more item of the largest size. */
 const PAGE = { writtenWeight: 60_000, writtenBytes: 180_000, weight: 1_000_000 };
@@ -89,9 +87,9 @@ export class Workspace implements Keys {
   /** Leaves out the items that the call has both added and deleted, so the writes are no larger than the changes. */
   get writes(): Write[] {
     const writes: Write[] = [];
-    this.#written.forEach((value, key) => {
-      if (value !== null || this.rows.get(key) !== undefined) writes.push([key, value]);
-    });
+    for (const write of this.#written) {
+      if (write[1] !== null || this.rows.get(write[0]) !== undefined) writes.push(write);
+    }
     return writes;
   }
 
@@ -105,7 +103,7 @@ export class Workspace implements Keys {
 
   get(key: string): string | null {
     const value = this.peek(key);
-    this.#count(key, value);
+    this.#charge(key.length + (value?.length ?? 0));
     return value;
   }
 
@@ -118,15 +116,20 @@ export class Workspace implements Keys {
     if (!this.isWritable) throw machineFailure("only a command can change a collection: move the write into one");
     const problem = value === null ? null : keyError(key) ?? itemTooLarge({ key, value });
     if (problem !== null) throw failureQuoting(key, (shown) => problem.replace(key, () => shown));
-    this.#count(key, value);
+    const length = key.length + (value?.length ?? 0);
+    this.#charge(length);
+    this.#writtenWeight += length + OVERHEAD_BYTES;
+    if (this.pageBytes > 0) this.#writtenBytes += valueBytes([key, value]) + OVERHEAD_BYTES;
     this.#ownIndexes?.mark(key);
     this.#undoLog?.push({ key, old: this.#written.get(key) });
     if (this.#highest !== undefined && isBefore(this.#highest, key)) this.#highest = key;
+    // The stack may overflow anywhere. A sorted map that is half changed is then dropped, and the write has no effect.
+    const sorted = this.#sorted;
+    this.#sorted = undefined;
+    if (value === null) sorted?.delete(key);
+    else sorted?.set(key, [key, value]);
     this.#written.set(key, value);
-    this.#writtenWeight += key.length + (value?.length ?? 0) + OVERHEAD_BYTES;
-    if (this.pageBytes > 0) this.#writtenBytes += valueBytes([key, value]) + OVERHEAD_BYTES;
-    if (value === null) this.#sorted?.delete(key);
-    else this.#sorted?.set(key, [key, value]);
+    this.#sorted = sorted;
   }
 
   atomically(write: () => void): void {
@@ -148,51 +151,43 @@ export class Workspace implements Keys {
     }
   }
 
-  scan(start: string, within: (key: string) => boolean, limit: number, end: string = MACHINE_END): readonly Item[] {
+  scan(start: string, end: string, limit = Infinity, reverse = false): readonly Item[] {
     // The range is recorded first, because the query may catch an error of the scan.
     const range = { start, end };
     this.reads?.ranges.push(range);
-    const items = this.#scan("from", start, within, limit);
-    if (limit > 0 && items.length === limit) range.end = `${items.at(-1)![0]}\0`;
+    const items = reverse ? this.#scan("before", end, start, limit) : this.#scan("from", start, end, limit);
+    if (limit === 0 || items.length < limit) return items;
+    if (reverse) range.start = items.at(-1)![0];
+    else range.end = `${items.at(-1)![0]}\0`;
     return items;
   }
 
-  scanAhead(start: string, within: (key: string) => boolean): readonly Item[] {
+  scanAhead(start: string, end: string): readonly Item[] {
     this.#highest ??= [...this.#written.keys()].reduce((a, b) => isBefore(a, b) ? b : a, "");
     // A page usually reads beyond its own writes, which then need not be sorted and merged.
-    if (!isBefore(this.#highest, start)) return this.scan(start, within, 1);
+    if (!isBefore(this.#highest, start)) return this.scan(start, end, 1);
     const items: Item[] = [];
     for (const row of this.rows.from(start)) {
-      if (!within(row[0]) || (items.length > 0 && row[1].length > AHEAD.length)) break;
-      this.#count(row[0], row[1]);
+      if (!isBefore(row[0], end) || (items.length > 0 && row[1].length > AHEAD.length)) break;
+      this.#charge(row[0].length + row[1].length);
       if (items.push(row) === AHEAD.items) break;
     }
     return items;
   }
 
-  scanBefore(
-    end: string,
-    within: (key: string) => boolean,
-    limit: number,
-    start: string = MACHINE_PREFIX,
-  ): readonly Item[] {
-    const range = { start, end };
-    this.reads?.ranges.push(range);
-    const items = this.#scan("before", end, within, limit);
-    if (limit > 0 && items.length === limit) range.start = items.at(-1)![0];
-    return items;
-  }
-
-  #scan(direction: "from" | "before", start: string, within: (key: string) => boolean, limit: number): readonly Item[] {
+  #scan(direction: "from" | "before", start: string, stop: string, limit: number): readonly Item[] {
     const items: Item[] = [];
-    this.#count(start, null);
+    const reverse = direction === "before";
+    const isPlain = isPlainKey(stop);
+    this.#charge(start.length);
     for (const row of this.rows[direction](this.#skips?.get(direction + start) ?? start)) {
-      if (items.length >= limit || !within(row[0])) break;
+      if (items.length >= limit || isBefore(row[0], stop, isPlain) === reverse) break;
       const isReplaced = this.#written.size > 0 && this.#written.has(row[0]);
-      this.#count(row[0], isReplaced ? null : row[1]);
+      this.#charge(row[0].length + (isReplaced ? 0 : row[1].length));
       if (!isReplaced) items.push(row);
       else if (items.length === 0) (this.#skips ??= new Map()).set(direction + start, row[0]);
     }
+    if (this.#written.size === 0) return items;
     if (this.#sorted === undefined) {
       const sorted = new SortedMap<Item>();
       for (const [key, value] of this.#written) if (value !== null) sorted.set(key, [key, value]);
@@ -200,12 +195,12 @@ export class Workspace implements Keys {
     }
     const stored = items.length;
     for (const item of this.#sorted[direction](start)) {
-      if (items.length - stored >= limit || !within(item[0])) break;
-      this.#count(item[0], item[1]);
+      if (items.length - stored >= limit || isBefore(item[0], stop, isPlain) === reverse) break;
+      this.#charge(item[0].length + item[1].length);
       items.push(item);
     }
     if (items.length === stored) return items;
-    return items.sort(([a], [b]) => direction === "from" ? compareKeys(a, b) : compareKeys(b, a)).slice(0, limit);
+    return items.sort(([a], [b]) => reverse ? compareKeys(b, a) : compareKeys(a, b)).slice(0, limit);
   }
 
   count(bounds: Bounds): number {
@@ -217,7 +212,7 @@ export class Workspace implements Keys {
     const entries = this.#ownIndexes.open(index);
     if (typeof entries === "string") return entries;
     if (entries.failures > 0) return "failed";
-    return new EntryReader(index, entries, this.reads, (entry) => this.#count(entry, null));
+    return new EntryReader(index, entries, this.reads, (entry) => this.#charge(entry.length));
   }
 
   isPageFull(): boolean {
@@ -239,10 +234,6 @@ export class Workspace implements Keys {
       if (this.#deferral === undefined) throw error;
     }
     throw this.#deferral;
-  }
-
-  #count(key: string, value: string | null): void {
-    this.#charge(key.length + (value?.length ?? 0));
   }
 
   #charge(length: number): void {

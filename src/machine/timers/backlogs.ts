@@ -1,12 +1,20 @@
 // Counts a machine's timers and actions by the ranks of their keys, so that no count has to scan the rows.
+import { endOfDue, KEPT_PREFIX, timeOf } from "./timer_rows.ts";
+import {
+  ACTION_PREFIX,
+  type ActionState,
+  idIn,
+  isRunning,
+  QUEUE_PREFIX,
+  queueOf,
+  readAction,
+} from "../actions/rows.ts";
 import { FAILED_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
 import { endOfPrefix } from "../../common/key_order.ts";
 import { dueKeys } from "../actions/worker_calls.ts";
-import { ACTION_PREFIX, type ActionState, isRunning, QUEUE_PREFIX, queueOf, readAction } from "../actions/rows.ts";
 import { SharedClaims } from "../actions/shared_claims.ts";
 import { countWithPrefix, foldersIn } from "../run/key_counts.ts";
 import type { Keys, Program } from "../program.ts";
-import { KEPT_PREFIX, paddedTime, timeOf } from "./timer_rows.ts";
 import type { Backlog, Backlogs } from "../../protocol/backlogs.ts";
 
 /** How many actions are read at an end of a queue. */
@@ -31,16 +39,11 @@ export function countHeld(keys: Keys): number {
   return Math.max(countWithPrefix(keys, ACTION_PREFIX) - countWithPrefix(keys, QUEUE_PREFIX), 0);
 }
 
-/** Returns the bound between the due rows and the others, among those whose keys have a time after this prefix. */
-export function endOfDue(prefix: string, now: number): string {
-  return prefix + paddedTime(Math.floor(now) + 1);
-}
-
 function measure(keys: Keys, prefix: string, now: number): { later: number; due: number; oldest: number } {
   const count = (start: string, end: string): number => keys.count({ start, end, limit: Infinity, reverse: false });
   const end = endOfDue(prefix, now);
-  const [first] = keys.scan(prefix, (key) => key < end, 1, endOfPrefix(prefix));
-  const oldest = first === undefined ? now : timeOf(first[0].slice(prefix.length));
+  const [first] = keys.scan(prefix, endOfPrefix(prefix), 1);
+  const oldest = first === undefined ? now : Math.min(timeOf(first[0].slice(prefix.length)), now);
   return { later: count(end, endOfPrefix(prefix)), due: count(prefix, end), oldest };
 }
 
@@ -72,14 +75,10 @@ function actionBacklog(keys: Keys, name: string, now: number): Backlog {
 /** No key tells a pause after a failure from a first run. Pauses grow, so the worst are often at the queue's end. */
 function failedAttempts(keys: Keys, name: string): number {
   const pending = queueOf(name, "pending");
-  const rows = [
-    ...[pending, queueOf(name, "running")].flatMap((prefix) =>
-      keys.scan(prefix, (key) => key.startsWith(prefix), SAMPLED_ACTIONS, endOfPrefix(prefix))
-    ),
-    ...keys.scanBefore(endOfPrefix(pending), (key) => key.startsWith(pending), SAMPLED_ACTIONS, pending),
-  ];
+  const sample = (prefix: string, reverse = false) => keys.scan(prefix, endOfPrefix(prefix), SAMPLED_ACTIONS, reverse);
+  const rows = [...sample(pending), ...sample(queueOf(name, "running")), ...sample(pending, true)];
   const counts = rows.map(([key]) => {
-    const action = readAction(keys, key.slice(key.lastIndexOf("/") + 1));
+    const action = readAction(keys, idIn(key));
     return action?.error === undefined ? 0 : action.attempts - action.left - Number(isRunning(action));
   });
   return Math.max(0, ...counts);

@@ -1,12 +1,12 @@
 // Finds the rows that a call of `.timers` may select, from its cursor on.
+import { endOfDue, KEPT_PREFIX } from "./timer_rows.ts";
+import { ACTION_PREFIX, idIn, QUEUE_PREFIX, queueOf } from "../actions/rows.ts";
+import type { Item, Keys } from "../program.ts";
 import { FAILED_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
 import { endOfPrefix } from "../../common/key_order.ts";
-import { ACTION_PREFIX, QUEUE_PREFIX, queueOf } from "../actions/rows.ts";
 import { SharedClaims } from "../actions/shared_claims.ts";
 import { foldersIn } from "../run/key_counts.ts";
-import type { Keys } from "../program.ts";
-import { countHeld, endOfDue } from "./backlogs.ts";
-import { KEPT_PREFIX } from "./timer_rows.ts";
+import { countHeld } from "./backlogs.ts";
 
 export type Selection = Readonly<Partial<Record<"id" | "name" | "state" | "kind" | "after", string>>>;
 /** A row, and the `after` that continues behind it. */
@@ -39,24 +39,18 @@ export function* candidates(keys: Keys, selection: Selection, now: number, isQue
   }
 }
 
-function* rowsIn(
-  keys: Keys,
-  start: string,
-  end: string,
-  after: string,
-): Generator<readonly [string, string, ...unknown[]]> {
-  let [row] = keys.scan(after < start ? start : `${after}\0`, (key) => key < end, 1);
-  for (; row !== undefined; [row] = keys.scan(`${row[0]}\0`, (key) => key < end, 1)) yield row;
+function* rowsIn(keys: Keys, start: string, end: string, after: string): Generator<Item> {
+  let [row] = keys.scan(after < start ? start : `${after}\0`, end, 1);
+  for (; row !== undefined; [row] = keys.scan(`${row[0]}\0`, end, 1)) yield row;
 }
 
 /** Yields the actions in one state without passing the others. */
 function* queued(keys: Keys, { name, state, after = "" }: Selection, now: number): Generator<Candidate> {
   const names = [...foldersIn(keys, QUEUE_PREFIX)].filter((stored) => stored === (name ?? stored));
   for (const name of state === "failed" ? names.reverse() : names) {
-    for (
-      const cursor of state === "failed" ? failedKeys(keys, name, after) : queueKeys(keys, name, state, after, now)
-    ) {
-      const key = ACTION_PREFIX + cursor.slice(cursor.lastIndexOf("/") + 1);
+    const cursors = state === "failed" ? failedKeys(keys, name, after) : queueKeys(keys, name, state, after, now);
+    for (const cursor of cursors) {
+      const key = ACTION_PREFIX + idIn(cursor);
       const value = keys.get(key);
       if (value !== null) yield [key, value, cursor];
     }
@@ -67,7 +61,7 @@ function* queued(keys: Keys, { name, state, after = "" }: Selection, now: number
 function* failedKeys(keys: Keys, name: string, after: string): Generator<string> {
   const prefix = queueOf(name, "failed");
   const end = endOfPrefix(prefix);
-  const before = (key: string) => keys.scanBefore(key, (key) => key.startsWith(prefix), 1, prefix)[0]?.[0];
+  const before = (key: string) => keys.scan(prefix, key, 1, true)[0]?.[0];
   for (let key = before(after !== "" && after < end ? after : end); key !== undefined; key = before(key)) yield key;
 }
 

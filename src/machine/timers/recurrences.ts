@@ -1,5 +1,6 @@
 // A recurring command has one ordinary timer, and a row that holds the ID of that timer. The ID includes the period, so
 // a replica schedules the next run from the store alone, whatever its own file declares.
+import { endOfPrefix } from "../../common/key_order.ts";
 import type { Keys, Periods } from "../program.ts";
 import { paddedTime, RECURRING_PREFIX, timeOf } from "./timer_rows.ts";
 import { TIMER_PREFIX } from "../../store/machine_keys.ts";
@@ -40,7 +41,7 @@ export function endTimer(keys: Keys, key: string, now: number): void {
 export function setRecurrences(keys: Keys, periods: Periods, now: number): void {
   const unscheduled = new Map(periods);
   const overdue = new Map<string, number>();
-  for (const [key, id] of keys.scan(RECURRING_PREFIX, (key) => key.startsWith(RECURRING_PREFIX), Infinity)) {
+  for (const [key, id] of keys.scan(RECURRING_PREFIX, endOfPrefix(RECURRING_PREFIX))) {
     const name = key.slice(RECURRING_PREFIX.length);
     const hasTimer = keys.get(TIMER_PREFIX + id) !== null;
     const isCurrent = hasTimer && recurrenceOf(keys, id)?.[1] === unscheduled.get(name);

@@ -36,6 +36,11 @@ export function paddedTime(at: number): string {
   return String(at).padStart(TIME_DIGITS, "0");
 }
 
+/** Returns the bound between the due rows and the others, among those whose keys have a time after this prefix. */
+export function endOfDue(prefix: string, now: number): string {
+  return prefix + paddedTime(Math.floor(now) + 1);
+}
+
 /** Returns the key of the timer that records the result of an action. */
 export function resultKey(now: number, actionId: string): string {
   return `${TIMER_PREFIX}${paddedTime(now)}${RESULT_MARK}${actionId}`;

@@ -114,7 +114,7 @@ const REVISION_IN_ID = /\/\d+-(\d{16})-\d+$/;
 
 /** Unlike `get`, this returns the revision too. */
 export function rowIn(keys: Keys, key: string): Item | undefined {
-  return keys.scan(key, (other) => other === key, 1)[0];
+  return keys.scan(key, `${key}\0`)[0];
 }
 
 /**

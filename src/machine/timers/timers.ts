@@ -1,5 +1,5 @@
+import { paddedTime, TIME_DIGITS, withVersion } from "./timer_rows.ts";
 import type { DeployRecord, Keys } from "../program.ts";
-import { TIME_DIGITS, withVersion } from "./timer_rows.ts";
 import { TIMER_PREFIX } from "../../store/machine_keys.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";
 import type { CommandPlace } from "../../store/state_machine.ts";
@@ -24,10 +24,7 @@ export function timersOf(
   catalog: Catalog,
   commands: readonly string[],
   place: CommandPlace,
-  versionOf: () => Readonly<{ version: number; deploy: DeployRecord | undefined }> = () => ({
-    version: catalog.calls.version,
-    deploy: catalog.deployIn(keys),
-  }),
+  versionOf?: () => Readonly<{ version: number; deploy: DeployRecord | undefined }>,
 ): Timers {
   const { instanceNumber, position, now } = place;
   let count = 0;
@@ -41,7 +38,7 @@ export function timersOf(
           (it) => `the time of a timer is ${it}: use Unix milliseconds, such as now + 60_000`,
         );
       }
-      const { version, deploy } = versionOf();
+      const { version, deploy } = versionOf?.() ?? { version: catalog.calls.version, deploy: catalog.deployIn(keys) };
       const policy = catalog.calls.actions.get(name);
       if (policy !== undefined) {
         const call = timerCall(name, argument, [name], version);
@@ -51,12 +48,12 @@ export function timersOf(
         return id;
       }
       const value = timerCall(name, argument, commands, deploy?.timerVersion && version);
-      const time = padded(Math.max(Math.ceil(at), now + 1), TIME_DIGITS);
+      const time = paddedTime(Math.max(Math.ceil(at), now + 1));
       for (;;) {
         const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}`;
         // A restored timer may come from a cluster that has used this instance number too.
         if (keys.get(TIMER_PREFIX + id) !== null) continue;
-        keys.atomically(() => keys.set(TIMER_PREFIX + id, value));
+        keys.set(TIMER_PREFIX + id, value);
         return id;
       }
     },

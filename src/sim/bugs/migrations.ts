@@ -95,11 +95,10 @@ export const MIGRATION_BUGS: readonly BugDefinition[] = [
       const { migrate } = program;
       program.migrate = (keys, place) => {
         const { scan } = keys;
-        keys.scanAhead = (start, within) => keys.scan(start, within, 1);
-        keys.scan = (start, within, limit) => {
+        keys.scanAhead = (start, end) => keys.scan(start, end, 1);
+        keys.scan = (start, end, limit) => {
           keys.scan = scan;
-          const cursor = start.replace("\0", "");
-          return keys.scan(cursor, (key) => key === cursor || within(key), limit);
+          return keys.scan(start.replace("\0", ""), end, limit);
         };
         migrate!(keys, place);
       };

@@ -1,5 +1,6 @@
 // Keeps the answer of a command under its idempotency key. The proposer adds the rows to the command's own writes, so a
 // replica or a backup has both or neither. An answer stays valid until maintenance has deleted it.
+import { endOfDue, paddedTime, TIME_DIGITS } from "../../timers/timer_rows.ts";
 import type { Output, Update, Write } from "../../../store/entry.ts";
 import { tryParse } from "../../../common/json.ts";
 import { MAX_KEYS } from "../../../store/limits.ts";
@@ -7,7 +8,6 @@ import { kindOfCode, REFUSALS, refusedOutput } from "../../../store/refusals.ts"
 import { valueBytes } from "../../../store/sizes.ts";
 import type { Item, Keys, Program } from "../../program.ts";
 import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
-import { paddedTime, TIME_DIGITS, timeOf } from "../../timers/timer_rows.ts";
 import { type Rows, Workspace } from "../workspace.ts";
 import { fingerprintOf } from "./call_fingerprint.ts";
 import { type MaintenanceUpdate, maintenanceUpdate } from "../maintenance_updates.ts";
@@ -104,7 +104,7 @@ export class KeptAnswers {
 }
 
 function expiredAnswers(keys: Keys, now: number, limit: number): readonly Item[] {
-  return keys.scan(EXPIRIES, (key) => key.startsWith(EXPIRIES) && timeOf(key.slice(EXPIRIES.length)) <= now, limit);
+  return keys.scan(EXPIRIES, endOfDue(EXPIRIES, now), limit);
 }
 
 export function expireAnswers(keys: Keys, _argument: unknown, now: number): void {
